@@ -46,6 +46,11 @@ fn word(bytes: &[u8]) -> u64 {
     if let Some(&whole) = bytes.first_chunk::<8>() {
         return u64::from_le_bytes(whole);
     }
+    // Both halves may hold the bytes in the middle, at the same places.
+    if let (Some(&low), Some(&high)) = (bytes.first_chunk(), bytes.last_chunk()) {
+        let [low, high] = [low, high].map(|half| u64::from(u32::from_le_bytes(half)));
+        return low | high << (8 * (bytes.len() - 4));
+    }
     bytes
         .iter()
         .rev()
@@ -55,6 +60,15 @@ fn word(bytes: &[u8]) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn missing_bytes_of_a_word_are_zero() {
+        for len in 0..=8 {
+            let mut bytes = [0xF1, 2, 0x83, 4, 5, 0xC6, 7, 8];
+            bytes[len..].fill(0);
+            assert_eq!(word(&bytes[..len]), u64::from_le_bytes(bytes));
+        }
+    }
 
     #[test]
     fn is_fixed_for_ever() {

@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use serde::Deserialize;
 
 use super::{Append, body, format, put};
@@ -24,6 +24,10 @@ const COMMAND: u8 = 1;
 /// Bytes of a message for which memory is set aside for one more command, whatever their claimed number.
 const SPARSE: usize = 16;
 
+/// Unused bytes before an encoded message. Large buffers begin at a page, and a transport copies the message behind a
+/// short header in another one. AMD's Zen 3 copies twenty times slower to a place that lies a few bytes later in its page.
+const HEADROOM: usize = 64;
+
 /// `raft::Payload`, borrowed.
 #[derive(Deserialize)]
 enum Payload<'a> {
@@ -43,8 +47,8 @@ pub(super) fn read(bytes: &[u8]) -> Option<Message> {
 }
 
 /// The bytes of a message with commands; `None` for all others.
-pub(super) fn write(message: &Message) -> Option<Vec<u8>> {
-    match message {
+pub(super) fn write(message: &Message) -> Option<Bytes> {
+    let out = match message {
         Message::Raft(
             append @ raft::Message::Append {
                 term,
@@ -54,7 +58,7 @@ pub(super) fn write(message: &Message) -> Option<Vec<u8>> {
             },
         ) => {
             // Before a message of Raft, which knows its length, stand the version and the variant.
-            let mut out = Vec::with_capacity(2 + append.encoded_bytes() as usize);
+            let mut out = buffer(2 + append.encoded_bytes() as usize);
             out.extend_from_slice(&[format::MESSAGE.version, RAFT, APPEND]);
             put([term.0, prev.term.0, prev.index.0], &mut out);
             put([entries.len() as u64], &mut out);
@@ -73,7 +77,7 @@ pub(super) fn write(message: &Message) -> Option<Vec<u8>> {
                 }
             }
             put([commit.0], &mut out);
-            Some(out)
+            out
         }
         Message::Forward {
             stream,
@@ -83,16 +87,26 @@ pub(super) fn write(message: &Message) -> Option<Vec<u8>> {
             let lengths = commands
                 .iter()
                 .map(|command| varint::LONGEST + command.len());
-            let mut out = Vec::with_capacity(4 * varint::LONGEST + lengths.sum::<usize>());
+            let mut out = buffer(4 * varint::LONGEST + lengths.sum::<usize>());
             out.extend_from_slice(&[format::MESSAGE.version, FORWARD]);
             put([*stream, *at, commands.len() as u64], &mut out);
             for command in commands {
                 put_bytes(command, &mut out);
             }
-            Some(out)
+            out
         }
-        _ => None,
-    }
+        _ => return None,
+    };
+    let mut bytes = Bytes::from(out);
+    bytes.advance(HEADROOM);
+    Some(bytes)
+}
+
+/// Memory for a message of at most this length, filled up to the place where the message begins.
+fn buffer(length: usize) -> Vec<u8> {
+    let mut out = Vec::with_capacity(HEADROOM + length);
+    out.resize(HEADROOM, 0);
+    out
 }
 
 fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {

@@ -15,7 +15,7 @@ use crate::wire::message::Message;
 /// A message to another member, as bytes.
 #[must_use]
 pub fn encode_message(message: &Message) -> Bytes {
-    bulk::write(message).map_or_else(|| encoded(format::MESSAGE, message), Bytes::from)
+    bulk::write(message).unwrap_or_else(|| encoded(format::MESSAGE, message))
 }
 
 /// The opposite of `encode_message`.

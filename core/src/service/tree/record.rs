@@ -116,10 +116,7 @@ impl Facts {
 
 impl Record {
     pub(crate) fn new(path: &str, facts: &Facts, data: Option<&[u8]>) -> Self {
-        let mut front = Numbers::new();
-        front.put(path::depth(path) as u64);
-        front.put(path.len() as u64);
-        let numbers = numbers_of(facts, data);
+        let (front, numbers) = (numbers_before(path), numbers_of(facts, data));
         Self::joined([
             front.bytes(),
             path.as_bytes(),
@@ -179,9 +176,11 @@ impl Record {
     /// Reads a record from a snapshot; `None` unless `new` could have made these bytes.
     pub(crate) fn parse(bytes: &[u8]) -> Option<Self> {
         let record = Self(bytes.into());
-        let again = Self::new(record.path(), &record.facts(), record.data());
-        let path = record.path();
-        (record == again && path.starts_with('/')).then_some(record)
+        let (path, (facts, data)) = (record.path(), record.open());
+        let (front, numbers) = (numbers_before(path), numbers_of(&facts, data));
+        let pieces = [front.bytes(), path.as_bytes(), numbers.bytes()];
+        let rest = pieces.into_iter().try_fold(bytes, <[u8]>::strip_prefix)?;
+        (rest == data.unwrap_or_default() && path.starts_with('/')).then_some(record)
     }
 
     pub(crate) fn bytes(&self) -> &[u8] {
@@ -291,6 +290,14 @@ fn fill(mut bytes: &mut [u8], pieces: &[&[u8]]) {
     }
 }
 
+/// The numbers before the path.
+fn numbers_before(path: &str) -> Numbers {
+    let mut numbers = Numbers::new();
+    numbers.put(path::depth(path) as u64);
+    numbers.put(path.len() as u64);
+    numbers
+}
+
 /// The numbers between the path and the data.
 fn numbers_of(facts: &Facts, data: Option<&[u8]>) -> Numbers {
     let mut numbers = Numbers::new();
@@ -319,5 +326,27 @@ impl<'a> Fields<'a> {
 
     fn bytes(&mut self, len: u64) -> &'a [u8] {
         self.0.bytes(len).unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_bytes_that_new_makes_are_parsed() {
+        let record = Record::new("/a/b", &Facts::default(), Some(b"xyz"));
+        let bytes = record.bytes();
+        assert_eq!(Record::parse(bytes).as_ref(), Some(&record));
+        assert_eq!(Record::parse(&[bytes, &[0]].concat()), None);
+        for at in 0..bytes.len() {
+            assert_eq!(Record::parse(&bytes[..at]), None);
+            for byte in 0..=u8::MAX {
+                let damaged = [&bytes[..at], &[byte], &bytes[at + 1..]].concat();
+                if let Some(read) = Record::parse(&damaged) {
+                    assert_eq!(read, Record::new(read.path(), &read.facts(), read.data()));
+                }
+            }
+        }
     }
 }
