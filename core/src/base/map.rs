@@ -535,25 +535,21 @@ impl<I: Item> Page<I> {
         self.items.remove(at)
     }
 
-    /// Splits a full page after an insert at `at`. The split is in the middle; where items come in ascending
-    /// order it is at the new item, so that such pages stay full.
+    /// Splits a full page after an insert at `at`. The split is in the middle, or at the new item if that is near the end:
+    /// items that come in ascending order then leave full pages, even if a few greater keys are there already.
     fn split(&mut self, at: usize) -> Option<Self> {
         if self.items.len() < PAGE {
             return None;
         }
-        let middle = if at + 1 == self.items.len() {
-            at
-        } else {
-            PAGE / 2
-        };
+        let middle = if PAGE - GROWTH <= at { at } else { PAGE / 2 };
         let mut right = Self::new();
         right.append(Self {
             lens: self.lens,
             heads: self.heads.split_off(middle),
             items: self.items.split_off(middle),
         });
-        self.heads.shrink_to_fit();
-        self.items.shrink_to_fit();
+        // Copies, because an allocator may leave a block that shrinks by half as large as it is.
+        (self.heads, self.items) = (self.heads.clone(), self.items.clone());
         self.focus();
         Some(right)
     }

@@ -168,3 +168,16 @@ proptest! {
         check(&map, &model);
     }
 }
+
+/// The children of `/zookeeper` are such greater keys for most znodes of their depth.
+#[test]
+fn ascending_keys_fill_their_pages_before_a_few_greater_ones() {
+    let mut map = Map::new();
+    for first in [u64::MAX, u64::MAX - 1].into_iter().chain(0..1_000) {
+        map.insert(Pair(first, String::new(), 0));
+    }
+    let Node::Inner(root) = &*map.root else {
+        panic!("one page cannot hold them");
+    };
+    assert_eq!(root.items.len(), 17);
+}

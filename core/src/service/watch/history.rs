@@ -70,10 +70,15 @@ impl History {
     /// Adds a change. Returns empty memory for the path of another one.
     pub(crate) fn push(&mut self, zxid: Index, change: Change) -> String {
         if self.pieces.back().is_none_or(|piece| piece.count == PIECE) {
+            let mut next = Piece::default();
             if let Some(full) = self.pieces.back_mut() {
-                Arc::make_mut(full).packed.shrink_to_fit();
+                // The full piece keeps a copy without spare room, and the next one gets the memory that has grown.
+                let full = &mut Arc::make_mut(full).packed;
+                let exact = full.clone();
+                next.packed = mem::replace(full, exact);
+                next.packed.clear();
             }
-            self.pieces.push_back(Arc::default());
+            self.pieces.push_back(Arc::new(next));
             self.path.clear();
             self.bytes += OVERHEAD;
         }
