@@ -226,6 +226,7 @@ fn measure_failover(args: &Args) -> anyhow::Result<Value> {
         "kind": "failover",
         "longest_gap_ms": ms(figures.longest_gap),
         "gap_began_ms": ms(figures.gap_began),
+        "gap_at_kill_ms": figures.gap_at_kill.map(ms),
         "killed_ms": figures.killed.map(ms),
         "writes": figures.writes,
         "refused": figures.errors,

@@ -52,7 +52,7 @@ pub(crate) struct Args {
     /// Measures the server that `cargo xtask dist` has packed, instead of building one
     #[arg(long)]
     packed: bool,
-    /// Instead: memory for sessions, watches and znodes, and the time that one change takes to many
+    /// Instead: memory for sessions, watches and znodes, and the times of a start, of new sessions and of one change to many
     #[arg(long)]
     memory: bool,
 }
@@ -103,6 +103,13 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
                 let report = cell.measure(&ensemble, args)?;
                 tell(round, kind.name(), cell, &report);
                 cell.runs[kind as usize].push(report);
+                if kinds.last() == Some(&kind) {
+                    // At once, because the speed of a machine drifts within a minute.
+                    let report =
+                        run_bench(&cell.load(args, &["--floor", &folder().to_string_lossy()]))?;
+                    tell(round, "floor", cell, &report);
+                    cell.floor.push(report);
+                }
             }
             ensemble.stop()?;
         }
@@ -113,11 +120,6 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
                 tell(round, "etcd", cell, &report);
                 cell.etcd.push(report);
             }
-        }
-        for cell in &mut cells {
-            let report = run_bench(&cell.load(args, &["--floor", &folder().to_string_lossy()]))?;
-            tell(round, "floor", cell, &report);
-            cell.floor.push(report);
         }
     }
     let mut gaps = [Vec::new(), Vec::new()];
@@ -319,7 +321,7 @@ fn ready(ensemble: &Ensemble) -> Result<()> {
     )))
 }
 
-/// The longest gap in the writes of one client, for each killed leader.
+/// The gap in the writes of one client, for each killed leader.
 fn kill_leaders(kind: Kind, kills: usize) -> Result<Vec<f64>> {
     let mut ensemble = start(kind)?;
     let mut gaps = Vec::new();
@@ -335,7 +337,7 @@ fn kill_leaders(kind: Kind, kills: usize) -> Result<Vec<f64>> {
     Ok(gaps)
 }
 
-/// Kills the leader under the writes of one client, starts it again, and returns the longest gap in ms.
+/// Kills the leader under the writes of one client, starts it again, and returns the gap that this caused, in ms.
 fn kill_leader(ensemble: &mut Ensemble) -> Result<f64> {
     let leader = ensemble.leader()?;
     let pids = ensemble.pids();
@@ -344,7 +346,11 @@ fn kill_leader(ensemble: &mut Ensemble) -> Result<f64> {
     ensemble.restart(leader)?;
     ready(ensemble)?;
     thread::sleep(SETTLE);
-    Ok(number(&report, "longest_gap_ms"))
+    let longest = number(&report, "longest_gap_ms");
+    say(&format!(
+        "     {longest:.0} ms was the longest gap at any moment"
+    ));
+    Ok(number(&report, "gap_at_kill_ms"))
 }
 
 /// How many times a second the disk makes 512 bytes durable.

@@ -2,6 +2,7 @@
 //! If it loses the connection or gets no reply in time, it resumes its session on the next server.
 
 use core::net::SocketAddr;
+use core::ops::Range;
 use core::time::Duration;
 use std::io;
 use std::thread;
@@ -14,6 +15,8 @@ use super::wire::{Session, Template};
 const SILENCE: Duration = Duration::from_millis(500);
 /// Pause between attempts to connect.
 const PAUSE: Duration = Duration::from_millis(5);
+/// A gap that begins this soon after the kill counts as its result: replies may still be on their way when a server dies.
+const AFTERMATH: Duration = Duration::from_millis(50);
 
 pub(super) struct Plan<'a> {
     pub(super) servers: &'a [SocketAddr],
@@ -30,6 +33,8 @@ pub(super) struct Figures {
     pub(super) longest_gap: Duration,
     /// Start of the longest gap, counted from the start of the measurement.
     pub(super) gap_began: Duration,
+    /// The gap at the kill. A disk that stalls at another moment can cause a longer one.
+    pub(super) gap_at_kill: Option<Duration>,
     /// Number of refused writes.
     pub(super) errors: u64,
     pub(super) lost_connections: u64,
@@ -50,7 +55,7 @@ pub(super) fn run(plan: &Plan<'_>) -> io::Result<Figures> {
             kill_now(pid).map(|()| start.elapsed())
         })
     });
-    let mut last = None;
+    let mut written = Vec::new();
     let mut count = 0_u32;
     while start.elapsed() < plan.span {
         let Some(open) = &mut link else {
@@ -72,15 +77,7 @@ pub(super) fn run(plan: &Plan<'_>) -> io::Result<Figures> {
         };
         count = count.wrapping_add(1);
         match open.call(&plan.write, count % plan.keys, u64::from(count)) {
-            Ok(0) => {
-                let now = start.elapsed();
-                let before = last.replace(now).unwrap_or(now);
-                if figures.longest_gap < now - before {
-                    figures.longest_gap = now - before;
-                    figures.gap_began = before;
-                }
-                figures.writes += 1;
-            }
+            Ok(0) => written.push(start.elapsed()),
             Ok(_) => figures.errors += 1,
             Err(_) => {
                 figures.lost_connections += 1;
@@ -89,23 +86,30 @@ pub(super) fn run(plan: &Plan<'_>) -> io::Result<Figures> {
             }
         }
     }
+    figures.writes = written.len() as u64;
     // The time since the last write counts as a gap too.
-    let last = last.ok_or_else(|| io::Error::other("no write succeeded"))?;
-    let end = start.elapsed();
-    if figures.longest_gap < end - last {
-        figures.longest_gap = end - last;
-        figures.gap_began = last;
-    }
+    written.push(start.elapsed());
+    (figures.longest_gap, figures.gap_began) = longest_gap(&written, Duration::ZERO..Duration::MAX)
+        .ok_or_else(|| io::Error::other("no write succeeded"))?;
     if let Some(open) = link {
         open.close();
     }
-    if let Some(killer) = killer {
+    if let Some((killer, (_, after))) = killer.zip(plan.kill) {
         let killed = killer
             .join()
-            .map_err(|_| io::Error::other("the thread that kills the process panicked"))?;
-        figures.killed = Some(killed?);
+            .map_err(|_| io::Error::other("the thread that kills the process panicked"))??;
+        figures.killed = Some(killed);
+        figures.gap_at_kill = longest_gap(&written, after..killed + AFTERMATH).map(|(gap, _)| gap);
     }
     Ok(figures)
+}
+
+/// Length and start of the longest gap between these moments that reaches into `period`.
+fn longest_gap(moments: &[Duration], period: Range<Duration>) -> Option<(Duration, Duration)> {
+    let gaps = moments
+        .array_windows()
+        .filter(|[from, to]| *from < period.end && period.start < *to);
+    gaps.map(|&[from, to]| (to - from, from)).max()
 }
 
 /// Selects a follower, because most clients are connected to one when the leader fails.
@@ -121,5 +125,20 @@ fn kill_now(pid: u32) -> io::Result<()> {
     match unsafe { libc::kill(pid.cast_signed(), libc::SIGKILL) } {
         0 => Ok(()),
         _ => Err(io::Error::last_os_error()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_gap_counts_whole_if_it_reaches_into_the_period() {
+        let ms = Duration::from_millis;
+        let moments = [0, 40, 41, 56, 57, 200].map(ms);
+        let gap = |from, to| longest_gap(&moments, ms(from)..ms(to));
+        assert_eq!(gap(42, 50), Some((ms(15), ms(41))));
+        assert_eq!(gap(42, 58), Some((ms(143), ms(57))));
+        assert_eq!(gap(300, 400), None);
     }
 }

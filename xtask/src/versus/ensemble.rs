@@ -99,8 +99,9 @@ impl Ensemble {
             .context("no member says that it leads")
     }
 
-    /// Starts a member that was killed.
+    /// Kills a member, unless it is dead already, and starts it again.
     pub(super) fn restart(&mut self, at: usize) -> Result<()> {
+        self.members[at].kill()?;
         self.members[at].wait()?;
         self.members[at] = self.spawn(at)?;
         Ok(())

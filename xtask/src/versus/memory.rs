@@ -1,5 +1,6 @@
 //! `cargo xtask versus --memory`: the resident memory that idle sessions, watches and znodes cost a server,
-//! and how long one change takes to reach thousands of watching sessions. Both servers are measured in the
+//! and how long it takes to start, to open sessions, and to tell thousands of them of one change.
+//! Both servers are measured in the
 //! same run; Otterkeeper's figures have bounds, and the command fails when one is missed.
 
 use core::time::Duration;
@@ -14,7 +15,7 @@ use comfy_table::{CellAlignment, Table, presets};
 use serde_json::{Value, json};
 
 use super::ensemble::{Ensemble, Kind};
-use super::{median, ready};
+use super::{bench, median, ready};
 use crate::step::say;
 
 const SESSIONS: usize = 10_000;
@@ -34,6 +35,8 @@ const GROUP: usize = 500;
 const ABREAST: usize = 200;
 /// How long a server may free memory and write behind before its memory is read.
 const SETTLE: Duration = Duration::from_secs(10);
+/// The same after a load, which a server must first notice to be over.
+const CALM: Duration = Duration::from_secs(20);
 const TIMEOUT_MS: u32 = 40_000;
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -45,6 +48,12 @@ struct Figures {
     /// Memory of a znode beside its path and data.
     bytes_per_znode: f64,
     fan_out_ms: Vec<f64>,
+    sessions_s: f64,
+    /// All memory of the largest member with znodes of 100 B: right after the last was created, and once it is calm.
+    busy_mib: f64,
+    calm_mib: f64,
+    /// From the kill of such a member until it answers a read.
+    start_s: f64,
 }
 
 /// A figure and its bound for Otterkeeper.
@@ -73,6 +82,26 @@ fn rows() -> Vec<Row> {
             Some(140.0),
         ),
         row(
+            format!("{ZNODES} znodes of 100 B, MiB at the end of the load"),
+            |f| f.busy_mib,
+            None,
+        ),
+        row(
+            format!("{ZNODES} znodes of 100 B, MiB after {CALM:?}"),
+            |f| f.calm_mib,
+            Some(250.0),
+        ),
+        row(
+            format!("start with {ZNODES} znodes of 100 B, s"),
+            |f| f.start_s,
+            Some(2.0),
+        ),
+        row(
+            format!("{SESSIONS} sessions opened, s"),
+            |f| f.sessions_s,
+            Some(2.0),
+        ),
+        row(
             format!("one change to {AUDIENCE} sessions, ms (median of {CHANGES})"),
             |f| median(f.fan_out_ms.clone()),
             None,
@@ -94,6 +123,11 @@ pub(super) fn measure(kinds: &[Kind]) -> Result<bool> {
         let ensemble = Ensemble::start(kind)?;
         settled(&ensemble)?;
         znodes(&ensemble, &mut figures)?;
+        ensemble.stop()?;
+        say(&format!(".... a large tree in {}", kind.name()));
+        let mut ensemble = Ensemble::start(kind)?;
+        ready(&ensemble)?;
+        large_tree(&mut ensemble, &mut figures)?;
         ensemble.stop()?;
         measured.push((kind, figures));
     }
@@ -129,7 +163,9 @@ fn connections(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
     thread::sleep(SETTLE / 5);
     let before = resident(pid)?;
     for _ in 0..SESSIONS / GROUP {
+        let started = Instant::now();
         clients.extend(Client::many(&ensemble.addresses()[..1], GROUP)?);
+        figures.sessions_s += started.elapsed().as_secs_f64();
         ping(&mut clients)?;
     }
     thread::sleep(SETTLE / 5);
@@ -207,7 +243,7 @@ fn znodes(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
             .sum::<usize>();
         client.ask(MULTI, &multi(&ops))?;
     }
-    thread::sleep(SETTLE);
+    thread::sleep(CALM);
     let after = sizes(&pids)?;
     let grown: Vec<f64> = before
         .iter()
@@ -218,6 +254,39 @@ fn znodes(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
         "     {ZNODES} znodes: {grown:.0?} bytes each, member by member"
     ));
     figures.bytes_per_znode = median(grown);
+    Ok(())
+}
+
+/// Creates a million znodes of 100 B one by one. Measures all memory of the members, and then the start of a follower.
+fn large_tree(ensemble: &mut Ensemble, figures: &mut Figures) -> Result<()> {
+    let keys = ZNODES.to_string();
+    bench(
+        ensemble,
+        &["--keys", &keys, "--reads", "100", "--seconds", "0.01"],
+    )?;
+    let pids = ensemble.pids();
+    let largest = || {
+        let bytes = pids
+            .iter()
+            .try_fold(0, |most, pid| resident(pid).map(|bytes| bytes.max(most)));
+        bytes.map(|bytes| bytes as f64 / f64::from(1 << 20))
+    };
+    figures.busy_mib = largest()?;
+    thread::sleep(CALM);
+    figures.calm_mib = largest()?;
+
+    let follower = (ensemble.leader()? + 1) % pids.len();
+    let address = &ensemble.addresses()[follower..=follower];
+    let read = || Client::many(address, 1)?[0].ask(GET_DATA, &watched("/bench"));
+    let started = Instant::now();
+    ensemble.restart(follower)?;
+    while let Err(error) = read() {
+        if PATIENCE < started.elapsed() {
+            return Err(error.context("a member does not serve after its start"));
+        }
+        thread::sleep(Duration::from_millis(10));
+    }
+    figures.start_s = started.elapsed().as_secs_f64();
     Ok(())
 }
 
@@ -405,6 +474,10 @@ fn result(measured: &[(Kind, Figures)]) -> Value {
             "sessions_mb": figures.sessions_mb,
             "watches_mb": figures.watches_mb,
             "bytes_per_znode": figures.bytes_per_znode,
+            "sessions_s": figures.sessions_s,
+            "busy_mib": figures.busy_mib,
+            "calm_mib": figures.calm_mib,
+            "start_s": figures.start_s,
             "fan_out_ms": figures.fan_out_ms,
         });
     }
