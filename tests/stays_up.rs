@@ -341,3 +341,30 @@ fn a_member_without_room_follows() {
     eventually(|| create("/again").status.success());
     eventually(|| cluster.leader().is_some_and(|leader| leader != 0));
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_calm_server_gives_the_memory_of_its_log_back() {
+    let flags = ["--compact-bytes=150000000", "--keep-bytes=0"];
+    let server = Server::start_until("rw", "calm", Stdio::null(), &flags);
+    let resident_mb = || {
+        let status =
+            std::fs::read_to_string(format!("/proc/{}/status", server.process.id())).unwrap();
+        let mut words = status
+            .split_whitespace()
+            .skip_while(|word| *word != "VmRSS:");
+        words.nth(1).unwrap().parse::<u64>().unwrap() / 1_000
+    };
+    // 80 MB, in the tree and once more in the log.
+    let load = "bench --keys=10000 --value-bytes=8000 --reads=100 --warm-up=0 --seconds=0.01 --zk";
+    let load: Vec<&str> = load.split(' ').chain([&*server.zk]).collect();
+    assert!(otterkeeper(&load).status.success());
+    let (busy, until) = (resident_mb(), Instant::now() + PATIENCE);
+    while busy < resident_mb() + 60 {
+        assert!(Instant::now() < until, "{} of {busy} MB", resident_mb());
+        sleep(Duration::from_millis(200));
+    }
+    let read = otterkeeper(&["stat", "/bench/009999", "--server", &server.http]);
+    assert!(read.status.success());
+}

@@ -26,6 +26,7 @@ pub mod http;
 pub mod identity;
 mod incidents;
 mod logging;
+mod memory;
 mod new_cluster;
 mod open_files;
 pub mod peer;

@@ -7,10 +7,11 @@ use std::process::ExitCode;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// After so many milliseconds free memory goes back to the system. The log grows and is cut within seconds, and getting its
-/// memory from the system each time would be a twentieth of a server's work.
+/// After so many milliseconds the allocator gives free memory back by itself. The log grows and is cut within seconds, and
+/// getting its memory from the system each time would be a twentieth of a server's work. So a server chooses the moment
+/// (`native/src/memory.rs`).
 #[cfg(feature = "mimalloc")]
-const PURGE_DELAY_MS: core::ffi::c_long = 10_000;
+const PURGE_DELAY_MS: core::ffi::c_long = 600_000;
 
 #[cfg(feature = "mimalloc")]
 fn delay_purges() {

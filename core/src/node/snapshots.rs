@@ -12,7 +12,7 @@ use super::io::{Note, Output, SavePart, SnapshotStage};
 use super::planted;
 use super::replica::Replica;
 use crate::base::id::{Index, LogId, NodeId, SaveId};
-use crate::base::time::Time;
+use crate::base::time::{Span, Time};
 use crate::config::Config;
 use crate::raft::Effect;
 use crate::raft::message::{Message as RaftMessage, SnapshotMeta};
@@ -24,6 +24,8 @@ use crate::wire::snapshot::Rebuild;
 const PARTS_IN_FLIGHT: u64 = 2;
 /// Pages of an old snapshot that leave memory in one step: some hundred microseconds of work.
 const DROP_PAGES: usize = 32;
+/// Time between two steps that only free memory.
+const DROP_EVERY: Span = Span::from_ms(1);
 /// A pull that brought nothing for this many retries gives way to a newer offer.
 const STALLED_RETRIES: u32 = 4;
 
@@ -112,7 +114,7 @@ impl Snapshots {
     pub(super) fn step(&mut self, replica: &mut Replica) {
         self.take(false, replica);
         self.save_next_part(replica);
-        self.drop_old();
+        self.drop_old(replica);
         self.pull(replica);
     }
 
@@ -126,8 +128,10 @@ impl Snapshots {
             let durable = replica.raft.term_is_durable();
             return if durable { ask_at } else { Time::NEVER };
         }
+        let is_freeing = !self.retired.is_empty() || replica.raft.is_freeing();
         match &self.taking {
             Some(taking) if taking.cursor.is_some() && self.has_room() => replica.now,
+            _ if is_freeing && replica.config.lean => replica.now + DROP_EVERY,
             _ => Time::NEVER,
         }
     }
@@ -415,8 +419,13 @@ impl Snapshots {
         self.retired.extend(self.receiving.take().map(retire));
     }
 
-    /// Frees some pages of a retired snapshot.
-    fn drop_old(&mut self) {
+    /// Frees some pages of a retired snapshot. A snapshot holds the old state of each znode that has changed since, so a
+    /// server keeps the previous one only while a peer may pull it.
+    fn drop_old(&mut self, replica: &Replica) {
+        let is_unused = |_: &mut Frozen| replica.config.lean && !replica.raft.offers_snapshot();
+        if let Some(previous) = self.previous.take_if(is_unused) {
+            self.retired.push(previous.machine.retire());
+        }
         if let Some(old) = self.retired.last_mut()
             && !old.drop_pages(DROP_PAGES)
         {

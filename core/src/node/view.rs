@@ -178,6 +178,12 @@ impl<'a> View<'a> {
         self.node.replica.raft.log_bytes()
     }
 
+    /// Encoded bytes of the entries in memory after this one.
+    #[must_use]
+    pub fn log_bytes_after(&self, index: Index) -> u64 {
+        self.node.replica.raft.log_bytes_after(index)
+    }
+
     /// The snapshot that replaces the beginning of the log.
     #[must_use]
     pub fn snapshot(&self) -> Option<&'a SnapshotMeta> {

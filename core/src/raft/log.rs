@@ -295,7 +295,9 @@ impl Log {
                 }
             },
             _ => {
-                let mut slots = Vec::with_capacity(8);
+                // A simulation keeps many clones whose last chunk stays short.
+                let room = if self.is_hashed { 8 } else { CHUNK as usize };
+                let mut slots = Vec::with_capacity(room);
                 slots.push(slot);
                 self.chunks.push_back(Arc::new(Chunk { first, slots }));
             }
@@ -338,6 +340,11 @@ impl Log {
         stale.extend(self.chunks.iter().cloned());
         *self = Self::after(Some(snapshot), self.is_hashed);
         self.stale = stale;
+    }
+
+    /// Whether dropped chunks wait to be freed.
+    pub(super) fn is_freeing(&self) -> bool {
+        !self.stale.is_empty()
     }
 
     /// Frees some of the dropped chunks.

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::disk::{Cut, Origin};
 use super::membership::Membership;
 use super::message::{Message, SnapshotMeta};
-use super::progress::Stream;
+use super::progress::{Progress, Stream};
 use super::{Effect, Raft, State};
 use crate::base::id::{Index, LogId, NodeId};
 use crate::raft::halt::Halt;
@@ -36,6 +36,17 @@ impl Raft {
     /// Whether the log is about to be cut behind a snapshot, so that its length says nothing about the next one.
     pub fn is_cutting(&self) -> bool {
         self.disk.is_cutting()
+    }
+
+    /// Whether entries that were cut are still in memory. Each step frees some.
+    pub(crate) fn is_freeing(&self) -> bool {
+        self.log.is_freeing()
+    }
+
+    /// Whether this node leads, and has offered a snapshot to a peer that still lacks it.
+    pub(crate) fn offers_snapshot(&self) -> bool {
+        let pulls = |peer: &Progress| matches!(peer.stream, Stream::Snapshot { .. });
+        matches!(&self.state, State::Leader(leadership) if leadership.peers.iter().any(pulls))
     }
 
     /// Replaces the log by a received snapshot whose parts are saved. `Effect::Installed` follows once that

@@ -151,6 +151,11 @@ impl Raft {
         self.log.bytes()
     }
 
+    /// Encoded bytes of the entries in memory after this one.
+    pub(crate) fn log_bytes_after(&self, index: Index) -> u64 {
+        self.log.bytes_after(index.min(self.log.last().index))
+    }
+
     /// The first entry of the longest tail up to `last` that fits into this many encoded bytes.
     #[must_use]
     pub fn tail(&self, last: Index, limit_bytes: u64) -> Index {

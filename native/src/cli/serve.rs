@@ -32,6 +32,7 @@ use crate::gate::Gate;
 use crate::http::{self, Site};
 use crate::identity::{self, Cluster, DataDir, Identity};
 use crate::logging;
+use crate::memory;
 use crate::open_files::{self, Purpose};
 use crate::peer::{Peers, Reserve};
 use crate::service_manager;
@@ -218,6 +219,7 @@ fn start_node(
     let (driver, hub) = Driver::new(node, clock, connections, signals, disk, peers.clone());
     let snapshots = server.data.join("snapshots");
     hub.flight().begin(server.flight_bytes, snapshots);
+    spawn_local(memory::free_when_calm(hub.clone()));
     Ok((driver, hub))
 }
 

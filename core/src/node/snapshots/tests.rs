@@ -1,12 +1,14 @@
 //! The log behind a snapshot.
 
 use alloc::collections::BTreeSet;
-use alloc::vec;
+use alloc::{format, vec};
 
 use bytes::Bytes;
 
+use super::DROP_EVERY;
 use crate::base::id::Index;
-use crate::node::tests::Alone;
+use crate::node::tests::{Alone, write};
+use crate::node::{Admin, Input, Node};
 use crate::request::{Acl, CreateMode, Op, Request};
 
 /// Ten thousand entries of a megabyte would be ten gigabytes, and the next snapshot due at once.
@@ -41,4 +43,29 @@ fn the_log_behind_a_snapshot_is_bounded_in_bytes() {
     assert!(taken.first() > Some(&Index(30)), "{taken:?}");
     // Each of these snapshots has one part.
     assert_eq!(alone.node.snapshots.issued.0, taken.len() as u64);
+}
+
+#[test]
+fn a_server_frees_old_entries_and_snapshots_without_further_requests() {
+    let mut alone = Alone::with(|config| (config.lean, config.keep_entries) = (true, 0));
+    let (conn, ..) = alone.open();
+    for tag in 0..2 {
+        for at in 0..5_000 {
+            alone
+                .ask(conn, write(&format!("create /{at}-{tag}")))
+                .unwrap();
+        }
+        let wish = Admin::TakeSnapshot;
+        alone.step(vec![Input::Admin { tag, wish }]);
+    }
+    assert!(alone.node.snapshots.previous.is_none());
+    let is_freeing =
+        |node: &Node| node.replica.raft.is_freeing() || !node.snapshots.retired.is_empty();
+    assert!(is_freeing(&alone.node));
+    for _ in 0..20 {
+        let is_soon = alone.node.deadline() <= alone.now + DROP_EVERY;
+        assert_eq!(is_soon, is_freeing(&alone.node));
+        alone.pass(1);
+    }
+    assert!(!is_freeing(&alone.node));
 }
