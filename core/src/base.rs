@@ -1,6 +1,8 @@
-//! Small tools for every layer above: ids, virtual time, random numbers, hashes, and collections that clones
-//! share.
+//! Small tools for every layer above: ids, virtual time, random numbers, hashes, batches, and collections that
+//! clones share.
 
+#[cfg(feature = "node")]
+pub(crate) mod batch;
 #[cfg(feature = "node")]
 pub(crate) mod cow_deque;
 pub mod hash;

@@ -31,6 +31,9 @@ pub const KEPT_ANSWERS: usize = 32;
 /// Encoded bytes of the answers that a session keeps for repeated writes.
 pub const KEPT_ANSWER_BYTES: u64 = 64 << 10;
 
+/// The default of [`Config::batch_wait`] on a server.
+pub const BATCH_WAIT: Span = Span::from_ms(2);
+
 /// A node's settings. `Config::new` gives the defaults.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Config {
@@ -54,6 +57,11 @@ pub struct Config {
     /// have this; simulated clusters show each message. Traces carry it beside the settings.
     #[serde(skip)]
     pub spares_messages: bool,
+    /// Longest time for which commands wait for those of other clients, to share their messages and syncs
+    /// (docs/design-rules.md#batches). Servers have [`BATCH_WAIT`]; in simulated clusters each command leaves at once.
+    /// Traces carry it beside the settings.
+    #[serde(skip)]
+    pub batch_wait: Span,
     /// Time between two heartbeats of a leader.
     pub heartbeat: Span,
     /// Age of the oldest unreported write at which a leader gives up its leadership, because its disk hangs.
@@ -170,7 +178,7 @@ pub struct Config {
     /// Whether the node emits `Note`s.
     pub notes: bool,
     /// Whether the node leaves out what costs a server too much at each write or read, and only simulations need: its
-    /// note, and the hash of the log in `Node::digest`.
+    /// note, and the hash of the log in `Node::digest`. A lean node also frees old entries and snapshots as soon as it can.
     #[serde(skip)]
     pub lean: bool,
     /// The planted bug of this node. Traces and links carry it beside the settings, so that builds with and
@@ -192,6 +200,7 @@ impl Config {
             election_spread: Span::from_ms(200),
             gives_way: false,
             spares_messages: false,
+            batch_wait: Span(0),
             heartbeat: Span::from_ms(50),
             disk_stall_limit: Span::from_ms(800),
             leaderless_limit: Span::from_ms(800),

@@ -415,7 +415,8 @@ impl Raft {
         }
     }
 
-    /// Adds an entry to the log of a leader. The next `flush` sends it.
+    /// Adds an entry to the log of a leader. A `flush` sends it with its batch: the next one, unless
+    /// `Config::batch_wait` is set.
     ///
     /// # Errors
     /// Why the leader does not take the entry, or that this node does not lead.
@@ -516,6 +517,7 @@ impl Raft {
         self.now = self.now.max(now);
         self.finish_joint_phase(out);
         self.send_read_index(out);
+        self.release_batch();
         self.replicate(out);
         self.answer_reads(out);
         self.transfer_leadership(out);
@@ -542,6 +544,7 @@ impl Raft {
                 };
                 let due = leadership.heartbeat_due().min(self.quorum_due()).min(stall);
                 due.min(leadership.commit_due(self.commit, &self.config))
+                    .min(leadership.batch.due())
             }
             _ => self.timer.due,
         };
@@ -587,7 +590,7 @@ impl Raft {
         let handed = self.disk.handed();
         let last = match self.installing {
             Some(_) => handed,
-            None => self.log.last().index,
+            None => self.released(),
         };
         if !self.disk.has_work(last) {
             return;

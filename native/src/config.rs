@@ -406,6 +406,7 @@ mod tests {
         let expected = Config {
             gives_way: true,
             spares_messages: true,
+            batch_wait: otterkeeper_core::config::BATCH_WAIT,
             watches_per_connection: 1_000_000,
             ephemerals_per_session: 100_000,
             // The flight recorder keeps them.

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use super::progress::Progress;
 use super::read::WaitingRead;
 use super::view::PeerView;
+use crate::base::batch::Batch;
 use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};
 use crate::config::Config;
@@ -19,6 +20,9 @@ const ROUNDS_PER_HEARTBEAT: u64 = 4;
 pub(super) struct Leadership {
     /// The no-op entry, the first entry of this leader's term.
     noop_index: Index,
+    /// The last entry that may go to the disk and to peers. Those behind it wait for their batch.
+    pub(super) released: Index,
+    pub(super) batch: Batch,
     /// The other members, and removed members that may not know of their removal. In ascending order.
     pub(super) peers: Vec<Progress>,
     /// When the next heartbeat is due.
@@ -38,6 +42,8 @@ impl Leadership {
     pub(super) fn new(noop_index: Index, now: Time) -> Self {
         Self {
             noop_index,
+            released: noop_index,
+            batch: Batch::new(),
             peers: Vec::new(),
             heartbeat_due: now,
             sent_timeout_now: false,

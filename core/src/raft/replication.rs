@@ -9,6 +9,7 @@ use super::note::{Note, PeerState, StreamReason};
 use super::planted::is_repeated;
 use super::progress::{Progress, Stream};
 use super::{Effect, Raft, State};
+use crate::base::batch::Load;
 use crate::base::id::{Index, LogId, NodeId};
 use crate::base::time::Time;
 
@@ -98,6 +99,33 @@ impl Raft {
 
 /// What a leader sends.
 impl Raft {
+    /// Lets the new entries go to the disk and to peers, unless they wait for more.
+    pub(super) fn release_batch(&mut self) {
+        let State::Leader(leadership) = &mut self.state else {
+            return;
+        };
+        let (last, released) = (self.log.last().index, leadership.released);
+        let load = Load {
+            waiting: last.0.saturating_sub(released.0),
+            under_way: released.0.saturating_sub(self.commit.0),
+        };
+        if leadership
+            .batch
+            .leaves(load, self.config.batch_wait, self.now)
+        {
+            leadership.released = last;
+        }
+    }
+
+    /// The last entry that does not wait for its batch.
+    pub(super) fn released(&self) -> Index {
+        let last = self.log.last().index;
+        match &self.state {
+            State::Leader(leadership) => last.min(leadership.released),
+            _ => last,
+        }
+    }
+
     /// Sends each peer what is due to it. Appends leave before the leader's own disk has the entries, because
     /// they state nothing about that disk.
     pub(super) fn replicate(&mut self, out: &mut Vec<Effect>) {
@@ -168,7 +196,7 @@ impl Raft {
     /// The next append for this peer, which counts as sent. `None` if nothing is due, or if the peer must
     /// answer first.
     fn next_append(&self, peer: &mut Progress) -> Option<Message> {
-        let (commit, last) = (self.commit, self.log.last().index);
+        let (commit, last) = (self.commit, self.released());
         let prev = peer.next.prev();
         let known = commit.min(prev);
         let limit_bytes = self.config.append_bytes;
@@ -356,11 +384,14 @@ impl Raft {
 
 /// The leader's own log, and the commit index.
 impl Raft {
-    /// Adds an entry to the leader's log.
+    /// Adds an entry of Raft itself to the leader's log. It waits for no batch.
     pub(super) fn append_own(&mut self, payload: Payload) -> LogId {
         let entry = self.next_own(payload);
         let id = entry.id;
         self.log.push(entry);
+        if let State::Leader(leadership) = &mut self.state {
+            leadership.released = id.index;
+        }
         id
     }
 

@@ -17,6 +17,7 @@ use crate::config::Config;
 use crate::raft::configuration::Configuration;
 use crate::raft::halt::Halt;
 
+mod batch;
 mod chaos;
 mod dissertation;
 mod flow;

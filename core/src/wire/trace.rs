@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::format::{self, Format};
 use super::{WireError, decoded, encode};
+use crate::base::time::Span;
 use crate::config::Config;
 use crate::node::Input;
 use crate::trace::{Step, Trace};
@@ -40,6 +41,7 @@ pub fn encode_trace(trace: &Trace) -> Vec<u8> {
 struct Later {
     gives_way: bool,
     spares_messages: bool,
+    batch_wait: Span,
     requests_per_second: u32,
     watches_per_connection: u32,
     ephemerals_per_session: u32,
@@ -50,6 +52,7 @@ impl Later {
         Self {
             gives_way: config.gives_way,
             spares_messages: config.spares_messages,
+            batch_wait: config.batch_wait,
             requests_per_second: config.requests_per_second,
             watches_per_connection: config.watches_per_connection,
             ephemerals_per_session: config.ephemerals_per_session,
@@ -59,6 +62,7 @@ impl Later {
     fn set(self, config: &mut Config) {
         config.gives_way = self.gives_way;
         config.spares_messages = self.spares_messages;
+        config.batch_wait = self.batch_wait;
         config.requests_per_second = self.requests_per_second;
         config.watches_per_connection = self.watches_per_connection;
         config.ephemerals_per_session = self.ephemerals_per_session;
@@ -138,6 +142,7 @@ mod tests {
 
         let mut config = Config::new(NodeId(1), vec![NodeId(1)]);
         config.gives_way = true;
+        config.batch_wait = Span(9);
         config.watches_per_connection = 7;
         let boot = Step::Boot {
             config: Box::new(config),

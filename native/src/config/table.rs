@@ -473,6 +473,18 @@ pub const SETTINGS: &[Setting] = &[
         }),
     },
     Setting {
+        name: "batch-wait-ms",
+        placeholder: "MS",
+        default: Preset::Is("2"),
+        purpose: "Longest time in milliseconds for which a server lets writes wait for those of \
+                  other busy clients, so that they share one sync. 0 turns it off.",
+        caution: "If it is shorter than a write takes, busy clients need more syncs; if it is \
+                  long, a few writes are that much slower.",
+        value: Value::Number(0..=50, |server, ms| {
+            server.node.batch_wait = Span::from_ms(ms)
+        }),
+    },
+    Setting {
         name: "lease-reads",
         placeholder: "BOOL",
         default: Preset::Is("false"),
@@ -639,7 +651,8 @@ pub const SETTINGS: &[Setting] = &[
         placeholder: "BYTES",
         default: Preset::Is("33554432"),
         purpose: "Size of the log in bytes at which the server takes a snapshot, if the log is \
-                  also larger than the last snapshot and than twice --keep-bytes.",
+                  also larger than the last snapshot and than twice --keep-bytes. While writes \
+                  are rare, a quarter of this size can be enough.",
         caution: "If it is low, the disk is busy with snapshots; if it is high, the log needs \
                   memory and a start takes longer.",
         value: Value::Number(0..=u64::MAX, |server, bytes| {

@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
+use crate::base::batch::{Batch, Load};
 use crate::base::id::{ConnId, NodeId, Term};
 use crate::base::time::{Span, Time};
 use crate::node::replica::Replica;
@@ -38,6 +39,8 @@ pub(super) struct Commands {
     resend_at: Time,
     /// How long to wait for that the next time.
     resend_after: Span,
+    /// When a follower forwards the commands that it has not sent.
+    batch: Batch,
 }
 
 #[derive(Clone)]
@@ -75,6 +78,7 @@ impl Commands {
             carried: 0,
             resend_at: Time::NEVER,
             resend_after: retry,
+            batch: Batch::new(),
         }
     }
 
@@ -87,9 +91,9 @@ impl Commands {
         self.bytes
     }
 
-    /// When the stream is started again.
-    pub(super) const fn deadline(&self) -> Time {
-        self.resend_at
+    /// When the stream is started again, or a batch leaves.
+    pub(super) fn deadline(&self) -> Time {
+        self.resend_at.min(self.batch.due())
     }
 
     pub(super) fn push(&mut self, origin: CommandOrigin, command: Bytes) {
@@ -102,6 +106,7 @@ impl Commands {
         self.stream = self.stream.wrapping_add(1);
         self.carried = 0;
         self.sent = 0;
+        self.batch = Batch::new();
         self.resend_at = Time::NEVER;
     }
 
@@ -176,7 +181,14 @@ impl Commands {
     }
 
     fn forward(&mut self, leader: NodeId, replica: &mut Replica) {
-        while self.sent < self.queue.len() {
+        let load = Load {
+            waiting: (self.queue.len() - self.sent) as u64,
+            under_way: self.sent as u64,
+        };
+        let leaves = self
+            .batch
+            .leaves(load, replica.config.batch_wait, replica.now);
+        while leaves && self.sent < self.queue.len() {
             let at = self.carried;
             let mut commands = Vec::new();
             let mut bytes = 0;

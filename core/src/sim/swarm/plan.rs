@@ -193,6 +193,10 @@ pub fn plan(seed: u64, options: &Options) -> (SimConfig, String) {
     // Of its own, so that all else in the run stays as it was drawn.
     config.node.gives_way = Rng::stream(seed, 10).chance(500);
     config.node.spares_messages = Rng::stream(seed, 12).chance(500);
+    if Rng::stream(seed, 13).chance(300) {
+        // Simulated disks and links are slower than those of servers.
+        config.node.batch_wait = Span::from_ms(20);
+    }
     let is_restored = Rng::stream(seed, 11).chance(200);
     if is_restored {
         config.begins_after = Index(RESTORED);

@@ -67,6 +67,8 @@ struct ConfigV1 {
     gives_way: bool,
     #[serde(skip)]
     spares_messages: bool,
+    #[serde(skip)]
+    batch_wait: Span,
     heartbeat: Span,
     disk_stall_limit: Span,
     leaderless_limit: Span,
