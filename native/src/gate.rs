@@ -72,7 +72,8 @@ impl Gate {
                 _ => Ok((Stream::Plain(stream), Proof::default())),
             }
         };
-        let entered = timeout(HANDSHAKE_LIMIT, enter).await;
+        // In a box, or the task of each connection would keep kilobytes of room for a handshake.
+        let entered = timeout(HANDSHAKE_LIMIT, Box::pin(enter)).await;
         match entered.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into())) {
             Ok(entered) => Some(entered),
             // Monitoring looks whether the port is open.

@@ -178,6 +178,8 @@ fn otterkeeper(data: PathBuf, at: usize, members: &[Ports]) -> Command {
     command
         .args(["serve", "--id", &(at + 1).to_string(), "--data"])
         .arg(data)
+        // All clients have one address.
+        .args(["--connections-per-address", "20000"])
         .args(["--listen", &format!("127.0.0.1:{}", members[at].peer)])
         .args(["--zk-listen", &format!("127.0.0.1:{}", members[at].client)]);
     for (at, member) in members.iter().enumerate() {
