@@ -58,7 +58,7 @@ pub struct Config {
     #[serde(skip)]
     pub spares_messages: bool,
     /// Longest time for which commands wait for those of other clients, to share their messages and syncs
-    /// (docs/design-rules.md#batches). Servers have [`BATCH_WAIT`]; in simulated clusters each command leaves at once.
+    /// (docs/design-rules.md#batches). Servers have [`BATCH_WAIT`]; with zero, each command leaves at once.
     /// Traces carry it beside the settings.
     #[serde(skip)]
     pub batch_wait: Span,

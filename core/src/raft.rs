@@ -415,8 +415,8 @@ impl Raft {
         }
     }
 
-    /// Adds an entry to the log of a leader. A `flush` sends it with its batch: the next one, unless
-    /// `Config::batch_wait` is set.
+    /// Adds an entry to the log of a leader. The next `flush` sends it, unless it waits for its batch
+    /// (`Config::batch_wait`).
     ///
     /// # Errors
     /// Why the leader does not take the entry, or that this node does not lead.

@@ -95,7 +95,7 @@ impl Batch {
         true
     }
 
-    /// Until when waiting pays. Clients that write again at times further apart than one and a half batches take are
+    /// Until when waiting pays: for one and a half times as long as the last batch took. Clients that need longer are
     /// faster in several batches.
     fn patience(&self, since: Time) -> Time {
         match self.last.done {
