@@ -136,6 +136,8 @@ pub(crate) fn build() -> Result<PathBuf> {
         Step::new("optimise the page", program)
             // A function that is written out at its only call is no longer like its copies, which pack well.
             .args(&["--no-inline=*", "-Oz"])
+            // A second pass finds what the first has made possible.
+            .args(&["-Oz"])
             // Copies of one generic function are alike: beside each other they are within gzip's window of 32 KiB.
             .args(&["--reorder-functions-by-name", "--strip-debug"])
             .args(&BROWSER_FEATURES)
