@@ -129,6 +129,33 @@ fn pings_wait_for_their_turn_and_no_longer() {
     assert_eq!((pong.xid, pong.error, pong.parts.len()), (-2, 0, 3));
 }
 
+/// The sizes lie below, within and above those for which connections share an out-buffer.
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn long_replies_reach_their_own_clients() {
+    const READS: i32 = 8;
+    let cluster = Cluster::start(1);
+    let sizes = [(1, 10), (2, 3_000), (3, 20_000), (4, 300_000)];
+    let mut readers = sizes.map(|(byte, size)| {
+        let mut client = Client::new(&cluster.member(0).zk);
+        let (path, data) = (format!("/{size}"), vec![byte; size]);
+        client.done(op::CREATE, &create(&path, Some(&data), OPEN, 0));
+        (client, quietly(&path), Value::Bytes(Some(data)))
+    });
+    for _ in 0..2 * sizes.len() {
+        for (client, read, _) in &mut readers {
+            (0..READS).for_each(|xid| client.send(xid, op::GET_DATA, read));
+        }
+        for (client, _, data) in readers.iter_mut().rev() {
+            for xid in 0..READS {
+                let answer = client.answer(op::GET_DATA);
+                assert!(answer.xid == xid && value(&answer, "data") == *data);
+            }
+        }
+        readers.rotate_left(1);
+    }
+}
+
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn section_10_multis_of_every_kind() {

@@ -52,6 +52,8 @@ struct Server {
     request_bytes: usize,
     started: Instant,
     scratch: conn::Scratch,
+    /// An empty out-buffer for long replies, or that of the connection which has borrowed it.
+    lent: RefCell<Vec<u8>>,
     latency: Latency,
     connections: RefCell<BTreeMap<ConnId, Peer>>,
     /// Packets received from and sent to closed connections.
@@ -134,6 +136,7 @@ impl Monitor {
             request_bytes: request_bytes as usize,
             started: Instant::now(),
             scratch: RefCell::new(BytesMut::new()),
+            lent: RefCell::default(),
             latency: Latency::default(),
             connections: RefCell::new(BTreeMap::new()),
             past: Cell::new((0, 0)),

@@ -39,8 +39,10 @@ pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
 const CLOSING_LIMIT: Duration = Duration::from_secs(2);
 /// Bytes that one read can bring. One buffer of this size serves all connections.
 const READ_BYTES: usize = 64 << 10;
-/// An out-buffer that grew beyond this is freed once it is empty.
+/// An out-buffer that grew beyond this leaves its connection once it is empty.
 const KEPT_BYTES: usize = 16 << 10;
+/// The server keeps one such buffer of at most this size, and lends it to the connection that reads next.
+const LENT_BYTES: usize = 256 << 10;
 
 /// The buffer that a server's connections read into, one at a time.
 pub(super) type Scratch = RefCell<BytesMut>;
@@ -231,7 +233,13 @@ impl Connection {
         out.taken = 0;
         out.bytes.clear();
         if KEPT_BYTES < out.bytes.capacity() {
-            out.bytes = Vec::new();
+            let large = core::mem::take(&mut out.bytes);
+            if large.capacity() <= LENT_BYTES {
+                let own = self.server.lent.replace(large);
+                if own.capacity() <= KEPT_BYTES {
+                    out.bytes = own;
+                }
+            }
         }
         match out.phase {
             Phase::Closing => Err(End::Done),
@@ -277,6 +285,7 @@ impl Connection {
             }
             let read = self.fill(cx, &mut scratch)?;
             if read.is_ready() {
+                self.borrow_buffer();
                 self.understand(&mut scratch)?;
                 self.rest = BytesMut::from(scratch.as_ref());
             }
@@ -294,6 +303,15 @@ impl Connection {
             self.rest = rest;
         }
         read
+    }
+
+    /// Exchanges an empty out-buffer for the server's large one until the next write, so that long replies need no new
+    /// memory.
+    fn borrow_buffer(&self) {
+        let (mut out, mut lent) = (self.out.borrow_mut(), self.server.lent.borrow_mut());
+        if out.bytes.is_empty() && KEPT_BYTES < lent.capacity() {
+            core::mem::swap(&mut out.bytes, &mut lent);
+        }
     }
 
     fn fill(&mut self, cx: &mut Context<'_>, buffer: &mut BytesMut) -> Result<Poll<()>, End> {
