@@ -246,21 +246,30 @@ fn set_up(args: &Args, servers: &[SocketAddr], value: &[u8]) -> anyhow::Result<(
     }
     let refused = |path: &str, code: i32| match code {
         0 | NODE_EXISTS => Ok(()),
-        _ => bail!("the server refused to create {path}: error {code}"),
+        _ => bail!("the server refused to write {path}: error {code}"),
     };
     let mut link = open(servers[0], &args.servers[0])?;
     refused(
         &args.root,
         link.call(&Template::create(&args.root, b""), 0, 0)?,
     )?;
-    let mut answered = 0;
-    for key in 0..args.keys {
-        link.queue(&Template::create(&wire::key(&args.root, key), value), 0, 0);
-        if SETUP_WINDOW <= key + 1 - answered || key + 1 == args.keys {
-            while answered <= key {
-                refused(&wire::key(&args.root, answered), link.answer()?)?;
-                answered += 1;
+    let write = Template::set_data(&args.root, value);
+    for first in (0..args.keys).step_by(SETUP_WINDOW as usize) {
+        let keys = first..args.keys.min(first + SETUP_WINDOW);
+        for key in keys.clone() {
+            link.queue(&Template::create(&wire::key(&args.root, key), value), 0, 0);
+        }
+        // An earlier run may have left values of another size.
+        let mut earlier = Vec::new();
+        for key in keys {
+            match link.answer()? {
+                NODE_EXISTS if 0 < args.reads => earlier.push(key),
+                code => refused(&wire::key(&args.root, key), code)?,
             }
+        }
+        earlier.iter().for_each(|&key| link.queue(&write, key, 0));
+        for key in earlier {
+            refused(&wire::key(&args.root, key), link.answer()?)?;
         }
     }
     link.close();

@@ -351,6 +351,27 @@ fn a_measurement_says_what_it_leaves() {
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
+fn a_measurement_reads_values_of_its_own_size() {
+    let line = Line::new();
+    for bytes in [10, 300] {
+        let output = Command::new(binary())
+            .args(["bench", "--zk", line.zk(), "--keys=3", "--reads=100"])
+            .args(["--seconds=0.05", "--warm-up=0"])
+            .arg(format!("--value-bytes={bytes}"))
+            .output()
+            .expect("it starts");
+        assert!(output.status.success(), "{output:?}");
+        let names = line.run(&["ls", "/bench"]);
+        assert_eq!(names.lines().count(), 3, "{names}");
+        for name in names.lines() {
+            let stat = line.run(&["stat", &format!("/bench/{name}")]);
+            assert!(stat.contains(&format!("dataLength = {bytes}\n")), "{stat}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
 fn a_cluster_to_try_says_how_to_reach_it() {
     let ports = otterkeeper_tests::process::free_ports(2);
     let address = |port: u16| format!("127.0.0.1:{port}");

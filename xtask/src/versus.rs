@@ -43,6 +43,9 @@ pub(crate) struct Args {
     /// Size of each value in bytes
     #[arg(long, default_value_t = 100)]
     value_bytes: u32,
+    /// Connects all clients to the leader, as those of the floor are; else they are spread, the first to a follower
+    #[arg(long)]
+    at_leader: bool,
     /// Adds cells with 90 reads in 100 requests
     #[arg(long)]
     mix: bool,
@@ -89,7 +92,7 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
             ExitCode::FAILURE
         });
     }
-    let has_etcd = args.only.is_none() && install::has("etcd");
+    let has_etcd = args.only.is_none() && !args.at_leader && install::has("etcd");
     if has_etcd {
         etcd::build()?;
     }
@@ -243,7 +246,8 @@ impl Cell {
     }
 
     fn measure(&self, ensemble: &Ensemble, args: &Args) -> Result<Value> {
-        let (servers, pids) = (ensemble.servers(), ensemble.pids());
+        let servers = placed(ensemble.addresses(), ensemble.leader()?, args.at_leader);
+        let pids = ensemble.pids();
         let mut target = vec!["--zk", &servers];
         target.extend(pids.iter().flat_map(|pid| ["--server-pid", pid]));
         let report = run_bench(&self.load(args, &target))?;
@@ -280,6 +284,16 @@ impl Cell {
         };
         self.median(kind, |report| number(&report[what], percentile))
     }
+}
+
+/// The servers of a load, which its clients take in turn. The role of a single client's server decides about its speed, so
+/// it is not left to the election.
+fn placed(mut addresses: Vec<String>, leader: usize, at_leader: bool) -> String {
+    if at_leader {
+        return addresses.swap_remove(leader);
+    }
+    addresses.rotate_left(leader + 1);
+    addresses.join(",")
 }
 
 /// Starts a fresh ensemble and warms it up.
@@ -416,7 +430,7 @@ fn table(cells: &[Cell]) -> Table {
     ]);
     for cell in cells {
         let [zk, otter] = Kind::ALL;
-        table.add_row([
+        let row = [
             cell.name(),
             format!("{:.0}", cell.rate(zk)),
             format!("{:.0}", cell.rate(otter)),
@@ -430,7 +444,9 @@ fn table(cells: &[Cell]) -> Table {
             format!("{:.2}", cell.cpu(zk)),
             format!("{:.2}", cell.cpu(otter)),
             format!("{:.3}", cell.cpu(otter) / cell.cpu(zk)),
-        ]);
+        ];
+        // A server that did not run has no figures.
+        table.add_row(row.map(|figure| figure.replace("NaN", "-")));
     }
     for column in table.column_iter_mut().skip(1) {
         column.set_cell_alignment(CellAlignment::Right);
@@ -531,6 +547,14 @@ fn median(mut figures: Vec<f64>) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_first_client_has_the_same_role_whichever_member_leads() {
+        let addresses = || ["a", "b", "c"].map(String::from).to_vec();
+        let spread = [0, 1, 2].map(|leader| placed(addresses(), leader, false));
+        assert_eq!(spread, ["b,c,a", "c,a,b", "a,b,c"]);
+        assert_eq!(placed(addresses(), 1, true), "b");
+    }
 
     #[test]
     fn the_median_of_odd_even_and_none() {
