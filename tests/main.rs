@@ -34,6 +34,7 @@ mod recipe;
 mod recover;
 mod released;
 mod replay;
+mod reserve;
 mod rolling;
 mod script;
 mod secure;

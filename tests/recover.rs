@@ -21,7 +21,8 @@ fn one_directory_makes_a_new_cluster() {
         "/precious",
         "data",
     ]);
-    cluster.kill(0);
+    // The write may have been committed without the disk of this member, which has it after an orderly stop.
+    cluster.stop(0);
     cluster.kill(1);
     cluster.wipe(1, true);
 
@@ -63,6 +64,38 @@ fn one_directory_makes_a_new_cluster() {
     sleep(Duration::from_secs(2));
     assert_ne!(word(&cluster.member(2).zk, "isro"), "rw");
     does(&["set", "--server", &first, "/precious", "more"]);
+}
+
+/// Of four followers, two are in reserve and postpone their writes.
+#[tokio::test]
+#[ignore = "needs a built server: cargo xtask test"]
+async fn a_member_that_stops_in_order_keeps_what_it_has_shown() {
+    const MEMBERS: usize = 5;
+    const WRITES: usize = 100;
+    let mut cluster = Cluster::start_with(MEMBERS, &["--reserve-wait-ms=50"]);
+    for number in 0..MEMBERS {
+        let address = cluster.member(number).http.clone();
+        let client = Client::connect(ConnectOptions::new([&address]).session_timeout(PATIENCE));
+        let client = client.await.expect("it serves");
+        for count in 1..=WRITES {
+            let set = client.set("/", format!("{number}: {count}"), None).await;
+            set.expect("it serves");
+        }
+        client.close().await;
+        cluster.stop(number);
+        let (id, data) = ((number + 1).to_string(), cluster.data(number));
+        let data = data.display().to_string();
+        let put_back = cluster.copy(number);
+        does(&["recover", "--force", "--id", &id, "--data", &data]);
+        cluster.run(number);
+        cluster.wait(number);
+        let (kept, _) = does(&["get", "--server", &address, "/"]);
+        assert_eq!(kept, format!("{number}: {WRITES}\n"));
+        cluster.kill(number);
+        put_back();
+        cluster.run(number);
+        cluster.wait(number);
+    }
 }
 
 /// A client's session outlives the cluster: it goes on with the one that was restored.

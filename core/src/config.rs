@@ -34,6 +34,12 @@ pub const KEPT_ANSWER_BYTES: u64 = 64 << 10;
 /// The default of [`Config::batch_wait`] on a server.
 pub const BATCH_WAIT: Span = Span::from_ms(2);
 
+/// The default of [`Config::reserve_wait`] on a server.
+pub const RESERVE_WAIT: Span = Span::from_ms(10);
+
+/// The value of [`Config::apply_later_from`] on a server. Fewer entries take less time than another step.
+pub const APPLY_LATER_FROM: u32 = 32;
+
 /// A node's settings. `Config::new` gives the defaults.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Config {
@@ -62,6 +68,16 @@ pub struct Config {
     /// Traces carry it beside the settings.
     #[serde(skip)]
     pub batch_wait: Span,
+    /// Longest time for which a follower in reserve postpones a write, and for which a commit goes without such followers
+    /// (docs/design-rules.md#reserve). Servers have [`RESERVE_WAIT`]. With zero, a leader keeps no reserve, and a node
+    /// applies only what is on its own disk. Traces carry it beside the settings.
+    #[serde(skip)]
+    pub reserve_wait: Span,
+    /// From this many committed entries on, a step leaves them to the next one, which is due at once. Peers and the disk
+    /// then get their work first, and do it while this node applies. Servers have [`APPLY_LATER_FROM`]; 0 turns it off.
+    /// Traces carry it beside the settings.
+    #[serde(skip)]
+    pub apply_later_from: u32,
     /// Time between two heartbeats of a leader.
     pub heartbeat: Span,
     /// Age of the oldest unreported write at which a leader gives up its leadership, because its disk hangs.
@@ -201,6 +217,8 @@ impl Config {
             gives_way: false,
             spares_messages: false,
             batch_wait: Span(0),
+            reserve_wait: Span(0),
+            apply_later_from: 0,
             heartbeat: Span::from_ms(50),
             disk_stall_limit: Span::from_ms(800),
             leaderless_limit: Span::from_ms(800),

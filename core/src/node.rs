@@ -83,6 +83,8 @@ pub struct Node {
     effects: Vec<Effect>,
     changes: Vec<Change>,
     spare_path: String,
+    /// Whether the committed entries wait for the next step (`Config::apply_later_from`).
+    applies_later: bool,
 }
 
 impl Node {
@@ -140,6 +142,7 @@ impl Node {
             effects: Vec::new(),
             changes: Vec::new(),
             spare_path: String::new(),
+            applies_later: false,
             replica: Replica {
                 now,
                 raft,
@@ -179,6 +182,7 @@ impl Node {
         }
         self.replica.raft.tick(self.replica.now, &mut effects);
         self.carry_out(&mut effects);
+        self.applies_later = !self.applies_later && self.replica.has_much_to_apply();
         self.apply_committed();
         self.lead();
         self.members.step(&mut self.replica, &mut effects);
@@ -201,6 +205,9 @@ impl Node {
         let replica = &self.replica;
         if replica.halted {
             return Time::NEVER;
+        }
+        if self.applies_later {
+            return replica.now;
         }
         // A leader without peers has no heartbeats to send. Without this timer it could not notice that it stood still.
         let watchdog = match replica.leads.is_some() && 0 < replica.machine.session_count() {
@@ -423,12 +430,15 @@ impl Node {
         }
     }
 
-    /// Applies the entries that are committed and durable, one after the other. The events of an entry go out before the
+    /// Applies the entries up to `Raft::applicable`, one after the other. The events of an entry go out before the
     /// reply to its client, so that no client sees new data before the event of its watch.
     fn apply_committed(&mut self) {
+        if self.applies_later {
+            return;
+        }
         let mut in_a_row = 0;
         let mut entries = SharedEntries::default();
-        while self.replica.applied.index < self.replica.raft.ready() && !self.replica.halted {
+        while self.replica.applied.index < self.replica.raft.applicable() && !self.replica.halted {
             let index = self.replica.applied.index.next();
             if entries.get(index).is_none() {
                 entries = self.replica.raft.shared_entries(index);

@@ -5,6 +5,7 @@
 //!
 //! - `election`: pre-votes, votes and election timeouts; `transfer`: leadership transfers
 //! - `replication`: what a leader sends and commits; `follower`: what a follower stores and answers
+//! - `reserve`: followers that a busy leader needs for no quorum; `timing`: for how long that pays
 //! - `membership`: which configuration is in force; `quorum`: what a majority is
 //! - `read` and `lease`: linearizable reads; `snapshot`: snapshots in place of entries
 //! - `disk`: which facts are durable, and the messages that wait for them; `log`: the entries in memory
@@ -31,9 +32,11 @@ mod progress;
 mod quorum;
 mod read;
 mod replication;
+mod reserve;
 mod snapshot;
 #[cfg(test)]
 mod tests;
+mod timing;
 mod transfer;
 
 use alloc::format;
@@ -171,6 +174,8 @@ pub struct Raft {
     membership: Membership,
     log: Log,
     disk: Disk,
+    /// When a postponed write is handed to the disk.
+    write_due: Time,
     /// The snapshot in force. It is durable, and a leader offers it to peers.
     snapshot: Option<SnapshotMeta>,
     /// A received snapshot whose write is in flight. Until the write is reported, appends are ignored.
@@ -278,6 +283,7 @@ impl Raft {
             },
             membership,
             disk: Disk::new(log.last().index, commit, cut),
+            write_due: Time::NEVER,
             log,
             snapshot,
             installing: None,
@@ -518,6 +524,7 @@ impl Raft {
         self.finish_joint_phase(out);
         self.send_read_index(out);
         self.release_batch();
+        self.review_reserve();
         self.replicate(out);
         self.answer_reads(out);
         self.transfer_leadership(out);
@@ -545,10 +552,13 @@ impl Raft {
                 let due = leadership.heartbeat_due().min(self.quorum_due()).min(stall);
                 due.min(leadership.commit_due(self.commit, &self.config))
                     .min(leadership.batch.due())
+                    .min(leadership.timing.due(self.config.reserve_wait))
             }
             _ => self.timer.due,
         };
-        own.min(self.transfer_due()).min(self.read_index_due())
+        own.min(self.transfer_due())
+            .min(self.read_index_due())
+            .min(self.write_due)
     }
 
     /// Sends a message as soon as the facts in it are durable.
@@ -592,7 +602,7 @@ impl Raft {
             Some(_) => handed,
             None => self.released(),
         };
-        if !self.disk.has_work(last) {
+        if self.postpones_write(last) || !self.disk.has_work(last) {
             return;
         }
         let entries = self.log.entries(handed.next(), last, u64::MAX);

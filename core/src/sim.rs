@@ -149,7 +149,7 @@ impl Sim {
             nemesis: config
                 .faults
                 .map(|faults| Nemesis::new(faults, now, Rng::stream(seed, stream::FAULTS))),
-            checker: Checker::new(config.nodes, config.begins_after),
+            checker: Checker::new(&config),
             clocks: Clocks::new(now),
             conns: 0,
             disk_rng: Rng::stream(seed, stream::DISK),

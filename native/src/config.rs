@@ -88,6 +88,7 @@ impl Settings {
             node: Config {
                 gives_way: true,
                 spares_messages: true,
+                apply_later_from: otterkeeper_core::config::APPLY_LATER_FROM,
                 ..Config::new(NodeId(0), Vec::new())
             },
             data: PathBuf::new(),
@@ -407,6 +408,8 @@ mod tests {
             gives_way: true,
             spares_messages: true,
             batch_wait: otterkeeper_core::config::BATCH_WAIT,
+            reserve_wait: otterkeeper_core::config::RESERVE_WAIT,
+            apply_later_from: otterkeeper_core::config::APPLY_LATER_FROM,
             watches_per_connection: 1_000_000,
             ephemerals_per_session: 100_000,
             // The flight recorder keeps them.

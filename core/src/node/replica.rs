@@ -69,6 +69,15 @@ impl Replica {
         self.leads.is_some() && self.raft.serving()
     }
 
+    /// Whether `Config::apply_later_from` entries can be applied. The first of a term never waits, because the duties of a
+    /// leader need the state up to there.
+    pub(super) fn has_much_to_apply(&self) -> bool {
+        let much = u64::from(self.config.apply_later_from);
+        0 < much
+            && self.applied.term == self.raft.term()
+            && self.applied.index.0 + much <= self.raft.applicable().0
+    }
+
     /// The moment of the entry at `index`, which is being applied.
     pub(super) const fn moment(&self, index: Index) -> Moment {
         Moment {

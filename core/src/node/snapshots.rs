@@ -68,6 +68,13 @@ struct Taking {
     id: SaveId,
 }
 
+impl Taking {
+    /// Whether a part can be saved. The first waits until the log on disk reaches the snapshot, as a start expects.
+    fn has_next_part(&self, replica: &Replica) -> bool {
+        self.cursor.is_some() && self.frozen.meta.last.index <= replica.raft.ready()
+    }
+}
+
 /// A leader's snapshot that is being pulled and saved.
 #[derive(Clone)]
 struct Receiving {
@@ -130,7 +137,7 @@ impl Snapshots {
         }
         let is_freeing = !self.retired.is_empty() || replica.raft.is_freeing();
         match &self.taking {
-            Some(taking) if taking.cursor.is_some() && self.has_room() => replica.now,
+            Some(taking) if taking.has_next_part(replica) && self.has_room() => replica.now,
             _ if is_freeing && replica.config.lean => replica.now + DROP_EVERY,
             _ => Time::NEVER,
         }
@@ -172,7 +179,7 @@ impl Snapshots {
         if !self.has_room() {
             return;
         }
-        let Some(taking) = &mut self.taking else {
+        let Some(taking) = self.taking.as_mut().filter(|it| it.has_next_part(replica)) else {
             return;
         };
         let Some(cursor) = taking.cursor.take() else {

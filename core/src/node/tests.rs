@@ -1,6 +1,8 @@
 //! A cluster of one member with a perfect disk, for tests of what clients see: every reply and event, and the end of
 //! each connection, in the order in which they go out.
 
+mod applying;
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;

@@ -244,7 +244,7 @@ impl<'a> View<'a> {
         self.node.replica.raft.uncommitted_bytes()
     }
 
-    /// Encoded bytes of the committed entries that are not applied yet, because the disk is behind.
+    /// Encoded bytes of the committed entries that are not durable here, because the disk is behind.
     #[must_use]
     pub fn unapplied_bytes(&self) -> u64 {
         self.node.replica.raft.unapplied_bytes()

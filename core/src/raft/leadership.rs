@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use super::progress::Progress;
 use super::read::WaitingRead;
+use super::timing::Timing;
 use super::view::PeerView;
 use crate::base::batch::Batch;
 use crate::base::id::{Index, NodeId};
@@ -23,6 +24,7 @@ pub(super) struct Leadership {
     /// The last entry that may go to the disk and to peers. Those behind it wait for their batch.
     pub(super) released: Index,
     pub(super) batch: Batch,
+    pub(super) timing: Timing,
     /// The other members, and removed members that may not know of their removal. In ascending order.
     pub(super) peers: Vec<Progress>,
     /// When the next heartbeat is due.
@@ -44,6 +46,7 @@ impl Leadership {
             noop_index,
             released: noop_index,
             batch: Batch::new(),
+            timing: Timing::default(),
             peers: Vec::new(),
             heartbeat_due: now,
             sent_timeout_now: false,

@@ -237,8 +237,8 @@ impl Raft {
         }
     }
 
-    /// How far the state machine may apply: entries that are committed, and durable here. What is applied
-    /// then survives a restart.
+    /// The last entry that is committed, and durable here. A snapshot on disk reaches no further, nor does the state
+    /// machine without `Config::reserve_wait`.
     #[must_use]
     pub fn ready(&self) -> Index {
         if self.config.has(Bug::AppliesUnsynced) {

@@ -36,6 +36,10 @@ pub(super) struct Progress {
     /// When entries were sent last, and how long after those before.
     sent_at: Time,
     pace: Span,
+    /// Whether the peer gets only committed entries, because others are faster.
+    pub(super) is_in_reserve: bool,
+    /// How many timed entries the peer had at their commit, since the last race began.
+    pub(super) wins: u64,
     /// The highest heartbeat round that the peer has answered.
     pub(super) round: u64,
     /// When the latest round was sent that the peer has answered.
@@ -83,7 +87,7 @@ pub(super) struct Window {
 
 impl Window {
     /// How many bytes the next append may have; `None` if the window is full.
-    pub(super) fn room(&self, messages: u32, bytes: u64) -> Option<u64> {
+    fn room(&self, messages: u32, bytes: u64) -> Option<u64> {
         let has_room = self.appends.len() < messages as usize && self.bytes < bytes;
         has_room.then(|| bytes - self.bytes)
     }
@@ -119,6 +123,8 @@ impl Progress {
             awaited: (Index(0), Index(0)),
             sent_at: now,
             pace: Span(u64::MAX),
+            is_in_reserve: false,
+            wins: 0,
             round: 0,
             answered: now,
             promised: Time(0),
@@ -137,6 +143,16 @@ impl Progress {
         *last = index.max(*last);
     }
 
+    /// How many bytes the next append of a stream may have; `None` if the peer must answer first.
+    pub(super) fn room(&self, config: &Config) -> Option<u64> {
+        match &self.stream {
+            Stream::Replicate(window) => {
+                window.room(config.inflight_messages, config.inflight_bytes)
+            }
+            Stream::Probe { .. } | Stream::Snapshot { .. } => None,
+        }
+    }
+
     /// Notes that entries are sent.
     pub(super) fn sends_entries(&mut self, now: Time) {
         self.pace = now.since(self.sent_at);
@@ -145,14 +161,19 @@ impl Progress {
 
     /// When the peer is told that its entries up to `commit` are committed, without new entries. With
     /// `Config::spares_messages` this waits while entries follow each other closely, because the next ones say it too.
+    /// A peer in reserve gets the committed entries themselves at that time.
     pub(super) fn commit_due(&self, commit: Index, config: &Config) -> Time {
-        let known = commit.min(self.next.prev());
+        let known = match self.is_in_reserve && self.room(config).is_some() {
+            true => commit,
+            false => commit.min(self.next.prev()),
+        };
         if !matches!(self.stream, Stream::Replicate(_)) || known <= self.sent_commit {
             return Time::NEVER;
         }
         let (first, last) = self.awaited;
         let is_awaited = self.sent_commit < last && first <= known;
-        match config.spares_messages && !is_awaited && self.pace <= COMMIT_DELAY {
+        let is_busy = self.is_in_reserve || self.pace <= COMMIT_DELAY;
+        match config.spares_messages && !is_awaited && is_busy {
             true => self.sent_at + COMMIT_DELAY,
             false => Time(0),
         }

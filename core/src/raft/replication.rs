@@ -196,23 +196,21 @@ impl Raft {
     /// The next append for this peer, which counts as sent. `None` if nothing is due, or if the peer must
     /// answer first.
     fn next_append(&self, peer: &mut Progress) -> Option<Message> {
-        let (commit, last) = (self.commit, self.released());
-        let prev = peer.next.prev();
+        let (commit, prev) = (self.commit, peer.next.prev());
+        let is_commit_due = peer.commit_due(commit, &self.config) <= self.now;
+        let last = match peer.stream {
+            Stream::Replicate(_) if peer.is_in_reserve && is_commit_due => commit,
+            Stream::Replicate(_) if peer.is_in_reserve => return None,
+            _ => self.released(),
+        };
         let known = commit.min(prev);
         let limit_bytes = self.config.append_bytes;
-        let room = match &peer.stream {
-            Stream::Replicate(window) if prev < last => {
-                window.room(self.config.inflight_messages, self.config.inflight_bytes)
-            }
-            _ => None,
-        };
+        let room = peer.room(&self.config).filter(|_| prev < last);
         let (prev, upto, limit_bytes) = match (&peer.stream, room) {
             (Stream::Probe { sent: None }, _) if peer.matched < last => (prev, last, limit_bytes),
             (Stream::Replicate(_), Some(room)) => (prev, last, limit_bytes.min(room)),
             // Without entries to send, a new commit index travels alone.
-            (Stream::Replicate(_), None) if peer.commit_due(commit, &self.config) <= self.now => {
-                (known, known, limit_bytes)
-            }
+            (Stream::Replicate(_), None) if is_commit_due => (known, known, limit_bytes),
             _ => return None,
         };
         let entries = self.entries_after(prev, upto, limit_bytes);

@@ -27,6 +27,7 @@ mod paper;
 #[cfg(feature = "planted")]
 mod planted;
 mod read;
+mod reserve;
 mod rules;
 mod safety;
 mod transfer;

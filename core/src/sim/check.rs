@@ -121,14 +121,17 @@ pub(super) struct Checker {
     joined: Joined,
     /// The cluster began behind this entry.
     begins_after: Index,
+    /// Whether members may apply committed entries that are not on their own disks (`Config::reserve_wait`).
+    has_reserve: bool,
     /// Committed configurations by index, from `begins_after` on.
     configurations: BTreeMap<Index, Configuration>,
     found: Found,
 }
 
 impl Checker {
-    /// A checker for a cluster that begins behind this entry.
-    pub(super) fn new(members: u8, begins_after: Index) -> Self {
+    /// A checker for a new cluster.
+    pub(super) fn new(config: &super::SimConfig) -> Self {
+        let (members, begins_after) = (config.nodes, config.begins_after);
         let mut committed = CowVec::new(begins_after.0);
         committed.push(Committed {
             term: Term(0),
@@ -156,6 +159,7 @@ impl Checker {
             digests: CowVec::new(begins_after.0),
             joined: Joined::new(),
             begins_after,
+            has_reserve: config.node.reserve_wait != Span(0),
             configurations: BTreeMap::new(),
             found: Vec::new(),
         }

@@ -42,6 +42,8 @@ struct Later {
     gives_way: bool,
     spares_messages: bool,
     batch_wait: Span,
+    reserve_wait: Span,
+    apply_later_from: u32,
     requests_per_second: u32,
     watches_per_connection: u32,
     ephemerals_per_session: u32,
@@ -53,6 +55,8 @@ impl Later {
             gives_way: config.gives_way,
             spares_messages: config.spares_messages,
             batch_wait: config.batch_wait,
+            reserve_wait: config.reserve_wait,
+            apply_later_from: config.apply_later_from,
             requests_per_second: config.requests_per_second,
             watches_per_connection: config.watches_per_connection,
             ephemerals_per_session: config.ephemerals_per_session,
@@ -63,6 +67,8 @@ impl Later {
         config.gives_way = self.gives_way;
         config.spares_messages = self.spares_messages;
         config.batch_wait = self.batch_wait;
+        config.reserve_wait = self.reserve_wait;
+        config.apply_later_from = self.apply_later_from;
         config.requests_per_second = self.requests_per_second;
         config.watches_per_connection = self.watches_per_connection;
         config.ephemerals_per_session = self.ephemerals_per_session;
@@ -143,6 +149,8 @@ mod tests {
         let mut config = Config::new(NodeId(1), vec![NodeId(1)]);
         config.gives_way = true;
         config.batch_wait = Span(9);
+        config.reserve_wait = Span(11);
+        config.apply_later_from = 12;
         config.watches_per_connection = 7;
         let boot = Step::Boot {
             config: Box::new(config),

@@ -485,6 +485,19 @@ pub const SETTINGS: &[Setting] = &[
         }),
     },
     Setting {
+        name: "reserve-wait-ms",
+        placeholder: "MS",
+        default: Preset::Is("10"),
+        purpose: "Longest time in milliseconds for which a follower postpones the sync of writes \
+                  that a majority has on disk already. With 0, each member syncs a write at \
+                  once, and before its clients see it.",
+        caution: "If it is shorter than a write takes, it saves no syncs; if it is long, the \
+                  copies beyond a majority are that much behind.",
+        value: Value::Number(0..=50, |server, ms| {
+            server.node.reserve_wait = Span::from_ms(ms)
+        }),
+    },
+    Setting {
         name: "lease-reads",
         placeholder: "BOOL",
         default: Preset::Is("false"),

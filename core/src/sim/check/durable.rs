@@ -81,9 +81,11 @@ impl Checker {
         self.found.extend(broken.into_iter().flatten());
     }
 
-    /// A member shows a client the state at this zxid, and its disk holds that state.
+    /// A member shows a client the state at this zxid, and its disk holds that state. With a reserve it is enough that the
+    /// state is committed, which `is_on_majority` has found on the disks of a majority.
     pub(in crate::sim) fn durable_before_shown(&mut self, id: NodeId, zxid: Index, disk: &Disk) {
-        if disk.last() < zxid {
+        let is_on_majority = self.has_reserve && zxid.0 < self.committed.next();
+        if disk.last() < zxid && !is_on_majority {
             let seen = Finding::ShownNotOnDisk {
                 node: id,
                 zxid,

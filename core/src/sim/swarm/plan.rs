@@ -197,6 +197,10 @@ pub fn plan(seed: u64, options: &Options) -> (SimConfig, String) {
         // Simulated disks and links are slower than those of servers.
         config.node.batch_wait = Span::from_ms(20);
     }
+    if Rng::stream(seed, 14).chance(300) {
+        config.node.reserve_wait = Span::from_ms(150);
+        config.node.apply_later_from = 2;
+    }
     let is_restored = Rng::stream(seed, 11).chance(200);
     if is_restored {
         config.begins_after = Index(RESTORED);

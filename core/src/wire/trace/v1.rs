@@ -69,6 +69,10 @@ struct ConfigV1 {
     spares_messages: bool,
     #[serde(skip)]
     batch_wait: Span,
+    #[serde(skip)]
+    reserve_wait: Span,
+    #[serde(skip)]
+    apply_later_from: u32,
     heartbeat: Span,
     disk_stall_limit: Span,
     leaderless_limit: Span,

@@ -6,12 +6,15 @@ use std::io;
 use otterkeeper_core::node::Admin;
 use otterkeeper_core::raft::note::Role;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::driver::NodeHandle;
 
 /// How long another member may take to become the leader.
 const TRANSFER_LIMIT: Duration = Duration::from_secs(3);
+/// How long the disk may take for the entries that are applied, and the time between two looks at it.
+const DISK_LIMIT: Duration = Duration::from_secs(1);
+const DISK_POLL: Duration = Duration::from_millis(2);
 
 /// Ctrl-C and SIGTERM, observed from the beginning on.
 pub(super) struct StopSignals {
@@ -41,7 +44,7 @@ impl StopSignals {
     }
 }
 
-/// Hands over the leadership, and then sends the clients to the other members.
+/// Hands over the leadership, sends the clients to the other members, and lets the disk reach what these clients saw.
 pub(super) async fn leave(hub: &NodeHandle) {
     let leads_others = |view: otterkeeper_core::node::View<'_>| {
         view.role() == Role::Leader && 1 < view.voters().len()
@@ -57,5 +60,14 @@ pub(super) async fn leave(hub: &NodeHandle) {
     let clients = hub.send_clients_away().await;
     if 0 < clients {
         tracing::info!("sent {clients} clients to the other members");
+    }
+    let applied = hub.with_view(|view| view.applied());
+    let synced = async {
+        while hub.with_view(|view| view.durable()) < applied {
+            sleep(DISK_POLL).await;
+        }
+    };
+    if timeout(DISK_LIMIT, synced).await.is_err() {
+        tracing::warn!("the disk is behind: the last writes may be on the other members only");
     }
 }

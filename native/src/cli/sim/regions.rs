@@ -5,7 +5,7 @@
 use comfy_table::{Table, presets};
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;
-use otterkeeper_core::config::BATCH_WAIT;
+use otterkeeper_core::config::{BATCH_WAIT, RESERVE_WAIT};
 use otterkeeper_core::request::{Acl, CreateMode, Op, Request};
 use otterkeeper_core::sim::{CallEnd, ClientId, Intervention, Sim, SimConfig};
 use serde_json::{Value, json};
@@ -185,6 +185,7 @@ impl Cluster {
         config.node.gives_way = true;
         config.node.spares_messages = true;
         config.node.batch_wait = BATCH_WAIT;
+        config.node.reserve_wait = RESERVE_WAIT;
         config.node.election_min = Span::from_ms(timeouts.election_min);
         config.node.election_spread = Span::from_ms(timeouts.election_spread);
         config.node.heartbeat = Span::from_ms(timeouts.heartbeat);
