@@ -273,6 +273,8 @@ fn figures_follow_a_load() {
         (&figures["id"], &figures["every_s"]),
         (&json!(1), &json!(10))
     );
+    // Each member takes its first figures by its own clock.
+    eventually(|| last(&ask(&second, "/api/v1/figures"), "writes").is_some());
     let idle = ask(&first, "/api/v1/figures?member=2");
     assert_eq!(last(&idle, "writes"), Some(0.0), "{idle}");
     assert_eq!(list(&idle, "write_ms").last(), Some(&Value::Null));
