@@ -576,10 +576,11 @@ fn outside_the_checkout(folder: &Path) -> PathBuf {
     }
     text += "\n[patch.crates-io]\n";
     for name in PACKAGES {
-        let archive = format!("package/{name}-0.1.0.crate");
+        let version = env!("CARGO_PKG_VERSION");
+        let archive = format!("package/{name}-{version}.crate");
         // Packages have one date for all their files, by which cargo would take a change for none.
         run("tar", &["-xzmf", &archive], &made);
-        text += &format!("{name} = {{ path = \"../{name}-0.1.0\" }}\n");
+        text += &format!("{name} = {{ path = \"../{name}-{version}\" }}\n");
     }
     fs::write(manifest, text).expect("it can be written");
     // What the packages stand on is there in the versions that the workspace has.

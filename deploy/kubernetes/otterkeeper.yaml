@@ -65,7 +65,7 @@ spec:
         fsGroup: 10001
       containers:
         - name: otterkeeper
-          image: otterkeeper:0.1.0
+          image: otterkeeper:0.1.2
           # The pods are numbered from 0, the members from 1.
           command: ["/bin/sh", "-c", "exec otterkeeper serve --id $((${HOSTNAME##*-} + 1))"]
           env:

@@ -252,7 +252,11 @@ mod tests {
     fn texts_are_zookeepers() {
         check("ruok", "imok");
         check("isro", "rw");
-        let version = "Zookeeper version: 3.9.5-otterkeeper-0.1.0, built on 07/01/2026 00:00 UTC\n";
+        let version = concat!(
+            "Zookeeper version: 3.9.5-otterkeeper-",
+            env!("CARGO_PKG_VERSION"),
+            ", built on 07/01/2026 00:00 UTC\n"
+        );
         let clients = "Clients:\n /127.0.0.1:5000[1](queued=0,recved=5,sent=6)\n\n";
         let rest = "Latency min/avg/max: 0/0.5/13\nReceived: 5\nSent: 6\nConnections: 1\n\
                     Outstanding: 0\nZxid: 0x1f\nMode: follower\nNode count: 4\n";
