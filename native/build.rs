@@ -1,12 +1,14 @@
 //! Builds the page for a server that carries it, unless `cargo xtask web` has done so. `cargo install --git` has no other
 //! moment for it.
 
-use std::env;
 use std::path::Path;
 use std::process::Command;
+use std::{env, fs};
 
 /// The page, seen from this package.
 const PAGE: &str = "../target/www/index.html";
+/// The folder of the page that `cargo xtask play` builds.
+const DRAFT: &str = "../target/draft";
 /// What this build was told and the other one must not be.
 const OWN: [&str; 4] = [
     "CARGO_ENCODED_RUSTFLAGS",
@@ -17,6 +19,12 @@ const OWN: [&str; 4] = [
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
+    // The draft is read at run time, but its folder must exist at compile time.
+    if env::var_os("CARGO_FEATURE_DRAFT").is_some()
+        && let Err(error) = fs::create_dir_all(DRAFT)
+    {
+        println!("cargo::error=cannot create {DRAFT}: {error}");
+    }
     if env::var_os("CARGO_FEATURE_PAGE").is_none() {
         return;
     }

@@ -12,8 +12,11 @@ fn main() -> Result<(), Box<dyn core::error::Error>> {
     println!("cargo::rustc-env=OTTERKEEPER_CORE={name}");
     println!("cargo::rerun-if-changed=../core/src");
     println!("cargo::rerun-if-changed=../Cargo.lock");
-    println!("cargo::rerun-if-changed=../www/i18n");
+    if env::var_os("CARGO_FEATURE_DRAFT").is_some() {
+        return Ok(());
+    }
 
+    println!("cargo::rerun-if-changed=../www/i18n");
     let english = fs::read_to_string("../www/i18n/en.ftl")?;
     let korean = fs::read_to_string("../www/i18n/ko.ftl")?;
     let (keys, [english, korean]) = texts::pack([&english, &korean])?;

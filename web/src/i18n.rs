@@ -1,12 +1,8 @@
-//! The texts of the page. All of them come from `www/i18n/*.ftl`, and both languages are part of the module,
+//! The texts of the page. All of them come from `www/i18n/*.ftl`, and both languages are loaded with the page,
 //! so that switching needs no network.
 
+mod packed;
 mod particle;
-
-/// The keys of all texts in order, a line each. The texts of a language have the same lines (`web/texts.rs`).
-const KEYS: &str = include_str!(concat!(env!("OUT_DIR"), "/keys"));
-const EN: &str = include_str!(concat!(env!("OUT_DIR"), "/en"));
-const KO: &str = include_str!(concat!(env!("OUT_DIR"), "/ko"));
 
 /// A language of the page.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,13 +18,6 @@ impl Lang {
             Self::Ko => "ko",
         }
     }
-
-    const fn texts(self) -> &'static str {
-        match self {
-            Self::En => EN,
-            Self::Ko => KO,
-        }
-    }
 }
 
 /// The texts of one language.
@@ -40,10 +29,15 @@ pub(crate) struct Words {
 
 impl Words {
     pub(crate) fn new(lang: Lang) -> Self {
+        let [keys, english, korean] = packed::texts();
+        let texts = match lang {
+            Lang::En => english,
+            Lang::Ko => korean,
+        };
         Self {
             lang,
-            keys: KEYS.split('\n').collect(),
-            texts: lang.texts().split('\n').collect(),
+            keys: keys.split('\n').collect(),
+            texts: texts.split('\n').collect(),
         }
     }
 
@@ -155,7 +149,7 @@ mod tests {
             bundle.set_use_isolating(false);
             bundle.add_resource(resource).unwrap();
             let words = Words::new(lang);
-            for key in KEYS.lines() {
+            for key in packed::texts()[0].lines() {
                 let text = words.text(key).unwrap();
                 with_number += usize::from(text.contains('|'));
                 let names = text
@@ -204,7 +198,7 @@ mod tests {
             env!("CARGO_MANIFEST_DIR"),
             "/src"
         )));
-        let english: BTreeSet<&str> = KEYS.lines().collect();
+        let english: BTreeSet<&str> = packed::texts()[0].lines().collect();
         // All keys are whole literals in the sources.
         let mut used = BTreeSet::new();
         for literal in sources.split('"').skip(1).step_by(1) {

@@ -8,8 +8,9 @@ use std::process::{Command, ExitCode};
 use anyhow::{Context, Result, ensure};
 
 use crate::files::{copy, files};
-use crate::step::{Step, say};
-use crate::{install, trained, web};
+use crate::screen::say;
+use crate::step::Step;
+use crate::{install, page, trained};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Where a system has the server.
@@ -29,7 +30,7 @@ pub(crate) fn dist() -> Result<ExitCode> {
     if install::can_apt() {
         install::node("to make the page small")?;
     }
-    web::build()?;
+    page::optimised()?;
     let server = trained::build_server()?;
     for package in pack(&server, &folder())? {
         say(&format!("{}", package.display()));

@@ -1,35 +1,11 @@
-//! Files of the page: found, copied, and packed for web servers that send packed files.
+//! Finds, copies and moves the files of a folder.
 
-use core::num::NonZeroU64;
+use core::hash::{Hash, Hasher};
 use std::fs;
-use std::io::Write;
+use std::hash::DefaultHasher;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use brotli::CompressorWriter;
-
-/// Endings of the packed files.
-pub(crate) const GZIP: &str = "gz";
-pub(crate) const BROTLI: &str = "br";
-pub(crate) const PACKINGS: [&str; 2] = [GZIP, BROTLI];
-
-/// Writes one file packed beside itself.
-pub(crate) fn pack_file(path: &Path) -> Result<()> {
-    let bytes = fs::read(path)?;
-    let beside = |suffix: &str| PathBuf::from(format!("{}.{suffix}", path.display()));
-    let mut gzip = Vec::new();
-    // The parts of a module are unlike each other: a deflate block for each of them saves one percent.
-    let options = zopfli::Options {
-        iteration_count: NonZeroU64::new(5).expect("five is not zero"),
-        maximum_block_splits: 100,
-        ..zopfli::Options::default()
-    };
-    zopfli::compress(options, zopfli::Format::Gzip, &*bytes, &mut gzip)?;
-    fs::write(beside(GZIP), gzip)?;
-    let mut brotli = CompressorWriter::new(Vec::new(), bytes.len().max(1), 11, 24);
-    brotli.write_all(&bytes)?;
-    Ok(fs::write(beside(BROTLI), brotli.into_inner())?)
-}
 
 /// Copies all files of a folder into another one.
 pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
@@ -40,6 +16,34 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
         fs::copy(&path, place)?;
     }
     Ok(())
+}
+
+/// Makes `to` hold exactly the files of `from`, and removes `from`. Each file is renamed into place, so a running server
+/// never reads half of one.
+pub(crate) fn replace(from: &Path, to: &Path) -> Result<()> {
+    fs::create_dir_all(to)?;
+    for path in files(to)? {
+        if !from.join(path.strip_prefix(to)?).is_file() {
+            fs::remove_file(path)?;
+        }
+    }
+    for path in files(from)? {
+        let destination = to.join(path.strip_prefix(from)?);
+        fs::create_dir_all(destination.parent().expect("a file has a folder"))?;
+        fs::rename(&path, destination)?;
+    }
+    Ok(fs::remove_dir_all(from)?)
+}
+
+/// A hash of the names, sizes and modification times of files. It changes when one is edited, added or removed.
+pub(crate) fn fingerprint(files: &[PathBuf]) -> String {
+    let mut hasher = DefaultHasher::new();
+    for path in files {
+        let metadata = fs::metadata(path).ok();
+        let state = metadata.map(|file| (file.len(), file.modified().ok()));
+        (path, state).hash(&mut hasher);
+    }
+    format!("{:016x}", hasher.finish())
 }
 
 /// All files below `folder`, in order.

@@ -4,10 +4,12 @@
 use core::time::Duration;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context, Result, bail};
 
-use crate::step::{Step, say};
+use crate::screen::say;
+use crate::step::Step;
 
 /// The version of npm's `binaryen`, which carries `wasm-opt`.
 const BINARYEN: &str = "132.0.0";
@@ -16,8 +18,15 @@ const ESBUILD: &str = "0.28.2";
 /// The version of npm's `playwright-core`, which drives a browser that is already installed: the last one
 /// that runs on Debian 12's Node (18).
 const PLAYWRIGHT: &str = "1.61.0";
-/// The version of npm's `axe-core`, which looks for barriers in the page.
+/// The version of npm's `axe-core`, the accessibility checker.
 const AXE: &str = "4.14.1";
+/// The version of npm's `eslint`. Version 10 does not run on Debian 12's Node.
+const ESLINT: &str = "9.39.1";
+const RUFF: &str = "ruff==0.14.0";
+/// The version of `cargo-nextest` that is installed where there is none.
+const NEXTEST: &str = "0.9.143";
+/// The oldest 0.9.x that understands `.config/nextest.toml` and the flags we pass.
+const OLDEST_NEXTEST: u32 = 120;
 
 /// What the browser is called on various systems.
 const CHROMIUMS: [&str; 5] = [
@@ -65,6 +74,7 @@ pub(crate) fn debian_anew(packages: &[&str], why: &str) -> Result<()> {
     if !can_apt() {
         bail!("{list} needed {why}. Install with:\n  apt-get update\n  apt-get install {list}");
     }
+    let _turn = apt_turn();
     // SAFETY of the machine: apt removes nothing, it only adds the named packages and their dependencies.
     let quiet = |step: Step| step.env("DEBIAN_FRONTEND", "noninteractive");
     quiet(Step::new("apt-get update", "apt-get").args(&["update"])).run()?;
@@ -77,6 +87,12 @@ pub(crate) fn debian_anew(packages: &[&str], why: &str) -> Result<()> {
     .advice(&format!("install {list} by hand, then try again"))
     .run()?;
     Ok(())
+}
+
+/// apt fails if it runs twice at once, so parallel steps take turns.
+fn apt_turn() -> MutexGuard<'static, ()> {
+    static APT: Mutex<()> = Mutex::new(());
+    APT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Whether this process may install Debian packages.
@@ -126,9 +142,57 @@ pub(crate) fn playwright() -> Result<PathBuf> {
     npm("playwright-core", PLAYWRIGHT)
 }
 
-/// Installs the checker for barriers in the page.
+/// Installs the accessibility checker.
 pub(crate) fn axe() -> Result<PathBuf> {
     npm("axe-core", AXE)
+}
+
+/// Installs ESLint, and returns its folder.
+pub(crate) fn eslint() -> Result<PathBuf> {
+    node("to lint JavaScript")?;
+    npm("eslint", ESLINT)
+}
+
+/// Installs Ruff, and returns the Python that has it.
+pub(crate) fn ruff() -> Result<PathBuf> {
+    python("ruff", &[RUFF], "import ruff")
+}
+
+/// The test runner: the machine's own if it is recent enough, or else one that is compiled below `target/`.
+pub(crate) fn nextest() -> Result<PathBuf> {
+    let patch = |version: &str| version.strip_prefix("0.9.")?.parse::<u32>().ok();
+    let is_recent = |program: &PathBuf| {
+        let output = Command::new(program).arg("--version").output();
+        output.is_ok_and(|output| {
+            let text = String::from_utf8_lossy(&output.stdout);
+            text.split_whitespace().nth(1).and_then(patch) >= Some(OLDEST_NEXTEST)
+        })
+    };
+    let folder = crate::target("tools/nextest");
+    let own = folder.join("bin/cargo-nextest");
+    if let Some(program) = find("cargo-nextest")
+        .into_iter()
+        .chain([own.clone()])
+        .find(is_recent)
+    {
+        return Ok(program);
+    }
+    let install = [
+        "install",
+        "cargo-nextest",
+        "--locked",
+        "--debug",
+        "--version",
+        NEXTEST,
+        "--root",
+    ];
+    Step::cargo("install cargo-nextest", &install)
+        .args(&[&folder])
+        .without_env("CARGO_TARGET_DIR")
+        .env("CARGO_PROFILE_DEV_DEBUG", "false")
+        .advice("install a prebuilt cargo-nextest on the PATH")
+        .run()?;
+    Ok(own)
 }
 
 /// Chromium and a font with Korean, installed where they are missing. `OTTERKEEPER_CHROMIUM` names another
@@ -185,18 +249,24 @@ fn installed_version(folder: &Path) -> Option<String> {
     Some(description.get("version")?.as_str()?.to_owned())
 }
 
-/// A Python with kazoo, in an environment below `target/`.
+/// A Python with kazoo.
 pub(crate) fn python_with_kazoo() -> Result<PathBuf> {
-    let folder = crate::target("venv");
+    python(
+        "kazoo",
+        &[KAZOO, PURE_SASL, WEBSOCKETS],
+        "import kazoo, puresasl, websockets",
+    )
+}
+
+/// A Python environment below `target/` with these packages. The script `probe` succeeds if they are installed.
+fn python(name: &str, packages: &[&str], probe: &str) -> Result<PathBuf> {
+    let folder = crate::target("tools").join(name);
     let python = folder.join("bin/python");
-    if imports_kazoo(&python) {
+    if runs(&python, probe) {
         return Ok(python);
     }
     if !has("python3") {
-        debian(
-            &["python3", "python3-venv"],
-            "to drive the servers with a real ZooKeeper client",
-        )?;
+        debian(&["python3", "python3-venv"], &format!("to run {name}"))?;
     }
     let create = |what| {
         Step::new(what, "python3")
@@ -213,17 +283,15 @@ pub(crate) fn python_with_kazoo() -> Result<PathBuf> {
         debian(&["python3-venv"], "to create a Python environment")?;
         create("create a Python environment").run()?;
     }
-    Step::new("install kazoo", &python)
+    Step::new(&format!("install {name}"), &python)
         .args(&[
             "-m",
             "pip",
             "install",
             "--quiet",
             "--disable-pip-version-check",
-            KAZOO,
-            PURE_SASL,
-            WEBSOCKETS,
         ])
+        .args(packages)
         .limit(Duration::from_secs(300))
         .advice("pip must reach its registry")
         .run()?;
@@ -257,6 +325,7 @@ pub(crate) fn debian_file(package: &str, file: &str) -> Result<PathBuf> {
     if !has("apt-get") {
         bail!("{package} is needed for the tests: install it, and let the search path find it");
     }
+    let _turn = apt_turn();
     std::fs::create_dir_all(&folder)?;
     let download = || {
         Step::new(&format!("download {package}"), "apt-get")
@@ -287,9 +356,9 @@ fn debian_has(package: &str) -> bool {
     query.is_ok_and(|output| output.stdout == b"installed")
 }
 
-fn imports_kazoo(python: &Path) -> bool {
+fn runs(python: &Path, script: &str) -> bool {
     let quiet = Command::new(python)
-        .args(["-c", "import kazoo, puresasl, websockets"])
+        .args(["-c", script])
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .status();

@@ -13,37 +13,31 @@ mod dist;
 mod files;
 mod install;
 mod nemesis;
+mod page;
 mod play;
 mod publish;
 mod released;
+mod screen;
+mod server;
 mod step;
+mod test;
+#[path = "../../web/texts.rs"]
+mod texts;
 mod toolchain;
 mod trained;
 mod versus;
 mod web;
-
-mod test;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-use self::test::Extent;
-
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let result = step::listen_for_signals().and_then(|()| match arguments.command {
         Command::Play(options) => play::play(&options),
-        Command::Test {
-            against_zookeeper: true,
-            ..
-        } => Ok(test::against_zookeeper()),
-        Command::Test { quick, long, .. } => test::test(match (quick, long) {
-            (true, _) => Extent::Quick,
-            (_, true) => Extent::Long,
-            _ => Extent::Usual,
-        }),
+        Command::Test(options) => test::test(&options),
         Command::Web { measure, publish } => web::web(measure, publish.as_deref()),
         Command::Dist => dist::dist(),
         Command::Nemesis(args) => nemesis::nemesis(&args),
@@ -70,18 +64,8 @@ struct Arguments {
 enum Command {
     /// Builds the page and the server, starts three nodes on loopback and opens the playground
     Play(play::Options),
-    /// Runs everything that CI runs
-    Test {
-        /// The inner loop: no browser, no processes, a short swarm
-        #[arg(long)]
-        quick: bool,
-        /// What CI runs, 20,000 random clusters instead of four minutes of them, and --against-zookeeper
-        #[arg(long, conflicts_with = "quick")]
-        long: bool,
-        /// Only this: the same 100,000 requests to ZooKeeper 3.9.5 and to three nodes, and all answers compared
-        #[arg(long, conflicts_with_all = ["quick", "long"])]
-        against_zookeeper: bool,
-    },
+    /// Runs the tests: unit tests, random clusters, real processes and the main stories in a browser
+    Test(test::Options),
     /// Builds the page into target/www and prints its size
     Web {
         /// Measures size, first picture, frames, seeks, speed and memory in headless Chromium; prints one JSON with

@@ -5,8 +5,8 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 
-use crate::test::{Report, torment};
-use crate::{play, web};
+use crate::test::{Report, Runner, nemesis_environment};
+use crate::{page, server};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -25,9 +25,14 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn nemesis(args: &Args) -> Result<ExitCode> {
-    web::build()?;
-    let server = play::build_server()?;
-    let mut step = torment(&server)?
+    page::optimised()?;
+    let server = server::release()?;
+    let report = Report::default();
+    let runner = Runner::build(&report)?;
+    let mut step = runner
+        .ignored("nemesis", "test(/^nemesis::/)")
+        .env("OTTERKEEPER_BIN", server)
+        .envs(nemesis_environment()?)
         .env("OTTERKEEPER_NEMESIS_SECONDS", args.seconds.to_string())
         .env("OTTERKEEPER_NEMESIS_SEED", args.seed.to_string())
         .limit(Duration::from_secs(2 * args.seconds + 1_800));
@@ -37,7 +42,6 @@ pub(crate) fn nemesis(args: &Args) -> Result<ExitCode> {
     if let Some(fault) = &args.fault {
         step = step.env("OTTERKEEPER_NEMESIS_FAULT", fault);
     }
-    let mut report = Report::default();
-    report.tests(step);
+    runner.run(step);
     Ok(report.close())
 }

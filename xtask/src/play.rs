@@ -6,15 +6,16 @@ use core::time::Duration;
 use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Command, ExitCode, Stdio};
 use std::time::Instant;
 
 use anyhow::{Context, Result, bail, ensure};
 
-use crate::install;
-use crate::step::{self, Step, say, stopped};
-use crate::web;
+use crate::files::{files, fingerprint};
+use crate::screen::say;
+use crate::step::{self, Step, stopped};
+use crate::{install, page, server};
 
 /// How many nodes `otterkeeper dev` starts by itself.
 const NODES: u16 = 3;
@@ -29,10 +30,15 @@ const CHECK_ZK: u16 = 12_181;
 /// How many lines of a cluster that failed are shown.
 const LAST_LINES: usize = 30;
 const POLL: Duration = Duration::from_millis(100);
+/// How often the sources of the page are checked for edits.
+const EDIT_POLL: Duration = Duration::from_millis(500);
 
 /// Where the cluster listens, and what happens once it serves.
 #[derive(clap::Args)]
 pub(crate) struct Options {
+    /// Builds the optimised page and server instead of the quick draft; takes more than twice as long
+    #[arg(long)]
+    release: bool,
     /// Opens no browser
     #[arg(long)]
     no_open: bool,
@@ -49,14 +55,23 @@ pub(crate) struct Options {
 
 /// `cargo xtask play`.
 pub(crate) fn play(options: &Options) -> Result<ExitCode> {
-    web::build()?;
-    run(options, &build_server()?)?;
+    let built = if options.release {
+        page::optimised()?;
+        server::release()?
+    } else {
+        let (page, server) = step::both(page::draft, server::draft);
+        page.and(server)?
+    };
+    // Both builds end up in one folder, which the README puts on the PATH.
+    run(options, &server::copy_to(&built, &crate::target("play"))?)?;
     Ok(ExitCode::SUCCESS)
 }
 
-/// Starts a cluster, writes through each node, reads it back, fetches the page, and stops it.
-pub(crate) fn check_all(server: &Path) -> Result<()> {
+/// Starts a cluster, writes through each node, reads it back, fetches the page, and stops it. A `release`
+/// must also serve the page compressed.
+pub(crate) fn check_all(server: &Path, release: bool) -> Result<()> {
     let options = Options {
+        release,
         no_open: true,
         http: loopback(free(CHECK_HTTP)?),
         zk: loopback(free(CHECK_ZK)?),
@@ -92,7 +107,7 @@ fn run(options: &Options, server: &Path) -> Result<()> {
         if options.check {
             check(options, server)
         } else {
-            show(options, &mut cluster)
+            show(options, server, &mut cluster)
         }
     });
     let end = end(&mut cluster);
@@ -112,27 +127,8 @@ fn run(options: &Options, server: &Path) -> Result<()> {
     })
 }
 
-/// Builds the server as it is shipped, with the page inside.
-pub(crate) fn build_server() -> Result<PathBuf> {
-    // The package is built by its own name and alone, so that features of other packages (planted bugs above
-    // all) stay out.
-    Step::cargo(
-        "build the server",
-        &[
-            "build",
-            "--release",
-            "-p",
-            "otterkeeper",
-            "--features",
-            "page",
-        ],
-    )
-    .run()?;
-    Ok(crate::target("release/otterkeeper"))
-}
-
 /// Prints the addresses, opens the page, and waits until the cluster is stopped.
-fn show(options: &Options, cluster: &mut Child) -> Result<()> {
+fn show(options: &Options, server: &Path, cluster: &mut Child) -> Result<()> {
     let page = format!("http://{}/", options.http);
     say(&format!("\nThe playground and the first node:  {page}"));
     for node in 1..NODES {
@@ -148,15 +144,50 @@ fn show(options: &Options, cluster: &mut Child) -> Result<()> {
         "ZooKeeper clients:                  {}",
         doors.join(",")
     ));
+    let folder = server.parent().expect("a file has a folder").display();
+    let folder = folder.to_string().replace('\'', r"'\''");
+    say(&format!(
+        "The command line, in any terminal:  export PATH='{folder}':\"$PATH\""
+    ));
+    if !options.release {
+        say(
+            "\nThis is a quick, unoptimised build, not for benchmarks: use `cargo xtask play --release` for those.",
+        );
+        say("The page is rebuilt when a file in www/ or web/ changes.");
+    }
     say("Ctrl-C stops all.");
     if !options.no_open {
         open(&page);
+    }
+    if !options.release {
+        rebuild_on_edits(cluster)?;
     }
     let status = cluster.wait().context("lost the cluster")?;
     ensure!(
         status.success() || stopped(),
         "the cluster stopped by itself ({status})"
     );
+    Ok(())
+}
+
+/// Keeps the draft page up to date until the cluster stops. The nodes read it from disk, so they keep running.
+fn rebuild_on_edits(cluster: &mut Child) -> Result<()> {
+    let sources = || {
+        let folders = ["www", "web"].map(|name| files(&crate::root().join(name)));
+        fingerprint(&folders.map(Result::unwrap_or_default).concat())
+    };
+    let mut built = sources();
+    while !stopped() && cluster.try_wait()?.is_none() {
+        std::thread::sleep(EDIT_POLL);
+        let current = sources();
+        if current != built {
+            built = current;
+            match page::draft() {
+                Ok(_) => say("The page is rebuilt. Reload it in the browser."),
+                Err(error) => say(&format!("The page is unchanged: {error:#}")),
+            }
+        }
+    }
     Ok(())
 }
 
@@ -173,6 +204,7 @@ fn check(options: &Options, server: &Path) -> Result<()> {
             Step::new(&what, server)
                 .args(words)
                 .args(&["--server", &address.to_string()])
+                .quiet()
                 .run()
         };
         ask(writer, &["create", &path, "otter"])?;
@@ -194,7 +226,9 @@ fn check(options: &Options, server: &Path) -> Result<()> {
     }
     const WASM: &str = "/otterkeeper_bg.wasm";
     let (_, whole) = get(options.http, WASM, "").context("the page has no wasm")?;
-    for packing in ["gzip", "br"] {
+    ensure!(whole.starts_with(b"\0asm"), "{WASM} is not a wasm module");
+    // The draft is not compressed.
+    for packing in ["gzip", "br"].into_iter().filter(|_| options.release) {
         let accept = format!("Accept-Encoding: {packing}\r\n");
         let (head, packed) = get(options.http, WASM, &accept)?;
         ensure!(

@@ -3,16 +3,20 @@
 //! when the core has changed.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
 use crate::core_hash::core_hash;
-use crate::files::{copy, pack_file};
-use crate::step::say;
+use crate::files::copy;
+use crate::screen::say;
 
-/// Puts a built page into a folder. Other files there stay.
-pub(crate) fn publish(page: &Path, folder: &Path) -> Result<()> {
+/// Puts a built page into a folder. Other files there stay. `compress` writes the compressed copies of files.
+pub(crate) fn publish(
+    page: &Path,
+    folder: &Path,
+    compress: impl Fn(&[PathBuf]) -> Result<()>,
+) -> Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
     ensure!(
         !folder.canonicalize()?.starts_with(page.canonicalize()?),
@@ -31,7 +35,7 @@ pub(crate) fn publish(page: &Path, folder: &Path) -> Result<()> {
     let cores = cores(&folder.join("cores"))?;
     let list = folder.join("cores.txt");
     fs::write(&list, cores.join("\n") + "\n")?;
-    pack_file(&list)?;
+    compress(&[list])?;
     say(&format!(
         "published to {}; {} {}, one of {} that open links",
         folder.display(),
@@ -60,17 +64,18 @@ fn cores(folder: &Path) -> Result<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Read;
-
-    use flate2::read::GzDecoder;
-
     use super::*;
 
     #[test]
     fn a_site_keeps_the_pages_of_earlier_cores_and_what_else_lies_there() {
-        let scratch =
-            std::env::temp_dir().join(format!("otterkeeper-publish-{}", std::process::id()));
-        let (page, site) = (scratch.join("page"), scratch.join("site"));
+        let scratch = tempfile::tempdir().unwrap();
+        let (page, site) = (scratch.path().join("page"), scratch.path().join("site"));
+        let compress = |files: &[PathBuf]| {
+            for file in files {
+                fs::copy(file, file.with_added_extension("gz"))?;
+            }
+            Ok(())
+        };
         fs::create_dir_all(page.join("icons")).unwrap();
         fs::write(page.join("index.html"), "new").unwrap();
         fs::write(page.join("icons/one.svg"), "<svg/>").unwrap();
@@ -83,24 +88,18 @@ mod tests {
         fs::write(site.join("CNAME"), "otters").unwrap();
         let read = |path: &str| fs::read_to_string(site.join(path)).unwrap();
         for _ in 0..2 {
-            publish(&page, &site).unwrap();
+            publish(&page, &site, compress).unwrap();
             let name = core_hash(crate::root());
             let mut all = ["0123456789ab".to_owned(), name.clone()];
             all.sort();
             assert_eq!(read("cores.txt"), all.join("\n") + "\n");
-            let packed = fs::read(site.join("cores.txt.gz")).unwrap();
-            let mut plain = String::new();
-            GzDecoder::new(packed.as_slice())
-                .read_to_string(&mut plain)
-                .unwrap();
-            assert_eq!(plain, read("cores.txt"));
+            assert_eq!(read("cores.txt.gz"), read("cores.txt"));
             assert_eq!(read("index.html"), "new");
             assert_eq!(read(&format!("cores/{name}/index.html")), "new");
             assert_eq!(read(&format!("cores/{name}/icons/one.svg")), "<svg/>");
             assert_eq!(read("cores/0123456789ab/index.html"), "old");
             assert_eq!(read("CNAME"), "otters");
         }
-        assert!(publish(&page, &page.join("site")).is_err());
-        fs::remove_dir_all(scratch).unwrap();
+        assert!(publish(&page, &page.join("site"), compress).is_err());
     }
 }

@@ -1,44 +1,65 @@
-//! The server of the last release, which members of this version must get along with. It is built from the history.
+//! The servers of earlier releases, which must work in one cluster with this version. They are built from the history.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
 use crate::step::Step;
 
-/// The commit that counts as released.
-const COMMIT: &str = "5701bd2339d7ce3433e1c07c4bf9df6f4fb08778";
+/// The version and commit of each release, oldest first.
+const RELEASES: [(&str, &str); 2] = [
+    ("0.1.0", "5701bd2339d7ce3433e1c07c4bf9df6f4fb08778"),
+    ("0.1.1", "382689bcfd3404a0407c6f9d5ad9a0b300f6a2ec"),
+];
+/// What to do if a commit is missing.
+pub(crate) const NEEDS_HISTORY: &str =
+    "a shallow clone lacks the releases: run `git fetch --unshallow`";
 
-/// Builds that server, if it is not built yet, and returns its binary.
-pub(crate) fn server() -> Result<PathBuf> {
-    let folder = crate::target("released").join(COMMIT);
-    let (source, build) = (folder.join("source"), folder.join("build"));
-    let binary = build.join("debug/otterkeeper");
-    if binary.is_file() {
-        return Ok(binary);
+/// Builds the servers that are missing, and returns the folder that holds each as `otterkeeper-VERSION`.
+pub(crate) fn servers() -> Result<PathBuf> {
+    let folder = crate::target("released");
+    for (version, commit) in RELEASES {
+        let binary = folder.join(format!("otterkeeper-{version}"));
+        if !binary.is_file() {
+            build(version, commit, &binary)?;
+        }
     }
+    Ok(folder)
+}
+
+fn build(version: &str, commit: &str, binary: &Path) -> Result<()> {
+    let source = crate::target("released").join(version);
     fs::create_dir_all(&source)?;
-    let archive = folder.join("source.tar");
-    Step::new("sources of the release", "git")
-        .args(&["archive", "--output"])
+    let archive = source.join("source.tar");
+    Step::new(&format!("export release {version}"), "git")
+        .args(&["archive", commit, "--output"])
         .args(&[&archive])
-        .args(&[COMMIT])
-        .advice("a clone without the history lacks them: `git fetch --unshallow`")
+        .advice(NEEDS_HISTORY)
+        .quiet()
         .run()?;
-    Step::new("unpack them", "tar")
-        .args(&["-xf"])
+    // Both releases call themselves 0.1.0, so only fresh modification times make cargo compile the second one.
+    Step::new(&format!("unpack release {version}"), "tar")
+        .args(&["-xmf"])
         .args(&[&archive])
-        .args(&["-C"])
-        .args(&[&source])
+        .directory(&source)
+        .quiet()
         .run()?;
+    // With the same settings as this version's, the dependencies in `target` are reused.
+    let settings = [
+        "opt-level=0",
+        "package.'*'.opt-level=0",
+        "package.'*'.debug=false",
+        "package.otterkeeper-core.opt-level=0",
+        "package.sha2.opt-level=2",
+    ];
     Step::cargo(
-        "build the release",
+        &format!("build release {version}"),
         &["build", "--locked", "-p", "otterkeeper"],
     )
+    .args(&settings.map(|setting| format!("--config=profile.dev.{setting}")))
     .directory(&source)
-    .env("CARGO_TARGET_DIR", &build)
-    .env("CARGO_PROFILE_DEV_DEBUG", "false")
+    .env("CARGO_INCREMENTAL", "0")
     .run()?;
-    Ok(binary)
+    Ok(fs::rename(crate::target("debug/otterkeeper"), binary)?)
 }

@@ -4,22 +4,20 @@
 
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
-use std::collections::VecDeque;
 use std::ffi::OsStr;
 use std::fs::File;
-use std::io::{BufRead, BufReader, IsTerminal, Write, pipe};
+use std::io::{BufReader, PipeReader, Read, Write, pipe};
 use std::os::unix::process::CommandExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use anyhow::{Context, Result, bail};
-use indicatif::{ProgressBar, ProgressStyle};
+use anyhow::{Context, Result, bail, ensure};
 
-/// How often a step without a terminal prints that it still runs.
-const SIGN_OF_LIFE: Duration = Duration::from_secs(30);
+use crate::screen::Progress;
+
 /// A step that takes longer than this is taken for hanging.
 const LIMIT: Duration = Duration::from_secs(30 * 60);
 /// How many lines of a failed step are shown.
@@ -67,6 +65,13 @@ impl Step {
         )
         .args(arguments)
         .env("CARGO_TARGET_DIR", crate::root().join("target"))
+        .with_cargo_progress()
+    }
+
+    /// Makes cargo report how many units it has compiled, although it does not write to a terminal.
+    pub(crate) fn with_cargo_progress(self) -> Self {
+        self.env("CARGO_TERM_PROGRESS_WHEN", "always")
+            .env("CARGO_TERM_PROGRESS_WIDTH", "100")
     }
 
     pub(crate) fn args<S: AsRef<OsStr>>(mut self, arguments: &[S]) -> Self {
@@ -76,6 +81,14 @@ impl Step {
 
     pub(crate) fn env(mut self, name: &str, value: impl AsRef<OsStr>) -> Self {
         self.command.env(name, value);
+        self
+    }
+
+    pub(crate) fn envs<'a>(
+        mut self,
+        variables: impl IntoIterator<Item = (&'a str, PathBuf)>,
+    ) -> Self {
+        self.command.envs(variables);
         self
     }
 
@@ -121,20 +134,21 @@ impl Step {
     /// Runs the command to its end, whatever its exit code is.
     pub(crate) fn attempt(mut self) -> Result<Outcome> {
         let typed = typed(&self.command);
+        ensure!(!stopped(), "stopped before running `{typed}`");
         let log = log_name(&self.what);
         let started = Instant::now();
         let (mut child, lines) = self
             .spawn()
             .with_context(|| format!("cannot start `{typed}`{}", hint(&self.advice)))?;
         let mut file = File::create(crate::root().join(&log)).context("cannot write a log file")?;
-        let screen = Screen::new(&self.what, self.quiet);
+        let mut progress = Progress::start(&self.what, self.quiet);
         let mut output = String::new();
-        let mut next_sign = SIGN_OF_LIFE;
         let mut late = false;
         loop {
             match lines.recv_timeout(Duration::from_millis(500)) {
-                Ok(line) => {
-                    screen.line(&line);
+                Ok(Line::Status(status)) => progress.show(&status),
+                Ok(Line::Output(line)) => {
+                    progress.show(&line);
                     writeln!(file, "{line}").context("cannot write a log file")?;
                     output.push_str(&line);
                     output.push('\n');
@@ -142,10 +156,7 @@ impl Step {
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => break,
             }
-            if started.elapsed() > next_sign {
-                screen.sign_of_life(started.elapsed(), output.lines().last().unwrap_or_default());
-                next_sign += SIGN_OF_LIFE;
-            }
+            progress.tick();
             if started.elapsed() > self.limit && !late {
                 late = true;
                 stop(&child, libc::SIGKILL);
@@ -153,7 +164,7 @@ impl Step {
         }
         let status = child.wait().context("lost a child process")?;
         reaped(&child);
-        screen.end(status.success(), started.elapsed());
+        progress.finish(status.success());
         if STOPPED.load(Ordering::SeqCst) {
             bail!("stopped while running `{typed}`");
         }
@@ -174,7 +185,7 @@ impl Step {
     }
 
     /// Starts the command and returns its lines, both streams in one.
-    fn spawn(&mut self) -> Result<(Child, std::sync::mpsc::Receiver<String>)> {
+    fn spawn(&mut self) -> Result<(Child, Receiver<Line>)> {
         std::fs::create_dir_all(crate::target("xtask"))?;
         let (reader, writer) = pipe()?;
         self.command
@@ -186,37 +197,71 @@ impl Step {
         // closed.
         self.command.stdout(Stdio::null()).stderr(Stdio::null());
         let (sender, lines) = channel();
-        std::thread::spawn(move || {
-            let mut reader = BufReader::new(reader);
-            let mut line = Vec::new();
-            while reader
-                .read_until(b'\n', &mut line)
-                .is_ok_and(|read| read > 0)
-            {
-                let text = String::from_utf8_lossy(&line).trim_end().to_owned();
-                line.clear();
-                if sender.send(text).is_err() {
-                    break;
-                }
-            }
-        });
+        std::thread::spawn(move || read_lines(reader, &sender));
         Ok((child, lines))
     }
+}
+
+enum Line {
+    Output(String),
+    /// Ends in a carriage return, to be overwritten: shown, but not logged.
+    Status(String),
+}
+
+fn read_lines(reader: PipeReader, lines: &Sender<Line>) {
+    let mut line = Vec::new();
+    let take = |line: &mut Vec<u8>| {
+        let text = String::from_utf8_lossy(line).replace("\x1b[K", "");
+        line.clear();
+        text.trim_end().to_owned()
+    };
+    // The receiver outlives the pipe unless xtask is failing anyway.
+    let send = |line| drop(lines.send(line));
+    let mut status = None;
+    for byte in BufReader::new(reader).bytes().map_while(Result::ok) {
+        match (byte, status.take()) {
+            // CRLF ends a line of output, not a status.
+            (b'\n', Some(text)) => send(Line::Output(text)),
+            (b'\n', None) => send(Line::Output(take(&mut line))),
+            (b'\r', _) => {
+                let text = take(&mut line);
+                send(Line::Status(text.clone()));
+                status = Some(text);
+            }
+            (byte, _) => line.push(byte),
+        }
+    }
+    if !line.is_empty() {
+        send(Line::Output(take(&mut line)));
+    }
+}
+
+/// Runs two jobs at once, so that one uses the cores that the other leaves idle.
+pub(crate) fn both<A: Send, B>(a: impl FnOnce() -> A + Send, b: impl FnOnce() -> B) -> (A, B) {
+    std::thread::scope(|scope| {
+        let a = scope.spawn(a);
+        let b = b();
+        (
+            a.join()
+                .unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+            b,
+        )
+    })
+}
+
+/// The last lines of a failure's output, indented.
+pub(crate) fn tail(output: &str) -> String {
+    let skipped = output.lines().count().saturating_sub(TAIL_LINES);
+    let lines = output.lines().skip(skipped);
+    lines.map(|line| format!("  | {line}\n")).collect()
 }
 
 impl Outcome {
     /// The failure in words: the command, its last lines, and the advice.
     pub(crate) fn into_error(self) -> anyhow::Error {
-        let mut tail = VecDeque::new();
-        for line in self.output.lines() {
-            if tail.len() == TAIL_LINES {
-                tail.pop_front();
-            }
-            tail.push_back(line);
-        }
-        let shown: String = tail.iter().map(|line| format!("  | {line}\n")).collect();
+        let shown = tail(&self.output);
         anyhow::anyhow!(
-            "{} failed ({})\n  command: {}\n{shown}  all it said: {}{}",
+            "{} failed ({})\n  command: {}\n{shown}  full output: {}{}",
             self.what,
             self.status,
             self.typed,
@@ -268,93 +313,17 @@ pub(crate) fn listen_for_signals() -> Result<()> {
     .context("cannot listen for Ctrl-C")
 }
 
-/// Whether the standard output is reserved for a result.
-static ASIDE: AtomicBool = AtomicBool::new(false);
-
-/// Sends all progress to the standard error, so that a program can read the result from the standard output.
-pub(crate) fn aside() {
-    ASIDE.store(true, Ordering::SeqCst);
-}
-
-/// Prints a line about something that is not a command.
-pub(crate) fn say(what: &str) {
-    if ASIDE.load(Ordering::SeqCst) {
-        eprintln!("{what}");
-    } else {
-        println!("{what}");
-    }
-}
-
 /// The process groups that a signal ends.
 static RUNNING: Mutex<Vec<i32>> = Mutex::new(Vec::new());
 static STOPPED: AtomicBool = AtomicBool::new(false);
-
-/// One step's lines: a spinner on a terminal, plain lines elsewhere.
-struct Screen {
-    what: String,
-    quiet: bool,
-    bar: Option<ProgressBar>,
-}
-
-impl Screen {
-    fn new(what: &str, quiet: bool) -> Self {
-        let bar = std::io::stdout().is_terminal().then(|| {
-            let style =
-                ProgressStyle::with_template("{spinner} {prefix} {elapsed} {wide_msg:.dim}")
-                    .expect("a fixed template");
-            let bar = ProgressBar::new_spinner()
-                .with_style(style)
-                .with_prefix(what.to_owned());
-            bar.enable_steady_tick(Duration::from_millis(120));
-            bar
-        });
-        if bar.is_none() && !quiet {
-            say(&format!(".... {what}"));
-        }
-        Self {
-            what: what.to_owned(),
-            quiet,
-            bar,
-        }
-    }
-
-    fn line(&self, line: &str) {
-        if let Some(bar) = &self.bar {
-            bar.set_message(line.to_owned());
-        }
-    }
-
-    fn sign_of_life(&self, elapsed: Duration, line: &str) {
-        if self.bar.is_none() {
-            say(&format!(
-                ".... {} ({} s so far) {}",
-                self.what,
-                elapsed.as_secs(),
-                line.trim()
-            ));
-        }
-    }
-
-    fn end(&self, success: bool, elapsed: Duration) {
-        if let Some(bar) = &self.bar {
-            bar.finish_and_clear();
-        }
-        if !success || !self.quiet {
-            let word = if success { "ok  " } else { "FAIL" };
-            say(&format!(
-                "{word} {} ({:.1} s)",
-                self.what,
-                elapsed.as_secs_f64()
-            ));
-        }
-    }
-}
 
 /// The command as a user would type it.
 fn typed(command: &Command) -> String {
     let mut words = Vec::new();
     for (name, value) in command.get_envs() {
-        if let Some(value) = value {
+        if let Some(value) = value
+            && !name.as_encoded_bytes().starts_with(b"CARGO_TERM_")
+        {
             words.push(format!("{}={}", name.to_string_lossy(), quoted(value)));
         }
     }
@@ -410,6 +379,14 @@ mod tests {
         ] {
             assert!(text.contains(part), "{part:?} is missing in {text}");
         }
+    }
+
+    #[test]
+    fn status_lines_stay_out_of_the_output() {
+        let script = r"printf 'Building 1/2\r\033[Kone\ntwo\r\nthree'";
+        let step = Step::new("status lines", "sh").args(&["-c", script]);
+        let outcome = step.quiet().run().expect("printf succeeds");
+        assert_eq!(outcome.output, "one\ntwo\nthree\n");
     }
 
     #[test]

@@ -9,7 +9,8 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 
 use crate::install;
-use crate::step::{Step, say};
+use crate::screen::say;
+use crate::step::Step;
 
 /// The page's target.
 pub(crate) const PAGE: &str = "wasm32-unknown-unknown";
@@ -120,6 +121,7 @@ impl Toolchain {
         match self {
             Self::Installed => Step::cargo(what, &common).args(&[folder]).args(arguments),
             Self::Debian => Step::new(what, DEBIAN_FILES[1])
+                .with_cargo_progress()
                 .without_env("RUSTUP_TOOLCHAIN")
                 .without_env("LD_LIBRARY_PATH")
                 .without_env("CARGO")

@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::step::{Step, say};
-use crate::{play, toolchain, versus};
+use crate::screen::say;
+use crate::step::Step;
+use crate::{server, toolchain, versus};
 
 /// How many simulated clusters the first build runs, for what clients and operators do rarely.
 const SEEDS: &str = "200";
@@ -19,7 +20,7 @@ pub(crate) fn build_server() -> Result<PathBuf> {
             "skip the training of the server, which makes it faster: there is no llvm-profdata. \
              `rustup component add llvm-tools` brings it",
         );
-        return play::build_server();
+        return server::release();
     };
     // It is needed after minutes of work.
     ensure!(

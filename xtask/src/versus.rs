@@ -20,7 +20,8 @@ use serde_json::{Value, json};
 use self::ensemble::{Ensemble, Kind};
 use self::etcd::Etcd;
 use crate::install;
-use crate::step::{Step, say};
+use crate::screen::say;
+use crate::step::Step;
 
 /// Seconds of mixed load on a fresh ensemble before the measurement: a Java virtual machine compiles its hot
 /// code in that time.

@@ -1,21 +1,22 @@
 //! The page, which is embedded in the binary. Browsers get it compressed, and only if it has changed.
 
 use axum::http::HeaderMap;
-#[cfg(any(feature = "page", test))]
+#[cfg(any(feature = "page", feature = "draft", test))]
 use axum::http::header;
 use axum::response::Response;
 
 /// Supported content codings (RFC 9110, section 8.4.1), best first, with the suffix of the compressed files.
-#[cfg(any(feature = "page", test))]
+#[cfg(any(feature = "page", feature = "draft", test))]
 const PACKINGS: [(&str, &str); 2] = [("br", ".br"), ("gzip", ".gz")];
 
-#[cfg(feature = "page")]
+#[cfg(any(feature = "page", feature = "draft"))]
 #[derive(rust_embed::RustEmbed)]
-#[folder = "../target/www"]
+#[cfg_attr(feature = "page", folder = "../target/www")]
+#[cfg_attr(not(feature = "page"), folder = "../target/draft")]
 struct Files;
 
 /// Responds with a file of the page.
-#[cfg(feature = "page")]
+#[cfg(any(feature = "page", feature = "draft"))]
 pub(super) fn file(path: &str, headers: &HeaderMap) -> Response {
     use axum::http::{HeaderValue, StatusCode};
     use axum::response::IntoResponse;
@@ -56,7 +57,7 @@ pub(super) fn file(path: &str, headers: &HeaderMap) -> Response {
 }
 
 /// Says how to get the page, which this binary does not contain.
-#[cfg(not(feature = "page"))]
+#[cfg(not(any(feature = "page", feature = "draft")))]
 pub(super) fn file(path: &str, _: &HeaderMap) -> Response {
     use axum::http::StatusCode;
     use axum::response::IntoResponse;
@@ -70,7 +71,7 @@ pub(super) fn file(path: &str, _: &HeaderMap) -> Response {
 
 /// The content codings that the client accepts (RFC 9110, section 12.5.3), best first. Only a weight of 0
 /// counts: the smallest file is the best choice for every client.
-#[cfg(any(feature = "page", test))]
+#[cfg(any(feature = "page", feature = "draft", test))]
 fn accepted(headers: &HeaderMap) -> impl Iterator<Item = (&'static str, &'static str)> {
     let offers = |name: &str| {
         texts(headers, &header::ACCEPT_ENCODING).any(|item| {
@@ -88,14 +89,14 @@ fn accepted(headers: &HeaderMap) -> impl Iterator<Item = (&'static str, &'static
 }
 
 /// Whether the client has this version of the file already (RFC 9110, section 13.1.2).
-#[cfg(any(feature = "page", test))]
+#[cfg(any(feature = "page", feature = "draft", test))]
 fn is_known(headers: &HeaderMap, tag: &str) -> bool {
     texts(headers, &header::IF_NONE_MATCH)
         .any(|known| known == "*" || known.strip_prefix("W/").unwrap_or(known) == tag)
 }
 
 /// Items of a header that holds a list. Values that are not text are skipped.
-#[cfg(any(feature = "page", test))]
+#[cfg(any(feature = "page", feature = "draft", test))]
 fn texts<'a>(headers: &'a HeaderMap, name: &header::HeaderName) -> impl Iterator<Item = &'a str> {
     let values = headers.get_all(name).into_iter();
     let lists = values.filter_map(|value| value.to_str().ok());

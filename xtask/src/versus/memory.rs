@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::ensemble::{Ensemble, Kind};
 use super::{bench, median, ready};
-use crate::step::say;
+use crate::screen::say;
 
 const SESSIONS: usize = 10_000;
 /// Watches to register, all by one connection in a hundred, as by a client with many znodes.

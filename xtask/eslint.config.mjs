@@ -1,0 +1,6 @@
+// ESLint's recommended rules. `cargo xtask test --rest` applies them to new files.
+import js from "@eslint/js";
+import globals from "globals";
+
+// Browser tests run in Node and pass functions to the page, so they use the globals of both.
+export default [js.configs.recommended, { languageOptions: { globals: { ...globals.browser, ...globals.node } } }];
