@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe } from "node:test";
 import { pathToFileURL } from "node:url";
 
 import { access } from "./browser/access.mjs";
@@ -23,6 +23,7 @@ import { live } from "./browser/live.mjs";
 import { time } from "./browser/time.mjs";
 import { tree } from "./browser/tree.mjs";
 import { readLog, readTimeline, saved } from "./browser/exports.mjs";
+import { mainTest, test } from "./browser/suite.mjs";
 import { LIMIT, ahead, allHold, command, drawn, lacks, leader, moment, press, quick, serve, shows, split, underWay } from "./browser/tab.mjs";
 
 const playwright = join(process.env.OTTERKEEPER_PLAYWRIGHT, "index.mjs");
@@ -94,7 +95,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     return page;
   }
 
-  test("loads, and one leader appears", async () => {
+  mainTest("loads, and one leader appears", async () => {
     const begun = Date.now();
     const page = await open();
     console.log(`* page ready after ${Date.now() - begun} ms`);
@@ -105,7 +106,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("a leader killed by click gives a new one in a higher term", async () => {
+  mainTest("a leader killed by click gives a new one in a higher term", async () => {
     const page = await open();
     const old = await leader(page);
     await page.getByTestId(`node-${old.id}`).click();
@@ -119,7 +120,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("a 3-2 partition blocks the minority's write, and heals", async () => {
+  mainTest("a 3-2 partition blocks the minority's write, and heals", async () => {
     const page = await settled();
     const old = await leader(page);
     // A client with a session on the leader, which is then on the smaller side.
@@ -151,7 +152,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("a write on the command line appears in the tree of every node", async () => {
+  mainTest("a write on the command line appears in the tree of every node", async () => {
     const page = await settled();
     await command(page, 3, "create /otter 1");
     await ahead(page, 2 * SECOND);
@@ -160,7 +161,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("seeking back restores an earlier digest", async () => {
+  mainTest("seeking back restores an earlier digest", async () => {
     const page = await settled();
     const moments = [];
     for (let step = 0; step < 4; step += 1) {
@@ -175,7 +176,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("a shared link reaches the same state in another tab", async () => {
+  mainTest("a shared link reaches the same state in another tab", async () => {
     const page = await settled();
     await command(page, 1, "create /shared 1");
     await press(page, "Escape");
@@ -195,7 +196,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("speaks Korean and English", async () => {
+  mainTest("speaks Korean and English", async () => {
     const page = await open();
     const share = page.getByTestId("share");
     const english = await share.innerText();
@@ -207,7 +208,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("runs from the keyboard alone", async () => {
+  mainTest("runs from the keyboard alone", async () => {
     const page = await settled();
     await press(page, ".");
     const before = await moment(page);
@@ -370,7 +371,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("the first lesson is learned from the keyboard alone", async () => {
+  mainTest("the first lesson is learned from the keyboard alone", async () => {
     const page = await open(`${home}#/learn/roles/1`);
     await quick(page);
     const next = async (step) => {
@@ -741,7 +742,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("fits a telephone of 390 pixels", async () => {
+  mainTest("fits a telephone of 390 pixels", async () => {
     const phone = await browser.newContext({ viewport: NARROW, hasTouch: true, locale: "en-GB" });
     const page = await open(home, phone);
     const { id, term } = await leader(page);
@@ -784,7 +785,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   const stage = { open, settled, home: () => home, browser: () => browser };
   for (const stories of [first, faults, history, inspect, time, tree, keys, links, access, flight, live]) stories(stage);
 
-  test("the console has nothing to complain of", () => {
+  mainTest("the console has nothing to complain of", () => {
     assert.deepEqual(complaints, []);
   });
 });

@@ -15,26 +15,23 @@ use otterkeeper_core::sim::shrink::{Case, RUNS};
 use otterkeeper_core::sim::swarm::{Failure, Options, Outcome, Profile, Reached, run_seed};
 use otterkeeper_core::sim::{Event, SimConfig};
 
-/// Fresh seeds of a run without a time limit.
+/// How many fresh seeds run by default.
 const SEEDS: u64 = 300;
 /// From this many seeds on, every situation must have come up.
 const ENOUGH: u64 = 200;
 /// How often progress is printed.
 const SIGN: Duration = Duration::from_secs(10);
 
-/// `OTTERKEEPER_SEED` runs one seed, `OTTERKEEPER_SEEDS` a number of them, `OTTERKEEPER_SECONDS` as many as
-/// fit into that time. All but the first begin with the seeds that once found something, and go on from
-/// `OTTERKEEPER_FROM`.
+/// `OTTERKEEPER_SEED` runs one seed. Otherwise the seeds that once found something run first, then `OTTERKEEPER_SEEDS`
+/// fresh ones from `OTTERKEEPER_FROM`.
 #[test]
 fn seeds() {
     let begun = Instant::now();
     let only: Option<u64> = setting("OTTERKEEPER_SEED");
-    let seconds: Option<u64> = setting("OTTERKEEPER_SECONDS");
     let from = only.or_else(|| setting("OTTERKEEPER_FROM")).unwrap_or(1);
-    let count = match (only, seconds) {
-        (Some(_), _) => 1,
-        (None, Some(_)) => u64::MAX - from,
-        (None, None) => setting("OTTERKEEPER_SEEDS").unwrap_or(SEEDS),
+    let count = match only {
+        Some(_) => 1,
+        None => setting("OTTERKEEPER_SEEDS").unwrap_or(SEEDS),
     };
     let known: Vec<u64> = only.map_or_else(|| regressions().collect(), |_| Vec::new());
     let mut options = Options {
@@ -46,12 +43,11 @@ fn seeds() {
     }
     let mut tally = Tally::default();
     let mut next_sign = begun + SIGN;
-    let until = seconds.map(|seconds| begun + Duration::from_secs(seconds));
-    run_all(known.iter().copied(), None, &options, |seed, run| {
+    run_all(known.iter().copied(), &options, |seed, run| {
         tally.add(seed, run, only.is_some());
     });
     let regressions = tally.seeds;
-    run_all(from..from + count, until, &options, |seed, run| {
+    run_all(from..from + count, &options, |seed, run| {
         tally.add(seed, run, only.is_some());
         if next_sign < Instant::now() {
             next_sign += SIGN;
@@ -137,11 +133,10 @@ fn profile() -> Profile {
     *named.unwrap_or_else(|| panic!("no profile is called {name}"))
 }
 
-/// Runs seeds on all cores and begins none after `until`. `done` gets each result, in the order in which the
+/// Runs seeds on all cores. `done` gets each result, in the order in which the
 /// runs end.
 fn run_all(
     seeds: impl Iterator<Item = u64> + Send,
-    until: Option<Instant>,
     options: &Options,
     mut done: impl FnMut(u64, Result<Outcome, String>),
 ) {
@@ -152,7 +147,7 @@ fn run_all(
         for _ in 0..cores {
             let (sender, seeds) = (sender.clone(), &seeds);
             scope.spawn(move || {
-                while until.is_none_or(|until| Instant::now() < until) {
+                loop {
                     let next = seeds
                         .lock()
                         .expect("no thread panics while it holds this")

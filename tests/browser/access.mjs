@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
 
+import { test } from "./suite.mjs";
 import { ahead, allHold, command, drawn, leader, press, quick } from "./tab.mjs";
 
 const SECOND = 1_000_000;

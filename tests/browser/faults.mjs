@@ -1,7 +1,7 @@
 // Faults of every kind, by button, by command line, or both.
 import assert from "node:assert/strict";
-import { test } from "node:test";
 
+import { test } from "./suite.mjs";
 import { ahead, allHold, command, drawn, leader, press } from "./tab.mjs";
 
 const SECOND = 1_000_000;

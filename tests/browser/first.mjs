@@ -1,7 +1,7 @@
 // The first look, and what a visitor would not want to lose.
 import assert from "node:assert/strict";
-import { test } from "node:test";
 
+import { mainTest, test } from "./suite.mjs";
 import { ahead, drawn, leader, moment, press } from "./tab.mjs";
 
 const SIZES = [[1440, 900], [1024, 768], [844, 390], [390, 844]];
@@ -15,7 +15,7 @@ export function first({ open, home, browser }) {
 
   const hint = (page, text) => page.locator(".hint").getByText(text).waitFor();
 
-  test("the first look has one thing after the other, up to the first lesson", async () => {
+  mainTest("the first look has one thing after the other, up to the first lesson", async () => {
     const page = await visit();
     for (const name of ["tab-inspect", "new-run", "scissors", "loss"]) assert.equal(await page.getByTestId(name).first().isVisible(), false, name);
     await hint(page, "Press Write");

@@ -3,8 +3,8 @@
 // leader was killed.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { test } from "node:test";
 
+import { test } from "./suite.mjs";
 import { drawn, leader, moment, press } from "./tab.mjs";
 
 const incident = readFileSync(new URL("incident.flight", import.meta.url));

@@ -1,7 +1,7 @@
 // The history of clients' calls, and the space-time diagram that explains it.
 import assert from "node:assert/strict";
-import { test } from "node:test";
 
+import { test } from "./suite.mjs";
 import { ahead, allHold, command, drawn, leader, moment, press } from "./tab.mjs";
 
 const SECOND = 1_000_000;

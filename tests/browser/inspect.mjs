@@ -1,7 +1,7 @@
 // The inspector's comparison of all nodes, and its view of messages that have arrived.
 import assert from "node:assert/strict";
-import { test } from "node:test";
 
+import { test } from "./suite.mjs";
 import { ahead, command, drawn, leader, moment, press } from "./tab.mjs";
 
 const SECOND = 1_000_000;

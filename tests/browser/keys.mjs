@@ -1,7 +1,7 @@
 // Every key that the help lists, one after the other, each by what it does to the run or to the page.
 import assert from "node:assert/strict";
-import { test } from "node:test";
 
+import { test } from "./suite.mjs";
 import { ahead, drawn, leader, moment, press, underWay } from "./tab.mjs";
 
 const SECOND = 1_000_000;

@@ -2,9 +2,9 @@
 // within a second, and the page goes on.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { test } from "node:test";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 
+import { test } from "./suite.mjs";
 import { ahead, command, drawn, leader, moment, press, serve, underWay } from "./tab.mjs";
 
 const SECOND = 1_000_000;

@@ -1,8 +1,9 @@
 // The page of real servers: what it shows of them, and what it does to them.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe } from "node:test";
 
+import { mainTest, test } from "./suite.mjs";
 import { LIMIT, until } from "./tab.mjs";
 import { HEARTBEAT_MS, cluster } from "./servers.mjs";
 
@@ -47,7 +48,7 @@ export function live({ browser }) {
     const put = async (path, data) => assert.ok((await servers.ask(1, `znodes${path}?parents`, { method: "PUT", body: data })).ok);
     const unlock = (page) => page.getByTestId("live-unlock").click();
 
-    test("a server's page begins with its cluster, and the playground says that it simulates", async () => {
+    mainTest("a server's page begins with its cluster, and the playground says that it simulates", async () => {
       const page = await visit(1);
       const lead = await leading(page);
       assert.equal(await page.locator('[data-node][data-role="follower"]').count(), 2);
@@ -66,7 +67,7 @@ export function live({ browser }) {
       await page.context().close();
     });
 
-    test("a killed leader is shown as silent, and the election comes with its reason", async () => {
+    mainTest("a killed leader is shown as silent, and the election comes with its reason", async () => {
       const old = await servers.leads();
       const others = [1, 2, 3].filter((id) => id !== old);
       const page = await visit(others[0]);
@@ -255,7 +256,7 @@ export function live({ browser }) {
     });
 
     test("a member is added as a learner, gets a vote, and is removed", async () => {
-      servers.start(4);
+      await servers.start(4);
       const page = await visit(1);
       await leading(page);
       await unlock(page);

@@ -5,34 +5,47 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
+import { until } from "./tab.mjs";
+
 const program = process.env.OTTERKEEPER_BIN;
 
 export const HEARTBEAT_MS = 40;
 
-/** Ports that are free at this moment. */
-async function ports(count) {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => new Promise((ready) => server.once("listening", ready))));
-  const free = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => new Promise((closed) => server.close(closed))));
-  return free;
+/** Leases a block of 100 ports by listening on its first, as `tests/process/ports.rs` does. */
+async function lease(count) {
+  const listen = (port) => new Promise((done) => {
+    const server = createServer().once("error", () => done(undefined)).listen(port, "127.0.0.1", () => done(server));
+  });
+  const close = (server) => server && new Promise((closed) => server.close(closed));
+  for (let first = 10_000; first < 28_000; first += 100) {
+    const ports = Array.from({ length: count }, (_, index) => first + 1 + index);
+    const held = await listen(first);
+    if (!held) continue;
+    const probes = await Promise.all(ports.map(listen));
+    await Promise.all(probes.map(close));
+    if (probes.every(Boolean)) return { ports, release: () => close(held) };
+    await close(held);
+  }
+  throw new Error("no block of ports is free");
 }
 
-/** Starts the servers, and waits until one of them leads. */
+/** Starts the servers, and waits until all of them serve. */
 export async function cluster() {
-  const free = await ports(8);
+  const { ports: free, release } = await lease(8);
   const folder = mkdtempSync(join(tmpdir(), "otterkeeper-page-"));
   const ids = [1, 2, 3];
   const address = (id) => `127.0.0.1:${free[id - 1]}`;
   const peers = ids.flatMap((id) => ["--peer", `${id}=ws://${address(id)}`]);
   const running = new Map();
-  /** Starts a server. A fourth one waits until it is added. */
-  const start = (id) => {
+  /** Starts a server, and waits until it serves. A fourth one only listens until it is added. */
+  const start = async (id) => {
     // Not the usual time, so that a rehearsal shows that it takes this one over.
     const own = ["--heartbeat-ms", String(HEARTBEAT_MS), "--id", String(id), "--data", join(folder, String(id)), "--listen", address(id)];
     const others = ids.includes(id) ? peers : ["--join"];
     const child = spawn(program, ["serve", ...own, "--zk-listen", `127.0.0.1:${free[id + 3]}`, ...others], { stdio: "ignore" });
     running.set(id, child);
+    const status = () => fetch(`http://${address(id)}/readyz`).then((answer) => answer.status, String);
+    await until(status, (status) => (ids.includes(id) ? status === 200 : Number.isInteger(status)));
   };
   /** Ends a server at once, as a crash would. */
   const kill = (id) => {
@@ -44,13 +57,9 @@ export async function cluster() {
   };
   const ask = (id, path, options) => fetch(`http://${address(id)}/api/v1/${path}`, options);
   const leads = async (among = ids) => {
-    for (const limit = Date.now() + 30_000; Date.now() < limit; await new Promise((later) => setTimeout(later, 50))) {
-      for (const id of among) {
-        const answer = await ask(id, "leader").catch(() => undefined);
-        if (answer?.ok) return (await answer.json()).id;
-      }
-    }
-    throw new Error("no leader within 30 s");
+    const leader = (id) => ask(id, "leader").then((answer) => answer.json()).catch(String);
+    const answers = await until(() => Promise.all(among.map(leader)), (answers) => answers.some((answer) => answer.id));
+    return answers.find((answer) => answer.id).id;
   };
   /** Runs a command against the first server. */
   const run = (...command) => execFileSync(program, [...command, "--server", address(1)]);
@@ -60,12 +69,12 @@ export async function cluster() {
     execFileSync(program, ["flight", "save", file, "--server", address(id)]);
     return file;
   };
-  ids.forEach(start);
   const end = async () => {
     await Promise.all([...running.keys()].map(kill));
     rmSync(folder, { recursive: true, force: true });
+    await release();
   };
-  await leads().catch(async (error) => {
+  await Promise.all(ids.map(start)).catch(async (error) => {
     await end();
     throw error;
   });

@@ -9,19 +9,14 @@ export const LIMIT = 30_000;
 
 /** Waits for exactly one leader, the newest where there are two, that `fits`. */
 export async function leader(page, fits = () => true) {
-  const limit = Date.now() + LIMIT;
-  while (Date.now() < limit) {
-    const found = await page.locator('[data-testid^="node-"][data-role="leader"]').evaluateAll((nodes) =>
-      nodes.map((node) => ({ id: Number(node.dataset.testid.slice(5)), term: Number(node.dataset.term) })));
-    const [one] = found.sort((a, b) => b.term - a.term);
-    if (one && fits(one)) return one;
-    await page.waitForTimeout(50);
-  }
-  throw new Error(`no such leader within ${LIMIT} ms`);
+  const leaders = () => page.locator('[data-testid^="node-"][data-role="leader"]').evaluateAll((nodes) =>
+    nodes.map((node) => ({ id: Number(node.dataset.testid.slice(5)), term: Number(node.dataset.term) })).sort((a, b) => b.term - a.term));
+  const [newest] = await until(leaders, ([newest]) => newest && fits(newest), `a leader for which ${fits}`);
+  return newest;
 }
 
 /** Asks again and again until the answer fits, and gives it. */
-export async function until(ask, fits) {
+export async function until(ask, fits, what = fits) {
   const limit = Date.now() + LIMIT;
   let answer;
   while (Date.now() < limit) {
@@ -29,7 +24,7 @@ export async function until(ask, fits) {
     if (fits(answer)) return answer;
     await new Promise((later) => setTimeout(later, 50));
   }
-  throw new Error(`within ${LIMIT} ms the last answer was ${JSON.stringify(answer)}`);
+  throw new Error(`timed out after ${LIMIT} ms waiting for ${what}; last saw ${JSON.stringify(answer)}`);
 }
 
 /** Stops the clock and goes on by so many microseconds of the cluster's time. */

@@ -1,7 +1,7 @@
 // Through time by other ways than the play bar: until something happens, and along the space-time diagram.
 import assert from "node:assert/strict";
-import { test } from "node:test";
 
+import { test } from "./suite.mjs";
 import { drawn, moment, press } from "./tab.mjs";
 
 export function time({ settled }) {

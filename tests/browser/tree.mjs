@@ -1,8 +1,8 @@
 // Trees that are larger than a screen.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { test } from "node:test";
 
+import { test } from "./suite.mjs";
 import { ahead, command, drawn, moment, press } from "./tab.mjs";
 
 /** A cluster with a tree of three pages. */

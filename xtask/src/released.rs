@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 
 use crate::step::Step;
 
@@ -45,21 +45,27 @@ fn build(version: &str, commit: &str, binary: &Path) -> Result<()> {
         .directory(&source)
         .quiet()
         .run()?;
-    // With the same settings as this version's, the dependencies in `target` are reused.
-    let settings = [
-        "opt-level=0",
-        "package.'*'.opt-level=0",
-        "package.'*'.debug=false",
-        "package.otterkeeper-core.opt-level=0",
-        "package.sha2.opt-level=2",
-    ];
+    use_current_profiles(&source.join("Cargo.toml"))?;
     Step::cargo(
         &format!("build release {version}"),
         &["build", "--locked", "-p", "otterkeeper"],
     )
-    .args(&settings.map(|setting| format!("--config=profile.dev.{setting}")))
     .directory(&source)
     .env("CARGO_INCREMENTAL", "0")
     .run()?;
     Ok(fs::rename(crate::target("debug/otterkeeper"), binary)?)
+}
+
+/// Replaces the profiles at the end of a manifest by this version's, so that the dependencies in `target` are reused.
+fn use_current_profiles(manifest: &Path) -> Result<()> {
+    const START: &str = "\n[profile.";
+    let old = fs::read_to_string(manifest)?;
+    let current = fs::read_to_string(crate::root().join("Cargo.toml"))?;
+    let (head, _) = old
+        .split_once(START)
+        .context("the release has no profiles")?;
+    let (_, profiles) = current
+        .split_once(START)
+        .context("Cargo.toml has no profiles")?;
+    Ok(fs::write(manifest, [head, START, profiles].concat())?)
 }

@@ -11,8 +11,7 @@ use crate::step::Step;
 /// A debug build that reads the draft page from disk.
 pub(crate) fn draft() -> Result<PathBuf> {
     build("build the draft server", "dev", "draft")?;
-    // Building the tests overwrites this file with a server that has their features.
-    copy_to(&crate::target("debug/otterkeeper"), &crate::target("xtask"))
+    Ok(crate::target("debug/otterkeeper"))
 }
 
 /// A release build with the optimised page inside, which must have been built.

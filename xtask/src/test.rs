@@ -23,7 +23,7 @@ use crate::{dist, install, page, play, released, server, versus};
 const ZOOKEEPER: &str = "test(/^against::/) | test(/^from_zookeeper::(running|takeover)::/)";
 /// Ignored tests that compile the programs written for earlier releases.
 const PROGRAMS: &str = "test(/^released::program::/)";
-/// Other ignored tests that need more than the draft server and kazoo. Those that no filter names run in the main suite.
+/// Other ignored tests that need more than a debug server and kazoo. Those that no filter names run in the main suite.
 const STAGING: &str = "test(/^(gathered::mixed|monitoring|nemesis|packages|rolling|wasm)::/)";
 
 /// How many random clusters run with `--quick`, in the main suite, with `--rest` and with `--long`.
@@ -97,42 +97,37 @@ fn quick(report: &Report) {
     }
 }
 
-/// The README's command. It uses the builds of `cargo xtask play`.
+/// The README's command.
 fn main_suite(report: &Report) {
     checks::run(report, &[checks::FORMAT]);
-    let ((page, python, browser), (server, runner)) = both(
+    let ((page, python, browser), runner) = both(
         || {
+            let page = report.prepare(page::draft());
             let python = report.prepare(install::python_with_kazoo());
-            let browser = report.prepare(browser("main stories in a browser"));
-            (report.prepare(page::draft()), python, browser)
-        },
-        || {
             (
-                report.prepare(server::draft()),
-                report.prepare(Runner::build(report)),
+                page,
+                python,
+                report.prepare(browser("main stories in a browser")),
             )
         },
+        || report.prepare(Runner::build(report)),
     );
-    if let Some(runner) = &runner {
-        without_processes(runner, MAIN_SEEDS);
-    }
-    let Some(server) = server else { return };
-    if let (Some(runner), Some(python)) = (runner, python) {
+    let Some(runner) = runner else { return };
+    without_processes(&runner, MAIN_SEEDS);
+    if let Some(python) = python {
         let filter = format!("not ({ZOOKEEPER} | {PROGRAMS} | {STAGING})");
         let step = runner.ignored("real processes", &filter);
         runner.run(
-            step.env("OTTERKEEPER_BIN", &server)
+            step.env("OTTERKEEPER_BIN", &runner.server)
                 .env("OTTERKEEPER_PYTHON", python),
         );
     }
-    let Some(page) = page else { return };
-    report.check(PLAY, || play::check_all(&server, false));
-    if let Some(step) = browser {
+    if let (Some(page), Some(step)) = (page, browser) {
         in_browser(
             report,
             step.env("OTTERKEEPER_STORIES", "main"),
             &page,
-            &server,
+            &runner.server,
         );
     }
 }
@@ -147,7 +142,7 @@ fn without_processes(runner: &Runner, seeds: &str) {
 /// What CI adds to the main suite. Everything is compiled first, so that no compiler starves a test of real processes.
 fn rest(report: &Report, seeds: &str) {
     let runner = report.prepare(Runner::build(report));
-    let ((shipped, environment), ()) = both(
+    let ((shipped, environment), (draft, releases)) = both(
         || {
             let shipped = report.prepare(shipped());
             let environment = shipped
@@ -158,8 +153,17 @@ fn rest(report: &Report, seeds: &str) {
         || {
             checks::run(report, &checks::LINTS);
             checks::run(report, &checks::BUILDS);
+            // The draft comes last, because the releases are built into the same file.
+            let releases = report.prepare(released::servers());
+            (
+                report.prepare(page::draft().and_then(|_| server::draft())),
+                releases,
+            )
         },
     );
+    if let Some(server) = draft {
+        report.check(PLAY, || play::check_all(&server, false));
+    }
     let Some(runner) = runner else { return };
     let from = first_seed(&commit().unwrap_or_default());
     let swarm = runner
@@ -173,9 +177,16 @@ fn rest(report: &Report, seeds: &str) {
     };
     let programs = runner.ignored("programs for earlier releases", PROGRAMS);
     runner.run(programs.env("OTTERKEEPER_BIN", &server));
-    if let Some(environment) = environment {
-        let step = runner.ignored("upgrades, packages, monitoring and nemesis", STAGING);
-        runner.run(step.env("OTTERKEEPER_BIN", &server).envs(environment));
+    if let (Some(environment), Some(releases)) = (environment, releases) {
+        // This repeats the main suite's tests with processes, on a server that is built as it is shipped.
+        let filter = format!("not ({ZOOKEEPER} | {PROGRAMS})");
+        let step = runner
+            .ignored("real processes of a release build", &filter)
+            .envs(environment);
+        runner.run(
+            step.env("OTTERKEEPER_BIN", &server)
+                .env("OTTERKEEPER_RELEASES", releases),
+        );
     }
     report.check(PLAY_RELEASE, || play::check_all(&server, true));
     if let Some(step) = report.prepare(browser("all stories in a browser")) {
@@ -215,7 +226,7 @@ fn staging_environment(server: &Path) -> Result<Vec<(&'static str, PathBuf)>> {
     let mut variables = vec![
         ("OTTERKEEPER_DIST", packages),
         ("OTTERKEEPER_DIGEST_WASM", digest()?),
-        ("OTTERKEEPER_RELEASES", released::servers()?),
+        ("OTTERKEEPER_PYTHON", install::python_with_kazoo()?),
         ("OTTERKEEPER_PROMETHEUS", install::prometheus()?),
         ("OTTERKEEPER_FAKETIME", install::faketime()?),
     ];

@@ -20,14 +20,7 @@ pub(super) const LINTS: [Check; 5] = [
         clippy(what, &["--workspace", "--features=otterkeeper-web/draft"])
     }),
     ("clippy of the server alone", |what| {
-        clippy(
-            what,
-            &[
-                "-p=otterkeeper",
-                "-p=otterkeeper-core",
-                "--features=otterkeeper/draft",
-            ],
-        )
+        clippy(what, &["-p=otterkeeper", "-p=otterkeeper-core"])
     }),
     ("clippy of the client alone", |what| {
         clippy(what, &["-p=otterkeeper-client"])

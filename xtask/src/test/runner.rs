@@ -8,16 +8,18 @@ use serde_json::Value;
 
 use super::junit;
 use super::report::{Case, Report, Verdict};
-use crate::install;
 use crate::step::Step;
+use crate::{install, server};
 
-/// Every run selects the same packages: any other choice changes the features of dependencies and compiles them again.
-const PACKAGES: [&str; 1] = ["--workspace"];
+/// Every step selects all packages: any other choice changes the features of dependencies and compiles them again.
+const WORKSPACE: &str = "--workspace";
 /// nextest's profiles for tests that are not ignored, and for those that are.
 const PROFILES: [&str; 2] = ["default", "processes"];
 
 pub(crate) struct Runner<'a> {
     nextest: PathBuf,
+    /// The debug server that is built with the tests. It serves the draft page.
+    pub(super) server: PathBuf,
     report: &'a Report,
 }
 
@@ -25,10 +27,17 @@ impl<'a> Runner<'a> {
     /// Compiles the tests, and enters each in the report as skipped until it runs.
     pub(crate) fn build(report: &'a Report) -> Result<Self> {
         let nextest = install::nextest()?;
-        let runner = Self { nextest, report };
-        Step::cargo("compile the tests", &["test", "--no-run", "--tests"])
-            .args(&PACKAGES)
+        let targets = ["--profile=test", "--tests", "--bin=otterkeeper"];
+        Step::cargo("compile the tests", &["build", WORKSPACE])
+            .args(&targets)
             .run()?;
+        // Any other debug build of the server overwrites the original.
+        let server = server::copy_to(&crate::target("debug/otterkeeper"), &crate::target("xtask"))?;
+        let runner = Self {
+            nextest,
+            server,
+            report,
+        };
         let list = runner
             .nextest("list the tests", "list")
             .args(&["--message-format=json"]);
@@ -79,13 +88,13 @@ impl<'a> Runner<'a> {
             &["test", "--doc", "--no-fail-fast"],
         );
         self.report
-            .tests(step.args(&PACKAGES), |output| Ok(doctests(output)));
+            .tests(step.args(&[WORKSPACE]), |output| Ok(doctests(output)));
     }
 
     fn nextest(&self, what: &str, verb: &str) -> Step {
         Step::new(what, &self.nextest)
             .args(&["nextest", verb])
-            .args(&PACKAGES)
+            .args(&[WORKSPACE])
             .env("CARGO_TARGET_DIR", crate::root().join("target"))
     }
 }
