@@ -1,0 +1,90 @@
+//! Loopback ports that no other test takes, not even while their server is down.
+//!
+//! A process leases a block of ports by listening on the block's first port until it exits. The browser tests and xtask
+//! follow the same convention. The blocks lie below the range that the system assigns to outgoing connections and to port 0.
+
+use core::ops::Range;
+use std::net::TcpListener;
+use std::sync::Mutex;
+
+use super::wait_until;
+
+const LEASED: Range<u16> = 10_000..28_000;
+const BLOCK: u16 = 100;
+
+/// The blocks of this process, and the ports of the last one that are left.
+struct Leases {
+    held: Vec<TcpListener>,
+    left: Range<u16>,
+}
+
+impl Leases {
+    fn lease_another(&mut self) {
+        // Each process starts elsewhere, so that a block is not reused right after its release.
+        let blocks = LEASED.step_by(BLOCK.into());
+        let count = blocks.len();
+        let blocks = blocks.cycle().skip(std::process::id() as usize % count);
+        let lease = |first| Some((first, listen(first).ok()?));
+        let leased = blocks.take(count).find_map(lease);
+        let (first, listener) = leased.expect("a block of ports is free");
+        self.held.push(listener);
+        self.left = first + 1..first + BLOCK;
+    }
+}
+
+fn listen(port: u16) -> std::io::Result<TcpListener> {
+    TcpListener::bind(("127.0.0.1", port))
+}
+
+/// Consecutive free ports that belong to the caller until this process exits.
+#[must_use]
+pub fn free_ports(count: usize) -> Vec<u16> {
+    static LEASES: Mutex<Leases> = Mutex::new(Leases {
+        held: Vec::new(),
+        left: 0..0,
+    });
+    assert!(count < BLOCK.into(), "{count} ports do not fit in a block");
+    let mut leases = LEASES.lock().expect("no other test ran out of ports");
+    let mut ports = Vec::new();
+    while ports.len() < count {
+        match leases.left.next() {
+            Some(port) if listen(port).is_ok() => ports.push(port),
+            Some(_) => ports.clear(),
+            None => {
+                ports.clear();
+                leases.lease_another();
+            }
+        }
+    }
+    ports
+}
+
+/// HOST:PORT of a free port.
+#[must_use]
+pub fn free_address() -> String {
+    format!("127.0.0.1:{}", free_ports(1)[0])
+}
+
+/// Waits for exclusive use of the ports above 28000, where stored data directories expect their members. Dropping the result
+/// releases them.
+#[must_use]
+pub fn lock_fixed_ports() -> TcpListener {
+    let what = "no other test uses the fixed ports";
+    wait_until(what, || listen(LEASED.end), Result::is_ok).expect("it was just bound")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ports_are_consecutive_leased_and_handed_out_once() {
+        // The second run does not fit in the first block.
+        let (first, second) = (free_ports(60), free_ports(60));
+        assert!(first.iter().all(|port| !second.contains(port)));
+        for ports in [first, second] {
+            assert!(ports.is_sorted_by(|port, next| port + 1 == *next));
+            assert!(listen(ports[0] / BLOCK * BLOCK).is_err(), "{ports:?}");
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! The programs that tests run. `OTTERKEEPER_BIN` names the server's binary; without it, one is built from this tree, with no
+//! planted bugs. `OTTERKEEPER_PYTHON` names a Python that has kazoo.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+use std::sync::OnceLock;
+
+use super::wait_until;
+
+/// The server's binary.
+pub fn binary() -> &'static Path {
+    static BINARY: OnceLock<PathBuf> = OnceLock::new();
+    BINARY.get_or_init(|| {
+        if let Some(binary) = std::env::var_os("OTTERKEEPER_BIN") {
+            return binary.into();
+        }
+        let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
+        let args = [
+            "build",
+            "--quiet",
+            "--package",
+            "otterkeeper",
+            "--bin",
+            "otterkeeper",
+        ];
+        let built = Command::new(cargo).args(args).status();
+        assert!(
+            built.is_ok_and(|status| status.success()),
+            "the server does not build"
+        );
+        // This test lies in target/PROFILE/deps.
+        let test = std::env::current_exe().expect("a test knows where it lies");
+        let target = test.ancestors().nth(3).expect("target/PROFILE/deps/test");
+        target.join("debug").join("otterkeeper")
+    })
+}
+
+/// Runs the command line to its end.
+#[must_use]
+pub fn otterkeeper(args: &[&str]) -> Output {
+    let output = Command::new(binary())
+        .args(args)
+        .env_remove("OTTERKEEPER_SERVER")
+        .output();
+    output.expect("the command line starts")
+}
+
+/// Runs the command line until it succeeds.
+#[track_caller]
+pub fn wait_for_success(args: &[&str]) -> Output {
+    let what = format!("`otterkeeper {}` succeeds", args.join(" "));
+    wait_until(&what, || otterkeeper(args), |run| run.status.success())
+}
+
+/// A command that runs a Python script of this package.
+#[must_use]
+pub fn python(script: &str) -> Command {
+    let python = std::env::var_os("OTTERKEEPER_PYTHON").expect("OTTERKEEPER_PYTHON has kazoo");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join(script);
+    let mut command = Command::new(python);
+    // -B keeps bytecode out of the source tree.
+    command.arg("-B").arg(script);
+    command
+}

@@ -1,0 +1,80 @@
+//! Waiting for a condition by polling it.
+
+use core::fmt::Debug;
+use core::time::Duration;
+use std::time::Instant;
+
+/// How long anything may take on a loaded machine.
+pub const PATIENCE: Duration = Duration::from_secs(60);
+/// The pause between two polls is a tenth of the time waited so far, within these bounds.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(250));
+
+/// Polls `look` until its result satisfies `holds`, and returns that result.
+///
+/// # Panics
+/// After [`PATIENCE`], with `what` and the last result.
+#[track_caller]
+pub fn wait_until<T: Debug>(
+    what: &str,
+    mut look: impl FnMut() -> T,
+    holds: impl Fn(&T) -> bool,
+) -> T {
+    let started = Instant::now();
+    loop {
+        let seen = look();
+        if holds(&seen) {
+            return seen;
+        }
+        std::thread::sleep(pause(started.elapsed(), what, &seen));
+    }
+}
+
+/// [`wait_until`] for async code, whose other tasks must keep running.
+pub async fn wait_until_async<T: Debug>(
+    what: &str,
+    mut look: impl AsyncFnMut() -> T,
+    holds: impl Fn(&T) -> bool,
+) -> T {
+    let started = Instant::now();
+    loop {
+        let seen = look().await;
+        if holds(&seen) {
+            return seen;
+        }
+        tokio::time::sleep(pause(started.elapsed(), what, &seen)).await;
+    }
+}
+
+/// The pause before the next poll; panics when the time is up.
+#[track_caller]
+fn pause(waited: Duration, what: &str, seen: &dyn Debug) -> Duration {
+    assert!(
+        waited < PATIENCE,
+        "timed out after {PATIENCE:?} waiting until {what}; last saw {seen:?}"
+    );
+    (waited / 10).clamp(PAUSES.0, PAUSES.1)
+}
+
+/// Waits until a condition holds.
+#[track_caller]
+pub fn eventually(holds: impl FnMut() -> bool) {
+    wait_until("a condition holds", holds, |holds| *holds);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wait_returns_the_first_result_that_holds() {
+        let mut numbers = 1..;
+        let seen = wait_until("it is three", || numbers.next(), |seen| *seen >= Some(3));
+        assert_eq!(seen, Some(3));
+    }
+
+    #[test]
+    #[should_panic = "waiting until a member leads; last saw [\"follower\"]"]
+    fn a_timeout_says_what_it_waited_for_and_what_it_saw() {
+        pause(PATIENCE, "a member leads", &["follower"]);
+    }
+}
