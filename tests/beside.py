@@ -2,7 +2,7 @@
 
     beside.py HOST
 
-A line is a verb, the name of one of kazoo's recipes, and a path.
+A line is a verb, the name of one of kazoo's recipes, and a path; after `acquire`, also how many seconds to wait.
 """
 
 import sys
@@ -10,20 +10,17 @@ import sys
 from kazoo.client import KazooClient
 from kazoo.exceptions import LockTimeout
 
-# Time after which a lock counts as held by another client.
-PATIENCE_SECONDS = 0.5
-
 
 def main(host):
     client = KazooClient(hosts=host)
     client.start(timeout=30)
     locks = {}
     for line in sys.stdin:
-        verb, recipe, path = line.split()
+        verb, recipe, path, *seconds = line.split()
         if verb == "acquire":
             locks[path] = getattr(client, recipe)(path)
             try:
-                locks[path].acquire(timeout=PATIENCE_SECONDS)
+                locks[path].acquire(timeout=float(seconds[0]))
                 answer = "held"
             except LockTimeout:
                 answer = "waits"

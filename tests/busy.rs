@@ -5,11 +5,10 @@
 use core::cell::OnceCell;
 use core::convert::Infallible;
 use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use core::time::Duration;
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::rc::Rc;
 use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
@@ -25,8 +24,9 @@ use otterkeeper_core::config::Config;
 use otterkeeper_core::node::{Boot, Node, Records, SavePart};
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::wire::message::Message as PeerMessage;
-use otterkeeper_tests::process::{self, eventually};
+use otterkeeper_tests::process::{self, PATIENCE, metric, temp_folder, wait_until};
 use serde_json::{Value, json};
+use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::runtime::LocalRuntime;
 use tokio::sync::oneshot;
@@ -41,8 +41,6 @@ const PENDING: u64 = 4_000;
 const DATA: usize = 200;
 /// More writes than the limits allow.
 const WRITES: usize = 30;
-/// How long a reply may take.
-const PATIENCE: Duration = Duration::from_secs(30);
 
 #[test]
 fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
@@ -58,7 +56,11 @@ fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
         many.send_create(&format!("/many-{write}"), DATA);
     }
     // Requests of one connection are answered in order, and the first of them waits: the others are sent now.
-    eventually(|| PENDING / 2 < server.held().pending);
+    wait_until(
+        "writes wait",
+        || server.held(),
+        |held| PENDING / 2 < held.pending,
+    );
     let held = server.held().uncommitted;
     let limits = UNCOMMITTED / 2..=UNCOMMITTED;
     assert!(limits.contains(&held), "{held} uncommitted");
@@ -76,12 +78,12 @@ fn a_busy_server_takes_limited_writes_and_all_succeed_later() {
         assert_eq!(many.answer(), OK, "/many-{write}");
     }
     assert_eq!(zk.answer(), OK);
-    eventually(|| server.held().pending == 0);
+    wait_until("no write waits", || server.held(), |held| held.pending == 0);
     assert_eq!(json.create("/json-0", 2 * DATA)["ok"]["path"], "/json-0");
 }
 
 /// The bytes of its clients' writes that the node holds.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 struct Held {
     uncommitted: u64,
     pending: u64,
@@ -94,15 +96,14 @@ struct Server {
     disk: Arc<Disk>,
     stop: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
-    directory: PathBuf,
+    _directory: TempDir,
 }
 
 impl Server {
     fn start() -> Self {
-        let name = format!("otterkeeper-busy-{}", std::process::id());
-        let directory = std::env::temp_dir().join(name);
+        let directory = temp_folder();
         let disk = Arc::<Disk>::default();
-        let (path, lane) = (directory.clone(), Arc::clone(&disk));
+        let (path, lane) = (directory.path().to_owned(), Arc::clone(&disk));
         let (stop, stopped) = oneshot::channel();
         let (ports, bound) = mpsc::channel();
         let thread = thread::spawn(move || {
@@ -130,20 +131,17 @@ impl Server {
             disk,
             stop: Some(stop),
             thread: Some(thread),
-            directory,
+            _directory: directory,
         };
-        let is_ready = || process::http(&server.http, "GET", "/readyz");
-        eventually(|| is_ready().is_some_and(|(status, _)| status == 200));
+        let readiness = || process::http(&server.http, "GET", "/readyz");
+        wait_until("it is ready", readiness, |reply| {
+            matches!(reply, Some((200, _)))
+        });
         server
     }
 
     fn held(&self) -> Held {
-        let (_, text) = process::http(&self.http, "GET", "/metrics").expect("metrics");
-        let gauge = |name: &str| {
-            let prefix = format!("otterkeeper_{name} ");
-            let line = text.lines().find_map(|line| line.strip_prefix(&prefix));
-            line.expect(name).parse().expect("a number")
-        };
+        let gauge = |name| metric(&self.http, name).expect(name);
         Held {
             uncommitted: gauge("uncommitted_bytes"),
             pending: gauge("pending_bytes"),
@@ -155,7 +153,6 @@ impl Drop for Server {
     fn drop(&mut self) {
         let _ = self.stop.take().map(|stop| stop.send(()));
         let _ = self.thread.take().map(JoinHandle::join);
-        let _ = std::fs::remove_dir_all(&self.directory);
     }
 }
 

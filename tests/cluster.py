@@ -33,6 +33,7 @@ from kazoo.exceptions import (
 )
 
 from kazoo.security import ACL, Id, Permissions, make_acl, make_digest_acl
+from waiting import PATIENCE_SECONDS, wait_until
 
 WRITERS = 6
 SESSION_SECONDS = 10
@@ -52,13 +53,6 @@ def expect(error, action):
     except error:
         return
     raise AssertionError(f"{error.__name__} was expected")
-
-
-def within(seconds, condition, what):
-    limit = time.monotonic() + seconds
-    while not condition():
-        assert time.monotonic() < limit, f"{what}: not within {seconds} s"
-        time.sleep(0.01)
 
 
 def basics(hosts):
@@ -85,7 +79,7 @@ def basics(hosts):
     third.exists("/basics/child", watch=seen.append)
     first.set("/basics", b"three")
     first.create("/basics/child", b"")
-    within(10, lambda: len(seen) == 3, "three watches")
+    wait_until("three watches fire", lambda: seen, lambda events: len(events) == 3)
     kinds = sorted((event.type, event.path) for event in seen)
     assert kinds == [("CHANGED", "/basics"), ("CHILD", "/basics"), ("CREATED", "/basics/child")], kinds
     first.set("/basics", b"four")
@@ -108,7 +102,7 @@ def basics(hosts):
     assert second.exists("/basics/alive", watch=lambda event: gone.set()) is not None
     owner.stop()
     owner.close()
-    assert gone.wait(10), "the ephemeral znode outlived its session"
+    assert gone.wait(PATIENCE_SECONDS), "the ephemeral znode outlived its session"
 
     # A transaction happens as a whole or not at all.
     transaction = first.transaction()
@@ -225,7 +219,8 @@ def access(hosts):
     anyone.sync("/mine")
     anyone.get("/mine/quiet", watch=heard.append)
     otter.set("/mine/quiet", b"2")
-    within(10, lambda: heard, "the second watch")
+    wait_until("the second watch fires", lambda: heard)
+    # Time for a second event, which must not come.
     time.sleep(0.2)
     assert len(heard) == 1, heard
 
@@ -238,7 +233,7 @@ def access(hosts):
     expect(NoAuthError, lambda: otter.get("/dam") if otter.sync("/dam") else None)
     liar = KazooClient(hosts=here, timeout=SESSION_SECONDS, sasl_options=sasl | {"password": "no"}, connection_retry={"max_tries": 1})
     liar.start(timeout=5)
-    within(10, lambda: not liar.connected, "the end of whoever cannot prove it")
+    wait_until("a wrong password ends the connection", lambda: liar.client_state, lambda _: not liar.connected)
     expect(AuthFailedError, lambda: connect(here).add_auth("world", "anyone"))
 
     # Quotas, as zkCli sets them.
@@ -309,7 +304,7 @@ def load(hosts, record):
         assert not writer.is_alive(), f"{writer.home} hangs"
         assert not writer.lost, f"the session of {writer.home} was lost"
         assert writer.client.client_id[0] == writer.session, f"{writer.home} has another session now"
-        alive = writer.client.exists(writer.home + "-alive")
+        alive = writer.client.retry(writer.client.exists, writer.home + "-alive")
         assert alive is not None and alive.ephemeralOwner == writer.session, f"{writer.home}: {alive}"
     with open(record, "w") as file:
         json.dump([[writer.home, writer.acknowledged, writer.value] for writer in writers], file)
@@ -348,6 +343,7 @@ def locks(hosts, path, clients, each):
             with client.Lock("/mixed", "kazoo"):
                 with open(path) as file:
                     number = int(file.read())
+                # Time for a second holder to read the same number.
                 time.sleep(0.02)
                 with open(path, "w") as file:
                     file.write(f"{number + 1}\n")

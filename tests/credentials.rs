@@ -1,26 +1,31 @@
 //! What protected servers and their clients show each other, for tests: certificates and secrets, in a directory of their own.
 
 use std::fs;
-use std::path::PathBuf;
 
 use otterkeeper_client::Tls;
+use tempfile::TempDir;
 
-use crate::process::{Cluster, eventually, otterkeeper};
+use crate::process::{Cluster, otterkeeper, wait_until};
 
 /// Certificates of one authority, and the secrets, in a directory that goes with this value.
-pub struct Credentials(PathBuf);
+pub struct Credentials(TempDir);
 
 impl Credentials {
     /// Makes an authority, and certificates of five members and of a client called ann.
     #[must_use]
     pub fn make(name: &str) -> Self {
-        let name = format!("otterkeeper-secure-{name}-{}", std::process::id());
-        let credentials = Self(std::env::temp_dir().join(name));
+        let folder = TempDir::with_prefix(format!("otterkeeper-{name}-"));
+        let credentials = Self(folder.expect("a temporary folder"));
         credentials.certificate(&["authority"]);
         (1..=5).for_each(|id| credentials.issue(id));
         credentials.certificate(&["issue", "ann"]);
-        fs::write(credentials.0.join("secret"), "known to members\n").expect("there is room");
-        fs::write(credentials.0.join("token"), "known to administrators\n").expect("there is room");
+        fs::write(credentials.0.path().join("secret"), "known to members\n")
+            .expect("there is room");
+        fs::write(
+            credentials.0.path().join("token"),
+            "known to administrators\n",
+        )
+        .expect("there is room");
         credentials
     }
 
@@ -31,7 +36,7 @@ impl Credentials {
     /// Replaces the certificate and the key of a member.
     pub fn renew(&self, id: usize) {
         for file in [format!("{id}.pem"), format!("{id}-key.pem")] {
-            fs::remove_file(self.0.join(file)).expect("it has one");
+            fs::remove_file(self.0.path().join(file)).expect("it has one");
         }
         self.issue(id);
     }
@@ -46,7 +51,7 @@ impl Credentials {
     /// A file of the directory, as a program is told it.
     #[must_use]
     pub fn path(&self, name: &str) -> String {
-        self.0.join(name).display().to_string()
+        self.0.path().join(name).display().to_string()
     }
 
     /// The flags of a member with everything that protects it.
@@ -70,7 +75,7 @@ impl Credentials {
     /// What a client needs to trust the members.
     #[must_use]
     pub fn tls(&self) -> Tls {
-        Tls::new().authorities(self.0.join("authority.pem"))
+        Tls::new().authorities(self.0.path().join("authority.pem"))
     }
 
     /// Runs the command line on a member with TLS: whether it succeeded, and what it said.
@@ -90,15 +95,16 @@ impl Credentials {
     }
 
     /// Waits until a member serves over TLS.
+    #[track_caller]
     pub fn wait(&self, cluster: &Cluster, number: usize) {
         let server = &cluster.member(number).http;
-        eventually(|| self.run(server, &["get", "/", "--session-timeout", "4s"]).0);
+        self.wait_for_success(server, &["get", "/", "--session-timeout", "4s"]);
     }
-}
 
-impl Drop for Credentials {
-    fn drop(&mut self) {
-        // What is left in the temporary directory is no reason to fail.
-        let _ = fs::remove_dir_all(&self.0);
+    /// Runs the command line on a member with TLS until it succeeds.
+    #[track_caller]
+    pub fn wait_for_success(&self, server: &str, args: &[&str]) {
+        let what = format!("`{}` succeeds at {server}", args.join(" "));
+        wait_until(&what, || self.run(server, args), |(done, _)| *done);
     }
 }

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import threading
 import time
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import (
@@ -25,8 +25,8 @@ from kazoo.exceptions import (
     RuntimeInconsistency,
 )
 from kazoo.security import make_acl, make_digest_acl
+from waiting import PATIENCE_SECONDS, wait_until
 
-PATIENCE_SECONDS = 30
 # A process of its own, so that it can be paused: it says what it learns of its session.
 PAUSED = """
 import sys, time
@@ -73,9 +73,7 @@ def chroot(day):
     heard = []
     assert inside.get("/x", watch=heard.append)[0] == b"1"
     outside.set("/daily/app/x", b"2")
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not heard and time.monotonic() < deadline:
-        time.sleep(0.02)
+    wait_until("the watch fires", lambda: heard)
     assert [event.path for event in heard] == ["/x"], heard
     refused(NoNodeError, lambda: day.client("/daily/nowhere").create("/y"))
 
@@ -93,11 +91,11 @@ def semaphore(day):
 
 def leases(day):
     mine, yours = day.client(), day.client()
-    second = timedelta(seconds=2)
-    assert mine.NonBlockingLease("/daily/lease", second, identifier="me")
-    assert not yours.NonBlockingLease("/daily/lease", second, identifier="you")
-    time.sleep(2.2)
-    assert yours.NonBlockingLease("/daily/lease", second, identifier="you")
+    # kazoo compares a lease with the client's clock, which the caller can supply.
+    now, term = datetime(2030, 1, 1), timedelta(minutes=1)
+    assert mine.NonBlockingLease("/daily/lease", term, identifier="me", utcnow=lambda: now)
+    assert not yours.NonBlockingLease("/daily/lease", term, identifier="you", utcnow=lambda: now)
+    assert yours.NonBlockingLease("/daily/lease", term, identifier="you", utcnow=lambda: now + 2 * term)
 
 
 def shared_locks(day):
@@ -129,15 +127,12 @@ def partitioner(day):
     workers = [threading.Thread(target=work, args=(name,)) for name in "ab"]
     for worker in workers:
         worker.start()
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    halves = [[0, 2, 4], [1, 3, 5]]
-    while sorted(list(shares.values())) != halves and time.monotonic() < deadline:
-        time.sleep(0.05)
-    had = sorted(shares.values())
-    done.set()
-    for worker in workers:
-        worker.join()
-    assert had == halves, had
+    try:
+        wait_until("each has half", lambda: sorted(shares.copy().values()), lambda had: had == [[0, 2, 4], [1, 3, 5]])
+    finally:
+        done.set()
+        for worker in workers:
+            worker.join()
 
 
 def transactions(day):
@@ -203,12 +198,10 @@ def a_paused_client(day):
     paused = subprocess.Popen([sys.executable, "-c", PAUSED, day.hosts], stdout=subprocess.PIPE, text=True)
     try:
         assert [paused.stdout.readline().strip() for _ in range(2)] == [KazooState.CONNECTED, "here"]
+        stopped = time.monotonic()
         os.kill(paused.pid, signal.SIGSTOP)
         watcher.sync("/daily/paused")
-        stopped = time.monotonic()
-        while watcher.exists("/daily/paused"):
-            assert time.monotonic() < stopped + PATIENCE_SECONDS, "its ephemeral znode stays"
-            time.sleep(0.05)
+        wait_until("its ephemeral znode is gone", lambda: watcher.exists("/daily/paused"), lambda stat: stat is None)
         # The last sign of life was no more than a third of the timeout before.
         assert 2.5 < time.monotonic() - stopped, "its session was ended too soon"
         os.kill(paused.pid, signal.SIGCONT)

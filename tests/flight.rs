@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 use std::fs;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::thread::sleep;
 
 use otterkeeper_core::base::id::{NodeId, Term};
@@ -12,7 +12,7 @@ use otterkeeper_core::flight::recording::Recording;
 use otterkeeper_core::node::Note;
 use otterkeeper_core::raft::note::{Note as RaftNote, Role, RoleReason};
 use otterkeeper_core::sim::{Event, SimEventKind};
-use otterkeeper_tests::process::{Cluster, binary, eventually, otterkeeper};
+use otterkeeper_tests::process::{Cluster, Process, binary, otterkeeper, temp_folder, wait_until};
 
 /// Records of usual messages that a test reads.
 const MOST: usize = 2_000_000;
@@ -20,34 +20,18 @@ const MOST: usize = 2_000_000;
 const PASSWORD: &str = "correct-horse-battery";
 const PAYLOAD: &str = "what-only-the-client-knows";
 
-/// A load that ends with the test.
-struct Load(Child);
-
-impl Load {
-    fn start(cluster: &Cluster) -> Self {
-        let servers = (0..cluster.count()).map(|number| cluster.member(number).zk.clone());
-        let servers: Vec<String> = servers.collect();
-        let load = Command::new(binary())
-            .args(["bench", "--zk", &servers.join(",")])
-            .args(["-c", "6", "-w", "4", "--seconds", "60"])
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn();
-        Self(load.expect("the command line starts"))
-    }
-}
-
-impl Drop for Load {
-    fn drop(&mut self) {
-        self.0.kill().expect("a child can be killed");
-        self.0.wait().expect("a child can be waited for");
-    }
+/// Starts a load that ends with the result.
+fn load(cluster: &Cluster) -> Process {
+    let mut bench = Command::new(binary());
+    bench.args(["bench", "--zk", &cluster.zk_hosts()]);
+    bench.args(["-c", "6", "-w", "4", "--seconds", "600"]);
+    Process::logged("the load", &mut bench)
 }
 
 /// Saves the recordings of a cluster, and returns the bytes of the file and what the command said.
 fn save(cluster: &Cluster, at: usize, args: &[&str]) -> (Vec<u8>, String, String) {
-    let name = format!("otterkeeper-{}-{}.flight", std::process::id(), args.len());
-    let file = std::env::temp_dir().join(name);
+    let folder = temp_folder();
+    let file = folder.path().join("saved.flight");
     let path = file.to_str().expect("an ASCII path");
     let server = &cluster.member(at).http;
     let output = otterkeeper(&[&["flight", "save", path, "--server", server], args].concat());
@@ -55,7 +39,6 @@ fn save(cluster: &Cluster, at: usize, args: &[&str]) -> (Vec<u8>, String, String
     let (out, errors) = (text(&output.stdout), text(&output.stderr));
     assert!(output.status.success(), "{out}{errors}");
     let bytes = fs::read(&file).expect("it was written");
-    fs::remove_file(&file).expect("it is there");
     (bytes, out, errors)
 }
 
@@ -98,13 +81,13 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
     let create = ["create", "/secret", PAYLOAD, "--auth", &user];
     let created = otterkeeper(&[&create[..], &["--server", &server]].concat());
     assert!(created.status.success(), "{created:?}");
-    let load = Load::start(&cluster);
-    sleep(Duration::from_secs(3));
-    let old = cluster.leader().expect("a cluster under load has one");
+    let load = load(&cluster);
+    cluster.wait_for_entries(1_000);
+    let old = cluster.wait_for_leader();
     cluster.kill(old);
-    eventually(|| cluster.leader().is_some_and(|new| new != old));
+    let new = cluster.wait_for_leader();
+    // A recording shows a member as dead only after two seconds of silence.
     sleep(Duration::from_secs(2));
-    let new = cluster.leader().expect("it was there");
     let follower = 3 - old - new;
     let (bytes, said, errors) = save(&cluster, follower, &[]);
     drop(load);
@@ -159,22 +142,33 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
 fn a_log_applied_again_comes_to_the_digests_of_the_members() {
     let cluster = Cluster::start_with(3, &["--compact-entries", "2000"]);
     let server = cluster.member(0).http.clone();
-    let load = Load::start(&cluster);
+    let load = load(&cluster);
     let snapshots = cluster.data(0).join("snapshots");
-    eventually(|| fs::read_dir(&snapshots).is_ok_and(|mut files| files.next().is_some()));
-    sleep(Duration::from_secs(1));
+    let count = || fs::read_dir(&snapshots).map_or(0, Iterator::count);
+    wait_until("there is a snapshot", count, |count| 0 < *count);
     let create = ["create", "/secret", PAYLOAD, "--server", &server];
     let created = otterkeeper(&create);
     assert!(created.status.success(), "{created:?}");
-    let (bytes, ..) = save(&cluster, 1, &["--with-data"]);
+    // Members exchange digests now and then, and only those after the latest snapshot can be compared.
+    let mut saved = None;
+    let replay = || {
+        let (bytes, ..) = save(&cluster, 1, &["--with-data"]);
+        let recording = Recording::read(&bytes, MOST).expect("it was just written");
+        let data = recording.data.clone().expect("it was asked for");
+        let replayed = data.replay(&recording.digests).expect("it can be read");
+        assert_eq!(replayed.differs, None);
+        let found = (
+            has(&bytes, PAYLOAD),
+            data.snapshot.is_some(),
+            replayed.equal,
+        );
+        saved = Some((recording, data));
+        found
+    };
+    let what = "a recording has the payload, a snapshot and digests to compare";
+    wait_until(what, replay, |found| matches!(found, (true, true, 1..)));
     drop(load);
-    assert!(has(&bytes, PAYLOAD));
-    let recording = Recording::read(&bytes, MOST).expect("it was just written");
-    let data = recording.data.clone().expect("it was asked for");
-    assert!(data.snapshot.is_some());
-    let replayed = data.replay(&recording.digests).expect("it can be read");
-    assert_eq!(replayed.differs, None);
-    assert!(0 < replayed.equal, "{replayed:?}");
+    let (recording, data) = saved.expect("one was saved");
     // Another digest would have been noticed.
     let digests = recording
         .digests

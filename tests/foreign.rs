@@ -2,9 +2,8 @@
 //! servers. It covers operations that kazoo does not use.
 
 use core::time::Duration;
-use std::time::Instant;
 
-use otterkeeper_tests::process::Cluster;
+use otterkeeper_tests::process::{Cluster, PATIENCE, wait_until_async};
 use tokio::runtime::Builder;
 use tokio::time::{sleep, timeout};
 use zookeeper_client as zk;
@@ -13,7 +12,6 @@ use zookeeper_client::{Acls, AddWatchMode, Client, CreateMode, EventType, MultiR
 const OPEN: zk::CreateOptions<'static> = CreateMode::Persistent.with_acls(Acls::anyone_all());
 const EPHEMERAL: zk::CreateOptions<'static> = CreateMode::Ephemeral.with_acls(Acls::anyone_all());
 const CONTAINER: zk::CreateOptions<'static> = CreateMode::Container.with_acls(Acls::anyone_all());
-const PATIENCE: Duration = Duration::from_secs(30);
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
@@ -22,7 +20,9 @@ fn another_rust_client_finds_what_it_expects() {
     let mut cluster = Cluster::start_with(3, &flags);
     let runtime = Builder::new_current_thread().enable_all().build();
     runtime.expect("a runtime").block_on(async {
-        let client = Client::connect(&hosts(&cluster)).await.expect("a session");
+        let client = Client::connect(&cluster.zk_hosts())
+            .await
+            .expect("a session");
         persistent_watches(&cluster, &client).await;
         reads_of_one_moment(&client).await;
         expirable_znodes(&client).await;
@@ -31,11 +31,6 @@ fn another_rust_client_finds_what_it_expects() {
         read_only(&mut cluster).await;
     });
     println!("* zookeeper-client: addWatch, multiRead, TTL, container, session restore, read-only");
-}
-
-fn hosts(cluster: &Cluster) -> String {
-    let hosts: Vec<&str> = (0..3).map(|at| &*cluster.member(at).zk).collect();
-    hosts.join(",")
 }
 
 /// addWatch in both modes, each event with its zxid.
@@ -121,18 +116,18 @@ async fn reads_of_one_moment(client: &Client) {
 }
 
 async fn expirable_znodes(client: &Client) {
+    // In one transaction, so that the znode cannot expire before it has its child.
     let brief = OPEN.with_ttl(Duration::from_millis(300));
-    client.create("/brief", b"", &brief).await.expect("made");
-    client
-        .create("/brief/child", b"", &OPEN)
-        .await
-        .expect("made");
+    let mut both = client.new_multi_writer();
+    both.add_create("/brief", b"", &brief).expect("a path");
+    both.add_create("/brief/child", b"", &OPEN).expect("a path");
+    both.commit().await.expect("made");
     client
         .create("/contains", b"", &CONTAINER)
         .await
         .expect("made");
+    // Several cleanings must spare both: one znode has a child, the other never had one.
     sleep(Duration::from_secs(1)).await;
-    // One znode has a child, the other never had one.
     for path in ["/brief", "/contains"] {
         assert!(exists(client, path).await, "{path} is gone");
     }
@@ -143,11 +138,14 @@ async fn expirable_znodes(client: &Client) {
     for path in ["/brief/child", "/contains/child"] {
         client.delete(path, None).await.expect("deleted");
     }
-    let until = Instant::now() + PATIENCE;
-    while exists(client, "/brief").await || exists(client, "/contains").await {
-        assert!(Instant::now() < until, "they stay for ever");
-        sleep(Duration::from_millis(50)).await;
+    for path in ["/brief", "/contains"] {
+        wait_until_gone(client, path).await;
     }
+}
+
+async fn wait_until_gone(client: &Client, path: &str) {
+    let stat = async || client.check_stat(path).await.expect("an answer");
+    wait_until_async(&format!("{path} is gone"), stat, Option::is_none).await;
 }
 
 async fn exists(client: &Client, path: &str) -> bool {
@@ -178,20 +176,19 @@ async fn a_session_is_restored(cluster: &Cluster, client: &Client) {
         .expect("an answer")
         .expect("it is there");
     assert_eq!(stat.ephemeral_owner, id.0);
+    client.sync("/restored").await.expect("an answer");
     // Dropping a client closes its session for good.
     drop(second);
-    let until = Instant::now() + PATIENCE;
-    while exists(client, "/restored").await {
-        assert!(Instant::now() < until, "the session goes on");
-        sleep(Duration::from_millis(20)).await;
-    }
+    wait_until_gone(client, "/restored").await;
     let late = Client::connector().with_session(session);
     let error = late.connect(&cluster.member(1).zk).await.map(drop);
     assert_eq!(error, Err(zk::Error::SessionExpired));
 }
 
 async fn a_session_survives_its_server(cluster: &mut Cluster) {
-    let client = Client::connect(&hosts(cluster)).await.expect("a session");
+    let client = Client::connect(&cluster.zk_hosts())
+        .await
+        .expect("a session");
     client
         .create("/alive", b"", &EPHEMERAL)
         .await
@@ -199,11 +196,8 @@ async fn a_session_survives_its_server(cluster: &mut Cluster) {
     let id = client.session_id();
     for number in 0..3 {
         cluster.kill(number);
-        let until = Instant::now() + PATIENCE;
-        while client.set_data("/alive", b"", None).await.is_err() {
-            assert!(Instant::now() < until, "it does not come back");
-            sleep(Duration::from_millis(20)).await;
-        }
+        let write = async || client.set_data("/alive", b"", None).await;
+        let _ = wait_until_async("the client writes again", write, Result::is_ok).await;
         cluster.run(number);
         cluster.wait(number);
     }
@@ -220,15 +214,17 @@ async fn read_only(cluster: &mut Cluster) {
     cluster.kill(0);
     cluster.kill(1);
     let last = &cluster.member(2).zk;
-    let until = Instant::now() + PATIENCE;
-    let client = loop {
+    let connect = async || {
         let connector = Client::connector().with_readonly(true).with_fail_eagerly();
-        match connector.connect(last).await {
-            Ok(client) if client.session().is_readonly() => break client,
-            _ => assert!(Instant::now() < until, "it never serves reads"),
-        }
-        sleep(Duration::from_millis(100)).await;
+        connector.connect(last).await
     };
+    let is_read_only = |client: &Result<Client, _>| {
+        client
+            .as_ref()
+            .is_ok_and(|client| client.session().is_readonly())
+    };
+    let client = wait_until_async("a session is read-only", connect, is_read_only).await;
+    let client = client.expect("it is connected");
     let (data, _) = client.get_data("/read").await.expect("it is there");
     assert_eq!(data, b"data");
     let refused = client.set_data("/read", b"", None).await.map(drop);

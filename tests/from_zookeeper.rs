@@ -7,11 +7,11 @@ mod takeover;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, binary, eventually, free_ports, otterkeeper};
+use otterkeeper_tests::process::{Cluster, Process, binary, free_ports, otterkeeper, temp_folder};
 use serde_json::Value;
 use tokio::runtime::{Builder, Runtime};
 use zookeeper_client::{Client, Error, Permission, Stat};
@@ -100,17 +100,6 @@ fn assert_equal(there: &Znodes, here: &Znodes) {
     );
 }
 
-/// A process that is ended with this value.
-struct Process(Child);
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        // It may have ended by itself.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
 /// What a client saw in a ZooKeeper whose files are kept here.
 fn expected(folder: &Path) -> Znodes {
     let lines = fs::read_to_string(folder.join("expected.jsonl")).expect("it is kept here");
@@ -191,7 +180,7 @@ fn files_of_each_version_are_read() {
 #[ignore = "needs a built server: cargo xtask test"]
 fn files_of_settings_are_taken_over() {
     let credentials = Credentials::make("zoo-cfg");
-    let folder = std::env::temp_dir().join(format!("otterkeeper-zoo-cfg-{}", std::process::id()));
+    let folder = temp_folder();
     let ports = free_ports(6);
     let (quorum, clients) = ports.split_at(3);
     let servers = (1..).zip(quorum).zip(clients);
@@ -200,7 +189,7 @@ fn files_of_settings_are_taken_over() {
     });
     let servers: String = servers.collect();
     let start = |id: usize| {
-        let data = folder.join(id.to_string());
+        let data = folder.path().join(id.to_string());
         fs::create_dir_all(&data).expect("there is room");
         fs::write(data.join("myid"), format!("{id}\n")).expect("there is room");
         // ZooKeeper has a certificate and its key in one file.
@@ -218,29 +207,25 @@ fn files_of_settings_are_taken_over() {
         );
         let file = data.join("zoo.cfg");
         fs::write(&file, text).expect("there is room");
-        let server = Command::new(binary())
+        let mut server = Command::new(binary());
+        server
             .args(["serve", &format!("--listen=127.0.0.1:{}", quorum[id - 1])])
-            .args(["--zoo-cfg".as_ref(), file.as_os_str()])
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn();
-        Process(server.expect("it starts"))
+            .args(["--zoo-cfg".as_ref(), file.as_os_str()]);
+        Process::logged(&format!("member {id}"), &mut server)
     };
-    let running: Vec<Process> = (1..=3).map(start).collect();
+    let _running: Vec<Process> = (1..=3).map(start).collect();
     let first = format!("127.0.0.1:{}", quorum[0]);
-    eventually(|| credentials.run(&first, &["create", "/from-zoo-cfg"]).0);
+    credentials.wait_for_success(&first, &["put", "/from-zoo-cfg", "x"]);
     let last = format!("127.0.0.1:{}", quorum[2]);
-    eventually(|| credentials.run(&last, &["get", "/from-zoo-cfg"]).0);
-    drop(running);
-    fs::remove_dir_all(folder).expect("it can be removed");
+    credentials.wait_for_success(&last, &["get", "/from-zoo-cfg"]);
 }
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn files_with_damage_are_named() {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("zookeeper_files/3.9.5");
-    let copy = std::env::temp_dir().join(format!("otterkeeper-files-{}", std::process::id()));
+    let folder = temp_folder();
+    let copy = folder.path().join("copy");
     let check = |change: &dyn Fn(&Path), expected: &str| {
         fs::create_dir_all(&copy).expect("there is room");
         for file in fs::read_dir(&kept).expect("it is there").flatten() {

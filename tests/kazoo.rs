@@ -5,33 +5,20 @@
 
 use core::time::Duration;
 use std::io::{BufRead, BufReader, Lines, Write};
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
-use std::thread::sleep;
-use std::time::Instant;
+use std::process::{ChildStdin, ChildStdout, Stdio};
 
 use bytes::Bytes;
 use otterkeeper_client::recipe::barrier::{DoubleBarrier, DoubleBarrierEvent};
 use otterkeeper_client::recipe::lock::{Kind, Lock};
 use otterkeeper_client::{Client, ConnectOptions, LockEvent, Running, unique};
-use otterkeeper_tests::process::Cluster;
+use otterkeeper_tests::process::{Cluster, PATIENCE, Process, python};
 use tokio::time::timeout;
-
-/// How long a cluster may take to have a leader.
-const LEADER_LIMIT: Duration = Duration::from_secs(20);
 
 #[test]
 #[ignore = "needs a built server and kazoo: cargo xtask test"]
 fn kazoos_recipes_keep_their_promises_while_leaders_die() {
-    let mut cluster = Cluster::start(3);
-    let hosts: Vec<&str> = (0..3).map(|at| &*cluster.member(at).zk).collect();
-    let python = std::env::var("OTTERKEEPER_PYTHON").expect("OTTERKEEPER_PYTHON has kazoo");
-    let mut driver = Command::new(python)
-        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/recipes.py"))
-        .arg(hosts.join(","))
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .expect("Python starts");
+    let mut cluster = Cluster::start_with_default_timers(3);
+    let mut driver = converse("recipes.py", &cluster);
     let mut ears = driver.stdin.take().expect("it was asked for");
     let said = BufReader::new(driver.stdout.take().expect("it was asked for"));
     let mut recipes = 0;
@@ -42,10 +29,10 @@ fn kazoos_recipes_keep_their_promises_while_leaders_die() {
             println!("{line}");
             continue;
         }
-        let leader = leader(&cluster);
+        let leader = cluster.wait_for_leader();
         cluster.kill(leader);
         writeln!(ears, "killed").expect("the driver listens");
-        self::leader(&cluster);
+        cluster.wait_for_leader();
         cluster.run(leader);
         cluster.wait(leader);
         writeln!(ears, "back").expect("the driver listens");
@@ -59,11 +46,8 @@ fn kazoos_recipes_keep_their_promises_while_leaders_die() {
 #[ignore = "needs a built server and kazoo: cargo xtask test"]
 fn what_deployments_do_day_by_day_goes_as_with_zookeeper() {
     let cluster = Cluster::start(3);
-    let hosts: Vec<&str> = (0..3).map(|at| &*cluster.member(at).zk).collect();
-    let python = std::env::var("OTTERKEEPER_PYTHON").expect("OTTERKEEPER_PYTHON has kazoo");
-    let output = Command::new(python)
-        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/daily.py"))
-        .arg(hosts.join(","))
+    let output = python("daily.py")
+        .arg(cluster.zk_hosts())
         .stderr(Stdio::inherit())
         .output()
         .expect("Python starts");
@@ -73,27 +57,27 @@ fn what_deployments_do_day_by_day_goes_as_with_zookeeper() {
     assert_eq!(said.lines().count(), 9, "a task was left out");
 }
 
+/// Starts a Python script on a cluster, with pipes for its input and output.
+fn converse(script: &str, cluster: &Cluster) -> Process {
+    let mut command = python(script);
+    command.arg(cluster.zk_hosts());
+    Process::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()))
+}
+
 /// A client of kazoo in a process of its own.
 struct Kazoo {
-    process: Child,
+    _process: Process,
     asks: ChildStdin,
     said: Lines<BufReader<ChildStdout>>,
 }
 
 impl Kazoo {
-    fn start(host: &str) -> Self {
-        let python = std::env::var("OTTERKEEPER_PYTHON").expect("OTTERKEEPER_PYTHON has kazoo");
-        let mut process = Command::new(python)
-            .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/beside.py"))
-            .arg(host)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("Python starts");
+    fn start(cluster: &Cluster) -> Self {
+        let mut process = converse("beside.py", cluster);
         let asks = process.stdin.take().expect("it was asked for");
         let said = BufReader::new(process.stdout.take().expect("it was asked for"));
         Self {
-            process,
+            _process: process,
             asks,
             said: said.lines(),
         }
@@ -107,31 +91,36 @@ impl Kazoo {
         self.said.next().expect("it answers").expect("text")
     }
 
-    /// Tries to acquire a lock, and releases it again.
-    fn acquires(&mut self, recipe: &str, path: &str) -> bool {
-        self.ask(&format!("acquire {recipe} {path}"));
-        let is_held = self.answer() == "held";
-        if is_held {
-            self.ask(&format!("release {recipe} {path}"));
-            self.answer();
-        }
-        is_held
+    /// Tries to acquire a lock within this time.
+    fn acquires(&mut self, recipe: &str, path: &str, time: Duration) -> bool {
+        self.ask(&format!("acquire {recipe} {path} {}", time.as_secs_f64()));
+        self.answer() == "held"
+    }
+
+    fn release(&mut self, recipe: &str, path: &str) {
+        self.ask(&format!("release {recipe} {path}"));
+        self.answer();
     }
 }
 
-impl Drop for Kazoo {
-    fn drop(&mut self) {
-        // The process may have ended by itself.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
+/// How long to wait for a lock: patiently if it should be granted, briefly to see that it is not.
+const fn time_for(is_granted: bool) -> Duration {
+    match is_granted {
+        true => PATIENCE,
+        false => Duration::from_millis(500),
     }
 }
 
-/// Acquires a lock with the Rust client, or gives up after a moment.
-async fn acquired(client: &Client, kind: Kind, path: &str) -> Option<Running<Lock>> {
+/// Acquires a lock with the Rust client, or gives up after this time.
+async fn acquired(
+    client: &Client,
+    kind: Kind,
+    path: &str,
+    time: Duration,
+) -> Option<Running<Lock>> {
     let mut lock = client.start(Lock::new(path, kind, unique(), Bytes::new()));
     lock.send(Lock::acquire);
-    let held = timeout(Duration::from_millis(500), lock.next_event()).await;
+    let held = timeout(time, lock.next_event()).await;
     if matches!(held, Ok(Some(LockEvent::Acquired { .. }))) {
         return Some(lock);
     }
@@ -153,7 +142,7 @@ async fn locks_and_barriers_are_shared_with_kazoo() {
     let member = cluster.member(0);
     let client = Client::connect(ConnectOptions::new([&*member.http]));
     let client = client.await.expect("it serves");
-    let mut kazoo = Kazoo::start(&member.zk);
+    let mut kazoo = Kazoo::start(&cluster);
 
     // The Rust client comes first. kazoo's `Lock` does not wait for readers, not even for kazoo's own.
     let (plain, reader) = (Kind::Exclusive, Kind::Read);
@@ -164,9 +153,14 @@ async fn locks_and_barriers_are_shared_with_kazoo() {
         (reader, "ReadLock", true),
         (reader, "WriteLock", false),
     ] {
-        let lock = acquired(&client, kind, "/lock").await.expect("it is free");
-        let both = kazoo.acquires(recipe, "/lock");
+        let lock = acquired(&client, kind, "/lock", PATIENCE)
+            .await
+            .expect("it is free");
+        let both = kazoo.acquires(recipe, "/lock", time_for(shared));
         assert_eq!(both, shared, "{kind:?}, then kazoo's {recipe}");
+        if both {
+            kazoo.release(recipe, "/lock");
+        }
         release(lock).await;
     }
     // kazoo comes first.
@@ -178,15 +172,16 @@ async fn locks_and_barriers_are_shared_with_kazoo() {
         ("WriteLock", plain, false),
         ("WriteLock", reader, false),
     ] {
-        kazoo.ask(&format!("acquire {recipe} /lock"));
-        assert_eq!(kazoo.answer(), "held", "kazoo's {recipe}");
-        let both = acquired(&client, kind, "/lock").await;
+        assert!(
+            kazoo.acquires(recipe, "/lock", PATIENCE),
+            "kazoo's {recipe}"
+        );
+        let both = acquired(&client, kind, "/lock", time_for(shared)).await;
         assert_eq!(both.is_some(), shared, "kazoo's {recipe}, then {kind:?}");
         if let Some(lock) = both {
             release(lock).await;
         }
-        kazoo.ask(&format!("release {recipe} /lock"));
-        kazoo.answer();
+        kazoo.release(recipe, "/lock");
     }
 
     // kazoo's party leaves as soon as it has entered, and takes `ready` with it.
@@ -194,23 +189,11 @@ async fn locks_and_barriers_are_shared_with_kazoo() {
         let mut party = client.start(DoubleBarrier::new("/barrier", 2, unique(), Bytes::new()));
         party.send(DoubleBarrier::enter);
         kazoo.ask("pass DoubleBarrier /barrier");
-        let entered = timeout(LEADER_LIMIT, party.next_event()).await;
+        let entered = timeout(PATIENCE, party.next_event()).await;
         assert_eq!(entered, Ok(Some(DoubleBarrierEvent::Entered)));
         party.send(DoubleBarrier::leave);
-        let left = timeout(LEADER_LIMIT, party.next_event()).await;
+        let left = timeout(PATIENCE, party.next_event()).await;
         assert_eq!(left, Ok(Some(DoubleBarrierEvent::Left)));
         assert_eq!(kazoo.answer(), "left");
-    }
-}
-
-/// The member that leads; waits until there is one.
-fn leader(cluster: &Cluster) -> usize {
-    let until = Instant::now() + LEADER_LIMIT;
-    loop {
-        if let Some(leader) = cluster.leader() {
-            return leader;
-        }
-        assert!(Instant::now() < until, "no leader");
-        sleep(Duration::from_millis(20));
     }
 }

@@ -5,13 +5,11 @@ use core::time::Duration;
 use std::io::ErrorKind;
 use std::net::TcpListener;
 use std::thread::{self, sleep};
-use std::time::Instant;
 
-use otterkeeper_tests::process::{Cluster, Member, eventually, http, otterkeeper};
+use otterkeeper_tests::process::{
+    Cluster, Member, http, otterkeeper, wait_for_success, wait_until,
+};
 use serde_json::Value;
-
-/// How long members may take to agree.
-const PATIENCE: Duration = Duration::from_secs(30);
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
@@ -73,7 +71,7 @@ fn members_come_and_go() {
     let rest: Vec<usize> = (0..4).filter(|member| *member != leader).collect();
     same_members(&cluster, &rest, &["voter"; 3]);
     wait_for_leader(&cluster, &rest);
-    eventually(|| state(&cluster, leader) == "removed");
+    wait_until_removed(&cluster, leader);
     says(&cluster, &["remove", &number], Err("is not a member"));
     has(&cluster, rest[0], "/four");
 
@@ -156,11 +154,11 @@ fn a_change_needs_a_majority_of_the_new_voters() {
 
     cluster.kill(2);
     let away = "member 3 is away";
-    eventually(|| status(&cluster, 0)["peers_reached"] == 1);
-    eventually(|| status(&cluster, 1)["peers_reached"] == 1);
+    (0..2).for_each(|member| cluster.wait_for_peers(member, 1));
     wait_for_leader(&cluster, &[0, 1]);
     says(&cluster, &["remove", "2"], Err(away));
-    sleep(Duration::from_secs(1)); // The leader waits as long for an answer.
+    // The leader counts a member as present until it has been silent for an election timeout.
+    sleep(Duration::from_millis(2_500));
     let server = &cluster.member(0).http;
     let auth = ["--server", server, "--auth", "digest:super:otter"];
     let output = otterkeeper(&[&["reconfig"][..], &auth, &["-remove", "2"]].concat());
@@ -193,7 +191,8 @@ fn an_old_copy_of_the_data_is_refused() {
         assert!(written.status.success(), "{written:?}");
     }
     has(&cluster, member, "/two");
-    sleep(Duration::from_secs(3)); // The members tell each other every second.
+    // Members report acknowledged entries in their pings, once a second, and show nothing of it.
+    sleep(Duration::from_secs(3));
     cluster.kill(member);
     cluster.kill(leader);
     restore();
@@ -210,15 +209,21 @@ fn all_members_move_to_new_addresses() {
     for _ in 0..2 {
         cluster.relocate();
         let members = [0, 1, 2].map(|number| cluster.member(number));
-        eventually(|| {
+        let config = || {
             let config = otterkeeper(&["config", "--server", &members[0].http]);
-            let config = String::from_utf8_lossy(&config.stdout).into_owned();
-            let is_listed = |member: &&Member| {
-                config.contains(&format!("={}:", member.http))
-                    && config.contains(&format!(";{}", member.zk))
-            };
-            members.iter().all(is_listed)
-        });
+            String::from_utf8_lossy(&config.stdout).into_owned()
+        };
+        wait_until(
+            "the configuration has the new addresses",
+            config,
+            |config| {
+                let is_listed = |member: &&Member| {
+                    config.contains(&format!("={}:", member.http))
+                        && config.contains(&format!(";{}", member.zk))
+                };
+                members.iter().all(is_listed)
+            },
+        );
         let status = otterkeeper(&["cluster", "status", "--server", &members[2].http]);
         assert!(status.status.success(), "{status:?}");
         let leader = wait_for_leader(&cluster, &[0, 1, 2]);
@@ -241,10 +246,10 @@ fn a_member_removed_while_away_hears_of_it_later() {
         let number = (away + 1).to_string();
         let out = format!("member {number} is removed");
         says(&cluster, &["remove", &number], Ok(&out));
-        // After this time the remaining members have stopped trying to reach it.
+        // Real time must pass: the others try to reach a removed member for three more seconds.
         sleep(Duration::from_secs(4));
         cluster.run(away);
-        eventually(|| state(&cluster, away) == "removed");
+        wait_until_removed(&cluster, away);
         let removed = &cluster.member(away).http;
         let (code, said) = http(removed, "GET", "/readyz").expect("it answers");
         assert_eq!(code, 503, "{said}");
@@ -334,15 +339,12 @@ fn reconfig_takes_zookeepers_texts() {
         "{said}"
     );
     same_members(&cluster, &[0, 2, 3], &["voter"; 3]);
-    eventually(|| state(&cluster, 1) == "removed");
+    wait_until_removed(&cluster, 1);
 }
 
 /// Runs `otterkeeper cluster ...` and compares the result.
 fn says(cluster: &Cluster, words: &[&str], expected: Result<&str, &str>) {
-    let servers: Vec<&str> = (0..cluster.count())
-        .map(|m| &*cluster.member(m).http)
-        .collect();
-    let servers = servers.join(",");
+    let servers = cluster.servers();
     let mut args = vec!["cluster", words[0], "--server", &servers];
     args.extend(&words[1..]);
     let output = otterkeeper(&args);
@@ -367,49 +369,60 @@ fn status(cluster: &Cluster, member: usize) -> Value {
     serde_json::from_str(&text).unwrap_or(Value::Null)
 }
 
-fn state(cluster: &Cluster, member: usize) -> String {
-    let wait = || status(cluster, member)["state"].as_str().map(str::to_owned);
-    let until = Instant::now() + PATIENCE;
-    loop {
-        if let Some(state) = wait() {
-            return state;
-        }
-        assert!(Instant::now() < until, "member {} says nothing", member + 1);
-        sleep(Duration::from_millis(20));
-    }
+#[track_caller]
+fn state(cluster: &Cluster, member: usize) -> Value {
+    let what = format!("member {} reports its state", member + 1);
+    wait_until(
+        &what,
+        || status(cluster, member)["state"].take(),
+        Value::is_string,
+    )
+}
+
+#[track_caller]
+fn wait_until_removed(cluster: &Cluster, member: usize) {
+    let what = format!("member {} knows that it is removed", member + 1);
+    wait_until(&what, || state(cluster, member), |state| state == "removed");
+}
+
+fn statuses(cluster: &Cluster, members: &[usize]) -> Vec<Value> {
+    members
+        .iter()
+        .map(|&member| status(cluster, member))
+        .collect()
 }
 
 /// Waits until these members agree on the members and their roles.
+#[track_caller]
 fn same_members(cluster: &Cluster, members: &[usize], standings: &[&str]) {
-    eventually(|| {
-        members.iter().all(|member| {
-            let status = status(cluster, *member);
-            let listed = status["members"].as_array().cloned().unwrap_or_default();
-            let stand: Vec<&str> = listed
-                .iter()
-                .filter_map(|m| m["standing"].as_str())
-                .collect();
-            stand == standings && status["change_pending"] == false
-        })
-    });
+    let agrees = |status: &Value| {
+        let listed = status["members"].as_array().into_iter().flatten();
+        let listed: Vec<&str> = listed.filter_map(|m| m["standing"].as_str()).collect();
+        listed == standings && status["change_pending"] == false
+    };
+    let what = format!("the members at {members:?} list {standings:?}");
+    wait_until(
+        &what,
+        || statuses(cluster, members),
+        |all| all.iter().all(agrees),
+    );
 }
 
-/// Whether a member shows this znode to its readers.
+/// Waits until a member shows this znode to its readers.
+#[track_caller]
 fn has(cluster: &Cluster, member: usize, path: &str) {
-    let server = &cluster.member(member).http;
-    eventually(|| {
-        otterkeeper(&["get", "--server", server, path])
-            .status
-            .success()
-    });
+    wait_for_success(&["get", "--server", &cluster.member(member).http, path]);
 }
 
+/// Waits until one of these members leads, and returns it.
+#[track_caller]
 fn wait_for_leader(cluster: &Cluster, members: &[usize]) -> usize {
-    let mut leader = None;
-    eventually(|| {
-        let leads = |member: &&usize| status(cluster, **member)["role"] == "leader";
-        leader = members.iter().find(leads).copied();
-        leader.is_some()
-    });
-    leader.expect("there is one")
+    let leader = |all: &Vec<Value>| all.iter().position(|status| status["role"] == "leader");
+    let what = format!("one of the members at {members:?} leads");
+    let all = wait_until(
+        &what,
+        || statuses(cluster, members),
+        |all| leader(all).is_some(),
+    );
+    members[leader(&all).expect("one leads")]
 }

@@ -4,64 +4,39 @@
 use core::time::Duration;
 use std::collections::BTreeSet;
 use std::env;
-use std::fs::{self, File};
+use std::fs;
 use std::io::Write;
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::path::Path;
+use std::process::Command;
 use std::thread::sleep;
 
 use otterkeeper_tests::process::{
-    Cluster, binary, eventually, free_ports, hello, http, limit_files, otterkeeper, word,
+    Cluster, Process, binary, free_address, hello, http, limit_files, otterkeeper, signal,
+    temp_folder, wait_until, word,
 };
 use serde_json::{Value, json};
-
-/// A folder that goes with this value.
-struct Folder(PathBuf);
-
-impl Folder {
-    fn make(name: &str) -> Self {
-        let name = format!("otterkeeper-{name}-{}", std::process::id());
-        let folder = env::temp_dir().join(name);
-        fs::create_dir_all(&folder).expect("there is room");
-        Self(folder)
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        // What is left in the temporary directory is no reason to fail.
-        let _ = fs::remove_dir_all(&self.0);
-    }
-}
-
-/// A process that is ended with this value.
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // An error means that it has ended.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
+use tempfile::TempDir;
 
 /// A Prometheus that scrapes servers twice a second.
 struct Prometheus {
     address: String,
-    _process: Running,
-    _folder: Folder,
+    _process: Process,
+    _folder: TempDir,
 }
 
 impl Prometheus {
     /// Starts it with the alerts that are shipped. They fire at once.
-    fn start(name: &str, servers: &[&str]) -> Self {
-        Self::start_with(name, servers, &[])
+    fn start(cluster: &Cluster) -> Self {
+        Self::start_with(cluster, &[])
     }
 
     /// Starts it with parts of the alerts replaced by others.
-    fn start_with(name: &str, servers: &[&str], replaced: &[(&str, &str)]) -> Self {
-        let folder = Folder::make(name);
+    fn start_with(cluster: &Cluster, replaced: &[(&str, &str)]) -> Self {
+        let folder = temp_folder();
+        let servers: Vec<&str> = (0..cluster.count())
+            .map(|at| &*cluster.member(at).http)
+            .collect();
         let alerts = shipped("alerts.yml");
         let patient = |line: &&str| !line.trim_start().starts_with("for:");
         let alerts: Vec<&str> = alerts.lines().filter(patient).collect();
@@ -70,7 +45,7 @@ impl Prometheus {
             assert!(alerts.contains(old), "{old}");
             alerts = alerts.replace(old, new);
         }
-        fs::write(folder.0.join("alerts.yml"), alerts).expect("there is room");
+        fs::write(folder.path().join("alerts.yml"), alerts).expect("there is room");
         let settings = json!({
             "global": { "scrape_interval": "500ms", "evaluation_interval": "500ms" },
             "rule_files": ["alerts.yml"],
@@ -78,25 +53,22 @@ impl Prometheus {
                 { "job_name": "otterkeeper", "static_configs": [{ "targets": servers }] },
             ],
         });
-        let file = folder.0.join("prometheus.yml");
+        let file = folder.path().join("prometheus.yml");
         fs::write(&file, settings.to_string()).expect("there is room");
-        let address = format!("127.0.0.1:{}", free_ports(1)[0]);
+        let address = free_address();
         let program = env::var_os("OTTERKEEPER_PROMETHEUS").unwrap_or_else(|| "prometheus".into());
-        let process = Command::new(program)
+        let mut command = Command::new(program);
+        command
             .arg(format!("--web.listen-address={address}"))
             .arg(format!("--config.file={}", file.display()))
-            .arg(format!("--storage.tsdb.path={}", folder.0.display()))
-            .stdout(Stdio::null())
-            .stderr(File::create(folder.0.join("log")).expect("there is room"))
-            .spawn()
-            .expect("Prometheus starts");
+            .arg(format!("--storage.tsdb.path={}", folder.path().display()));
         let started = Self {
             address,
-            _process: Running(process),
+            _process: Process::logged("Prometheus", &mut command),
             _folder: folder,
         };
         // Counters must have been seen before they grow.
-        eventually(|| started.query("up == 1").len() == servers.len());
+        started.wait_for_series("up == 1", servers.len());
         started
     }
 
@@ -124,8 +96,15 @@ impl Prometheus {
 
     #[track_caller]
     fn wait_for(&self, alert: &str) {
-        eventually(|| self.alerts().contains(alert));
-        println!("{alert}");
+        let what = format!("{alert} fires");
+        wait_until(&what, || self.alerts(), |firing| firing.contains(alert));
+    }
+
+    /// A scrape that times out hides a server's series until the next one, so a single query is not enough.
+    #[track_caller]
+    fn wait_for_series(&self, query: &str, count: usize) {
+        let what = format!("`{query}` has {count} series");
+        wait_until(&what, || self.query(query), |values| values.len() == count);
     }
 }
 
@@ -135,27 +114,19 @@ fn shipped(file: &str) -> String {
 }
 
 /// Writes through one member until the value is dropped.
-fn load(zk: &str, args: &[&str]) -> Running {
-    let bench = Command::new(binary())
+fn load(zk: &str, args: &[&str]) -> Process {
+    let mut bench = Command::new(binary());
+    bench
         .args(["bench", "--zk", zk, "--seconds=600"])
-        .args(args)
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn();
-    Running(bench.expect("it starts"))
+        .args(args);
+    Process::logged("the load", &mut bench)
 }
 
-fn signal(process: u32, signal: i32) {
-    // SAFETY: a signal to a child that has not been waited for.
-    assert_eq!(unsafe { libc::kill(process.cast_signed(), signal) }, 0);
-}
-
-/// Stops a process for a while, and lets it run for a while.
-fn pause(process: u32, stopped_ms: u64, running_ms: u64) {
+/// Suspends a process for a fixed time.
+fn pause(process: u32, time: Duration) {
     signal(process, libc::SIGSTOP);
-    sleep(Duration::from_millis(stopped_ms));
+    sleep(time);
     signal(process, libc::SIGCONT);
-    sleep(Duration::from_millis(running_ms));
 }
 
 /// Runs a command on a server.
@@ -169,11 +140,11 @@ fn run(server: &str, args: &[&str]) {
 #[ignore = "needs a built server and Prometheus: cargo xtask test"]
 fn every_panel_shows_something_and_nothing_fires() {
     let cluster = Cluster::start(3);
-    let servers = [0, 1, 2].map(|number| &*cluster.member(number).http);
-    let prometheus = Prometheus::start("dashboard", &servers);
-    let _load = load(&cluster.member(0).zk, &["-c=4", "--reads=50"]);
-    run(servers[0], &["create", "/here"]);
-    run(servers[0], &["delete", "/here"]);
+    let prometheus = Prometheus::start(&cluster);
+    let server = cluster.member(0);
+    let _load = load(&server.zk, &["-c=4", "--reads=50"]);
+    run(&server.http, &["create", "/here"]);
+    run(&server.http, &["delete", "/here"]);
     let dashboard: Value = serde_json::from_str(&shipped("dashboard.json")).unwrap();
     let mut queries = 0;
     for panel in dashboard["panels"].as_array().unwrap() {
@@ -182,13 +153,18 @@ fn every_panel_shows_something_and_nothing_fires() {
             let query = query
                 .replace("$job", "otterkeeper")
                 .replace("$__rate_interval", "5s");
-            println!("{query}");
-            eventually(|| prometheus.query(&query).iter().any(|value| !value.is_nan()));
+            let shows = |values: &Vec<f64>| values.iter().any(|value| !value.is_nan());
+            wait_until(
+                &format!("`{query}` has a value"),
+                || prometheus.query(&query),
+                shows,
+            );
             queries += 1;
         }
     }
     assert!(queries > 15, "the panels have queries");
-    assert_eq!(prometheus.alerts(), BTreeSet::new());
+    // Without its `for`, an alert fires briefly after a single slow scrape.
+    wait_until("no alert fires", || prometheus.alerts(), BTreeSet::is_empty);
 
     // ZooKeeper's documentation has alerts for these.
     for name in [
@@ -202,57 +178,66 @@ fn every_panel_shows_something_and_nothing_fires() {
         "snapshottime_sum",
         "avg_latency",
     ] {
-        assert_eq!(prometheus.query(name).len(), 3, "{name}");
+        prometheus.wait_for_series(name, 3);
     }
 }
 
 #[test]
-#[ignore = "needs a built server and Prometheus: cargo xtask test"]
+#[ignore = "needs a built server, Prometheus and a disk with faults: cargo xtask test"]
 fn a_cluster_that_loses_members_alerts() {
-    let mut cluster = Cluster::start(3);
-    let servers = [0, 1, 2].map(|number| cluster.member(number).http.clone());
-    // So few entries behind, and so few slow writes, are soon reached.
-    let sooner = [
-        ("> 10000", "> 500"),
-        ("histogram_quantile(0.99,", "histogram_quantile(0.999,"),
-    ];
-    let addresses = servers.each_ref().map(String::as_str);
-    let prometheus = Prometheus::start_with("members", &addresses, &sooner);
-    run(&servers[0], &["create", "/app"]);
-    run(&servers[0], &["quota", "set", "-n", "1", "/app"]);
-    run(&servers[0], &["create", "/app/one-too-many"]);
+    let library = env::var("OTTERKEEPER_BAD_DISK").expect("the path of the disk with faults");
+    let mut cluster = Cluster::prepare(3, &[]);
+    let disks = cluster.folder().join("disk-{id}").display().to_string();
+    let set_disk = |number: usize, state: &str| {
+        let file = disks.replace("{id}", &(number + 1).to_string());
+        fs::write(file, state).expect("there is room");
+    };
+    (0..3).for_each(|number| set_disk(number, "healthy"));
+    cluster.set_variable("LD_PRELOAD", &library);
+    cluster.set_variable("OTTERKEEPER_DISK", &disks);
+    cluster.use_default_timers();
+    cluster.run_all();
+    cluster.wait_all();
+    // So few entries behind are soon reached.
+    let prometheus = Prometheus::start_with(&cluster, &[("> 10000", "> 500")]);
+    let server = &cluster.member(0).http;
+    run(server, &["create", "/app"]);
+    run(server, &["quota", "set", "-n", "1", "/app"]);
+    run(server, &["create", "/app/one-too-many"]);
     prometheus.wait_for("OtterkeeperQuotaExceeded");
 
-    // The disk of a follower that often stands still seems slow, and the follower falls behind.
-    let leader = cluster.leader().expect("one leads");
-    let follower = cluster.process((leader + 1) % 3);
-    let zk = cluster.member(leader).zk.clone();
-    eventually(|| {
-        let writes = load(&zk, &["-c=1", "-w=1", "--reads=0", "--keys=1"]);
-        (0..12).for_each(|_| pause(follower, 700, 5));
-        drop(writes);
-        // The next scrape finds a member that runs.
-        sleep(Duration::from_millis(1_500));
-        prometheus.alerts().contains("OtterkeeperSlowDisk")
-    });
-    let writes = load(&zk, &["-c=4", "-w=64", "--reads=0"]);
-    eventually(|| {
-        pause(follower, 300, 30);
-        prometheus.alerts().contains("OtterkeeperMemberBehind")
-    });
+    // A follower with a slow disk falls behind.
+    let leader = cluster.wait_for_leader();
+    let follower = (leader + 1) % 3;
+    set_disk(follower, "slow 1000");
+    let writes = load(&cluster.member(leader).zk, &["-c=4", "-w=64", "--reads=0"]);
+    prometheus.wait_for("OtterkeeperSlowDisk");
+    prometheus.wait_for("OtterkeeperMemberBehind");
     drop(writes);
+    set_disk(follower, "healthy");
 
-    eventually(|| {
-        if let Some(leader) = cluster.leader() {
-            pause(cluster.process(leader), 1_500, 0);
-        }
-        prometheus.alerts().contains("OtterkeeperElections")
+    let depose = || {
+        let leader = cluster.process(cluster.wait_for_leader());
+        pause(leader, Duration::from_secs(1));
+        prometheus.alerts()
+    };
+    let alert = "OtterkeeperElections";
+    wait_until(&format!("{alert} fires"), depose, |firing| {
+        firing.contains(alert)
     });
 
+    // The other two may need an election first.
     cluster.kill(0);
-    prometheus.wait_for("OtterkeeperMemberDown");
-    prometheus.wait_for("OtterkeeperMemberLost");
-    assert!(!prometheus.alerts().contains("OtterkeeperNoLeader"));
+    let is_degraded = |firing: &BTreeSet<String>| {
+        firing.contains("OtterkeeperMemberDown")
+            && firing.contains("OtterkeeperMemberLost")
+            && !firing.contains("OtterkeeperNoLeader")
+    };
+    wait_until(
+        "a member is lost, but not the leader",
+        || prometheus.alerts(),
+        is_degraded,
+    );
     cluster.kill(1);
     prometheus.wait_for("OtterkeeperNoLeader");
 }
@@ -267,9 +252,21 @@ fn a_server_that_runs_short_alerts() {
     ];
     let mut cluster = Cluster::start_with(1, &flags);
     let (server, zk) = (cluster.member(0).http.clone(), cluster.member(0).zk.clone());
-    let prometheus = Prometheus::start("short", &[&server]);
+    let prometheus = Prometheus::start(&cluster);
     run(&server, &["create", "/audited"]);
     prometheus.wait_for("OtterkeeperLogLost");
+
+    // The idle connections alone are more than 80% of the limit, whatever else the server has open. They leave it room for
+    // scrapes.
+    limit_files(cluster.process(0), |_| libc::rlimit {
+        rlim_cur: 500,
+        rlim_max: 500,
+    });
+    let open = |_| TcpStream::connect(&server).expect("the port is open");
+    let idle: Vec<TcpStream> = (0..410).map(open).collect();
+    prometheus.wait_for("OtterkeeperOpenFiles");
+    drop(idle);
+    prometheus.wait_for_series("otterkeeper_open_files < 100", 1);
 
     let connect = |_| {
         let mut stream = TcpStream::connect(&zk).expect("the port is open");
@@ -282,16 +279,6 @@ fn a_server_that_runs_short_alerts() {
     prometheus.wait_for("OtterkeeperSessionsExpire");
     drop(silent);
 
-    eventually(|| prometheus.query("otterkeeper_connections") == [0.0]);
-    let process = cluster.process(0);
-    let open = fs::read_dir(format!("/proc/{process}/fd")).expect("it runs");
-    let nearly = open.count() as u64 + 2;
-    limit_files(process, |_| libc::rlimit {
-        rlim_cur: nearly,
-        rlim_max: nearly,
-    });
-    prometheus.wait_for("OtterkeeperOpenFiles");
-
     cluster.stop(0);
     cluster.set_flags(vec!["--disk-reserve-bytes=9000000000000000000".into()]);
     cluster.run(0);
@@ -302,32 +289,23 @@ fn a_server_that_runs_short_alerts() {
 #[test]
 #[ignore = "needs a built server, Prometheus and libfaketime: cargo xtask test"]
 fn a_wrong_clock_and_an_open_port_alert() {
-    let folder = Folder::make("clock");
-    let port = free_ports(1)[0];
-    let server = format!("127.0.0.1:{port}");
-    let serve = |listen: &str, clock: &str| {
-        let library = env::var_os("OTTERKEEPER_FAKETIME").expect("the path of libfaketime");
-        let process = Command::new(binary())
-            .args(["serve", "--id=1", "--zk-listen=off", "--listen", listen])
-            .arg("--data")
-            .arg(folder.0.join("1"))
-            .env("LD_PRELOAD", library)
-            .env("FAKETIME", clock)
-            .env("FAKETIME_DONT_FAKE_MONOTONIC", "1")
-            .env("DONT_FAKE_MONOTONIC", "1")
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn();
-        let process = Running(process.expect("it starts"));
-        eventually(|| http(&server, "GET", "/readyz").is_some_and(|(status, _)| status == 200));
-        process
-    };
-    let tomorrow = serve(&server, "+1d");
+    let library = env::var("OTTERKEEPER_FAKETIME").expect("the path of libfaketime");
+    let mut cluster = Cluster::prepare(1, &[]);
+    cluster.set_variable("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+    cluster.set_variable("DONT_FAKE_MONOTONIC", "1");
+    cluster.run_with(0, |command| {
+        command.env("LD_PRELOAD", library).env("FAKETIME", "+1d")
+    });
+    cluster.wait(0);
+    let server = cluster.member(0).http.clone();
     run(&server, &["create", "/tomorrow"]);
-    drop(tomorrow);
-    // Written so, the server does not take the address for one of this machine alone.
-    let _today = serve(&format!("127.1:{port}"), "+0");
-    let prometheus = Prometheus::start("clock-alerts", &[&server]);
+    cluster.kill(0);
+    // Written like this, the server does not recognize the address as loopback.
+    cluster.member_mut(0).http = server.replace("127.0.0.1", "127.1");
+    cluster.run(0);
+    cluster.member_mut(0).http = server;
+    cluster.wait(0);
+    let prometheus = Prometheus::start(&cluster);
     prometheus.wait_for("OtterkeeperWrongClock");
     prometheus.wait_for("OtterkeeperUnprotected");
 }
@@ -371,8 +349,11 @@ fn commands_say_what_zookeepers_do() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn the_audit_log_has_each_change_and_its_author() {
-    let folder = Folder::make("audit");
-    let (log, old) = (folder.0.join("audit.log"), folder.0.join("audit.log.1"));
+    let folder = temp_folder();
+    let (log, old) = (
+        folder.path().join("audit.log"),
+        folder.path().join("audit.log.1"),
+    );
     let flag = format!("--audit-log={}", log.display());
     let cluster = Cluster::start_with(1, &[&flag]);
     let server = &cluster.member(0).http;
@@ -384,11 +365,17 @@ fn the_audit_log_has_each_change_and_its_author() {
     assert!(!otterkeeper(&refused).status.success());
     run(
         server,
-        &["backup", &folder.0.join("backup").display().to_string()],
+        &[
+            "backup",
+            &folder.path().join("backup").display().to_string(),
+        ],
     );
     let read = |file: &Path| fs::read_to_string(file).unwrap_or_default();
-    eventually(|| read(&log).lines().count() >= 4);
-    let lines = read(&log);
+    let lines = wait_until(
+        "the log has four lines",
+        || read(&log),
+        |lines| lines.matches('\n').count() >= 4,
+    );
     for (line, expected) in lines.lines().zip([
         "user=127.0.0.1,ann\tip=127.0.0.1\toperation=create\tznode=/audited\tznode_type=persistent\tresult=success",
         "user=127.0.0.1\tip=127.0.0.1\toperation=setData\tznode=/audited\tresult=success",
@@ -401,9 +388,12 @@ fn the_audit_log_has_each_change_and_its_author() {
     // A program that moves old logs away tells the server so.
     fs::rename(&log, &old).unwrap();
     signal(cluster.process(0), libc::SIGHUP);
-    eventually(|| {
+    let write = || {
         run(server, &["set", "/audited", "z"]);
-        read(&log).contains("operation=setData")
+        read(&log)
+    };
+    wait_until("a new log has the change", write, |lines| {
+        lines.contains("operation=setData")
     });
     assert_eq!(word(&cluster.member(0).zk, "ruok"), "imok");
 }

@@ -107,8 +107,7 @@ fn what_clients_are_told_is_true() {
 fn torment(members: usize, seconds: u64, seed: u64) {
     let (mut cluster, machines) = machines::start(members);
     let before = memory(&cluster);
-    let servers = (0..members).map(|number| &*cluster.member(number).zk);
-    let servers = servers.collect::<Vec<_>>().join(",");
+    let servers = cluster.zk_hosts();
     let mut nemesis = Nemesis {
         cluster: &mut cluster,
         machines,
@@ -134,7 +133,7 @@ fn torment(members: usize, seconds: u64, seed: u64) {
             judge::remains(&client).await
         });
         let mut wrong = judge::judge(notes, &left, count);
-        wrong.extend(judge::leftovers(&servers));
+        judge::wait_for_no_leftovers(&servers);
         if !judge::have_equal_trees(nemesis.cluster) {
             wrong.push("the members have different trees".into());
         }
@@ -188,7 +187,7 @@ fn round(nemesis: &mut Nemesis<'_>, servers: &str, seconds: u64, seed: u64) -> V
         nemesis.strike();
         sleep(Duration::from_millis(nemesis.rng.between(0, 1_500)));
     }
-    (0..nemesis.cluster.count()).for_each(|number| nemesis.cluster.wait(number));
+    nemesis.cluster.wait_all();
     stop.store(true, Ordering::Relaxed);
     clients.join().expect("the clients end")
 }

@@ -1,55 +1,23 @@
 //! What `deploy` ships does what it says: the sample configuration and the unit of systemd start a server, the
 //! Kubernetes manifest starts a cluster, and the packages hold what they should.
 
-use core::time::Duration;
 use std::collections::BTreeMap;
 use std::env;
 use std::fs;
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 use otterkeeper::config::SETTINGS;
-use otterkeeper_tests::process::{binary, eventually, free_ports, http};
+use otterkeeper_tests::process::{
+    PATIENCE, Process, binary, free_ports, http, signal, temp_folder, wait_until,
+};
 
 fn shipped(file: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../deploy")
         .join(file);
     fs::read_to_string(path).expect("it is shipped")
-}
-
-/// A folder that goes with this value, after the processes that use it.
-struct Trial {
-    folder: PathBuf,
-    processes: Vec<Child>,
-}
-
-impl Trial {
-    fn new(name: &str) -> Self {
-        let folder = env::temp_dir().join(format!("otterkeeper-{name}-{}", std::process::id()));
-        fs::create_dir_all(&folder).expect("there is room");
-        Self {
-            folder,
-            processes: Vec::new(),
-        }
-    }
-
-    fn path(&self, name: &str) -> String {
-        self.folder.join(name).display().to_string()
-    }
-}
-
-impl Drop for Trial {
-    fn drop(&mut self) {
-        for process in &mut self.processes {
-            // An error means that it has ended.
-            let _ = process.kill();
-            let _ = process.wait();
-        }
-        // What is left in the temporary directory is no reason to fail.
-        let _ = fs::remove_dir_all(&self.folder);
-    }
 }
 
 #[test]
@@ -74,50 +42,50 @@ fn the_sample_configuration_knows_its_settings() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn the_unit_starts_the_sample_configuration() {
-    let mut trial = Trial::new("unit");
+    let scratch = temp_folder();
+    let file = |name: &str| scratch.path().join(name).display().to_string();
     let ports = free_ports(2);
     let address = format!("127.0.0.1:{}", ports[0]);
     let sample = shipped("otterkeeper.toml")
         .replace("127.0.0.1:8080", &address)
         .replace("127.0.0.1:2181", &format!("127.0.0.1:{}", ports[1]))
-        .replace("/var/lib/otterkeeper", &trial.path("data"))
-        .replace("/etc/otterkeeper", &trial.path(""));
-    fs::create_dir(trial.path("data")).unwrap();
-    fs::write(trial.path("otterkeeper.toml"), sample).unwrap();
-    fs::write(trial.path("admin-token"), "known to administrators").unwrap();
+        .replace("/var/lib/otterkeeper", &file("data"))
+        .replace("/etc/otterkeeper", &file(""));
+    fs::create_dir(file("data")).unwrap();
+    fs::write(file("otterkeeper.toml"), sample).unwrap();
+    fs::write(file("admin-token"), "known to administrators").unwrap();
 
     let unit = shipped("otterkeeper.service");
     let start = unit
         .lines()
         .find_map(|line| line.strip_prefix("ExecStart="));
     let start = start.expect("it starts something");
-    let args = start.replace("/etc/otterkeeper", &trial.path(""));
+    let args = start.replace("/etc/otterkeeper", &file(""));
     assert!(args.starts_with("/usr/bin/otterkeeper "));
-    let manager = UnixDatagram::bind(trial.path("notify")).unwrap();
-    manager
-        .set_read_timeout(Some(Duration::from_secs(60)))
-        .unwrap();
-    let process = Command::new(binary())
+    let manager = UnixDatagram::bind(file("notify")).unwrap();
+    manager.set_read_timeout(Some(PATIENCE)).unwrap();
+    let mut command = Command::new(binary());
+    command
         .args(args.split(' ').skip(1))
-        .env("NOTIFY_SOCKET", trial.path("notify"))
-        .stderr(Stdio::null())
-        .spawn();
-    trial.processes.push(process.expect("it starts"));
+        .env("NOTIFY_SOCKET", file("notify"));
+    let mut server = Process::logged("the server", &mut command);
     let told = || {
         let mut text = [0; 200];
         let length = manager.recv(&mut text).expect("it speaks in time");
         String::from_utf8_lossy(&text[..length]).trim().to_owned()
     };
     assert_eq!(told(), "READY=1");
-    while told() != "STATUS=Leader in term 1; leader: 1" {}
+    wait_until("it reports that it leads", told, |told| {
+        told == "STATUS=Leader in term 1; leader: 1"
+    });
     assert_eq!(http(&address, "GET", "/readyz").unwrap().0, 200);
     let refused = http(&address, "POST", "/api/v1/backup").unwrap();
     assert_eq!(refused.0, 401, "{}", refused.1);
-    let process = trial.processes[0].id().cast_signed();
-    // SAFETY: a signal to a child that has not been waited for.
-    assert_eq!(unsafe { libc::kill(process, libc::SIGTERM) }, 0);
-    while told() != "STOPPING=1" {}
-    assert!(trial.processes[0].wait().unwrap().success());
+    signal(server.id(), libc::SIGTERM);
+    wait_until("it reports that it stops", told, |told| {
+        told == "STOPPING=1"
+    });
+    assert!(server.ends().success());
 }
 
 #[test]
@@ -148,16 +116,18 @@ fn the_manifest_starts_a_cluster() {
     let (_, command) = joined.split_once("\"-c\", \"").expect("a shell starts it");
     let (command, _) = command.split_once("\"]").expect("a shell starts it");
 
-    let mut trial = Trial::new("manifest");
+    let scratch = temp_folder();
+    let file = |name: &str| scratch.path().join(name).display().to_string();
     let ports = free_ports(6);
     let folder = binary().parent().expect("a binary lies in a folder");
     let path = format!("{}:/usr/bin:/bin", folder.display());
+    let mut pods = Vec::new();
     for pod in 0..3 {
         let local = |value: &String| {
             let mut value = value
                 .replace("0.0.0.0:8080", &format!("127.0.0.1:{}", ports[pod]))
                 .replace("0.0.0.0:2181", &format!("127.0.0.1:{}", ports[pod + 3]))
-                .replace("/data", &trial.path(&pod.to_string()));
+                .replace("/data", &file(&pod.to_string()));
             for (other, port) in ports.iter().take(3).enumerate() {
                 let name = format!("otterkeeper-{other}.otterkeeper-members:8080");
                 value = value.replace(&name, &format!("127.0.0.1:{port}"));
@@ -165,22 +135,27 @@ fn the_manifest_starts_a_cluster() {
             value
         };
         let variables = variables.iter().map(|(name, value)| (name, local(value)));
-        let process = Command::new("sh")
+        let name = format!("otterkeeper-{pod}");
+        let mut shell = Command::new("sh");
+        shell
             .args(["-c", command])
             .env_clear()
             .envs(variables)
             .env("PATH", &path)
-            .env("HOSTNAME", format!("otterkeeper-{pod}"))
-            .stderr(Stdio::null())
-            .spawn();
-        trial.processes.push(process.expect("it starts"));
+            .env("HOSTNAME", &name);
+        pods.push(Process::logged(&name, &mut shell));
     }
     for probe in ["livenessProbe:", "readinessProbe:"] {
         let (_, probe) = manifest.split_once(probe).expect("there is a probe");
         let route = after(probe, "path: ").expect("it asks for something");
         for port in &ports[..3] {
             let address = format!("127.0.0.1:{port}");
-            eventually(|| http(&address, "GET", &route).is_some_and(|(status, _)| status == 200));
+            let what = format!("{route} at {address} succeeds");
+            wait_until(
+                &what,
+                || http(&address, "GET", &route),
+                |reply| matches!(reply, Some((200, _))),
+            );
         }
     }
 }

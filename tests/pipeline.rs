@@ -3,9 +3,8 @@
 
 use core::time::Duration;
 use std::thread::sleep;
-use std::time::Instant;
 
-use otterkeeper_tests::process::{Cluster, eventually};
+use otterkeeper_tests::process::{Cluster, wait_until};
 use tokio::net::TcpSocket;
 use tokio::runtime::Builder;
 
@@ -208,14 +207,14 @@ fn trap_1_the_read_only_byte_comes_back_only_if_it_was_sent() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn trap_4_reads_at_a_follower_keep_the_session_alive() {
-    let cluster = Cluster::start_with(3, &["--session-min-ms", "1000"]);
-    let leader = cluster.leader().expect("all members serve");
+    let cluster = Cluster::start_with(3, &["--session-min-ms", "2000"]);
+    let leader = cluster.wait_for_leader();
     let follower = &cluster.member((leader + 1) % 3).zk;
-    let mut reader = Client::with_timeout(follower, 1_000);
+    let mut reader = Client::with_timeout(follower, 2_000);
     reader.done(op::CREATE, &create("/alive", None, OPEN, 1));
     let mut watcher = Client::new(&cluster.member(leader).zk);
-    let until = Instant::now() + Duration::from_secs(4);
-    while Instant::now() < until {
+    // Reads alone must carry the session through several timeouts of real time.
+    for _ in 0..35 {
         reader.done(op::EXISTS, &quietly("/alive"));
         sleep(Duration::from_millis(200));
     }
@@ -226,11 +225,8 @@ fn trap_4_reads_at_a_follower_keep_the_session_alive() {
     );
     // Without pings the session ends.
     drop(reader);
-    let until = Instant::now() + Duration::from_secs(20);
-    while watcher.ask(op::EXISTS, &quietly("/alive")).error == 0 {
-        assert!(Instant::now() < until, "the session never ends");
-        sleep(Duration::from_millis(50));
-    }
+    let error = || watcher.ask(op::EXISTS, &quietly("/alive")).error;
+    wait_until("the ephemeral znode is gone", error, |error| *error != 0);
 }
 
 #[test]
@@ -465,6 +461,7 @@ fn trap_23_times_are_the_same_on_every_member() {
     let cluster = Cluster::start(3);
     let mut clients = [0, 1, 2].map(|at| Client::new(&cluster.member(at).zk));
     clients[0].done(op::CREATE, &create("/t", None, OPEN, 0));
+    // The clock must move on, because times are in milliseconds.
     sleep(Duration::from_millis(5));
     clients[1].done(op::SYNC, &Jute::default().text(b"/t"));
     let set = Jute::default().text(b"/t").buffer(None).int(-1);
@@ -483,7 +480,7 @@ fn trap_23_times_are_the_same_on_every_member() {
 fn a_server_that_stops_answers_what_it_has_taken() {
     const WRITES: i32 = 20_000;
     let mut cluster = Cluster::start(3);
-    let leader = cluster.leader().expect("one leads");
+    let leader = cluster.wait_for_leader();
     let mut client = Client::new(&cluster.member(leader).zk);
     client.done(op::CREATE, &create("/taken", None, OPEN, 0));
     for number in 0..WRITES {
@@ -546,11 +543,12 @@ fn a_limit_stops_the_client_that_passes_it() {
     refused.send(&hello(30_000, 0, &[0; 16]).framed());
     assert_eq!(refused.frame(), None);
     drop(others.pop());
-    eventually(|| {
+    let connect = || {
         let mut wire = Wire::open(zk).expect("the server listens");
         wire.send(&hello(30_000, 0, &[0; 16]).framed());
-        wire.frame().is_some()
-    });
+        wire.frame()
+    };
+    wait_until("another connection is accepted", connect, Option::is_some);
     writer.done(op::PING, &Jute::default());
 }
 

@@ -10,14 +10,15 @@ import socket
 import sys
 import threading
 import time
+from collections.abc import Callable
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss, NoNodeError, OperationTimeoutError, SessionExpiredError
 from kazoo.recipe.cache import TreeCache
+from waiting import PATIENCE_SECONDS, wait_until
 
 SESSION_SECONDS = 10
 CLIENTS = 4
-PATIENCE_SECONDS = 20
 # Errors after which the outcome of a request is unknown.
 UNKNOWN = (ConnectionLoss, OperationTimeoutError, SessionExpiredError)
 
@@ -81,7 +82,7 @@ class Stage:
 
         def join():
             for thread in threads:
-                thread.join(3 * PATIENCE_SECONDS)
+                thread.join(PATIENCE_SECONDS)
                 assert not thread.is_alive(), "a client hangs"
             if failures:
                 raise failures[0]
@@ -93,13 +94,6 @@ class Stage:
             assert client.client_id[0] == session, "a session was lost"
             client.stop()
             client.close()
-
-
-def within(condition, what):
-    limit = time.monotonic() + PATIENCE_SECONDS
-    while not condition():
-        assert time.monotonic() < limit, f"{what}: not within {PATIENCE_SECONDS} s"
-        time.sleep(0.02)
 
 
 def lock(stage):
@@ -114,7 +108,7 @@ def lock(stage):
                 count[0] = seen + 1
 
     join = stage.each(work)
-    within(lambda: 10 <= count[0], "ten grants")
+    wait_until("there are ten grants", lambda: count[0], lambda grants: 10 <= grants)
     stage.kill_leader()
     join()
     assert count[0] == 10 * CLIENTS, count
@@ -136,7 +130,7 @@ def election(stage):
             client.Election("/recipe/election", str(number)).run(lead, number)
 
     join = stage.each(work)
-    within(lambda: 4 <= len(terms), "four terms")
+    wait_until("there are four terms", lambda: terms, lambda seen: 4 <= len(seen))
     stage.kill_leader()
     join()
     assert sorted(terms) == sorted(list(range(CLIENTS)) * 4), terms
@@ -174,7 +168,7 @@ def queue(stage):
                 return
 
     join = stage.each(work)
-    within(lambda: 40 <= len(taken), "forty items")
+    wait_until("there are forty items", lambda: taken, lambda seen: 40 <= len(seen))
     stage.kill_leader()
     join()
     assert len(set(taken)) == len(taken), "an item was taken twice"
@@ -215,7 +209,7 @@ def locking_queue(stage):
                 return
 
     join = stage.each(work)
-    within(lambda: 10 <= len(consumed), "ten items")
+    wait_until("there are ten items", lambda: consumed, lambda seen: 10 <= len(seen))
     stage.kill_leader()
     join()
     assert len(set(consumed)) == len(consumed), "an item was consumed twice"
@@ -234,7 +228,7 @@ def counter(stage):
             steps.append(number)
 
     join = stage.each(work)
-    within(lambda: 20 <= len(steps), "twenty steps")
+    wait_until("there are twenty steps", lambda: steps, lambda seen: 20 <= len(seen))
     stage.kill_leader()
     join()
     stage.clients[0].sync("/recipe/counter")
@@ -257,10 +251,11 @@ def barrier(stage):
         passed.append(number)
 
     join = stage.each(work)
+    # Time to pass the barrier, which nobody must.
     time.sleep(0.3)
     stage.kill_leader()
     assert not passed, passed
-    within(gate.remove, "the removal")
+    wait_until("the barrier is removed", gate.remove)
     join()
     assert sorted(passed) == list(range(CLIENTS)), passed
 
@@ -269,13 +264,7 @@ def double_barrier(stage):
     """All come in together and leave together; the leader dies while the last one is waited for."""
     # A member of kazoo's double barrier whose connection is lost while it waits forgets its watch and waits for ever, so
     # they are where no server dies.
-    followers = []
-
-    def all_follow():
-        followers[:] = stage.followers()
-        return len(followers) == len(stage.hosts) - 1
-
-    within(all_follow, "a leader and its followers")
+    followers = wait_until("all but one follow", stage.followers, lambda hosts: len(hosts) == len(stage.hosts) - 1)
     clients = [connected(followers, number) for number in range(CLIENTS)]
     waiting, inside, left = threading.Event(), [], []
 
@@ -286,12 +275,16 @@ def double_barrier(stage):
             assert not inside, inside
         own.enter()
         inside.append(number)
-        within(lambda: len(inside) == CLIENTS, "all inside")
+        wait_until("all are inside", lambda: inside, lambda seen: len(seen) == CLIENTS)
         own.leave()
         left.append(number)
 
     join = stage.each(work, clients)
-    time.sleep(0.3)
+    wait_until(
+        "all but one wait at the barrier",
+        lambda: clients[0].exists("/recipe/double"),
+        lambda stat: stat and stat.numChildren == CLIENTS - 1,
+    )
     stage.kill_leader()
     waiting.set()
     join()
@@ -307,11 +300,15 @@ def party(stage):
     for one in parties:
         one.join()
     everybody = {str(number) for number in range(CLIENTS)}
-    within(lambda: set(parties[1]) == everybody, "everybody")
+    wait_until("everybody is seen", lambda: set(parties[1]), lambda seen: seen == everybody)
     stage.kill_leader()
     parties[0].leave()
-    within(lambda: set(parties[1]) == everybody - {"0"}, "everybody but one")
-    within(lambda: len(parties[2]) == CLIENTS - 1, "everybody but one, at another server")
+    wait_until("one has left", lambda: set(parties[1]), lambda seen: seen == everybody - {"0"})
+    wait_until("one has left at another server", lambda: len(parties[2]), lambda count: count == CLIENTS - 1)
+
+
+def wait_until_all_see(value: object, views: Callable[[], list]) -> None:
+    wait_until(f"all clients see {value!r}", views, lambda seen: all(view == value for view in seen))
 
 
 def children_watch(stage):
@@ -330,9 +327,6 @@ def children_watch(stage):
     writer = stage.clients[1]
     names = []
 
-    def all_see():
-        return all(view == names for view in seen)
-
     for number in range(12):
         if number == 4:
             stage.kill_leader()
@@ -340,7 +334,7 @@ def children_watch(stage):
         writer.retry(writer.ensure_path, f"/recipe/children/{name}")
         names.append(name)
         if number % 4 == 3:
-            within(all_see, f"{number + 1} children seen by all")
+            wait_until_all_see(names, lambda: seen)
 
 
 def data_watch(stage):
@@ -363,7 +357,7 @@ def data_watch(stage):
         value = b"%d" % number
         writer.retry(writer.set, "/recipe/data", value)
         if number % 4 == 3:
-            within(lambda: all(view == value for view in seen), f"{value} seen by all")
+            wait_until_all_see(value, lambda: seen)
 
 
 def tree_cache(stage):
@@ -376,26 +370,22 @@ def tree_cache(stage):
         cache.start()
         caches.append(cache)
 
-    def holds(path, value):
-        def check(cache):
-            node = cache.get_data(path, None)
-            return (node.data if node is not None else None) == value
-
-        return lambda: all(check(cache) for cache in caches)
+    def cached(path: str) -> Callable[[], list]:
+        return lambda: [getattr(cache.get_data(path), "data", None) for cache in caches]
 
     def put(path, value):
         writer.retry(writer.ensure_path, path)
         writer.retry(writer.set, path, value)
 
     put("/recipe/tree/a/b", b"1")
-    within(holds("/recipe/tree/a/b", b"1"), "the first value in all caches")
+    wait_until_all_see(b"1", cached("/recipe/tree/a/b"))
     stage.kill_leader()
     put("/recipe/tree/a/b", b"2")
     put("/recipe/tree/c", b"3")
-    within(holds("/recipe/tree/a/b", b"2"), "the second value in all caches")
-    within(holds("/recipe/tree/c", b"3"), "a new znode in all caches")
+    wait_until_all_see(b"2", cached("/recipe/tree/a/b"))
+    wait_until_all_see(b"3", cached("/recipe/tree/c"))
     writer.retry(writer.delete, "/recipe/tree/c")
-    within(holds("/recipe/tree/c", None), "a znode gone from all caches")
+    wait_until_all_see(None, cached("/recipe/tree/c"))
     for cache in caches:
         cache.close()
 

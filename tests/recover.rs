@@ -4,10 +4,10 @@ use core::time::Duration;
 use std::thread::sleep;
 
 use otterkeeper_client::{Client, ConnectOptions, CreateMode};
-use otterkeeper_tests::process::{Cluster, eventually, http, otterkeeper, word};
+use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success, wait_until, word};
 use tokio::task::spawn_blocking;
 
-const PATIENCE: Duration = Duration::from_secs(40);
+const SESSION_TIMEOUT: Duration = Duration::from_secs(40);
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
@@ -21,13 +21,16 @@ fn one_directory_makes_a_new_cluster() {
         "/precious",
         "data",
     ]);
+    let third = address(&cluster, 2);
+    does(&["sync", "--server", &third]);
     // The write may have been committed without the disk of this member, which has it after an orderly stop.
     cluster.stop(0);
     cluster.kill(1);
     cluster.wipe(1, true);
 
     // Without a leader the last member shows what it has.
-    let third = address(&cluster, 2);
+    let mode = || word(&cluster.member(2).zk, "isro");
+    wait_until("the last member is read-only", mode, |mode| mode == "ro");
     let (exported, said) = does(&["export", "--server", &third, "/"]);
     assert!(exported.contains("precious"), "{exported}");
     assert!(said.contains("may be old"), "{said}");
@@ -52,15 +55,15 @@ fn one_directory_makes_a_new_cluster() {
     cluster.run(1);
     let second = address(&cluster, 1);
     let url = format!("ws://{second}");
-    while http(&second, "GET", "/healthz").is_none() {
-        sleep(Duration::from_millis(20));
-    }
+    cluster.wait_until_up(1);
     does(&["cluster", "add", "--server", &first, "2", &url]);
     cluster.wait(1);
     assert_eq!(does(&["get", "--server", &second, "/precious"]).0, "data\n");
 
     // A member of the old cluster does not get into the new one.
     cluster.run(2);
+    cluster.wait_until_up(2);
+    // Time for several attempts to connect, none of which must succeed.
     sleep(Duration::from_secs(2));
     assert_ne!(word(&cluster.member(2).zk, "isro"), "rw");
     does(&["set", "--server", &first, "/precious", "more"]);
@@ -75,7 +78,8 @@ async fn a_member_that_stops_in_order_keeps_what_it_has_shown() {
     let mut cluster = Cluster::start_with(MEMBERS, &["--reserve-wait-ms=50"]);
     for number in 0..MEMBERS {
         let address = cluster.member(number).http.clone();
-        let client = Client::connect(ConnectOptions::new([&address]).session_timeout(PATIENCE));
+        let client =
+            Client::connect(ConnectOptions::new([&address]).session_timeout(SESSION_TIMEOUT));
         let client = client.await.expect("it serves");
         for count in 1..=WRITES {
             let set = client.set("/", format!("{number}: {count}"), None).await;
@@ -104,10 +108,9 @@ async fn a_member_that_stops_in_order_keeps_what_it_has_shown() {
 async fn a_backup_makes_a_new_cluster() {
     let mut cluster = Cluster::start(3);
     let addresses: Vec<String> = (0..3).map(|at| cluster.member(at).http.clone()).collect();
-    let folder = cluster.data(0);
-    let folder = folder.parent().expect("it lies in a folder");
+    let folder = cluster.folder();
     let file = folder.join("monday.backup").display().to_string();
-    let client = Client::connect(ConnectOptions::new(&addresses).session_timeout(PATIENCE));
+    let client = Client::connect(ConnectOptions::new(&addresses).session_timeout(SESSION_TIMEOUT));
     let client = client.await.expect("it serves");
     let made = client.create("/count", "0", CreateMode::Persistent).await;
     made.expect("it serves");
@@ -146,17 +149,15 @@ async fn a_backup_makes_a_new_cluster() {
         &[&restore[..], &[&file]].concat(),
         "name an empty directory",
     );
-    (0..3).for_each(|number| cluster.run(number));
+    cluster.run_all();
     for number in [2, 3] {
         let url = format!("ws://{}", addresses[number - 1]);
-        while http(&addresses[number - 1], "GET", "/healthz").is_none() {
-            sleep(Duration::from_millis(20));
-        }
+        cluster.wait_until_up(number - 1);
         let number = number.to_string();
         let add = ["cluster", "add", "--server", &addresses[0], &number, &url];
-        eventually(|| otterkeeper(&add).status.success());
+        wait_for_success(&add);
     }
-    (0..3).for_each(|number| cluster.wait(number));
+    cluster.wait_all();
 
     let session = client.session();
     let (_, stat) = client.get("/own").await.expect("the session goes on");
@@ -166,11 +167,9 @@ async fn a_backup_makes_a_new_cluster() {
     let numbers = names.iter().filter(|name| name.starts_with("number-"));
     assert_eq!(count, numbers.count().to_string());
     // The new cluster knows where its members are.
-    let knows = || {
-        let config = does(&["cluster", "config", "--server", &addresses[2]]).0;
-        addresses.iter().all(|address| config.contains(address))
-    };
-    eventually(knows);
+    let config = || does(&["cluster", "config", "--server", &addresses[2]]).0;
+    let has_all = |config: &String| addresses.iter().all(|address| config.contains(address));
+    wait_until("the configuration has all addresses", config, has_all);
 }
 
 /// Without anything that guards administration, a backup shows nothing that others may not see.

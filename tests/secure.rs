@@ -1,16 +1,13 @@
 //! Protected servers: TLS on all ports, members that recognise each other, and administration for administrators alone.
 
 use core::sync::atomic::{AtomicBool, Ordering};
-use core::time::Duration;
 use std::fs;
-use std::path::Path;
-use std::process::Command;
 use std::sync::Arc;
-use std::thread::{JoinHandle, sleep, spawn};
+use std::thread::{JoinHandle, spawn};
 
 use otterkeeper_client::{Client, ClientError, ConnectOptions, CreateMode, Tls};
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, eventually, http, otterkeeper, word};
+use otterkeeper_tests::process::{Cluster, http, otterkeeper, python, signal, wait_until, word};
 
 fn as_str(flags: &[String]) -> Vec<&str> {
     flags.iter().map(String::as_str).collect()
@@ -57,11 +54,14 @@ fn all_ports_take_tls_and_only_administrators_change_members() {
     cluster.run(2);
     let third = format!("ws://{}", cluster.member(2).http);
     let add = ["cluster", "add", "3", &third];
-    eventually(|| credentials.run(&first, &add).1.contains("--member-secret"));
+    let attempt = || credentials.run(&first, &add);
+    wait_until("the secret is asked for", attempt, |(_, said)| {
+        said.contains("--member-secret")
+    });
     cluster.kill(2);
     cluster.set_flags(flags);
     cluster.run(2);
-    eventually(|| credentials.run(&first, &add).0);
+    credentials.wait_for_success(&first, &add);
     credentials.wait(&cluster, 2);
 }
 
@@ -76,9 +76,7 @@ fn renewed_certificates_need_no_restart() {
     for name in ["1.pem", "1-key.pem"] {
         fs::copy(other.path(name), credentials.path(name)).expect("it can be replaced");
     }
-    let process = cluster.process(0).to_string();
-    let told = Command::new("kill").args(["-HUP", &process]).status();
-    assert!(told.is_ok_and(|status| status.success()));
+    signal(cluster.process(0), libc::SIGHUP);
     other.wait(&cluster, 0);
     let (is_served, said) = credentials.run(&cluster.member(0).http, &["get", "/"]);
     assert!(!is_served && said.contains("certificate"), "{said}");
@@ -130,15 +128,26 @@ async fn count(client: &Client, prefix: &str) -> Result<usize, ClientError> {
     Ok(names.iter().filter(|name| name.starts_with(prefix)).count())
 }
 
-/// Restarts the members one by one with these flags.
-fn restart_all(cluster: &mut Cluster, flags: Vec<String>, wait: impl Fn(&Cluster, usize)) {
+/// Restarts the members one by one with these flags. `run` runs the command line on a server.
+fn restart_all(
+    cluster: &mut Cluster,
+    flags: Vec<String>,
+    run: impl Fn(&str, &[&str]) -> (bool, String),
+) {
     cluster.set_flags(flags);
     for number in 0..3 {
         cluster.stop(number);
         cluster.run(number);
-        wait(cluster, number);
-        // The others see it again before the next one stops.
-        sleep(Duration::from_millis(300));
+        // All reach each other again before the next one stops.
+        let status = || {
+            run(
+                &cluster.member(number).http,
+                &["cluster", "status", "--json"],
+            )
+        };
+        wait_until("the cluster is whole", status, |(is_healthy, said)| {
+            *is_healthy && said.matches(r#""peers_reached":2"#).count() == 3
+        });
     }
 }
 
@@ -150,11 +159,17 @@ fn a_running_cluster_changes_over_to_tls() {
     let plain = Writer::start(&cluster, "plain", None);
     let mut both = credentials.flags();
     both.push("--allow-plain=clients,members".into());
-    restart_all(&mut cluster, both, Cluster::wait);
+    restart_all(&mut cluster, both, |server, args| {
+        let output = otterkeeper(&[args, &["--server", server]].concat());
+        (
+            output.status.success(),
+            String::from_utf8_lossy(&output.stdout).into_owned(),
+        )
+    });
     let written = [plain.stop()];
     let encrypted = Writer::start(&cluster, "encrypted", Some(credentials.tls()));
-    restart_all(&mut cluster, credentials.flags(), |cluster, number| {
-        credentials.wait(cluster, number);
+    restart_all(&mut cluster, credentials.flags(), |server, args| {
+        credentials.run(server, args)
     });
     let written = [written[0], encrypted.stop()];
 
@@ -183,10 +198,7 @@ fn kazoo_connects_with_tls() {
     let credentials = Credentials::make("kazoo");
     let cluster = Cluster::launch(1, &as_str(&credentials.flags()));
     credentials.wait(&cluster, 0);
-    let python = std::env::var("OTTERKEEPER_PYTHON").expect("OTTERKEEPER_PYTHON has kazoo");
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tls.py");
-    let done = Command::new(python)
-        .arg(script)
+    let done = python("tls.py")
         .args([&cluster.member(0).zk, &credentials.path("")])
         .status();
     assert!(done.is_ok_and(|status| status.success()));

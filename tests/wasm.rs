@@ -9,6 +9,7 @@ use otterkeeper_core::sim::digest_of_seed;
 use otterkeeper_core::sim::swarm::{Options, Profile, run_seed};
 use otterkeeper_core::trace::{Trace, replay};
 use otterkeeper_core::wire::trace::encode_trace;
+use otterkeeper_tests::process::temp_folder;
 
 const SEEDS: [u64; 8] = [1, 2, 3, 5, 8, 13, 21, 1 << 40];
 const EVENTS: u64 = 5_000;
@@ -21,8 +22,7 @@ const TRACE_EVENTS: u64 = 2_000;
 #[ignore = "needs the core as wasm: cargo xtask test"]
 fn wasm_and_native_agree() {
     let wasm = env::var("OTTERKEEPER_DIGEST_WASM").expect("OTTERKEEPER_DIGEST_WASM is a wasm file");
-    let folder = env::temp_dir().join(format!("otterkeeper-traces-{}", std::process::id()));
-    fs::create_dir_all(&folder).expect("a folder for the traces");
+    let folder = temp_folder();
     let mut expected: Vec<u64> = SEEDS.map(|seed| digest_of_seed(seed, EVENTS)).into();
     let mut files = Vec::new();
     for seed in 1..=TRACES {
@@ -30,7 +30,7 @@ fn wasm_and_native_agree() {
         let native = replay(&trace, None).expect("the same calls give the same digests");
         let sum = |sum: u64, digest: &u64| sum.wrapping_add(*digest);
         expected.push(native.nodes.values().fold(0, sum));
-        let file = folder.join(format!("{seed}.trace"));
+        let file = folder.path().join(format!("{seed}.trace"));
         fs::write(&file, encode_trace(&trace)).expect("the trace is written");
         files.push(file);
     }
@@ -43,7 +43,6 @@ fn wasm_and_native_agree() {
         .args(&files)
         .output()
         .expect("node.js runs");
-    fs::remove_dir_all(&folder).expect("the traces were there");
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "the wasm failed: {said}");
 

@@ -386,14 +386,13 @@ mod tests {
 
     #[test]
     fn flags_win_over_the_file() {
-        let path =
-            std::env::temp_dir().join(format!("otterkeeper-settings-{}", std::process::id()));
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("settings");
         // As editors of Windows save it.
         let text = "\u{FEFF}id = 1\r\ndata = 'file'\r\nheartbeat-ms = 20\r\n\r\n";
         std::fs::write(&path, text).unwrap();
         let flags = Settings([("data", vec!["flag".into()])].into());
         let server = flags.over_file(Some(&path)).unwrap().validate().unwrap();
-        std::fs::remove_file(&path).unwrap();
         assert_eq!(
             (server.data, server.node.heartbeat),
             ("flag".into(), Span::from_ms(20))

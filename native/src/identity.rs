@@ -248,27 +248,10 @@ mod tests {
     use super::*;
     use crate::files::{Dir, Files};
 
-    /// A directory that goes with this value.
-    struct Temporary(PathBuf);
-
-    impl Temporary {
-        fn new(name: &str) -> Self {
-            let name = format!("otterkeeper-identity-{name}-{}", std::process::id());
-            Self(std::env::temp_dir().join(name))
-        }
-    }
-
-    impl Drop for Temporary {
-        fn drop(&mut self) {
-            // What is left in the temporary directory is no reason to fail.
-            let _ = fs::remove_dir_all(&self.0);
-        }
-    }
-
     #[test]
     fn only_the_owner_may_read_the_data() {
-        let temporary = Temporary::new("owner");
-        let data = DataDir::lock(&temporary.0.join("new")).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let data = DataDir::lock(&temporary.path().join("new")).unwrap();
         data.identity(NodeId(1)).unwrap();
         let log = data.path().join("log");
         Dir::new(&log).unwrap().create("1.wal").unwrap();
@@ -281,9 +264,9 @@ mod tests {
 
     #[test]
     fn a_directory_says_why_it_cannot_be_used() {
-        let temporary = Temporary::new("refused");
+        let temporary = tempfile::tempdir().unwrap();
         let refusal = |file: &str| {
-            let path = temporary.0.join(file);
+            let path = temporary.path().join(file);
             fs::create_dir_all(path.join(file)).unwrap();
             DataDir::lock(&path).map(drop).unwrap_err().to_string()
         };

@@ -248,13 +248,12 @@ mod tests {
 
     #[test]
     fn a_secret_is_read_and_never_shown() {
-        let file = format!("otterkeeper-secret-{}", std::process::id());
-        let file = std::env::temp_dir().join(file);
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("secret");
         fs::write(&file, "otter raft\r\n").unwrap();
         let secret = Secret::read(&format!("@{}", file.display())).unwrap();
         fs::write(&file, "\n").unwrap();
         let empty = Secret::read(&format!("@{}", file.display()));
-        fs::remove_file(&file).unwrap();
         assert_eq!(secret.text(), "otter raft");
         assert_eq!(format!("{secret:?}"), "(secret)");
         assert_eq!(empty, Err("is empty".into()));

@@ -2,18 +2,13 @@
 //! no TTL mode, and without a time. ZooKeeper's checks let it pass, and the thread that applies it dies.
 //! Otterkeeper refuses it as bad arguments.
 
-use core::time::Duration;
-use std::thread::sleep;
-use std::time::Instant;
-
-use otterkeeper_tests::process::{Cluster, word};
+use otterkeeper_tests::process::{Cluster, wait_until, word};
 
 use super::answer::{Answer, op};
 use super::servers::{Lives, ZooKeeper};
 use super::wire::{Jute, Wire};
 
 const BAD_ARGUMENTS: i32 = -8;
-const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The flags of the modes that take no time.
 const FLAGS: &[i32] = &[0, 1, 2, 3, 4];
@@ -34,14 +29,8 @@ pub(super) fn create_ttl_without_time() -> u64 {
     let address = &theirs.addresses()[0];
     let mut wire = session(address);
     wire.send(&create(FLAGS[0]));
-    let until = Instant::now() + PATIENCE;
-    while word(address, "ruok") == "imok" {
-        assert!(
-            Instant::now() < until,
-            "ZooKeeper bears it by now: send it in the streams"
-        );
-        sleep(Duration::from_millis(100));
-    }
+    let what = "ZooKeeper dies (if it survives by now, send the request in the streams)";
+    wait_until(what, || word(address, "ruok"), |answer| answer != "imok");
     FLAGS.len() as u64 + 1
 }
 

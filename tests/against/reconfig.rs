@@ -4,11 +4,7 @@
 //! Two cases are left out: two members at one address, which ZooKeeper accepts and Otterkeeper refuses (-8),
 //! and a change while another is under way, because this test has one request under way at a time.
 
-use core::time::Duration;
-use std::thread::sleep;
-use std::time::Instant;
-
-use otterkeeper_tests::process::{Cluster, http, word};
+use otterkeeper_tests::process::{Cluster, http, wait_until, word};
 
 use super::Run;
 use super::action::{Action, Piece};
@@ -25,8 +21,6 @@ const WATCHER: usize = 1;
 pub(super) const SEED: u64 = 30_000;
 const CONFIG: &[u8] = b"/zookeeper/config";
 const ANY: i64 = -1;
-/// How long a change may take.
-const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The three texts of a reconfig. An empty text stands for null.
 #[derive(Default)]
@@ -200,15 +194,8 @@ fn changes(stream: &mut Stream, own: usize) -> Vec<Action> {
 /// A member that leads on neither side, so that its clients' connections survive.
 fn follower(sides: &[Vec<String>; 2]) -> usize {
     let follows = |address: &String| word(address, "srvr").contains("Mode: follower");
-    let until = Instant::now() + PATIENCE;
-    loop {
-        let found = (0..3).find(|&at| sides.iter().all(|side| follows(&side[at])));
-        if let Some(found) = found {
-            return found;
-        }
-        assert!(Instant::now() < until, "nobody follows on both sides");
-        sleep(Duration::from_millis(100));
-    }
+    let find = || (0..3).find(|&at| sides.iter().all(|side| follows(&side[at])));
+    wait_until("a member follows on both sides", find, Option::is_some).expect("one follows")
 }
 
 /// A removed Otterkeeper member waits to be added again, with a new disk.
@@ -216,13 +203,12 @@ fn come_back(ours: &mut Cluster, at: usize) {
     ours.kill(at);
     ours.wipe(at, true);
     ours.run(at);
-    let waits = || {
-        let status = http(&ours.member(at).http, "GET", "/api/status");
-        status.is_some_and(|(_, body)| body.contains("\"joining\""))
+    let status = || {
+        http(&ours.member(at).http, "GET", "/api/status")
+            .unwrap_or_default()
+            .1
     };
-    let until = Instant::now() + PATIENCE;
-    while !waits() {
-        assert!(Instant::now() < until, "it does not wait to be added");
-        sleep(Duration::from_millis(20));
-    }
+    wait_until("it waits to be added", status, |status| {
+        status.contains("\"joining\"")
+    });
 }

@@ -1,20 +1,15 @@
 //! ZooKeeper's processes for the differential test. `cargo xtask test --against-zookeeper` installs the jars
 //! and names their folder.
 
-use core::sync::atomic::{AtomicU32, Ordering};
-use core::time::Duration;
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::thread::sleep;
-use std::time::Instant;
+use std::process::Command;
 
-use otterkeeper_tests::process::{free_ports, word};
+use otterkeeper_tests::process::{Process, free_ports, temp_folder, wait_until, word};
+use tempfile::TempDir;
 
 /// The longest session timeout on both sides.
 const SESSION_MAX_MS: u32 = 40_000;
-/// How long a Java virtual machine may take to start on a loaded machine.
-const PATIENCE: Duration = Duration::from_secs(90);
 /// ZooKeeper's switches for features that Otterkeeper always has (container and TTL znodes, hard quotas), and
 /// the superuser.
 const PROPERTIES: &[&str] = &[
@@ -91,11 +86,11 @@ impl Lives {
 
 /// A standalone server or an ensemble.
 pub(crate) struct ZooKeeper {
-    members: Vec<Child>,
+    members: Vec<Process>,
     ports: Vec<u16>,
     /// Two ports for each member.
     peers: Vec<u16>,
-    folder: PathBuf,
+    folder: TempDir,
 }
 
 impl ZooKeeper {
@@ -105,27 +100,27 @@ impl ZooKeeper {
 
     /// Starts servers with additional properties of Java.
     pub(crate) fn start_with(members: usize, lives: Lives, more: &[&str]) -> Self {
-        Self::run(members, lives, (&classpath(), more), new_folder())
+        Self::run(members, lives, (&classpath(), more), temp_folder())
     }
 
     /// Starts a server of another version.
     pub(crate) fn start_other(classpath: &str, more: &[&str]) -> Self {
-        Self::run(1, Lives::Long, (classpath, more), new_folder())
+        Self::run(1, Lives::Long, (classpath, more), temp_folder())
     }
 
     /// Starts a server on a data directory that exists.
     pub(crate) fn open(data: &Path) -> Self {
-        let folder = new_folder();
-        fs::create_dir_all(folder.join("1")).expect("a folder for the server");
-        fs::rename(data, folder.join("1/data")).expect("the data can be moved");
+        let folder = temp_folder();
+        fs::create_dir_all(folder.path().join("1")).expect("a folder for the server");
+        fs::rename(data, folder.path().join("1/data")).expect("the data can be moved");
         Self::run(1, Lives::Long, (&classpath(), &[]), folder)
     }
 
-    fn run(members: usize, lives: Lives, java: (&str, &[&str]), folder: PathBuf) -> Self {
+    fn run(members: usize, lives: Lives, java: (&str, &[&str]), folder: TempDir) -> Self {
         let ports = free_ports(members * 3);
         let (clients, peers) = ports.split_at(members);
         let start = |at: usize| {
-            let own = folder.join((at + 1).to_string());
+            let own = folder.path().join((at + 1).to_string());
             spawn(&own, at, (clients, peers), lives, java)
         };
         let zookeeper = Self {
@@ -134,12 +129,9 @@ impl ZooKeeper {
             peers: peers.to_vec(),
             folder,
         };
-        let until = Instant::now() + PATIENCE;
         for address in zookeeper.addresses() {
-            while word(&address, "isro") != "rw" {
-                assert!(Instant::now() < until, "{}", zookeeper.said());
-                sleep(Duration::from_millis(100));
-            }
+            let what = format!("ZooKeeper serves at {address}");
+            wait_until(&what, || word(&address, "isro"), |answer| answer == "rw");
         }
         zookeeper
     }
@@ -156,7 +148,7 @@ impl ZooKeeper {
 
     /// The data directory of a member, from 0.
     pub(crate) fn data(&self, at: usize) -> PathBuf {
-        self.folder.join((at + 1).to_string()).join("data")
+        self.folder.path().join((at + 1).to_string()).join("data")
     }
 
     /// Ends a member with SIGKILL.
@@ -165,31 +157,11 @@ impl ZooKeeper {
         self.members[at].wait().expect("a child can be waited for");
     }
 
-    /// The member that leads, from 0.
-    pub(crate) fn leader(&self) -> Option<usize> {
+    /// Waits until a member leads, and returns its index.
+    pub(crate) fn wait_for_leader(&self) -> usize {
         let leads = |address: &String| word(address, "srvr").contains("Mode: leader");
-        self.addresses().iter().position(leads)
-    }
-
-    /// The end of the first member's log.
-    fn said(&self) -> String {
-        let log = fs::read_to_string(self.folder.join("1/log")).unwrap_or_default();
-        let lines: Vec<&str> = log.lines().rev().take(20).collect();
-        let lines: Vec<&str> = lines.into_iter().rev().collect();
-        format!("ZooKeeper does not serve:\n{}", lines.join("\n"))
-    }
-}
-
-impl Drop for ZooKeeper {
-    fn drop(&mut self) {
-        for member in &mut self.members {
-            // The process may have ended by itself.
-            let _ = member.kill();
-            let _ = member.wait();
-        }
-        if !std::thread::panicking() {
-            let _ = fs::remove_dir_all(&self.folder);
-        }
+        let leader = || self.addresses().iter().position(leads);
+        wait_until("ZooKeeper has a leader", leader, Option::is_some).expect("one leads")
     }
 }
 
@@ -199,20 +171,13 @@ fn classpath() -> String {
     format!("{jars}/*")
 }
 
-fn new_folder() -> PathBuf {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
-    let count = COUNT.fetch_add(1, Ordering::Relaxed);
-    let name = format!("otterkeeper-zookeeper-{}-{count}", std::process::id());
-    std::env::temp_dir().join(name)
-}
-
 fn spawn(
     folder: &Path,
     at: usize,
     (clients, peers): (&[u16], &[u16]),
     lives: Lives,
     (classpath, more): (&str, &[&str]),
-) -> Child {
+) -> Process {
     let data = folder.join("data");
     fs::create_dir_all(&data).expect("a folder for the data");
     let mut config = format!(
@@ -233,9 +198,8 @@ fn spawn(
     fs::write(&file, config).expect("a file");
     let users = folder.join("users.jaas");
     fs::write(&users, USERS).expect("a file");
-    let log = File::create(folder.join("log")).expect("a file");
-    Command::new("java")
-        .args(["-Xmx256m", "-cp", classpath])
+    let mut java = Command::new("java");
+    java.args(["-Xmx256m", "-cp", classpath])
         .args(PROPERTIES)
         .args(more)
         .arg(format!(
@@ -247,12 +211,8 @@ fn spawn(
             users.display()
         ))
         .arg("org.apache.zookeeper.server.quorum.QuorumPeerMain")
-        .arg(file)
-        .stdin(Stdio::null())
-        .stdout(log.try_clone().expect("a file"))
-        .stderr(log)
-        .spawn()
-        .expect("java starts")
+        .arg(file);
+    Process::logged(&format!("ZooKeeper {}", at + 1), &mut java)
 }
 
 /// `HOST:PORT:PORT` for other members and `HOST:PORT` for clients.

@@ -1,9 +1,8 @@
 //! One of the two servers or clusters, and the connections of a stream to it.
 
-use core::time::Duration;
 use std::collections::VecDeque;
-use std::thread::sleep;
-use std::time::Instant;
+
+use otterkeeper_tests::process::wait_until;
 
 use super::action::{Action, Hello, Piece};
 use super::answer::{Answer, EVENT, op};
@@ -142,21 +141,19 @@ impl Side {
     /// Reads a znode until it is gone. Like those of barriers, the replies are left out of the comparison.
     fn wait_until_gone(&mut self, path: &[u8], by: usize) {
         const NO_NODE: i32 = -101;
-        const LIMIT: Duration = Duration::from_secs(60);
-        const PAUSE: Duration = Duration::from_millis(50);
         let exists = Jute::default().int(BARRIER).int(op::EXISTS).text(path);
-        let until = Instant::now() + LIMIT;
-        loop {
+        let error = || {
             self.write(by, &exists.clone().bool(false).framed());
             self.read_until(by, op::EXISTS, |answer| answer.xid == BARRIER);
             match self.slots[by].said.last() {
-                Some(Said::Answer(answer)) if answer.error != NO_NODE => {}
-                _ => return,
+                Some(Said::Answer(answer)) => Some(answer.error),
+                _ => None,
             }
-            let path = path.escape_ascii();
-            assert!(Instant::now() < until, "{path} stays for {LIMIT:?}");
-            sleep(PAUSE);
-        }
+        };
+        let what = format!("{} is gone", path.escape_ascii());
+        wait_until(&what, error, |error| {
+            error.is_none_or(|error| error == NO_NODE)
+        });
     }
 
     /// Asks all connections for a sign, so that what is on its way arrives before it.

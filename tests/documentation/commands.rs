@@ -12,17 +12,12 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use otterkeeper_tests::process::{Cluster, binary, otterkeeper};
+use otterkeeper_tests::process::{Cluster, binary, otterkeeper, temp_folder};
+use tempfile::TempDir;
 
-use super::markdown::{Block, Page};
+use super::markdown::Block;
 use super::{pages, root};
 
-/// A loaded machine is slow, and an election in the middle of a block would fail a command that is right.
-const CALM: &[&str] = &[
-    "--election-min-ms=1500",
-    "--election-spread-ms=500",
-    "--heartbeat-ms=100",
-];
 /// Seconds that one block may take.
 const LIMIT: &str = "60";
 /// Seconds after which commands are interrupted that run until Ctrl-C.
@@ -31,6 +26,15 @@ const PATIENCE: &str = "2";
 const UNTIL_STOPPED: &str = "until Ctrl-C";
 /// What a program of the reader does: it reads what it is given, and succeeds.
 const READERS_PROGRAM: &str = "#!/bin/sh\ncat > /dev/null\n";
+
+/// Ends Node a second after a block has printed `world`, which leaves time for errors that must not come.
+const EXIT_AFTER_WORLD: &str = r#"{
+    const write = process.stdout.write.bind(process.stdout);
+    process.stdout.write = (text, ...rest) => {
+        if (text.includes("world")) setTimeout(() => process.exit(), 1000);
+        return write(text, ...rest);
+    };
+}"#;
 
 /// Takes the place of a program and writes down how it was called: the variables of this project, the name,
 /// and the arguments, separated by the character 31, one call a line.
@@ -50,7 +54,7 @@ fn blocks_run() {
         if blocks.is_empty() {
             continue;
         }
-        let reader = Reader::new(&page);
+        let reader = Reader::new();
         for block in blocks {
             count += 1;
             if let Err(why) = reader.run(&block) {
@@ -70,7 +74,7 @@ fn blocks_run() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn other_commands_are_understood() {
-    let folder = Scratch::new("calls");
+    let folder = temp_folder();
     let mut wrong = Vec::new();
     let mut count = 0;
     for page in pages() {
@@ -84,7 +88,7 @@ fn other_commands_are_understood() {
                 .any(|name| code.starts_with(name))
         };
         for text in blocks.chain(page.inline_code().into_iter().filter(is_command)) {
-            for call in calls(&folder.0, &text) {
+            for call in calls(folder.path(), &text) {
                 count += 1;
                 if let Err(why) = understood(&call) {
                     wrong.push(format!("{}: {text}\n{why}", page.name()));
@@ -106,36 +110,17 @@ fn program(block: &Block) -> Option<&'static str> {
     }
 }
 
-/// A folder that goes with this value.
-struct Scratch(PathBuf);
-
-impl Scratch {
-    fn new(name: &str) -> Self {
-        let name = format!("otterkeeper-documentation-{}-{name}", std::process::id());
-        let folder = env::temp_dir().join(name);
-        fs::create_dir_all(&folder).expect("there is room");
-        Self(folder)
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        // What is left in the temporary directory is not worth failing for.
-        let _ = fs::remove_dir_all(&self.0);
-    }
-}
-
 /// A reader of one page, with a cluster and a folder.
 struct Reader {
     cluster: Cluster,
-    folder: Scratch,
+    folder: TempDir,
 }
 
 impl Reader {
-    fn new(page: &Page) -> Self {
-        let folder = Scratch::new(&page.name().replace('/', "-"));
-        symlink(binary(), folder.0.join("otterkeeper")).expect("a fresh folder");
-        let cluster = Cluster::start_with(3, CALM);
+    fn new() -> Self {
+        let folder = temp_folder();
+        symlink(binary(), folder.path().join("otterkeeper")).expect("a fresh folder");
+        let cluster = Cluster::start(3);
         for number in 0..cluster.count() {
             // A member that has just started may not have applied the first entries yet.
             let synced = otterkeeper(&["sync", "--server", &cluster.member(number).http]);
@@ -156,18 +141,15 @@ impl Reader {
                     .split_whitespace()
                     .filter(|word| word.starts_with("./"))
                 {
-                    write_program(&self.folder.0.join(word), READERS_PROGRAM);
+                    write_program(&self.folder.path().join(word), READERS_PROGRAM);
                 }
                 self.succeed("bash", &["-euc", &interrupted(&text)])
                     .map(drop)
             }
-            Some("python") => match env::var("OTTERKEEPER_PYTHON") {
-                Ok(python) => self.succeed(&python, &["-c", &text]).map(drop),
-                Err(_) => {
-                    println!("* without kazoo no Python block runs");
-                    Ok(())
-                }
-            },
+            Some("python") => {
+                let python = env::var("OTTERKEEPER_PYTHON").expect("OTTERKEEPER_PYTHON has kazoo");
+                self.succeed(&python, &["-c", &text]).map(drop)
+            }
             _ => self.browse(&text),
         }
     }
@@ -186,8 +168,7 @@ impl Reader {
             return Ok(());
         }
         let http = &self.cluster.member(0).http;
-        let wait = format!("setTimeout(() => process.exit(), {PATIENCE}000);");
-        let text = format!("const location = {{ host: \"{http}\" }};\n{text}\n{wait}");
+        let text = format!("const location = {{ host: \"{http}\" }};\n{EXIT_AFTER_WORLD}\n{text}");
         let said = self.succeed("node", &[sockets[0], sockets[1], &text])?;
         match said.contains("world") && !said.contains("\"error\":") {
             true => Ok(()),
@@ -205,14 +186,13 @@ impl Reader {
     }
 
     fn succeed(&self, program: &str, arguments: &[&str]) -> Result<String, String> {
-        let members = (0..self.cluster.count()).map(|number| &*self.cluster.member(number).http);
         let path = env::var("PATH").unwrap_or_default();
         let output = Command::new("timeout")
             .args([LIMIT, program])
             .args(arguments)
-            .current_dir(&self.folder.0)
-            .env("PATH", format!("{}:{path}", self.folder.0.display()))
-            .env("OTTERKEEPER_SERVER", members.collect::<Vec<_>>().join(","))
+            .current_dir(self.folder.path())
+            .env("PATH", format!("{}:{path}", self.folder.path().display()))
+            .env("OTTERKEEPER_SERVER", self.cluster.servers())
             .stdin(Stdio::null())
             .output()
             .map_err(|error| format!("{program}: {error}"))?;

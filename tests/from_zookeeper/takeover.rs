@@ -6,15 +6,17 @@ use std::fs;
 use std::io;
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::thread::{sleep, spawn};
 
-use otterkeeper_tests::process::{Cluster, binary, eventually, free_ports, otterkeeper, word};
+use otterkeeper_tests::process::{
+    Cluster, Process, binary, free_address, free_ports, signal, wait_for_success, wait_until, word,
+};
 use zookeeper_client::{Acls, Client, CreateMode, Error};
 
 use super::running::{SNAPSHOTS, fill};
-use super::{Age, Process, SUPER_DIGEST, Znodes, assert_equal, read_all, runtime};
+use super::{Age, SUPER_DIGEST, Znodes, assert_equal, read_all, runtime};
 use crate::against::servers::{Lives, ZooKeeper};
 
 /// A port that leads to a server's port for clients until it is closed.
@@ -98,19 +100,21 @@ fn start_mirror(folder: &Path, zookeeper: &ZooKeeper, doors: &[&str]) -> (Proces
     let lines = lines.map(|(([peers, _], door), id)| format!("server.{id}={peers};{door}\n"));
     let from = folder.join("zoo.cfg");
     fs::write(&from, lines.collect::<String>()).expect("there is room");
-    let http = format!("127.0.0.1:{}", free_ports(1)[0]);
-    let log = fs::File::create(folder.join("log")).expect("there is room");
-    let mirror = Command::new(binary())
+    let http = free_address();
+    let mut mirror = Command::new(binary());
+    mirror
         .arg("mirror")
         .args(["--from".as_ref(), from.as_os_str()])
         .args(["--id=1", "--listen", &http, "--zk-listen", doors[0]])
         .arg(SUPER_DIGEST)
-        .args(["--data".as_ref(), folder.join("data").as_os_str()])
-        .stdin(Stdio::null())
-        .stdout(log.try_clone().expect("a file"))
-        .stderr(log)
-        .spawn();
-    (Process(mirror.expect("it starts")), http)
+        .args(["--data".as_ref(), folder.join("data").as_os_str()]);
+    let mirror = Process::logged("the mirror", &mut mirror);
+    wait_until(
+        "the mirror follows",
+        || mirror.log(),
+        |log| log.contains("transactions behind"),
+    );
+    (mirror, http)
 }
 
 #[test]
@@ -126,12 +130,9 @@ fn a_mirror_takes_over_without_losing_a_write() {
 
     let folder = zookeeper.data(0).with_file_name("mirror");
     let (mirror, _) = start_mirror(&folder, &zookeeper, &servers);
-    let said = || fs::read_to_string(folder.join("log")).expect("there is a log");
-    eventually(|| said().contains("transactions behind"));
     // A mirror that was killed goes on.
     drop(mirror);
     let (mirror, http) = start_mirror(&folder, &zookeeper, &servers);
-    eventually(|| said().contains("transactions behind"));
 
     // Members join it while ZooKeeper serves, and show readers the same znodes.
     let mut others = Cluster::prepare(1, &[SUPER_DIGEST]);
@@ -142,10 +143,10 @@ fn a_mirror_takes_over_without_losing_a_write() {
             format!("ws://{}", others.member(at).http),
         );
         let add = ["cluster", "add", &id, &url, "--server", &http];
-        eventually(|| otterkeeper(&add).status.success());
+        wait_for_success(&add);
     }
     let last = others.member(joining[1]).zk.clone();
-    eventually(|| word(&last, "isro") == "ro");
+    wait_for_mode(&last, "ro");
     let mut there = runtime.block_on(read_all(&zookeeper.addresses()[0]));
     let mut here = runtime.block_on(read_all(&last));
     // The mark of a mirror is its child.
@@ -159,33 +160,41 @@ fn a_mirror_takes_over_without_losing_a_write() {
     let later = joining.map(|at| others.member(at).zk.clone()).join(",");
     let (told, all) = (Arc::clone(&stop), format!("{},{later}", servers.join(",")));
     let writer = spawn(move || self::runtime().block_on(write(all, told)));
+    // The pauses from here on give the writer time in each phase.
     sleep(Duration::from_secs(2));
-    let leader = zookeeper.leader().expect("one leads");
+    let leader = zookeeper.wait_for_leader();
     zookeeper.kill(leader);
     sleep(Duration::from_secs(4));
-    // SAFETY: a signal to a child that has not been waited for.
-    assert_eq!(
-        unsafe { libc::kill(mirror.0.id().cast_signed(), libc::SIGUSR1) },
-        0
-    );
+    signal(mirror.id(), libc::SIGUSR1);
+    // It must not take over while ZooKeeper serves.
     sleep(Duration::from_secs(3));
     assert!(
-        !said().contains("Taking over"),
+        !mirror.log().contains("Taking over"),
         "the ports are open: {}",
-        said()
+        mirror.log()
     );
     doors.iter().for_each(Door::close);
     let there = runtime.block_on(read_all(&zookeeper.addresses()[(leader + 1) % 3]));
-    eventually(|| word(servers[0], "isro") == "rw");
+    wait_for_mode(servers[0], "rw");
     // The first member of the new cluster leads it, and is killed under load.
     drop(mirror);
-    eventually(|| word(&last, "isro") == "rw");
+    wait_for_mode(&last, "rw");
     sleep(Duration::from_secs(1));
     stop.store(true, Ordering::Relaxed);
     let acknowledged = writer.join().expect("the writer ends");
 
     let here = runtime.block_on(read_all(&last));
     compare(&acknowledged, there, here);
+}
+
+/// Waits until a server answers `isro` with this mode.
+#[track_caller]
+fn wait_for_mode(server: &str, mode: &str) {
+    wait_until(
+        &format!("{server} is {mode}"),
+        || word(server, "isro"),
+        |answer| answer == mode,
+    );
 }
 
 /// Every acknowledged write must be there, and everything that ZooKeeper had must be as it was.

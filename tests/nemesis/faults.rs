@@ -8,7 +8,7 @@ use std::thread::sleep;
 
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::Cluster;
+use otterkeeper_tests::process::{Cluster, signal, wait_until};
 
 use super::history::{Colour, History};
 use super::machines::{Machines, Part};
@@ -137,11 +137,10 @@ impl Nemesis<'_> {
                 self.cluster.run(member);
             }
             Fault::Pause => {
-                let process = self.cluster.process(member).cast_signed();
-                // SAFETY: signals to a child that has not been waited for.
-                assert_eq!(unsafe { libc::kill(process, libc::SIGSTOP) }, 0);
+                let process = self.cluster.process(member);
+                signal(process, libc::SIGSTOP);
                 self.wait(50, 3_000);
-                assert_eq!(unsafe { libc::kill(process, libc::SIGCONT) }, 0);
+                signal(process, libc::SIGCONT);
             }
             Fault::Isolate => self.cut_for_a_while(|from, to| from == member || to == member),
             Fault::Mute => self.cut_for_a_while(|from, _| from == member),
@@ -263,14 +262,10 @@ impl Nemesis<'_> {
 
 /// Has the members changed, which an earlier attempt may have done although it failed.
 fn operate(credentials: &Credentials, servers: &str, change: &[&str], done: &str) {
-    let mut said = String::new();
-    for _ in 0..20 {
-        let (is_done, told) = credentials.run(servers, &[&["cluster"], change].concat());
-        if is_done || told.contains(done) {
-            return;
-        }
-        said = told;
-        sleep(Duration::from_secs(1));
-    }
-    panic!("{change:?}: {said}");
+    let command = [&["cluster"], change].concat();
+    let what = format!("`{}` is done", command.join(" "));
+    let attempt = || credentials.run(servers, &command);
+    wait_until(&what, attempt, |(is_done, said)| {
+        *is_done || said.contains(done)
+    });
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use otterkeeper_core::sim::linearizability::{History, Operation, Verdict};
-use otterkeeper_tests::process::{Cluster, eventually, http};
+use otterkeeper_tests::process::{Cluster, http, wait_until};
 use serde_json::Value;
 use zookeeper_client::Client;
 
@@ -107,40 +107,37 @@ async fn children(client: &Client, path: &str) -> BTreeSet<String> {
 
 /// Waits until all members have applied the same entries, and compares their trees.
 pub(super) fn have_equal_trees(cluster: &Cluster) -> bool {
-    let mut digests = BTreeSet::new();
-    eventually(|| {
-        let status = |number| {
-            let answer = http(&cluster.member(number).http, "GET", "/api/v1/status")?.1;
-            let status: Value = serde_json::from_str(&answer).ok()?;
-            Some((status["applied"].clone(), status["digest"].to_string()))
-        };
-        let all: Option<Vec<_>> = (0..cluster.count()).map(status).collect();
-        let Some(all) = all else {
-            return false;
-        };
-        digests = all.iter().map(|(_, digest)| digest.clone()).collect();
-        all.iter().all(|(applied, _)| *applied == all[0].0)
-    });
-    digests.len() == 1
+    let status = |number| {
+        let answer = http(&cluster.member(number).http, "GET", "/api/v1/status")?.1;
+        let status: Value = serde_json::from_str(&answer).ok()?;
+        Some((status["applied"].clone(), status["digest"].to_string()))
+    };
+    let statuses = || (0..cluster.count()).map(status).collect::<Option<Vec<_>>>();
+    let all = wait_until(
+        "all members have applied the same entries",
+        statuses,
+        |all| {
+            all.as_ref()
+                .is_some_and(|all| all.iter().all(|(applied, _)| *applied == all[0].0))
+        },
+    );
+    let all = all.expect("all have answered");
+    all.iter().all(|(_, digest)| *digest == all[0].1)
 }
 
-/// The ephemeral znodes of ended sessions that stay.
-pub(super) fn leftovers(servers: &str) -> Vec<String> {
+/// Waits until the ephemeral znodes of ended sessions are gone.
+pub(super) fn wait_for_no_leftovers(servers: &str) {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();
     let runtime = runtime.expect("a runtime");
-    let mut left = BTreeSet::new();
-    eventually(|| {
-        left = runtime.block_on(async {
+    let left = || {
+        runtime.block_on(async {
             let client = Client::connect(servers).await.expect("a session");
             children(&client, "/alive").await
-        });
-        left.is_empty()
-    });
-    left.into_iter()
-        .map(|name| format!("/alive/{name} stays"))
-        .collect()
+        })
+    };
+    wait_until("/alive has no children", left, BTreeSet::is_empty);
 }
 
 #[test]

@@ -43,11 +43,12 @@ pub(super) fn start(members: usize) -> (Cluster, Machines) {
     flags.push("--allow-plain=clients".into());
     let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
     let mut cluster = Cluster::prepare(members, &flags);
+    cluster.use_default_timers();
     let real = (0..members).map(|number| cluster.member(number).http.clone());
     let links = Links::open(real.collect());
     cluster.set_addresses(&links.addresses);
 
-    let switches = cluster.data(0).with_file_name("switches");
+    let switches = cluster.folder().join("switches");
     fs::create_dir_all(&switches).expect("there is room");
     let parts = [
         (Part::Clock, "OTTERKEEPER_FAKETIME"),
@@ -83,6 +84,6 @@ pub(super) fn start(members: usize) -> (Cluster, Machines) {
         cluster.set_variable(name, &value);
     }
     cluster.run_all();
-    (0..members).for_each(|number| cluster.wait(number));
+    cluster.wait_all();
     (cluster, machines)
 }

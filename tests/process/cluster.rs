@@ -333,6 +333,16 @@ impl Cluster {
         wait_until(&what, reached, |reached| *reached == Some(count));
     }
 
+    /// Waits until a load has made the cluster commit `count` more entries.
+    #[track_caller]
+    pub fn wait_for_entries(&self, count: u64) {
+        let index = |member: &Member| metric(&member.http, "commit_index");
+        let committed = || self.members.iter().filter_map(index).max();
+        let goal = committed().expect("a member runs") + count;
+        let what = format!("entry {goal} is committed");
+        wait_until(&what, committed, |index| *index >= Some(goal));
+    }
+
     /// The index of the member that leads right now; `None` during an election.
     #[must_use]
     pub fn leader(&self) -> Option<usize> {

@@ -1,45 +1,9 @@
 //! Servers that go by names and IPv6 addresses or listen on all addresses, and what a server says when its settings
 //! leave it alone.
 
-use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
-use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
 
-use otterkeeper_tests::process::{binary, eventually, free_ports, otterkeeper, word};
-
-/// A running server. Dropping it ends the process and removes its data.
-struct Server {
-    process: Child,
-    data: PathBuf,
-}
-
-impl Server {
-    fn start(name: &str, args: &[&str], variable: (&str, &str)) -> Self {
-        let data = format!("otterkeeper-addresses-{}-{name}", std::process::id());
-        let data = std::env::temp_dir().join(data);
-        let process = Command::new(binary())
-            .arg("serve")
-            .arg("--data")
-            .arg(&data)
-            .args(args)
-            .env(variable.0, variable.1)
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("the server starts");
-        Self { process, data }
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        // The process may have ended by itself.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-        let _ = std::fs::remove_dir_all(&self.data);
-    }
-}
+use otterkeeper_tests::process::{Cluster, free_ports, otterkeeper, wait_until, word};
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
@@ -56,22 +20,20 @@ fn members_and_clients_use_names_and_ipv6_addresses() {
         format!("{first}:{}", ports[2]),
         format!("localhost:{}", ports[3]),
     ];
-    let listens = [http[0].clone(), format!("{all}:{}", ports[1])];
-    let zk_listens = [zk[0].clone(), format!("{all}:{}", ports[3])];
-    let start = |at: usize| {
-        let args = [
-            format!("--id={}", at + 1),
-            format!("--listen={}", listens[at]),
-            format!("--zk-listen={}", zk_listens[at]),
-            format!("--zk-advertise={}", zk[at]),
-            format!("--peer=1=ws://{},2=ws://{}", http[0], http[1]),
-        ];
-        let args: Vec<&str> = args.iter().map(String::as_str).collect();
-        Server::start(&format!("named-{at}"), &args, ("NO_COLOR", "1"))
-    };
-    let _servers = [start(0), start(1)];
+    let mut cluster = Cluster::prepare(2, &[]);
+    cluster.set_addresses(&http);
+    for (at, host) in [first, all].into_iter().enumerate() {
+        let member = cluster.member_mut(at);
+        member.http = format!("{host}:{}", ports[at]);
+        member.zk = format!("{host}:{}", ports[at + 2]);
+        cluster.run_with(at, |command| command.args(["--zk-advertise", &zk[at]]));
+    }
     for address in &zk {
-        eventually(|| word(address, "isro") == "rw");
+        wait_until(
+            &format!("{address} serves"),
+            || word(address, "isro"),
+            |answer| answer == "rw",
+        );
     }
     let list = http.join(",");
     for server in [&list, &http[0], &http[1]] {
@@ -81,8 +43,8 @@ fn members_and_clients_use_names_and_ipv6_addresses() {
         assert!(status.status.success(), "{server}: {status:?}");
     }
     for member in ["1", "2", "1"] {
-        eventually(|| {
-            let moved = otterkeeper(&["cluster", "transfer", member, "--server", &http[0]]);
+        let transfer = || otterkeeper(&["cluster", "transfer", member, "--server", &http[0]]);
+        wait_until(&format!("member {member} leads"), transfer, |moved| {
             moved.status.success() || String::from_utf8_lossy(&moved.stderr).contains("leads")
         });
     }
@@ -102,14 +64,16 @@ fn members_and_clients_use_names_and_ipv6_addresses() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_server_says_that_a_variable_has_no_effect_and_that_it_is_alone() {
-    let args = ["--id=1", "--listen=127.0.0.1:0", "--zk-listen=127.0.0.1:0"];
-    let misspelt = ("OTTERKEEPER_PEERS", "1=ws://127.0.0.1:1,2=ws://127.0.0.1:2");
-    let mut server = Server::start("alone", &args, misspelt);
-    let log = BufReader::new(server.process.stderr.take().expect("it was asked for"));
-    let mut lines = log.lines().map_while(Result::ok);
-    let mut warns = |of: &str| lines.any(|line| line.contains("WARN") && line.contains(of));
-    assert!(warns(
-        "OTTERKEEPER_PEERS has no effect: the nearest one that has is OTTERKEEPER_PEER"
-    ));
-    assert!(warns("forms a cluster of its own"));
+    let mut cluster = Cluster::prepare(1, &[]);
+    cluster.set_addresses(&[]);
+    cluster.set_variable("OTTERKEEPER_PEERS", "1=ws://127.0.0.1:1,2=ws://127.0.0.1:2");
+    cluster.run(0);
+    for warning in [
+        "OTTERKEEPER_PEERS has no effect: the nearest one that has is OTTERKEEPER_PEER",
+        "forms a cluster of its own",
+    ] {
+        let warns = |line: &str| line.contains("WARN") && line.contains(warning);
+        let what = format!("the server warns: {warning}");
+        wait_until(&what, || cluster.log(0), |log| log.lines().any(warns));
+    }
 }

@@ -4,10 +4,11 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-use otterkeeper_tests::process::{Cluster, eventually, http, otterkeeper};
+use otterkeeper_tests::process::{Cluster, http, otterkeeper, wait_until};
 use serde_json::Value;
 
 /// What a server answers.
+#[derive(Debug)]
 struct Answer {
     code: u16,
     head: String,
@@ -207,11 +208,7 @@ fn rights_are_those_of_the_znodes() {
 #[ignore = "needs a built server: cargo xtask test"]
 fn the_cluster_is_seen_and_changed() {
     let cluster = Cluster::start(3);
-    let mut leader = 0;
-    eventually(|| {
-        leader = cluster.leader().unwrap_or(usize::MAX);
-        leader != usize::MAX
-    });
+    let leader = cluster.wait_for_leader();
     let server = &*cluster.member(leader).http;
     let other = (leader + 1) % 3;
     let at = |request: &str, body: &[u8], code| check(server, request, &[], body, code);
@@ -246,8 +243,8 @@ fn the_cluster_is_seen_and_changed() {
     let location = format!("location: http://{server}/api/v1/leader");
     assert!(elsewhere.head.contains(&location), "{}", elsewhere.head);
     at("POST /api/v1/leader", to_other.as_bytes(), 204);
-    eventually(|| {
-        let leader = ask(follower, "GET /api/v1/leader", &[], b"");
+    let leader = || ask(follower, "GET /api/v1/leader", &[], b"");
+    wait_until("the new leader is named", leader, |leader| {
         leader.code == 200 && leader.json()["id"] == other + 1
     });
 

@@ -6,7 +6,7 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 use std::thread;
 
-use otterkeeper_tests::process::{binary, http};
+use otterkeeper_tests::process::{Process, binary, http, temp_folder, wait_until};
 use serde_json::Value;
 
 use super::verbs::Line;
@@ -30,7 +30,8 @@ fn a_subtree_goes_from_one_cluster_to_another() {
         from.run(&["set", "/app/box/n-0000000000", text]);
     }
 
-    let file = std::env::temp_dir().join(format!("otterkeeper-export-{}", std::process::id()));
+    let folder = temp_folder();
+    let file = folder.path().join("export");
     let path = file.to_str().unwrap();
     from.run(&["export", "-o", path, "/app"]);
     let lines = fs::read_to_string(&file).unwrap();
@@ -88,7 +89,6 @@ fn a_subtree_goes_from_one_cluster_to_another() {
     let report: Value = serde_json::from_str(&report).unwrap();
     assert_eq!(report["made"], 6, "{report}");
     assert_eq!(to.run(&["get", "/copy"]), "config\n");
-    fs::remove_file(&file).unwrap();
 }
 
 /// An export shows one moment, although a client changes two znodes together all the time.
@@ -105,17 +105,16 @@ fn an_export_is_of_one_moment() {
     ]);
     let filler: String = (0..2_000).map(|n| format!("create /b/f{n} x\n")).collect();
     line.feed(&["multi"], filler.as_bytes());
-    let changes: String = (1..400)
-        .map(|n| format!("multi 'set /a/x {n}' 'set /b/y {n}'\n"))
-        .collect();
     let mut shell = Command::new(binary());
     shell.args(["shell", "--server", line.server()]);
     let shell = shell.stdin(Stdio::piped()).stdout(Stdio::null());
-    let mut shell = shell.spawn().expect("it starts");
+    let mut shell = Process::spawn(shell);
     let mut input = shell.stdin.take().expect("it is piped");
-    let writer = thread::spawn(move || input.write_all(changes.as_bytes()));
+    // The changes go on until the shell is killed.
+    let change = move |n: u64| writeln!(input, "multi 'set /a/x {n}' 'set /b/y {n}'");
+    thread::spawn(|| (1..).try_for_each(change));
     let mut seen = BTreeSet::new();
-    while shell.try_wait().expect("it is a child").is_none() {
+    let export = || {
         let lines = line.run(&["export"]);
         let text = |path: &str| {
             let lines = lines
@@ -126,9 +125,11 @@ fn an_export_is_of_one_moment() {
         };
         assert_eq!(text("a/x"), text("b/y"));
         seen.insert(text("a/x").to_string());
-    }
-    writer.join().expect("no panic").expect("the shell reads");
-    assert!(1 < seen.len(), "nothing changed meanwhile: {seen:?}");
+        seen.len()
+    };
+    wait_until("exports have shown ten moments", export, |moments| {
+        *moments == 10
+    });
 }
 
 /// Only a whole file is imported, however it was saved.

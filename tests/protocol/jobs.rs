@@ -5,14 +5,14 @@ use core::time::Duration;
 use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::Instant;
 
-use otterkeeper_tests::process::{Cluster, binary, otterkeeper};
+use otterkeeper_tests::process::{
+    Cluster, Process, binary, metric, otterkeeper, signal, wait_until,
+};
 
-/// How long a command may take to begin on a loaded machine.
-const PATIENCE: Duration = Duration::from_secs(30);
 /// A program that lets its file grow for as long as it runs.
 const WORK: &str = "while :; do echo >>$WORK_FILE; sleep 0.05; done";
 
@@ -24,11 +24,9 @@ struct Bench {
 
 impl Bench {
     fn new() -> Self {
-        let name = format!("otterkeeper-jobs-{}", std::process::id());
-        Self {
-            cluster: Cluster::start(1),
-            file: std::env::temp_dir().join(name),
-        }
+        let cluster = Cluster::start(1);
+        let file = cluster.folder().join("work");
+        Self { cluster, file }
     }
 
     fn server(&self) -> &str {
@@ -36,24 +34,24 @@ impl Bench {
     }
 
     /// Starts `otterkeeper` by these words.
-    fn start(&self, words: &[&str]) -> Child {
+    fn start(&self, words: &[&str]) -> Process {
         let mut command = Command::new(binary());
         command.args(words);
         self.spawn(&mut command)
     }
 
-    fn spawn(&self, command: &mut Command) -> Child {
+    fn spawn(&self, command: &mut Command) -> Process {
         let command = command
             .env("OTTERKEEPER_SERVER", self.server())
             .env("WORK_FILE", &self.file)
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null());
-        command.spawn().expect("the command starts")
+        Process::spawn(command)
     }
 
     fn run(&self, words: &[&str]) -> Option<i32> {
-        self.start(words).wait().expect("it is a child").code()
+        self.start(words).ends().code()
     }
 
     fn worked(&self) -> u64 {
@@ -61,17 +59,27 @@ impl Bench {
     }
 
     /// Waits until the work has begun.
+    #[track_caller]
     fn begins(&self) {
-        let until = Instant::now() + PATIENCE;
-        while self.worked() == 0 {
-            assert!(Instant::now() < until, "the work does not begin");
-            sleep(Duration::from_millis(10));
-        }
+        wait_until("the work writes", || self.worked(), |bytes| 0 < *bytes);
+    }
+
+    /// Starts a command, and waits until it watches a znode.
+    #[track_caller]
+    fn start_watching(&self, words: &[&str]) -> Process {
+        let watches = || metric(self.server(), "watches");
+        wait_until("earlier watches are gone", watches, |count| {
+            *count == Some(0)
+        });
+        let child = self.start(words);
+        wait_until("the command watches", watches, |count| *count > Some(0));
+        child
     }
 
     /// Whether the work has ended. The next one begins with an empty file.
     fn has_ended(&self) -> bool {
         let before = self.worked();
+        // Time for several more writes, which must not come.
         sleep(Duration::from_millis(300));
         let has_ended = self.worked() == before;
         fs::remove_file(&self.file).expect("the work has made it");
@@ -86,29 +94,10 @@ impl Bench {
     }
 }
 
-impl Drop for Bench {
-    fn drop(&mut self) {
-        // A test that has passed has removed it.
-        let _ = fs::remove_file(&self.file);
-    }
-}
-
 /// Sends a signal and returns the exit code.
-fn end(mut child: Child, signal: i32) -> Option<i32> {
-    send(&child, signal);
-    child.wait().expect("it is a child").code()
-}
-
-/// Sends a signal and returns the one that has ended the child.
-fn killed_by(mut child: Child, signal: i32) -> Option<i32> {
-    send(&child, signal);
-    child.wait().expect("it is a child").signal()
-}
-
-fn send(child: &Child, signal: i32) {
-    // SAFETY: a signal to a child of this process that has not been waited for yet.
-    let sent = unsafe { libc::kill(child.id().cast_signed(), signal) };
-    assert_eq!(sent, 0, "the child was running");
+#[track_caller]
+fn end(mut child: Process, signal: i32) -> Option<i32> {
+    child.end_with(signal).code()
 }
 
 #[test]
@@ -152,15 +141,19 @@ fn nothing_is_released_before_the_whole_command_has_ended() {
     nohup.args(["-c", &lock]).arg(binary());
     let child = bench.spawn(&mut nohup);
     bench.begins();
-    send(&child, libc::SIGHUP);
-    assert!(!bench.has_ended(), "the command has ended");
+    signal(child.id(), libc::SIGHUP);
+    // Time for the signal to end the work, which it must not.
+    sleep(Duration::from_millis(300));
+    fs::remove_file(&bench.file).expect("the work has made it");
+    bench.begins();
 
     // A client that waits leaves the queue at once.
     let waits = bench.start(&["lock", "c", "--", "true"]);
-    let until = Instant::now() + PATIENCE;
-    while bench.list("/locks/c").len() < 2 {
-        assert!(Instant::now() < until, "it does not wait");
-    }
+    wait_until(
+        "it is in the queue",
+        || bench.list("/locks/c"),
+        |queue| queue.len() == 2,
+    );
     assert_eq!(end(waits, libc::SIGHUP), Some(125));
     assert_eq!(bench.list("/locks/c").len(), 1);
     assert_eq!(end(child, libc::SIGTERM), Some(128 + libc::SIGTERM));
@@ -185,12 +178,13 @@ fn an_entry_goes_back_when_its_work_is_ended() {
 
     // A script must not go on with an entry that it did not get. A shell ends its loop only if Ctrl-C has killed the
     // command.
-    let waits = bench.start(&["queue", "take", "jobs"]);
-    sleep(Duration::from_millis(300));
-    assert_eq!(killed_by(waits, libc::SIGTERM), Some(libc::SIGTERM));
-    let watches = bench.start(&["watch", "/"]);
-    sleep(Duration::from_millis(300));
-    assert_eq!(killed_by(watches, libc::SIGINT), Some(libc::SIGINT));
+    for (words, signal) in [
+        (&["queue", "take", "jobs"][..], libc::SIGTERM),
+        (&["watch", "/"], libc::SIGINT),
+    ] {
+        let status = bench.start_watching(words).end_with(signal);
+        assert_eq!(status.signal(), Some(signal), "{words:?}");
+    }
 
     // Exit codes as in shells: a command that does not exist, and one that cannot be run.
     let file = bench.file.to_str().expect("its name is text");

@@ -1,13 +1,11 @@
 //! Typical first mistakes on the command line: standard error names each one and the way out, and the exit
 //! code tells a wrong command from a failure. None of them does harm.
 
-use core::time::Duration;
 use std::fs;
-use std::net::{TcpListener, TcpStream};
-use std::process::{Command, Stdio};
-use std::thread::sleep;
+use std::net::TcpListener;
+use std::process::Command;
 
-use otterkeeper_tests::process::{Cluster, binary, otterkeeper};
+use otterkeeper_tests::process::{Cluster, binary, otterkeeper, temp_folder};
 
 use super::feed;
 
@@ -102,42 +100,16 @@ fn at_a_cluster() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn at_a_server_that_refuses() {
-    let free = || {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has free ports");
-        listener.local_addr().expect("it is bound").to_string()
-    };
-    let (server, absent) = (free(), free());
-    let name = format!("otterkeeper-refuses-{}", std::process::id());
-    let data = std::env::temp_dir().join(name);
-    let mut member = Command::new(binary());
-    member
-        .args([
-            "serve",
-            "--id",
-            "1",
-            "--listen",
-            &server,
-            "--zk-listen",
-            "off",
-        ])
-        .arg(format!("--peer=1=ws://{server}"))
-        .arg(format!("--peer=2=ws://{absent}"))
-        .arg("--data")
-        .arg(&data)
-        .stderr(Stdio::null());
-    let mut member = member.spawn().expect("the server starts");
-    while TcpStream::connect(&server).is_err() {
-        sleep(Duration::from_millis(20));
-    }
-    let (code, complaint) = says(&["ls", "--server", &server]);
-    member.kill().expect("it is a child");
-    member.wait().expect("it is a child");
+    let mut cluster = Cluster::prepare(2, &[]);
+    cluster.member_mut(0).zk = "off".into();
+    cluster.run(0);
+    cluster.wait_until_up(0);
+    let (code, complaint) = says(&["ls", "--server", &cluster.member(0).http]);
     assert_eq!(code, 3, "{complaint}");
     assert!(
         complaint.contains("the cluster has not been formed yet") && !complaint.contains("dev"),
         "{complaint}"
     );
-    let _ = fs::remove_dir_all(&data);
 }
 
 #[test]
@@ -168,8 +140,8 @@ fn in_a_shell() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn of_a_server() {
-    let name = format!("otterkeeper-mistakes-{}", std::process::id());
-    let directory = std::env::temp_dir().join(name);
+    let folder = temp_folder();
+    let directory = folder.path();
     let of_zookeeper = directory.join("zookeeper");
     fs::create_dir_all(of_zookeeper.join("version-2")).expect("a directory");
     let file = directory.join("file");
@@ -214,6 +186,4 @@ fn of_a_server() {
     check(&["--id", "1", "--data", damaged], 1, part);
     let port = ["serve", "--id", "1", "--data", &data, "--listen", &taken];
     self::check(&port, 1, "cannot be listened on");
-    // Files left in the system's temporary directory are no reason to fail.
-    let _ = fs::remove_dir_all(&directory);
 }

@@ -1,34 +1,28 @@
 //! The recipes on the command line against a real server: locks, elections, queues, groups, services and
 //! settings. Other tests check their promises; this one checks what a user types and reads.
 
-use core::time::Duration;
 use std::io::{BufRead, BufReader};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::thread;
-use std::time::Instant;
 
-use otterkeeper_tests::process::{Cluster, binary, otterkeeper};
+use otterkeeper_tests::process::{Cluster, PATIENCE, Process, binary, otterkeeper, wait_until};
 use serde_json::Value;
-
-/// How long a command may take to print a line on a loaded machine.
-const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A command that runs until it is stopped, and the lines that it prints.
 struct Background {
-    child: Child,
+    child: Process,
     said: mpsc::Receiver<String>,
 }
 
 impl Background {
     fn start(args: &[&str]) -> Self {
-        let child = Command::new(binary())
-            .args(args)
-            .env_remove("OTTERKEEPER_SERVER")
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn();
-        let mut child = child.expect("the command line starts");
+        let mut child = Process::spawn(
+            Command::new(binary())
+                .args(args)
+                .env_remove("OTTERKEEPER_SERVER")
+                .stdout(Stdio::piped()),
+        );
         let stdout = child.stdout.take().expect("it is piped");
         let (to, said) = mpsc::channel();
         thread::spawn(move || {
@@ -42,24 +36,16 @@ impl Background {
     }
 
     /// The next line that it prints.
+    #[track_caller]
     fn says(&self) -> String {
-        self.said.recv_timeout(PATIENCE).expect("it says more")
+        self.said
+            .recv_timeout(PATIENCE)
+            .expect("the command prints another line")
     }
 
     /// Sends SIGTERM and returns the exit code.
     fn end(mut self) -> Option<i32> {
-        // SAFETY: a signal to a child of this process that has not been waited for yet.
-        let sent = unsafe { libc::kill(self.child.id().cast_signed(), libc::SIGTERM) };
-        assert_eq!(sent, 0, "the child was running");
-        self.child.wait().expect("it is a child").code()
-    }
-}
-
-impl Drop for Background {
-    fn drop(&mut self) {
-        // The process may have ended by itself.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        self.child.end_with(libc::SIGTERM).code()
     }
 }
 
@@ -72,15 +58,14 @@ fn run(server: &str, words: usize, args: &[&str]) -> (Option<i32>, String) {
 }
 
 /// Repeats a command until its output has this part.
+#[track_caller]
 fn until_said(args: &[&str], part: &str) {
-    let until = Instant::now() + PATIENCE;
-    loop {
-        let output = otterkeeper(args);
-        if String::from_utf8_lossy(&output.stdout).contains(part) {
-            return;
-        }
-        assert!(Instant::now() < until, "{args:?} never says {part}");
-    }
+    let what = format!("`{}` prints {part}", args.join(" "));
+    wait_until(
+        &what,
+        || otterkeeper(args),
+        |output| String::from_utf8_lossy(&output.stdout).contains(part),
+    );
 }
 
 #[test]
@@ -108,8 +93,18 @@ fn locks_queues_and_groups() {
     assert!(number(&first.1) < number(&second.1), "{first:?} {second:?}");
 
     // A lock that is not granted in time says so; a holder that is stopped releases the lock.
-    let holder = Background::start(&["lock", "--server", server, "job", "--", "sleep", "60"]);
-    until_said(&["ls", "--server", server, "/locks/job"], "__lock__");
+    let holder = Background::start(&[
+        "lock",
+        "--server",
+        server,
+        "job",
+        "--",
+        "sh",
+        "-c",
+        "echo held; exec sleep 600",
+    ]);
+    assert_eq!(holder.says(), "held");
+    assert!(run(&["ls", "/locks/job"]).1.contains("__lock__"));
     assert_eq!(
         run(&["lock", "--wait", "1", "job", "--", "true"]).0,
         Some(125)
@@ -159,7 +154,7 @@ fn services_are_found_while_they_run() {
     assert_eq!(watcher.says(), "10.0.0.7:25");
 
     // When it is stopped, the command may end by itself, and its exit code is passed on.
-    let tidy = "trap 'exit 9' TERM; while :; do sleep 0.1; done";
+    let tidy = "trap 'exit 9' TERM; echo trapped; while :; do sleep 0.1; done";
     let command = ["10.0.0.8:25", "--", "sh", "-c", tidy];
     let second = Background::start(&[&register[..], &command].concat());
     assert_eq!(watcher.says(), "+ 10.0.0.8:25");
@@ -167,6 +162,11 @@ fn services_are_found_while_they_run() {
     let mut both: Vec<&str> = both.lines().collect();
     both.sort_unstable();
     assert_eq!(both, ["10.0.0.7:25", "10.0.0.8:25"]);
+    wait_until(
+        "the command has set its trap",
+        || second.says(),
+        |line| line == "trapped",
+    );
     assert_eq!(second.end(), Some(9));
     assert_eq!(watcher.says(), "- 10.0.0.8:25");
 

@@ -7,15 +7,15 @@ use std::io::{self, Read, Write};
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Child, Command};
+use std::process::Command;
 use std::sync::mpsc;
 use std::thread;
 use std::time::Instant;
 
-use otterkeeper_tests::process::{Cluster, binary, eventually, otterkeeper};
+use otterkeeper_tests::process::{
+    Cluster, PATIENCE, Process, binary, otterkeeper, temp_folder, wait_until,
+};
 
-/// How long a text may take to appear on a loaded machine.
-const PATIENCE: Duration = Duration::from_secs(30);
 /// The line editor prints this when it begins to read keys one by one; the prompt comes with every redraw.
 const READY: &str = "\x1b[?2004h";
 const ENTER: &str = "\r";
@@ -31,7 +31,7 @@ struct Terminal {
     shown: mpsc::Receiver<Vec<u8>>,
     /// Output that has appeared and was not read yet.
     unread: String,
-    shell: Child,
+    shell: Process,
 }
 
 impl Terminal {
@@ -64,7 +64,7 @@ impl Terminal {
                 },
             });
         }
-        let shell = command.spawn().expect("the shell starts");
+        let shell = Process::spawn(&mut command);
         // Closes this process's copies of the screen, so that the screen closes with the shell.
         drop(command);
         let mut from = keys.try_clone().expect("a descriptor");
@@ -111,27 +111,13 @@ impl Terminal {
 
     fn shows(&mut self, text: &str) -> String {
         let before = self.appears(text, PATIENCE);
-        before.unwrap_or_else(|| panic!("no {text:?} in {:?}", self.unread))
+        before
+            .unwrap_or_else(|| panic!("timed out waiting for {text:?}; last saw {:?}", self.unread))
     }
 
     /// Waits until the shell ends by itself, and returns its exit code.
     fn ends(mut self) -> Option<i32> {
-        let until = Instant::now() + PATIENCE;
-        loop {
-            if let Some(status) = self.shell.try_wait().expect("it is a child") {
-                return status.code();
-            }
-            assert!(Instant::now() < until, "the shell goes on");
-            thread::sleep(Duration::from_millis(20));
-        }
-    }
-}
-
-impl Drop for Terminal {
-    fn drop(&mut self) {
-        // The shell may have ended by itself.
-        let _ = self.shell.kill();
-        let _ = self.shell.wait();
+        self.shell.ends().code()
     }
 }
 
@@ -167,9 +153,9 @@ fn pair() -> (File, File) {
 fn the_shells_keys() {
     let cluster = Cluster::start(1);
     let server: &str = &cluster.member(0).http;
-    let name = format!("otterkeeper-shell-{}", std::process::id());
-    let state = std::env::temp_dir().join(name);
-    let mut terminal = Terminal::open(server, &state);
+    let folder = temp_folder();
+    let state = folder.path();
+    let mut terminal = Terminal::open(server, state);
     terminal.shows(READY);
     terminal.press("create /whiskers 'wet nose'\r");
     terminal.shows("Created /whiskers");
@@ -178,12 +164,12 @@ fn the_shells_keys() {
     // Paths and verbs are completed. Completion gives up when the server is slow, so the key is pressed
     // again.
     let completes = |terminal: &mut Terminal, line: &str| {
-        const TRIES: usize = 10;
-        let tries = (0..TRIES).any(|_| {
+        let complete = || {
             terminal.press(TAB);
-            terminal.appears(line, PATIENCE / 10).is_some()
-        });
-        assert!(tries, "no {line:?} in {:?}", terminal.unread);
+            let before = terminal.appears(line, Duration::from_secs(3));
+            before.ok_or_else(|| terminal.unread.clone())
+        };
+        let _ = wait_until(&format!("{line:?} appears"), complete, Result::is_ok);
     };
     terminal.press("get /whi");
     completes(&mut terminal, "get /whiskers");
@@ -231,7 +217,7 @@ fn the_shells_keys() {
         kept.contains("get /whiskers") && !kept.contains("secret"),
         "{kept}"
     );
-    let mut terminal = Terminal::open(server, &state);
+    let mut terminal = Terminal::open(server, state);
     terminal.shows(READY);
     terminal.press(UP);
     terminal.shows("create -e /mine");
@@ -239,7 +225,6 @@ fn the_shells_keys() {
     terminal.shows(READY);
     terminal.press(CONTROL_D);
     assert_eq!(terminal.ends(), Some(0));
-    fs::remove_dir_all(&state).expect("the history is there");
 }
 
 /// A terminal could take binary data for commands.
@@ -276,10 +261,8 @@ fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
     terminal.press(CONTROL_Z);
     terminal.shows("Stopped");
     // The shell goes on when its own child has stopped; the work may still read a key until it has too.
-    eventually(|| {
-        let process = fs::read_to_string(format!("/proc/{work}/stat"));
-        process.is_ok_and(|state| state.contains(") T "))
-    });
+    let state = || fs::read_to_string(format!("/proc/{work}/stat")).unwrap_or_default();
+    wait_until("the work is stopped", state, |state| state.contains(") T "));
     terminal.press("fg\r");
     terminal.press("otter\r");
     terminal.shows("read otter");
@@ -306,31 +289,22 @@ fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn colours_only_where_they_are_wanted() {
-    let name = format!("otterkeeper-colours-{}", std::process::id());
-    let data = std::env::temp_dir().join(name);
+    let mut cluster = Cluster::prepare(1, &[]);
     for (no_color, coloured) in [("", true), ("1", false)] {
         let (mut keys, screen) = pair();
-        let mut command = Command::new(binary());
-        command
-            .args(["serve", "--id", "1", "--listen", "127.0.0.1:0"])
-            .args(["--zk-listen", "off", "--data"])
-            .arg(&data)
-            .env("NO_COLOR", no_color)
-            .stderr(screen);
-        let mut server = command.spawn().expect("the server starts");
-        drop(command);
+        cluster.run_with(0, |command| {
+            command.env("NO_COLOR", no_color).stderr(screen)
+        });
         let (mut log, mut piece) = (String::new(), [0; 4096]);
         while !log.contains("started") {
             let count = keys.read(&mut piece).expect("it says so");
             log.push_str(&String::from_utf8_lossy(&piece[..count]));
         }
-        server.kill().expect("it is a child");
-        server.wait().expect("it is a child");
+        cluster.kill(0);
         assert_eq!(
             log.contains('\x1b'),
             coloured,
             "NO_COLOR={no_color}: {log:?}"
         );
     }
-    let _ = fs::remove_dir_all(&data);
 }

@@ -4,34 +4,19 @@ use std::fs;
 use std::io::BufRead;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::ExitStatusExt;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
-use otterkeeper_tests::process::{binary, eventually};
+use otterkeeper_tests::process::{
+    Process, binary, free_address, metric, otterkeeper, temp_folder, wait_until,
+};
 use serde_json::Value;
+use tempfile::TempDir;
 
 use super::verbs::Line;
 
-/// A directory that goes with this value.
-struct Scratch(std::path::PathBuf);
-
-impl Scratch {
-    fn new(name: &str) -> Self {
-        let name = format!("otterkeeper-{name}-{}", std::process::id());
-        let path = std::env::temp_dir().join(name);
-        fs::create_dir_all(&path).expect("a directory");
-        Self(path)
-    }
-
-    fn path(&self, name: &str) -> String {
-        let path = self.0.join(name);
-        path.to_str().expect("its name is text").to_owned()
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
-    }
+/// The path of a file in a folder, as a command is told it.
+fn file_in(folder: &TempDir, name: &str) -> String {
+    folder.path().join(name).display().to_string()
 }
 
 #[test]
@@ -51,8 +36,8 @@ fn subtrees_are_drawn_and_compared() {
     assert!(long.contains("8 B  version 0"), "{long}");
     assert_eq!(run(&["ls", "/a/"]), "deep\nflat\n");
 
-    let scratch = Scratch::new("compared");
-    let file = scratch.path("a.jsonl");
+    let scratch = temp_folder();
+    let file = file_in(&scratch, "a.jsonl");
     run(&["export", "-o", &file, "/a"]);
     run(&["import", "--to", "/b", &file]);
     assert_eq!(run(&["diff", "/a", "/b"]), "");
@@ -62,7 +47,7 @@ fn subtrees_are_drawn_and_compared() {
         let output = Command::new(binary())
             .args(args)
             .args(["--server", line.server()])
-            .current_dir(&scratch.0)
+            .current_dir(scratch.path())
             .output()
             .expect("it starts");
         (
@@ -87,15 +72,15 @@ fn subtrees_are_drawn_and_compared() {
 fn an_editor_changes_what_it_has_seen() {
     let line = Line::new();
     line.run(&["create", "/e", "otter"]);
-    let scratch = Scratch::new("editor");
+    let scratch = temp_folder();
     let edit = |script: &str| {
-        let program = scratch.path("editor");
+        let program = file_in(&scratch, "editor");
         fs::write(&program, format!("#!/bin/sh\n{script}\n")).expect("a program");
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("it is ours");
         let output = Command::new(binary())
             .args(["edit", "--server", line.server(), "/e"])
             .env("EDITOR", format!("{program} --wait"))
-            .env("TMPDIR", &scratch.0)
+            .env("TMPDIR", scratch.path())
             .output()
             .expect("it starts");
         let complaint = String::from_utf8(output.stderr).expect("text");
@@ -130,27 +115,24 @@ fn an_editor_changes_what_it_has_seen() {
 fn a_change_runs_a_command() {
     let line = Line::new();
     line.run(&["create", "/w", "first"]);
-    let scratch = Scratch::new("watched");
-    let seen = scratch.path("seen");
+    let scratch = temp_folder();
+    let seen = file_in(&scratch, "seen");
     let script = format!("echo \"$OTTERKEEPER_EVENT $OTTERKEEPER_PATH $(cat)\" >> {seen}; exit 1");
     let mut watch = Command::new(binary());
     watch.args(["watch", "-n", "2", "--server", line.server(), "/w"]);
     watch
         .args(["--", "sh", "-c", &script])
         .stderr(Stdio::null());
-    let mut watch = watch.spawn().expect("it starts");
+    let mut watch = Process::spawn(&mut watch);
     let text = || fs::read_to_string(&seen).unwrap_or_default();
     let mut number = 0;
     // The watch may not be registered at the first change.
-    eventually(|| {
+    let change = || {
         number += 1;
         line.run(&["set", "/w", &number.to_string()]);
-        !text().is_empty()
-    });
-    eventually(|| {
-        line.run(&["set", "/w", "last"]);
-        watch.try_wait().expect("it is a child").is_some()
-    });
+        (watch.try_wait().expect("it is a child"), text())
+    };
+    wait_until("the watch exits", change, |(status, _)| status.is_some());
     let text = text();
     let mut lines = text.lines();
     assert!(
@@ -179,17 +161,25 @@ fn shells_complete_what_the_cluster_has() {
             .expect("it starts");
         String::from_utf8(output.stdout).expect("text")
     };
-    assert_eq!(complete(&["get", "/app"]), "/app\n/apple");
-    assert_eq!(complete(&["get", "/app/"]), "/app/limits");
-    assert_eq!(complete(&["queue", "peek", "j"]), "jobs");
+    // Completion gives up without a word when the server is slow.
+    let from_cluster = |words: &[&str]| {
+        wait_until(
+            "something is completed",
+            || complete(words),
+            |text| !text.is_empty(),
+        )
+    };
+    assert_eq!(from_cluster(&["get", "/app"]), "/app\n/apple");
+    assert_eq!(from_cluster(&["get", "/app/"]), "/app/limits");
+    assert_eq!(from_cluster(&["queue", "peek", "j"]), "jobs");
     assert!(complete(&["tre"]).contains("tree"));
     for shell in ["bash", "zsh", "fish"] {
         let script = line.run_plainly(&["completions", shell]);
         assert!(script.contains("OTTERKEEPER_COMPLETE"), "{shell}: {script}");
     }
-    let scratch = Scratch::new("man");
-    line.run_plainly(&["man", &scratch.path("man1")]);
-    let page = fs::read_to_string(scratch.path("man1/otterkeeper-get.1")).expect("a page");
+    let scratch = temp_folder();
+    line.run_plainly(&["man", &file_in(&scratch, "man1")]);
+    let page = fs::read_to_string(file_in(&scratch, "man1/otterkeeper-get.1")).expect("a page");
     assert!(page.contains("Print the data of a znode"), "{page}");
 }
 
@@ -222,8 +212,8 @@ fn small_things_of_every_day() {
     assert!(run(&["cluster", "config"]).contains("version="));
     assert!(line.run(&["doctor"]).contains("there is one voter"));
 
-    let scratch = Scratch::new("value");
-    let file = scratch.path("key");
+    let scratch = temp_folder();
+    let file = file_in(&scratch, "key");
     fs::write(&file, b"\xFF\x00").expect("a file");
     run(&[
         "settings",
@@ -254,33 +244,45 @@ fn small_things_of_every_day() {
     );
 
     // The session of a command has no ephemeral znodes, so it shows those of others.
-    let mut keeper = Command::new(binary());
-    keeper.args(["create", "-e", "--server", line.server(), "/here"]);
-    let keeper = keeper.stdout(Stdio::null()).stderr(Stdio::null());
-    let mut keeper = keeper.spawn().expect("it starts");
-    eventually(|| run(&["getEphemerals"]).starts_with("/here 0x"));
+    let _keeper = start(&line, &["create", "-e", "/here"]);
+    wait_until(
+        "the ephemeral znode is listed",
+        || run(&["getEphemerals"]),
+        |list| list.starts_with("/here 0x"),
+    );
     let reply: Value = serde_json::from_str(&run(&["getEphemerals", "--json"])).expect("a line");
     assert_eq!(reply["ok"]["paths"][0], "/here");
-    keeper.kill().expect("it is a child");
-    keeper.wait().expect("it is a child");
 }
 
 /// Starts a command, whose output is piped.
-fn start(line: &Line, args: &[&str]) -> Child {
+fn start(line: &Line, args: &[&str]) -> Process {
     let mut command = Command::new(binary());
     command.args(["--server", line.server()]).args(args);
     let command = command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    command.spawn().expect("it starts")
+    Process::spawn(command)
 }
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_waiting_command_says_for_what() {
     let line = Line::new();
-    let mut holder = start(&line, &["lock", "x", "--", "sleep", "60"]);
-    eventually(|| line.says(&["ls", "/locks/x"]).1.lines().count() == 1);
-    let waits = start(&line, &["lock", "x", "--wait", "2", "--", "true"]);
-    let waits = waits.wait_with_output().expect("it ends");
+    let holder = start(&line, &["lock", "x", "--", "sleep", "60"]);
+    wait_until(
+        "the lock is held",
+        || line.says(&["ls", "/locks/x"]),
+        |(_, said, _)| said.lines().count() == 1,
+    );
+    let wait = [
+        "lock",
+        "--server",
+        line.server(),
+        "x",
+        "--wait",
+        "3",
+        "--",
+        "true",
+    ];
+    let waits = otterkeeper(&wait);
     let complaint = String::from_utf8(waits.stderr).expect("text");
     let who = format!("-{}; Ctrl-C ends", holder.id());
     assert_eq!(waits.status.code(), Some(125), "{complaint}");
@@ -289,8 +291,6 @@ fn a_waiting_command_says_for_what() {
         "{complaint}"
     );
     assert!(complaint.contains(&who), "{complaint}");
-    holder.kill().expect("it is a child");
-    holder.wait().expect("it is a child");
 }
 
 /// A shell ends a loop around a command only if Ctrl-C has ended the command.
@@ -307,17 +307,20 @@ fn interruptions_are_passed_on() {
             Some(libc::SIGTERM),
         ),
     ] {
+        let watches = || metric(line.server(), "watches");
+        wait_until("earlier watches are gone", watches, |count| {
+            *count == Some(0)
+        });
         let mut command = start(&line, args);
         if args[0] == "watch" {
             // The first line says that it watches, and so that it listens for signals.
             let stderr = command.stderr.take().expect("it is piped");
             let mut lines = std::io::BufReader::new(stderr).lines();
             assert!(lines.next().is_some_and(|line| line.is_ok()), "{args:?}");
+        } else {
+            wait_until("the command watches", watches, |count| *count > Some(0));
         }
-        let id = i32::try_from(command.id()).expect("a process id");
-        // SAFETY: the process is a child of this one, and was not waited for.
-        unsafe { libc::kill(id, signal) };
-        let status = command.wait().expect("it is a child");
+        let status = command.end_with(signal);
         assert_eq!(status.signal(), expected, "{args:?}");
     }
 }
@@ -373,26 +376,15 @@ fn a_measurement_reads_values_of_its_own_size() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_cluster_to_try_says_how_to_reach_it() {
-    let ports = otterkeeper_tests::process::free_ports(2);
-    let address = |port: u16| format!("127.0.0.1:{port}");
-    let (http, zk) = (address(ports[0]), address(ports[1]));
+    let (http, zk) = (free_address(), free_address());
     let mut dev = Command::new(binary());
     dev.args(["dev", "--nodes", "1", "--http", &http, "--zk", &zk]);
-    let dev = dev.stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
-    let mut dev = dev.expect("it starts");
-    let output = dev.stdout.take().expect("it is piped");
+    let mut dev = Process::logged("dev", &mut dev);
     let wanted = format!("export OTTERKEEPER_SERVER={http}");
-    let lines = std::io::BufReader::new(output)
-        .lines()
-        .map_while(Result::ok);
-    let found = lines.take(10).any(|line| line.contains(&wanted));
-    // SAFETY: the process is a child of this one, and was not waited for.
-    unsafe {
-        libc::kill(
-            i32::try_from(dev.id()).expect("a process id"),
-            libc::SIGTERM,
-        )
-    };
-    dev.wait().expect("it is a child");
-    assert!(found, "it names {http}");
+    wait_until(
+        &format!("it prints `{wanted}`"),
+        || dev.log(),
+        |log| log.contains(&wanted),
+    );
+    dev.end_with(libc::SIGTERM);
 }

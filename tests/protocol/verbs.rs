@@ -4,7 +4,7 @@ use std::fs;
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use otterkeeper_tests::process::{Cluster, binary, otterkeeper};
+use otterkeeper_tests::process::{Cluster, binary, otterkeeper, temp_folder};
 use serde_json::Value;
 
 use super::feed;
@@ -191,7 +191,8 @@ fn scripts_need_no_special_cases() {
     assert_eq!(run(&["get", "--latest", "/a/b/c"]), "4\n");
     line.fails(&["multi", "create -p /x/y"], 2);
 
-    let file = std::env::temp_dir().join(format!("otterkeeper-data-{}", std::process::id()));
+    let folder = temp_folder();
+    let file = folder.path().join("data");
     fs::write(&file, b"\x00otter\n").expect("a file");
     let path = file.to_str().expect("its name is text");
     run(&["set", "--file", path, "/a"]);
@@ -298,12 +299,12 @@ fn several_changes_or_none() {
     let why = line.fails(&["multi", "get /m"], 2);
     assert!(why.contains("get"), "{why}");
 
-    let file = std::env::temp_dir().join(format!("otterkeeper-multi-{}", std::process::id()));
+    let folder = temp_folder();
+    let file = folder.path().join("multi");
     fs::write(&file, "# both\nset /m y\n\ndelete /m/n-0000000000\n").unwrap();
     let path = file.to_str().unwrap();
     let said = run(&["multi", "-f", path]);
     assert_eq!(said, "dataVersion = 1, aclVersion = 0\nDeleted\n");
-    fs::remove_file(&file).unwrap();
 }
 
 #[test]

@@ -373,7 +373,8 @@ mod tests {
     #[test]
     fn floor_servers_answer_reads_and_writes() {
         let value = [7; 100];
-        let floor = Floor::start(&std::env::temp_dir(), &value).expect("three servers");
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let floor = Floor::start(folder.path(), &value).expect("three servers");
         let plan = Plan {
             servers: &[floor.address],
             connections: 5,

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use futures_util::StreamExt;
 use otterkeeper_core::base::id::{Index, LogId, Term};
@@ -19,21 +19,6 @@ use tokio_tungstenite::{WebSocketStream, accept_async_with_config};
 
 use super::*;
 use crate::stream::Stream;
-
-struct Scratch(PathBuf);
-
-impl Scratch {
-    fn new(name: &str) -> Self {
-        let path = std::env::temp_dir().join(format!("otterkeeper-{name}-{}", std::process::id()));
-        Self(path)
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
-    }
-}
 
 /// Listeners for `count` members, and their addresses.
 async fn listeners(count: u64) -> (Vec<TcpListener>, BTreeMap<NodeId, String>) {
@@ -74,13 +59,13 @@ fn member(
 
 #[test]
 fn empty_members_form_one_cluster_and_refuse_an_unknown_replica() {
-    let scratch = Scratch::new("forming");
+    let scratch = tempfile::tempdir().unwrap();
     LocalRuntime::new().unwrap().block_on(async {
         let (bound, members) = listeners(3).await;
         let mut all = Vec::new();
         for (id, listener) in (1..).zip(bound) {
             all.push(member(
-                &scratch.0.join(id.to_string()),
+                &scratch.path().join(id.to_string()),
                 id,
                 listener,
                 &members,
@@ -102,7 +87,7 @@ fn empty_members_form_one_cluster_and_refuse_an_unknown_replica() {
 
         // Another server is started as member 3, with an empty data directory.
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let unknown = member(&scratch.0.join("unknown"), 3, listener, &members);
+        let unknown = member(&scratch.path().join("unknown"), 3, listener, &members);
         let refusal = timeout(Duration::from_secs(10), unknown.formed())
             .await
             .unwrap();
@@ -117,12 +102,12 @@ fn empty_members_form_one_cluster_and_refuse_an_unknown_replica() {
 /// The configuration takes over an address only if the member answers there, and keeps one at which it does.
 #[test]
 fn a_moved_member_is_found_where_it_answers() {
-    let scratch = Scratch::new("moved");
+    let scratch = tempfile::tempdir().unwrap();
     LocalRuntime::new().unwrap().block_on(async {
         let (mut bound, members) = listeners(2).await;
         let (second, first) = (bound.pop().unwrap(), bound.pop().unwrap());
-        let one = member(&scratch.0.join("1"), 1, first, &members);
-        let two = member(&scratch.0.join("2"), 2, second, &members);
+        let one = member(&scratch.path().join("1"), 1, first, &members);
+        let two = member(&scratch.path().join("2"), 2, second, &members);
         let formed = one.formed().await.unwrap();
         two.formed().await.unwrap();
         while one.reached() < 1 {
@@ -151,7 +136,7 @@ fn a_moved_member_is_found_where_it_answers() {
 /// Two servers were started with one number, and another one is missing.
 #[test]
 fn the_first_start_says_what_is_wrong() {
-    let scratch = Scratch::new("wrong");
+    let scratch = tempfile::tempdir().unwrap();
     LocalRuntime::new().unwrap().block_on(async {
         let (mut bound, mut members) = listeners(3).await;
         members.insert(NodeId(3), "127.0.0.1:1".into());
@@ -160,12 +145,12 @@ fn the_first_start_says_what_is_wrong() {
             bound.pop().unwrap(),
             bound.pop().unwrap(),
         );
-        let one = member(&scratch.0.join("1"), 1, first, &members);
-        let _two = member(&scratch.0.join("2"), 2, second, &members);
+        let one = member(&scratch.path().join("1"), 1, first, &members);
+        let _two = member(&scratch.path().join("2"), 2, second, &members);
         while one.reached() < 1 {
             sleep(Duration::from_millis(5)).await;
         }
-        let twin = member(&scratch.0.join("twin"), 2, other, &members);
+        let twin = member(&scratch.path().join("twin"), 2, other, &members);
         let hello = twin.hello(NodeId(1), LaneKind::Control, None);
         let refusal = one.check(&hello).unwrap_err();
         assert!(!refusal.r#final);
@@ -187,12 +172,12 @@ fn the_first_start_says_what_is_wrong() {
 /// The data directory of a running member was copied, and a server was started with the copy.
 #[test]
 fn a_copy_of_a_running_member_is_refused() {
-    let scratch = Scratch::new("copy");
+    let scratch = tempfile::tempdir().unwrap();
     LocalRuntime::new().unwrap().block_on(async {
         let (mut bound, members) = listeners(2).await;
         let (second, first) = (bound.pop().unwrap(), bound.pop().unwrap());
-        let one = member(&scratch.0.join("1"), 1, first, &members);
-        let two = member(&scratch.0.join("2"), 2, second, &members);
+        let one = member(&scratch.path().join("1"), 1, first, &members);
+        let two = member(&scratch.path().join("2"), 2, second, &members);
         one.formed().await.unwrap();
         two.formed().await.unwrap();
         while one.reached() < 1 {
@@ -200,14 +185,14 @@ fn a_copy_of_a_running_member_is_refused() {
         }
         let hello = two.hello(NodeId(1), LaneKind::Control, None);
         assert!(one.refuse_twin(&hello).is_ok());
-        fs::create_dir(scratch.0.join("copy")).unwrap();
+        fs::create_dir(scratch.path().join("copy")).unwrap();
         fs::copy(
-            scratch.0.join("2/identity"),
-            scratch.0.join("copy/identity"),
+            scratch.path().join("2/identity"),
+            scratch.path().join("copy/identity"),
         )
         .unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let copy = member(&scratch.0.join("copy"), 2, listener, &members);
+        let copy = member(&scratch.path().join("copy"), 2, listener, &members);
         let hello = copy.hello(NodeId(1), LaneKind::Control, None);
         let refusal = one.refuse_twin(&hello).unwrap_err();
         assert!(
@@ -224,10 +209,10 @@ fn a_copy_of_a_running_member_is_refused() {
 
 #[test]
 fn a_member_alone_forms_its_cluster_at_once() {
-    let scratch = Scratch::new("alone");
+    let scratch = tempfile::tempdir().unwrap();
     LocalRuntime::new().unwrap().block_on(async {
         let (mut bound, members) = listeners(1).await;
-        let path = scratch.0.join("1");
+        let path = scratch.path().join("1");
         let peers = member(&path, 1, bound.remove(0), &members);
         let cluster = peers.formed().await.unwrap();
         let stored = fs::read_to_string(path.join("identity")).unwrap();
@@ -288,12 +273,12 @@ async fn next(socket: &mut WebSocketStream<Stream>) -> Message {
 /// all the same.
 #[test]
 fn heartbeats_pass_the_data_that_a_slow_peer_does_not_take() {
-    let scratch = Scratch::new("slow");
+    let scratch = tempfile::tempdir().unwrap();
     LocalRuntime::new().unwrap().block_on(async {
         let (mut bound, members) = listeners(2).await;
-        let mut leader = member(&scratch.0.join("1"), 1, bound.remove(0), &members);
+        let mut leader = member(&scratch.path().join("1"), 1, bound.remove(0), &members);
         // The test dials for the other member.
-        let data = DataDir::lock(&scratch.0.join("2")).unwrap();
+        let data = DataDir::lock(&scratch.path().join("2")).unwrap();
         let identity = data.identity(NodeId(2)).unwrap();
         let slow = Peers::new(identity, data, &members, false, String::new());
         let dial = |lane| slow.dial_once(NodeId(1), &members[&NodeId(1)], lane);
