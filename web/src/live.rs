@@ -1,143 +1,18 @@
-//! The real cluster whose server gives this page: what its members report, what the visitor looks at, and what is to be
-//! done to it. The page of a static site has none.
+//! Talks to the server that gives this page: follows its cluster, and carries out what the visitor asks of it. The page of
+//! a static site has none.
 
 mod client;
-mod json;
-mod operation;
-mod quota;
-mod report;
-mod znodes;
 
 use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::request::{Error, Request, Response};
+use otterkeeper_core::request::Request;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::closure::Closure;
 
-use self::client::Session;
 pub(crate) use self::client::ask;
-pub(crate) use self::json::Json;
-pub(crate) use self::operation::Operation;
-pub(crate) use self::report::{Change, Member, Report, Reported, Settings};
-pub(crate) use self::znodes::{Ask, Chosen, Purpose, Row, Znodes};
 use crate::aside;
-use crate::command::error_name;
 use crate::model_handle::ModelHandle;
 use crate::state::Ui;
-
-/// What the side of the page shows of the real cluster.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Side {
-    /// The changes of leader, which a wide page shows all the time.
-    Story,
-    /// The table of all members, which a wide page shows all the time.
-    Table,
-    Members,
-    Znodes,
-    Sessions,
-    Watches,
-    Figures,
-}
-
-impl Side {
-    pub(crate) const ALL: [Self; 7] = [
-        Self::Story,
-        Self::Table,
-        Self::Members,
-        Self::Znodes,
-        Self::Sessions,
-        Self::Watches,
-        Self::Figures,
-    ];
-
-    /// The key of its name, which is also its test id.
-    pub(crate) const fn key(self) -> &'static str {
-        match self {
-            Self::Story => "live-story",
-            Self::Table => "live-table",
-            Self::Members => "live-members",
-            Self::Znodes => "live-znodes",
-            Self::Sessions => "live-sessions",
-            Self::Watches => "live-watches",
-            Self::Figures => "live-figures",
-        }
-    }
-
-    pub(crate) const fn is_narrow(self) -> bool {
-        matches!(self, Self::Story | Self::Table)
-    }
-
-    /// What a narrow page shows in its sheet, as the style sheet names it.
-    pub(crate) const fn sheet(self) -> &'static str {
-        match self {
-            Self::Story => "story",
-            Self::Table => "logs",
-            _ => "inspect",
-        }
-    }
-
-    /// Where the server has what this side shows.
-    const fn route(self) -> Option<&'static str> {
-        match self {
-            Self::Story | Self::Table | Self::Members | Self::Znodes => None,
-            Self::Sessions => Some("sessions"),
-            Self::Watches => Some("watches"),
-            Self::Figures => Some("figures"),
-        }
-    }
-}
-
-pub(crate) struct Live {
-    /// Whether the real cluster is shown, and not the playground.
-    pub(crate) shown: bool,
-    pub(crate) cluster: Reported,
-    /// Whether the server has stopped to report.
-    pub(crate) is_lost: bool,
-    pub(crate) side: Side,
-    /// What the server has told for this side, page by page.
-    pub(crate) told: Vec<Json>,
-    /// What sessions and watches are filtered by: a path, a session or an address.
-    pub(crate) filter: String,
-    pub(crate) znodes: Znodes,
-    session: Option<Session>,
-    /// Whether the visitor has allowed changes.
-    pub(crate) is_unlocked: bool,
-    /// The token of the servers' administrators, if they have one.
-    token: String,
-    /// What the visitor is about to do, and has not confirmed yet.
-    pub(crate) planned: Option<Operation>,
-    /// How the last change went, and whether it failed.
-    pub(crate) outcome: Option<(String, bool)>,
-}
-
-impl Live {
-    fn new() -> Self {
-        Self {
-            shown: true,
-            cluster: Reported::default(),
-            is_lost: false,
-            side: Side::Members,
-            told: Vec::new(),
-            filter: String::new(),
-            znodes: Znodes::default(),
-            session: None,
-            is_unlocked: false,
-            token: String::new(),
-            planned: None,
-            outcome: None,
-        }
-    }
-
-    /// Notes how a change went.
-    fn note(&mut self, purpose: &Purpose, result: &Result<Response, Error>) {
-        self.outcome = match (purpose, result) {
-            (Purpose::Change | Purpose::Login, Ok(_)) => Some(("live-done".to_owned(), false)),
-            (Purpose::Change | Purpose::Login, Err(error)) => {
-                Some((error_name(*error).to_owned(), true))
-            }
-            _ => return,
-        };
-    }
-}
+use crate::state::live::{Json, Live, Purpose, Reported, Side};
 
 /// Whether a server gives this page. `www/start.js` has found out.
 pub(crate) fn is_served() -> bool {

@@ -1,7 +1,7 @@
 //! The session of this page at the server: the core's client on a WebSocket of the browser.
 
 use gloo_timers::callback::Timeout;
-use js_sys::{Function, Uint8Array};
+use js_sys::Uint8Array;
 use litemap::LiteMap;
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::client::{Client, ClientConfig, Event, Input, Outcome, Output};
@@ -9,31 +9,18 @@ use otterkeeper_core::wire::client::{ClientFrame, ServerFrame, decode_server, en
 use wasm_bindgen::JsValue;
 use wasm_bindgen::closure::Closure;
 
-use super::znodes::{Ask, Purpose};
 use crate::aside;
 use crate::model_handle::ModelHandle;
+use crate::state::live::{Ask, Purpose, Session};
 
-/// A session, which begins when it is needed first.
-pub(crate) struct Session {
-    client: Client,
-    /// Sends bytes on the present connection, and closes it without any.
-    send: Option<Function>,
-    calls: LiteMap<u64, Purpose>,
-    last_call: u64,
-    /// Rings at the client's deadline.
-    alarm: Option<Timeout>,
-}
-
-impl Session {
-    fn new() -> Self {
-        let seed = (js_sys::Math::random() * 1e15) as u64;
-        Self {
-            client: Client::new(ClientConfig::new(1), seed, now()),
-            send: None,
-            calls: LiteMap::new(),
-            last_call: 0,
-            alarm: None,
-        }
+fn new_session() -> Session {
+    let seed = (js_sys::Math::random() * 1e15) as u64;
+    Session {
+        client: Client::new(ClientConfig::new(1), seed, now()),
+        send: None,
+        calls: LiteMap::new(),
+        last_call: 0,
+        alarm: None,
     }
 }
 
@@ -61,7 +48,7 @@ pub(crate) fn ask(handle: &ModelHandle, asks: Vec<Ask>) {
 fn with<T>(handle: &ModelHandle, does: impl FnOnce(&mut Session) -> T) -> Option<T> {
     let mut model = handle.write();
     let live = model.live.as_mut()?;
-    Some(does(live.session.get_or_insert_with(Session::new)))
+    Some(does(live.session.get_or_insert_with(new_session)))
 }
 
 fn input(handle: &ModelHandle, input: Input) {

@@ -11,10 +11,11 @@ use otterkeeper_core::raft::note::Role;
 use otterkeeper_core::sim::{Event, SimEventKind};
 use yew::prelude::*;
 
-use crate::live::{self, Change, Live, Side};
+use crate::live;
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::sentence;
 use crate::state::Model;
+use crate::state::live::{Change, Live, Side};
 use crate::view::stage::{links, nodes, ripples};
 use crate::view::tabs::{TabName, tabs};
 use crate::view::verdicts::majority;

@@ -3,8 +3,8 @@
 use yew::prelude::*;
 
 use super::bytes;
-use crate::live::Live;
 use crate::state::Model;
+use crate::state::live::Live;
 
 /// The size of a plot, in the units of its view box.
 const WIDTH: f64 = 320.0;

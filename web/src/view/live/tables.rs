@@ -3,9 +3,10 @@
 use yew::prelude::*;
 
 use super::button;
-use crate::live::{self, Json, Live, Side};
+use crate::live;
 use crate::model_handle::PanelProps;
 use crate::state::Model;
+use crate::state::live::{Json, Live, Side};
 use crate::view::field::Field;
 
 pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {

@@ -11,9 +11,10 @@ use super::{button, bytes as size};
 use crate::command;
 use crate::dom;
 use crate::i18n::{Word, Words};
-use crate::live::{self, Chosen, Live, Purpose, Row, Znodes};
+use crate::live;
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::state::Model;
+use crate::state::live::{Ask, Chosen, Live, Purpose, Row, Znodes};
 use crate::view::field::Field;
 use crate::view::znodes::{acl, kind};
 
@@ -69,7 +70,7 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
 }
 
 /// Changes what is opened, and sends the requests that follow.
-fn act(handle: &ModelHandle, does: impl FnOnce(&mut Znodes) -> Vec<live::Ask>) {
+fn act(handle: &ModelHandle, does: impl FnOnce(&mut Znodes) -> Vec<Ask>) {
     let mut asks = Vec::new();
     live::change(handle, |live| asks = does(&mut live.znodes));
     live::ask(handle, asks);
@@ -77,7 +78,7 @@ fn act(handle: &ModelHandle, does: impl FnOnce(&mut Znodes) -> Vec<live::Ask>) {
 
 fn asks(
     handle: &ModelHandle,
-    does: impl Fn(&mut Znodes) -> Vec<live::Ask> + 'static,
+    does: impl Fn(&mut Znodes) -> Vec<Ask> + 'static,
 ) -> Callback<MouseEvent> {
     let handle = handle.clone();
     Callback::from(move |_| act(&handle, |znodes| does(znodes)))
