@@ -1,5 +1,5 @@
 //! Promises of ZooKeeper's protocol whose test takes a real server and handmade bytes: order in a pipeline,
-//! odd numbers, what must survive a restart. `conformance.rs` names the promise of each test.
+//! odd numbers, what must survive a restart. The traps are numbered in docs/design-rules.md#protocol-traps.
 
 use core::time::Duration;
 use std::thread::sleep;

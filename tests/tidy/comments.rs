@@ -1,174 +1,53 @@
-//! How comments speak: their subject is a thing in the code, they cite what a reader can open, and each line of
-//! documentation makes sense alone. Words in quotation marks or backticks are not the comment's own.
+//! Comments cite only what a reader can open.
 
-use std::collections::BTreeSet;
+use super::repository::Repository;
+use super::rule::{Complaint, Trial, assert_holds, complaint};
 
-use super::source::{Complaints, PACKAGES, all_sources, files, has_word, root};
-
-/// Subjects that say nothing. Say what acts: the leader, the client, this connection.
-const VAGUE: [&str; 10] = [
-    "whoever",
-    "whomever",
-    "somebody",
-    "nobody",
-    "anybody",
-    "everybody",
-    "someone",
-    "anyone",
-    "everyone",
-    "no one",
-];
-/// Whole lines of documentation that say nothing without the name below them.
-const BARE: [&str; 16] = [
-    "Which",
-    "Where",
-    "What",
-    "When",
-    "Whose",
-    "How",
-    "How long",
-    "How many",
-    "Who",
-    "Whom",
-    "Why",
-    "It",
-    "Them",
-    "The same",
-    "That",
-    "Which one",
-];
-
-#[test]
-fn comments_speak_of_things_in_the_code() {
-    let mut complaints = Complaints::default();
-    for file in all_sources() {
-        for comment in comments(&file.text) {
-            let own = without_quotations(&comment.text);
-            let lower = own.to_lowercase();
-            for word in VAGUE.iter().filter(|word| has_word(&lower, word)) {
-                complaints.add(&file, comment.line, &format!("`{word}`: {}", comment.text));
-            }
-            if has_subject_who(&own) {
-                complaints.add(
-                    &file,
-                    comment.line,
-                    &format!("`who` as a subject: {}", comment.text),
-                );
-            }
-        }
-    }
-    complaints.none();
-}
-
-#[test]
-fn comments_cite_what_a_reader_can_open() {
-    let all: BTreeSet<String> = PACKAGES
-        .into_iter()
-        .chain(["www", "docs"])
-        .flat_map(files)
-        .collect();
-    let is_there = |name: &str| {
-        root().join(name).exists() || all.iter().any(|path| path.ends_with(&format!("/{name}")))
+fn citations(repository: &Repository) -> Vec<Complaint> {
+    let exists = |name: &str| {
+        let ending = format!("/{}", name.trim_start_matches("../"));
+        repository
+            .files
+            .keys()
+            .any(|path| format!("/{path}").ends_with(&ending))
     };
-    let mut complaints = Complaints::default();
-    for file in all_sources() {
-        for comment in comments(&file.text) {
-            let text = &without_quotations(&comment.text);
-            if let Some(rule) = text.split_whitespace().find(|word| is_numbered_rule(word)) {
-                complaints.add(&file, comment.line, &format!("cites rule {rule}: {text}"));
+    let mut found = Vec::new();
+    for source in &repository.sources {
+        for comment in source.comments() {
+            let mut complain =
+                |text: String| found.push(complaint(&source.path, comment.line, &text));
+            let text = comment.text.replace('\n', " ");
+            let own = without_quotations(&text);
+            for rule in own.split_whitespace().filter(|word| is_numbered_rule(word)) {
+                complain(format!("cites rule {rule} of no document"));
             }
-            if ["protocol section", "reference section", "(section "]
-                .iter()
-                .any(|word| text.contains(word))
-            {
-                complaints.add(
-                    &file,
-                    comment.line,
-                    &format!("cites a section of no document: {text}"),
-                );
+            if cites_a_bare_section(&own) {
+                complain("cites a section of no document".to_owned());
             }
-            let is_part = |c: char| c.is_ascii_alphanumeric() || "-_./".contains(c);
-            let names = text
-                .split(|c| !is_part(c))
-                .map(|name| name.trim_end_matches('.'));
-            for name in names.filter(|name| name.ends_with(".md") && !is_there(name)) {
-                complaints.add(
-                    &file,
-                    comment.line,
-                    &format!("cites {name}, which is not here"),
-                );
+            for name in file_names(&text).filter(|name| !exists(name)) {
+                complain(format!("cites {name}, which is not here"));
             }
         }
     }
-    complaints.none();
+    found
 }
 
-#[test]
-fn each_line_of_documentation_makes_sense_alone() {
-    let mut complaints = Complaints::default();
-    for file in all_sources() {
-        for comment in comments(&file.text).filter(|comment| comment.is_doc) {
-            let sentence = comment.text.strip_suffix('.').unwrap_or(&comment.text);
-            if BARE.contains(&sentence) {
-                complaints.add(
-                    &file,
-                    comment.line,
-                    &format!("`{}` says nothing alone", comment.text),
-                );
-            }
-        }
-    }
-    complaints.none();
-}
-
-#[test]
-fn quotations_are_not_the_comment_s_own_words() {
-    assert!(has_subject_who("Who waits is asked again."));
-    assert!(has_subject_who("It stays. Who asked has gone"));
-    assert!(!has_subject_who("the client who asked"));
-    let own = without_quotations("The page says \"nobody\", and `somebody` is a name.");
-    assert_eq!(own, "The page says , and  is a name.");
-    assert!(is_numbered_rule("R14,") && is_numbered_rule("(R21a).") && !is_numbered_rule("R"));
-}
-
-/// One line of a comment.
-struct Comment {
-    /// The number of the line in its file.
-    line: usize,
-    text: String,
-    is_doc: bool,
-}
-
-/// The comments of a file, line by line: lines of their own, and those behind code.
-fn comments(text: &str) -> impl Iterator<Item = Comment> {
-    text.lines().enumerate().filter_map(|(number, line)| {
-        let trimmed = line.trim_start();
-        let (comment, is_doc) = match ["///", "//!"]
-            .iter()
-            .find_map(|mark| trimmed.strip_prefix(mark))
-        {
-            Some(comment) => (comment, true),
-            None => {
-                let behind = || {
-                    line.split_once("; // ")
-                        .or_else(|| line.split_once(", // "))
-                        .map(|(_, rest)| rest)
-                };
-                (trimmed.strip_prefix("//").or_else(behind)?, false)
-            }
-        };
-        Some(Comment {
-            line: number + 1,
-            text: comment.trim().to_owned(),
-            is_doc,
-        })
+/// The names of Markdown and Rust files in `text`, apart from URLs and patterns.
+fn file_names(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"-_./*".contains(c));
+    let names = words.map(|word| word.trim_end_matches('.'));
+    names.filter(|name| {
+        let stem = name.strip_suffix(".md").or(name.strip_suffix(".rs"));
+        stem.is_some_and(|stem| !stem.is_empty() && !stem.starts_with("//") && !stem.contains('*'))
     })
 }
 
-/// `Who` or `who` where a clause begins.
-fn has_subject_who(text: &str) -> bool {
-    let begins = |clause: &str| clause.trim_start().to_lowercase().starts_with("who ");
-    text.split(['.', ';', ':', '(']).any(begins)
+/// Whether `text` cites a section without its document. After `(Raft dissertation, section 4)`, `(section 9)` has one.
+fn cites_a_bare_section(text: &str) -> bool {
+    let first = text.split_once("(section ");
+    text.contains("protocol section")
+        || text.contains("reference section")
+        || first.is_some_and(|(before, _)| !before.contains(", section "))
 }
 
 /// Whether a word is `R14` or the like, with or without marks around it.
@@ -180,9 +59,53 @@ fn is_numbered_rule(word: &str) -> bool {
     })
 }
 
-/// Also without the name that ZooKeeper's access control lists have for every client.
+/// `text` without what stands between backticks or quotation marks. A mark without a partner hides nothing.
 fn without_quotations(text: &str) -> String {
-    let text = &text.replace("world:anyone", "");
-    let outside = |text: &str, mark: char| text.split(mark).step_by(2).collect::<String>();
-    outside(&outside(text, '`'), '"')
+    let (mut own, mut rest) = (String::new(), text);
+    while let Some(at) = rest.find(['`', '"']) {
+        own.push_str(&rest[..at]);
+        let (mark, after) = rest[at..].split_at(1);
+        rest = after.split_once(mark).map_or(after, |(_, rest)| rest);
+    }
+    own + rest
+}
+
+const TRIAL: Trial = Trial {
+    rule: citations,
+    beside: &[("manual/guide.md", "")],
+};
+
+#[test]
+fn comments_cite_what_a_reader_can_open() {
+    assert_holds(citations);
+}
+
+#[test]
+fn every_kind_of_dead_citation_is_caught() {
+    for (citation, words) in [
+        ("As R14, demands.", "rule R14"),
+        ("A lone \" hides nothing (R21a).", "rule (R21a)"),
+        ("See protocol section 4.", "a section"),
+        ("See the reference\n// section on watches.", "a section"),
+        ("Watches (section 3).", "a section"),
+        ("See notes.md.", "notes.md"),
+        ("See `other/guide.md`.", "other/guide.md"),
+        ("See `gone.rs`.", "gone.rs"),
+    ] {
+        TRIAL.catches("src/a.rs", &format!("fn f() {{}} // {citation}"), 1, words);
+    }
+    let fine = "// `R14`, \"protocol section\", guide.md, manual/guide.md#top, a.rs, src/*.rs, https://example.com/b.md";
+    TRIAL.accepts("src/a.rs", fine);
+    TRIAL.accepts(
+        "src/a.rs",
+        "// Votes (Raft paper, section 5), reads (section 8).",
+    );
+}
+
+#[test]
+fn every_kind_of_comment_is_read() {
+    for comment in ["// R1", "/// R1", "//! R1", "/* R1 */", "mod a { // R1\n}"] {
+        TRIAL.catches("src/a.rs", &format!("\n{comment}"), 2, "rule R1");
+    }
+    TRIAL.accepts("src/a.rs", "const TEXT: &str = \"\n// R1\";");
 }

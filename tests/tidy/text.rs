@@ -1,0 +1,153 @@
+//! Rules for files as text: how sources begin, which characters they use, how long they are, and what no file names.
+
+use super::lexer::tokens;
+use super::repository::Repository;
+use super::rule::{Complaint, Trial, assert_holds, complaint};
+
+/// No source has more lines than this.
+const LONG_FILE: usize = 1_000;
+
+const UNFINISHED: [&str; 3] = ["todo", "unimplemented", "dbg"];
+
+/// Hosts of package registries and paths of one machine, in halves so that this file does not name them.
+const LOCAL_NAMES: [&str; 8] = [
+    concat!("crates", ".io"),
+    concat!("rust-lang", ".org"),
+    concat!("pypi", ".org"),
+    concat!("npmjs", ".org"),
+    concat!("debian", ".org"),
+    concat!("/wo", "rk/"),
+    concat!("/ro", "ot/"),
+    concat!("/ho", "me/"),
+];
+
+fn form(repository: &Repository) -> Vec<Complaint> {
+    let mut found = Vec::new();
+    for source in &repository.sources {
+        let mut complain = |line, text: &str| found.push(complaint(&source.path, line, text));
+        let text = &source.text;
+        if !text.starts_with("//! ") {
+            complain(1, "begins without a `//!` paragraph that says what it is");
+        }
+        // `lines` would swallow carriage returns.
+        for (line, text) in (1..).zip(text.split('\n')) {
+            if let Some(odd) = text.chars().find(|c| !(' '..='~').contains(c)) {
+                complain(
+                    line,
+                    &format!("{odd:?} is not plain ASCII; write an escape"),
+                );
+            }
+        }
+        let length = text.lines().count();
+        if LONG_FILE < length {
+            complain(length, &format!("{length} lines: split it by subject"));
+        }
+    }
+    found
+}
+
+fn unfinished(repository: &Repository) -> Vec<Complaint> {
+    let mut found = Vec::new();
+    for source in &repository.sources {
+        for call in tokens(&source.code()).windows(3) {
+            if UNFINISHED.contains(&call[0].text) && call[1].text == "!" && call[2].text != "=" {
+                let text = format!("`{}!` is unfinished work", call[0].text);
+                found.push(complaint(&source.path, call[0].line, &text));
+            }
+        }
+    }
+    found
+}
+
+fn local_names(repository: &Repository) -> Vec<Complaint> {
+    let mut found = Vec::new();
+    // Cargo writes the default registry into its lock files.
+    for (path, text) in repository
+        .files
+        .iter()
+        .filter(|(path, _)| !path.ends_with("Cargo.lock"))
+    {
+        for (line, text) in (1..).zip(text.lines()) {
+            for name in LOCAL_NAMES.iter().filter(|name| names(text, name)) {
+                found.push(complaint(path, line, &format!("names `{name}`")));
+            }
+        }
+    }
+    found
+}
+
+/// Whether `line` contains `name`. The folder `root` of a built package is no home folder.
+fn names(line: &str, name: &str) -> bool {
+    line.match_indices(name)
+        .any(|(at, _)| !line[..at].ends_with("target/dist"))
+}
+
+#[test]
+fn sources_have_a_summary_plain_characters_and_a_readable_length() {
+    assert_holds(form);
+}
+
+#[test]
+fn sources_are_finished() {
+    assert_holds(unfinished);
+}
+
+#[test]
+fn no_file_names_a_machine_or_a_registry() {
+    assert_holds(local_names);
+}
+
+#[test]
+fn every_fault_of_form_is_caught() {
+    let trial = Trial {
+        rule: form,
+        beside: &[],
+    };
+    assert_eq!(
+        trial.run("xtask/page/main.rs", "// A remark.\n"),
+        ["xtask/page/main.rs:1: begins without a `//!` paragraph that says what it is"]
+    );
+    for odd in ["// \u{e9}", "\tfn f() {}", "fn f() {}\r\n"] {
+        trial.catches("src/a.rs", odd, 1, "not plain ASCII");
+    }
+    trial.accepts("src/a.rs", &"//! Long.\n".repeat(LONG_FILE));
+    trial.catches("src/a.rs", &"\n".repeat(LONG_FILE), LONG_FILE, "split it");
+}
+
+#[test]
+fn unfinished_work_is_caught_in_unit_tests_too() {
+    let trial = Trial {
+        rule: unfinished,
+        beside: &[("src/a.rs", "#[cfg(test)]\nmod tests;")],
+    };
+    for name in UNFINISHED {
+        let function = format!("fn f() {{ {name}!() }}");
+        trial.catches("src/a.rs", &function, 1, name);
+        trial.catches("src/a/tests.rs", &function, 1, name);
+        trial.catches(
+            "src/a.rs",
+            &format!("#[cfg(test)]\nmod more {{ {function} }}"),
+            2,
+            name,
+        );
+    }
+    trial.accepts("src/a.rs", "fn f() { todo != done } // todo!()");
+}
+
+#[test]
+fn a_machine_or_a_registry_is_caught_in_any_file() {
+    let trial = Trial {
+        rule: local_names,
+        beside: &[],
+    };
+    for name in LOCAL_NAMES {
+        for path in ["src/a.rs", "deploy/Dockerfile", ".config/nextest.toml"] {
+            trial.catches(path, &format!("// {name}"), 1, name);
+        }
+        trial.accepts("Cargo.lock", name);
+    }
+    trial.accepts(
+        "deploy/Dockerfile",
+        concat!("COPY target/dist/ro", "ot/usr /usr"),
+    );
+}
