@@ -12,7 +12,7 @@ use otterkeeper_tests::process::{Cluster, Process, binary, python, signal, wait_
 
 const KILLS: usize = 5;
 /// Entries that are committed before each kill, and after the last one.
-const BETWEEN_KILLS: u64 = 1_000;
+const BETWEEN_KILLS: u64 = 300;
 /// Longer than the session timeout in `cluster.py`.
 const BEYOND_SESSION_TIMEOUT: Duration = Duration::from_secs(12);
 

@@ -157,8 +157,8 @@ fn a_change_needs_a_majority_of_the_new_voters() {
     (0..2).for_each(|member| cluster.wait_for_peers(member, 1));
     wait_for_leader(&cluster, &[0, 1]);
     says(&cluster, &["remove", "2"], Err(away));
-    // The leader counts a member as present until it has been silent for an election timeout.
-    sleep(Duration::from_millis(2_500));
+    // The leader counts a member as present until it has been silent for twice the longest election timeout.
+    sleep(Duration::from_millis(4_500));
     let server = &cluster.member(0).http;
     let auth = ["--server", server, "--auth", "digest:super:otter"];
     let output = otterkeeper(&[&["reconfig"][..], &auth, &["-remove", "2"]].concat());

@@ -1,5 +1,6 @@
 //! All is lost but one data directory or a backup. Both make a new cluster.
 
+use core::cell::Cell;
 use core::time::Duration;
 use std::thread::sleep;
 
@@ -117,17 +118,26 @@ async fn a_backup_makes_a_new_cluster() {
     let own = client.create("/own", "", CreateMode::Ephemeral).await;
     own.expect("it serves");
     // Two znodes that change together are equal in a backup of one moment.
+    let write = async |number: u32| {
+        let both = client.transaction().set("/count", number.to_string(), None);
+        let both = both.create(&format!("/number-{number}"), "", CreateMode::Persistent);
+        both.commit().await.expect("it serves");
+    };
+    for number in 1..=200 {
+        write(number).await;
+    }
+    let is_saved = Cell::new(false);
     let writer = async {
-        for number in 1..=2_000 {
-            let both = client.transaction().set("/count", number.to_string(), None);
-            let both = both.create(&format!("/number-{number}"), "", CreateMode::Persistent);
-            both.commit().await.expect("it serves");
+        for number in (201..).take_while(|_| !is_saved.get()) {
+            write(number).await;
         }
     };
     let backup = async {
         let args = ["backup", &file, "--server", &addresses[1]].map(str::to_owned);
         let run = move || does(&args.each_ref().map(String::as_str));
-        spawn_blocking(run).await.expect("it ends")
+        let said = spawn_blocking(run).await;
+        is_saved.set(true);
+        said.expect("it ends")
     };
     let ((), (said, _)) = tokio::join!(writer, backup);
     assert!(said.contains("znodes and 1 sessions"), "{said}");

@@ -11,8 +11,9 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::LazyLock;
 
-use otterkeeper_tests::process::{Cluster, binary, otterkeeper, temp_folder};
+use otterkeeper_tests::process::{Cluster, binary, build, otterkeeper, temp_folder};
 use tempfile::TempDir;
 
 use super::markdown::Block;
@@ -287,11 +288,8 @@ fn cargo(arguments: &[&str]) -> Result<(), String> {
     };
     match arguments {
         ["xtask", rest @ ..] => {
-            let mut xtask = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-            xtask
-                .current_dir(root())
-                .args(["run", "--quiet", "--package", "xtask", "--"]);
-            takes(xtask, rest)
+            static XTASK: LazyLock<PathBuf> = LazyLock::new(|| build("xtask"));
+            takes(Command::new(&*XTASK), rest)
         }
         ["install", "--git", _, package, rest @ ..] => {
             cargo(&[&["build", "-p", package], rest].concat())

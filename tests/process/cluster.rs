@@ -267,6 +267,12 @@ impl Cluster {
         let fill = |text: &String| text.replace("{zk}", &member.zk).replace("{id}", &id);
         let variables = self.environment.iter();
         let mut command = Command::new(&self.binary);
+        // Inherited variables would change its settings, or fill its log with warnings.
+        for (name, _) in std::env::vars_os() {
+            if name.as_encoded_bytes().starts_with(b"OTTERKEEPER_") {
+                command.env_remove(name);
+            }
+        }
         command
             .envs(variables.map(|(name, value)| (name, fill(value))))
             .args(["serve", "--id", &id, "--data"])

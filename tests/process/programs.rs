@@ -10,29 +10,24 @@ use super::wait_until;
 /// The server's binary.
 pub fn binary() -> &'static Path {
     static BINARY: OnceLock<PathBuf> = OnceLock::new();
-    BINARY.get_or_init(|| {
-        if let Some(binary) = std::env::var_os("OTTERKEEPER_BIN") {
-            return binary.into();
-        }
-        let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-        let args = [
-            "build",
-            "--quiet",
-            "--package",
-            "otterkeeper",
-            "--bin",
-            "otterkeeper",
-        ];
-        let built = Command::new(cargo).args(args).status();
-        assert!(
-            built.is_ok_and(|status| status.success()),
-            "the server does not build"
-        );
-        // This test lies in target/PROFILE/deps.
-        let test = std::env::current_exe().expect("a test knows where it lies");
-        let target = test.ancestors().nth(3).expect("target/PROFILE/deps/test");
-        target.join("debug").join("otterkeeper")
-    })
+    let named = || std::env::var_os("OTTERKEEPER_BIN").map(PathBuf::from);
+    BINARY.get_or_init(|| named().unwrap_or_else(|| build("otterkeeper")))
+}
+
+/// Builds a package's binary of the same name, and returns its path.
+#[must_use]
+pub fn build(package: &str) -> PathBuf {
+    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
+    let args = ["build", "--quiet", "--package", package, "--bin", package];
+    let built = Command::new(cargo).args(args).status();
+    assert!(
+        built.is_ok_and(|status| status.success()),
+        "{package} does not build"
+    );
+    // This test lies in target/PROFILE/deps.
+    let test = std::env::current_exe().expect("a test knows where it lies");
+    let target = test.ancestors().nth(3).expect("target/PROFILE/deps/test");
+    target.join("debug").join(package)
 }
 
 /// Runs the command line to its end.
