@@ -1,39 +1,21 @@
 //! What one member tells of the whole cluster: states, elections, figures, sessions and watches.
 
-use core::time::Duration;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 use otterkeeper_client::{Tls, dial};
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, binary, eventually, http, otterkeeper};
+use otterkeeper_tests::process::{
+    Cluster, PATIENCE, Process, binary, http, metric, otterkeeper, wait_until,
+};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpSocket;
 
-/// A process that is ended with this value.
-struct Running(Child);
-
-impl Running {
-    fn start(args: &[&str]) -> Self {
-        let process = Command::new(binary())
-            .args(args)
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn();
-        Self(process.expect("it starts"))
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // An error means that it has ended.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
+/// Runs the command line in the background.
+fn background(args: &[&str]) -> Process {
+    Process::logged(args[0], Command::new(binary()).args(args))
 }
 
 /// The JSON that a server answers; null without an answer.
@@ -68,8 +50,7 @@ struct Stream(BufReader<TcpStream>);
 impl Stream {
     fn open(server: &str) -> Self {
         let mut stream = TcpStream::connect(server).expect("it listens");
-        let limit = Some(Duration::from_secs(60));
-        stream.set_read_timeout(limit).expect("a limit");
+        stream.set_read_timeout(Some(PATIENCE)).expect("a limit");
         let request = "GET /api/v1/cluster HTTP/1.0\r\nAccept: text/event-stream\r\n";
         write!(stream, "{request}Host: {server}\r\n\r\n").expect("it reads");
         Self(BufReader::new(stream))
@@ -91,29 +72,39 @@ impl Stream {
     }
 
     /// The first event that is as wanted.
-    fn until(&mut self, is_wanted: impl Fn(&Value) -> bool) -> Value {
-        let events = core::iter::from_fn(|| self.next()).take(200);
-        let found = events.into_iter().find(|event| is_wanted(event));
-        found.expect("it comes to that")
+    #[track_caller]
+    fn until(&mut self, what: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
+        wait_until(what, || self.next().expect("the stream goes on"), is_wanted)
     }
+}
+
+fn all_run(cluster: &Value) -> bool {
+    states(cluster) == ["running"; 3]
 }
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn each_member_shows_all() {
-    let cluster = Cluster::start(3);
-    let leader = cluster.leader().expect("one leads") as u64 + 1;
+    let cluster = Cluster::start_with(3, &["--election-min-ms=1600", "--election-spread-ms=300"]);
+    let leader = cluster.wait_for_leader() as u64 + 1;
     for number in 0..3 {
         let server = &cluster.member(number).http;
-        let is_whole = |shown: &Value| {
-            let members = list(shown, "members").iter();
-            let knows = |member: &Value| member["report"]["leader"] == leader;
-            states(shown) == ["running"; 3] && members.clone().all(knows)
+        // Pings measure the links, though not in the first moment.
+        let is_measured = |link: &Value| link["round_trip_us"].as_u64() > Some(0);
+        let is_settled = |member: &Value| {
+            let report = &member["report"];
+            report["leader"] == leader && list(report, "links").iter().all(is_measured)
         };
-        eventually(|| is_whole(&ask(server, "/api/v1/cluster")));
-        let shown = ask(server, "/api/v1/cluster");
+        let shown = wait_until(
+            "all members report the leader and measured links",
+            || ask(server, "/api/v1/cluster"),
+            |shown| all_run(shown) && list(shown, "members").iter().all(is_settled),
+        );
         assert_eq!(shown["id"], number as u64 + 1);
-        assert_eq!(shown["settings"]["election_timeout_ms"], json!([200, 400]));
+        assert_eq!(
+            shown["settings"]["election_timeout_ms"],
+            json!([1600, 1900])
+        );
         for member in list(&shown, "members") {
             let report = &member["report"];
             let leads = member["id"] == leader;
@@ -128,27 +119,18 @@ fn each_member_shows_all() {
             }
         }
     }
-    // Pings measure the links, though not in the first moment.
-    let server = &cluster.member(0).http;
-    eventually(|| {
-        let shown = ask(server, "/api/v1/cluster");
-        let mut links = list(&shown, "members")
-            .iter()
-            .flat_map(|member| list(&member["report"], "links"));
-        links.all(|link| link["round_trip_us"].as_u64() > Some(0))
-    });
 }
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_killed_member_is_shown_while_the_stream_goes_on() {
     let mut cluster = Cluster::start(3);
-    let leader = cluster.leader().expect("one leads");
+    let leader = cluster.wait_for_leader();
     let viewed = (leader + 1) % 3;
     let mut stream = Stream::open(&cluster.member(viewed).http);
-    stream.until(|shown| states(shown) == ["running"; 3]);
+    stream.until("all members run", all_run);
     cluster.kill(leader);
-    let shown = stream.until(|shown| {
+    let shown = stream.until("the killed leader is replaced", |shown| {
         let mut members = list(shown, "members").iter();
         let leads = |member: &Value| member["report"]["role"] == "leader";
         states(shown)[leader] == "unreachable" && members.any(leads)
@@ -167,7 +149,7 @@ fn a_killed_member_is_shown_while_the_stream_goes_on() {
         "{reasons:?}"
     );
     cluster.run(leader);
-    stream.until(|shown| states(shown) == ["running"; 3]);
+    stream.until("all members run", all_run);
     // A server that stops ends the stream.
     cluster.stop(viewed);
     assert!((0..100).any(|_| stream.next().is_none()));
@@ -178,11 +160,14 @@ fn a_killed_member_is_shown_while_the_stream_goes_on() {
 fn sessions_and_watches_are_found_at_every_member() {
     let cluster = Cluster::start(3);
     let [first, second] = [0, 1].map(|number| cluster.member(number).http.clone());
-    let watch =
-        |path: &str, server: &str| Running::start(&["watch", "-r", path, "--server", server]);
+    let watch = |path: &str, server: &str| background(&["watch", "-r", path, "--server", server]);
     let _watching = [watch("/app/one", &first), watch("/application", &second)];
     let watches = |query: &str| ask(&first, &format!("/api/v1/watches{query}"));
-    eventually(|| list(&watches(""), "watches").len() == 2);
+    wait_until(
+        "both watches are set",
+        || watches(""),
+        |found| list(found, "watches").len() == 2,
+    );
 
     let found = watches("?path=/app");
     let [watched] = list(&found, "watches") else {
@@ -254,11 +239,15 @@ fn figures_follow_a_load() {
     let cluster = Cluster::start(2);
     let [first, second] = [0, 1].map(|number| cluster.member(number).http.clone());
     let zk = &cluster.member(0).zk;
-    let _load = Running::start(&["bench", "--zk", zk, "--seconds=600", "-c=2", "--reads=50"]);
+    let _load = background(&["bench", "--zk", zk, "--seconds=600", "-c=2", "--reads=50"]);
     let last = |figures: &Value, name: &str| list(figures, name).last().and_then(Value::as_f64);
     // Another member passes them on.
-    eventually(|| last(&ask(&second, "/api/v1/figures?member=1"), "writes") > Some(1.0));
-    let figures = ask(&first, "/api/v1/figures");
+    let figures = wait_until(
+        "the first member's figures show writes",
+        || ask(&second, "/api/v1/figures?member=1"),
+        |figures| last(figures, "writes") > Some(1.0),
+    );
+    assert_eq!(ask(&first, "/api/v1/figures")["id"], 1);
     for name in [
         "reads",
         "write_ms",
@@ -274,8 +263,11 @@ fn figures_follow_a_load() {
         (&json!(1), &json!(10))
     );
     // Each member takes its first figures by its own clock.
-    eventually(|| last(&ask(&second, "/api/v1/figures"), "writes").is_some());
-    let idle = ask(&first, "/api/v1/figures?member=2");
+    let idle = wait_until(
+        "the second member has figures",
+        || ask(&first, "/api/v1/figures?member=2"),
+        |figures| last(figures, "writes").is_some(),
+    );
     assert_eq!(last(&idle, "writes"), Some(0.0), "{idle}");
     assert_eq!(list(&idle, "write_ms").last(), Some(&Value::Null));
 }
@@ -285,14 +277,10 @@ fn figures_follow_a_load() {
 fn a_viewer_that_does_not_read_is_dropped() {
     let cluster = Cluster::start(1);
     let server = &cluster.member(0).http;
-    let open_files = || {
-        let metrics = http(server, "GET", "/metrics").unwrap_or_default().1;
-        let mut lines = metrics.lines();
-        let files = lines.find_map(|line| line.strip_prefix("otterkeeper_open_files "));
-        files.and_then(|files| files.parse::<u64>().ok())
-    };
-    eventually(|| open_files().is_some());
-    let before = open_files();
+    let open_files = || metric(server, "open_files");
+    // A single sample may count the connection of an earlier request that is still being closed.
+    let before = (0..10).filter_map(|_| open_files()).min();
+    assert!(before.is_some());
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();
@@ -307,40 +295,9 @@ fn a_viewer_that_does_not_read_is_dropped() {
         stream.into_std()
     });
     let silent = silent.expect("it connects");
-    eventually(|| before < open_files());
-    eventually(|| open_files() == before);
+    wait_until("the viewer is connected", open_files, |now| before < *now);
+    wait_until("the viewer is dropped", open_files, |now| *now <= before);
     drop(silent);
-}
-
-/// Members of the last release answer no questions, but have a status.
-#[test]
-#[ignore = "needs a built server, and that of the last release: cargo xtask test"]
-fn members_of_the_last_release_are_shown() {
-    let released = std::env::var_os("OTTERKEEPER_RELEASED").expect("the server of the release");
-    let mut cluster = Cluster::launch_as(Path::new(&released), 3, &[]);
-    (0..3).for_each(|number| cluster.wait(number));
-    cluster.set_binary(binary());
-    cluster.stop(0);
-    cluster.run(0);
-    cluster.wait(0);
-    let server = cluster.member(0).http.clone();
-    eventually(|| states(&ask(&server, "/api/v1/cluster")) == ["running"; 3]);
-    let shown = ask(&server, "/api/v1/cluster");
-    for member in &list(&shown, "members")[1..] {
-        let report = &member["report"];
-        assert!(
-            report["term"].is_u64() && report["committed"].is_string(),
-            "{member}"
-        );
-        assert_eq!(report["changes"], Value::Null);
-    }
-    assert_eq!(ask(&server, "/api/v1/watches")["missing"], json!([2, 3]));
-    let refused = ask(&server, "/api/v1/figures?member=2");
-    assert!(
-        refused["message"]
-            .as_str()
-            .is_some_and(|why| why.contains("earlier version"))
-    );
 }
 
 /// The JSON that a server with TLS answers to a client with this certificate.
@@ -378,10 +335,8 @@ fn protected_members_tell_each_other_and_guard_their_clients() {
         .certificate(credentials.path("ann.pem"), credentials.path("ann-key.pem"));
     let server = &cluster.member(1).http;
     let token = "Authorization: Bearer known to administrators\r\n";
-    eventually(|| {
-        let shown = ask_encrypted(server, &tls, "/api/v1/cluster", token);
-        states(&shown) == ["running"; 3]
-    });
+    let shown = || ask_encrypted(server, &tls, "/api/v1/cluster", token);
+    wait_until("all members run", shown, all_run);
     let watches = ask_encrypted(server, &tls, "/api/v1/watches", token);
     assert_eq!(watches["missing"], json!([]), "{watches}");
     for path in ["cluster", "figures", "sessions", "watches"] {
@@ -393,4 +348,43 @@ fn protected_members_tell_each_other_and_guard_their_clients() {
             .status
             .success()
     );
+}
+
+/// Clusters with members of an earlier release.
+mod mixed {
+    use super::*;
+    use crate::rolling::release;
+
+    /// Members of 0.1.0 answer no questions, but have a status.
+    #[test]
+    #[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+    fn members_of_0_1_0_are_shown() {
+        let mut cluster = Cluster::launch_as(&release("0.1.0"), 3, &[]);
+        cluster.wait_all();
+        cluster.set_binary(binary());
+        cluster.stop(0);
+        cluster.run(0);
+        cluster.wait(0);
+        let server = cluster.member(0).http.clone();
+        let shown = wait_until(
+            "all members run",
+            || ask(&server, "/api/v1/cluster"),
+            all_run,
+        );
+        for member in &list(&shown, "members")[1..] {
+            let report = &member["report"];
+            assert!(
+                report["term"].is_u64() && report["committed"].is_string(),
+                "{member}"
+            );
+            assert_eq!(report["changes"], Value::Null);
+        }
+        assert_eq!(ask(&server, "/api/v1/watches")["missing"], json!([2, 3]));
+        let refused = ask(&server, "/api/v1/figures?member=2");
+        assert!(
+            refused["message"]
+                .as_str()
+                .is_some_and(|why| why.contains("earlier version"))
+        );
+    }
 }

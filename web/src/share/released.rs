@@ -1,4 +1,4 @@
-//! The links and the file of commit 5701bd2 open, and give what stands beside them in `tests/released`.
+//! The links and run files of each release open to what `tests/released` records for them.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -11,8 +11,19 @@ use crate::shared_run::{CORE, SharedRun};
 use crate::state::Model;
 use crate::view_state::Tab;
 
-const LINKS: &str = include_str!("../../../tests/released/links.txt");
-const FILE: &[u8] = include_bytes!("../../../tests/released/run.bin");
+/// The links of each release, how many there are, and its first run as a file.
+const RELEASES: [(&str, usize, &[u8]); 2] = [
+    (
+        include_str!("../../../tests/released/0.1.0/links.txt"),
+        136,
+        include_bytes!("../../../tests/released/0.1.0/run.bin"),
+    ),
+    (
+        include_str!("../../../tests/released/0.1.1/links.txt"),
+        67,
+        include_bytes!("../../../tests/released/0.1.1/run.bin"),
+    ),
+];
 
 /// A page that has opened a link and executed its run.
 fn opened(link: &str) -> Model {
@@ -62,7 +73,14 @@ fn assert_run(model: &Model, script: &str, same_core: bool, link: &str) {
 
 #[test]
 fn every_released_link_opens_what_it_names() {
-    let mut blocks = LINKS.trim().split("\n\n");
+    for (links, count, _) in RELEASES {
+        assert_eq!(open_all(links), count);
+    }
+}
+
+/// Checks each link against its meaning, and returns how many there were.
+fn open_all(links: &str) -> usize {
+    let mut blocks = links.trim().split("\n\n");
     let core = blocks.next().and_then(|line| line.strip_prefix("core "));
     let same_core = core == Some(CORE);
     let mut seen = 0;
@@ -86,21 +104,27 @@ fn every_released_link_opens_what_it_names() {
                 assert_eq!(progress.lesson.name, name, "{link}");
                 assert_eq!((progress.step + 1).to_string(), step, "{link}");
             }
+            ["list", kind] => {
+                assert!(model.learning && model.lesson.is_none(), "{link}");
+                assert_eq!(model.rules_first, kind == "rules", "{link}");
+            }
             ["sandbox"] => assert!(model.lesson.is_none() && model.notice.is_none()),
             _ => panic!("{link} means {what}"),
         }
         seen += 1;
     }
-    assert!(100 < seen, "{seen} links");
+    seen
 }
 
 #[test]
 fn a_released_file_opens_the_run_that_it_holds() {
-    let mut model = Model::new(3, 7, Lang::En);
-    model.open_run(SharedRun::from_file(FILE).expect("a run"));
-    execute(&mut model);
-    let first = LINKS.split("\n\n").nth(1).expect("a link");
-    let script = first.splitn(3, '\n').nth(2).expect("a script");
-    let same_core = LINKS.starts_with(&format!("core {CORE}\n"));
-    assert_run(&model, script, same_core, "run.bin");
+    for (links, _, file) in RELEASES {
+        let mut model = Model::new(3, 7, Lang::En);
+        model.open_run(SharedRun::from_file(file).expect("a run"));
+        execute(&mut model);
+        let first = links.split("\n\n").nth(1).expect("a link");
+        let script = first.splitn(3, '\n').nth(2).expect("a script");
+        let same_core = links.starts_with(&format!("core {CORE}\n"));
+        assert_run(&model, script, same_core, "run.bin");
+    }
 }

@@ -1,0 +1,390 @@
+//! Data of each release opens with the same contents: member directories, backups and exports.
+
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+
+use otterkeeper::files::Dir;
+use otterkeeper::identity::DataDir;
+use otterkeeper::snapshots::Snapshots;
+use otterkeeper::wal::{SEGMENT_BYTES, Wal};
+use otterkeeper_core::config::Config;
+use otterkeeper_core::id::{Index, NodeId, SessionId};
+use otterkeeper_core::node::{Boot, Node, digest_id};
+use otterkeeper_core::request::{Identity, Reply, Request};
+use otterkeeper_core::time::Time;
+use otterkeeper_core::wire::json::{decode_request, encode_reply};
+use otterkeeper_tests::process::{Cluster, PATIENCE, lock_fixed_ports, otterkeeper, temp_folder};
+use serde_json::{Value, json};
+use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
+
+use super::{path, text, unpack};
+
+/// The identity of the client that read everything.
+const ANN: &str = "ann:secret";
+
+/// The directories of a cluster that was killed while a session was open, and what that session had read.
+struct Fixture {
+    /// Holds `members.tar.gz` and `read.txt`.
+    folder: &'static str,
+    members: [u64; 3],
+    /// Members 1 to `founders` were started with `--peer`; the others joined.
+    founders: u64,
+    /// The logs record the addresses: member N has HTTP on `port + N`, and ZooKeeper's protocol 100 above that.
+    port: u64,
+}
+
+const ORDINARY_0_1_0: Fixture = Fixture {
+    folder: "0.1.0",
+    members: [1, 2, 4],
+    founders: 3,
+    port: 28_080,
+};
+const ORDINARY_0_1_1: Fixture = Fixture {
+    folder: "0.1.1/ordinary",
+    port: 28_300,
+    ..ORDINARY_0_1_0
+};
+const RESTORED_0_1_1: Fixture = Fixture {
+    folder: "0.1.1/restored",
+    members: [1, 2, 3],
+    founders: 1,
+    port: 28_500,
+};
+const MIRRORED_0_1_1: Fixture = Fixture {
+    folder: "0.1.1/mirrored",
+    port: 28_700,
+    ..RESTORED_0_1_1
+};
+
+impl Fixture {
+    fn unpack(&self, into: &Path) {
+        unpack(&format!("{}/members.tar.gz", self.folder), into);
+    }
+
+    /// Starts servers on the directories, and checks that each one serves the recorded tree. The listener reserves their ports.
+    fn serve(&self) -> (TcpListener, Cluster) {
+        let ports = lock_fixed_ports();
+        let address = |offset| format!("127.0.0.1:{}", self.port + offset);
+        let mut cluster = Cluster::prepare(0, &[]);
+        self.unpack(cluster.folder());
+        cluster.set_addresses(&(1..=self.founders).map(address).collect::<Vec<_>>());
+        for id in self.members {
+            let member = cluster.add(id);
+            (member.http, member.zk) = (address(id), address(100 + id));
+            member.joins = self.founders < id;
+        }
+        cluster.run_all();
+        cluster.wait_all();
+        for number in 0..cluster.count() {
+            let mut session = self.resume(&cluster.member(number).http);
+            self.assert_same_answers(|request| Some(session.ask(request)));
+        }
+        (ports, cluster)
+    }
+
+    /// Resumes the recorded session at a server.
+    fn resume(&self, server: &str) -> Session {
+        let text = text(&format!("{}/read.txt", self.folder));
+        let credentials = text.lines().next().expect("it has a first line");
+        let mut connect: Value = serde_json::from_str(credentials).expect("it is JSON");
+        connect["op"] = "connect".into();
+        let mut session = Session::open(server);
+        let answer = session.ask(&connect);
+        assert_eq!(answer["ok"]["session"], connect["session"], "{answer}");
+        let auth = json!({ "op": "auth", "scheme": "digest", "data": { "text": ANN } });
+        assert_eq!(session.ask(&auth)["ok"]["type"], "authenticated");
+        session.ask(&json!({ "op": "sync", "path": "/" }));
+        session
+    }
+
+    /// Repeats each recorded read for which `ask` gives an answer, and compares.
+    fn assert_same_answers(&self, mut ask: impl FnMut(&Value) -> Option<Value>) {
+        let (text, mut asked) = (text(&format!("{}/read.txt", self.folder)), 0);
+        for line in text.lines().skip(1) {
+            let [op, path, then] = line.splitn(3, ' ').collect::<Vec<_>>()[..] else {
+                panic!("{line}");
+            };
+            let Some(answer) = ask(&json!({ "op": op, "path": path })) else {
+                continue;
+            };
+            let then: Value = serde_json::from_str(then).expect("it is JSON");
+            let now = answer.get("ok").unwrap_or(&answer["error"]);
+            assert!(has(now, &then), "{op} {path}\nthen: {then}\nnow: {now}");
+            if (op, path) == ("get", "/long") {
+                assert_eq!(now["data"]["text"], "otter ".repeat(100_000));
+            }
+            asked += 1;
+        }
+        // The library answers three of the four reads of a znode.
+        assert!(
+            text.lines().count() * 2 / 3 < asked,
+            "only {asked} answers were compared"
+        );
+    }
+}
+
+/// Whether all that was said then is said now; there may be more.
+fn has(now: &Value, then: &Value) -> bool {
+    match (now, then) {
+        (Value::Object(now), Value::Object(then)) => then
+            .iter()
+            .all(|(name, then)| now.get(name).is_some_and(|now| has(now, then))),
+        _ => now == then,
+    }
+}
+
+/// A connection that speaks JSON.
+struct Session(WebSocket<TcpStream>);
+
+impl Session {
+    fn open(server: &str) -> Self {
+        let stream = TcpStream::connect(server).expect("it listens");
+        stream.set_read_timeout(Some(PATIENCE)).expect("it is open");
+        let opened = tungstenite::client(format!("ws://{server}/ws"), stream);
+        Self(opened.expect("it is served").0)
+    }
+
+    fn ask(&mut self, request: &Value) -> Value {
+        let id = 7;
+        let mut request = request.clone();
+        request["id"] = id.into();
+        self.0
+            .send(Message::text(request.to_string()))
+            .expect("it is open");
+        loop {
+            if let Message::Text(text) = self.0.read().expect("it stays open") {
+                let answer: Value = serde_json::from_str(&text).expect("it is JSON");
+                if answer["id"] == id {
+                    return answer;
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn data_directories_are_read_by_the_library() {
+    for fixture in [ORDINARY_0_1_0, ORDINARY_0_1_1] {
+        read_by_the_library(&fixture);
+    }
+}
+
+fn read_by_the_library(fixture: &Fixture) {
+    let copies = temp_folder();
+    fixture.unpack(copies.path());
+    for member in fixture.members {
+        let data =
+            DataDir::lock(&copies.path().join(member.to_string())).expect("nobody else uses it");
+        let identity = data.identity(NodeId(member)).expect("it is that member's");
+        let dir = |name: &str| Dir::new(&data.path().join(name)).expect("it is there");
+        let (_, found) =
+            Wal::open(dir("log"), identity.replica.salt(), SEGMENT_BYTES).expect("it is whole");
+        let meta = found.snapshot.expect("there is a snapshot");
+        assert!(
+            meta.last.index
+                < found
+                    .log
+                    .last()
+                    .expect("the log goes on behind it")
+                    .id
+                    .index
+        );
+        let snapshots =
+            Snapshots::open(dir("snapshots"), Some(meta.last)).expect("it can be opened");
+        let image = snapshots.load(&meta).expect("it is whole");
+        assert!(1 < image.parts.len());
+        let boot = Boot {
+            vote: found.vote,
+            commit_hint: found.commit_hint,
+            snapshot: Some(image),
+            log: found.log,
+        };
+        let mut config = Config::new(NodeId(member), fixture.members.map(NodeId).into());
+        config.replica = identity.replica.number();
+        let now = Time(1_800_000_000_000_000);
+        let mut node = Node::boot(config, boot, [1; 32], now).expect("it is in order");
+        node.step(now, [], &mut Vec::new());
+        assert!(!node.view().is_halted());
+
+        let ids = [("digest", digest_id(ANN)), ("ip", "127.0.0.1".into())];
+        let ids = ids.map(|(scheme, id)| Identity {
+            scheme: scheme.into(),
+            id,
+        });
+        fixture.assert_same_answers(|request| {
+            let mut request = request.clone();
+            request["id"] = 1.into();
+            let (id, request) = decode_request(&request.to_string()).expect("it is asked as ever");
+            // Everything else is asked of a node, not of its state.
+            let Request::Read(read) = request else {
+                return None;
+            };
+            let result = node.view().machine().read(SessionId(0), &read, &ids);
+            let reply = Reply {
+                zxid: Index(0),
+                result,
+            };
+            serde_json::from_str(&encode_reply(id, &reply)).ok()
+        });
+    }
+}
+
+/// Checks that the state behind the tree of `make_data.py` came along: counters, repeated writes, the quota and the session.
+fn assert_writes_continue(fixture: &Fixture, cluster: &Cluster) {
+    let mut session = fixture.resume(&cluster.member(cluster.count() - 1).http);
+    // Counters go on.
+    let job = json!({ "op": "create", "path": "/queue/job-", "mode": "persistent_sequential" });
+    assert_eq!(session.ask(&job)["ok"]["path"], "/queue/job-0000000013");
+    // A change that was made is not made again.
+    let change = json!({ "op": "set", "path": "/app", "data": { "text": "a newer version" }, "version": 0, "number": 2 });
+    assert_eq!(session.ask(&change)["ok"]["stat"]["version"], 1);
+    // The quota counts.
+    let long =
+        json!({ "op": "create", "path": "/app/more", "data": { "text": "x".repeat(1_000_000) } });
+    assert!(session.ask(&long)["ok"].is_object());
+    let long = json!({ "op": "set", "path": "/app", "data": { "text": "x".repeat(1_000_000) } });
+    assert_eq!(session.ask(&long)["error"], "QUOTA_EXCEEDED");
+    // The session ends, and its znodes with it.
+    let root = json!({ "op": "children", "path": "/session" });
+    assert_eq!(
+        session.ask(&root)["ok"]["names"],
+        json!(["one", "s-0000000001"])
+    );
+    assert_eq!(
+        session.ask(&json!({ "op": "close" }))["ok"]["type"],
+        "closed"
+    );
+    let names = otterkeeper(&[
+        "--server",
+        &cluster.member(0).http,
+        "--json",
+        "ls",
+        "/session",
+    ]);
+    assert!(
+        String::from_utf8_lossy(&names.stdout).contains(r#""names":[]"#),
+        "{names:?}"
+    );
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn members_of_0_1_0_continue() {
+    let (_ports, cluster) = ORDINARY_0_1_0.serve();
+    assert_writes_continue(&ORDINARY_0_1_0, &cluster);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn members_of_0_1_1_continue() {
+    let (_ports, cluster) = ORDINARY_0_1_1.serve();
+    assert_writes_continue(&ORDINARY_0_1_1, &cluster);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn members_that_0_1_1_restored_continue() {
+    let (_ports, cluster) = RESTORED_0_1_1.serve();
+    assert_writes_continue(&RESTORED_0_1_1, &cluster);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn members_that_began_as_a_mirror_in_0_1_1_continue() {
+    let (_ports, cluster) = MIRRORED_0_1_1.serve();
+    let mut session = MIRRORED_0_1_1.resume(&cluster.member(2).http);
+    // ZooKeeper numbered three jobs before the mirror copied it, and one after.
+    let job = json!({ "op": "create", "path": "/queue/job-", "mode": "persistent_sequential" });
+    assert_eq!(session.ask(&job)["ok"]["path"], "/queue/job-0000000004");
+    let forbidden = json!({ "op": "set", "path": "/followed", "data": null });
+    assert_eq!(session.ask(&forbidden)["error"], "NO_AUTH");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_backup_of_0_1_1_is_restored() {
+    let mut cluster = Cluster::prepare(1, &[]);
+    unpack("0.1.1/backup.tar.gz", cluster.folder());
+    let backup = cluster
+        .folder()
+        .join("cluster.backup")
+        .display()
+        .to_string();
+    let data = cluster.data(0).display().to_string();
+    let restored = otterkeeper(&["restore", &backup, "--id=1", "--data", &data]);
+    assert!(restored.status.success(), "{restored:?}");
+    cluster.run(0);
+    cluster.wait(0);
+    let mut session = ORDINARY_0_1_1.resume(&cluster.member(0).http);
+    // The new cluster has other members.
+    let is_kept = |request: &Value| request["path"] != "/zookeeper/config";
+    ORDINARY_0_1_1.assert_same_answers(|request| is_kept(request).then(|| session.ask(request)));
+    assert_writes_continue(&ORDINARY_0_1_1, &cluster);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn an_export_of_0_1_0_is_imported() {
+    import_and_export("0.1.0/export.jsonl");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn an_export_of_0_1_1_is_imported_with_its_quota() {
+    let file = "0.1.1/export.jsonl";
+    let exported = import_and_export(file);
+    let quota = |export: &str| -> Value {
+        let line = export.lines().find(|line| line.starts_with(r#"{"quota":"#));
+        serde_json::from_str(line.expect("it has a quota")).expect("it is JSON")
+    };
+    assert_eq!(quota(&exported), quota(&text(file)));
+}
+
+/// Imports a file into a new cluster, checks that an export has the same znodes, and returns that export.
+fn import_and_export(name: &str) -> String {
+    let cluster = Cluster::start(1);
+    let server = &*cluster.member(0).http;
+    let file = path(name);
+    let file = file.to_str().expect("paths are text");
+    let auth = format!("digest:{ANN}");
+    let run = |words: &[&str]| {
+        let done = otterkeeper(&[&["--server", server, "--auth", &auth], words].concat());
+        assert!(done.status.success(), "{done:?}");
+        String::from_utf8(done.stdout).expect("it is text")
+    };
+    run(&["import", file]);
+    let lines = |text: &str| -> Vec<Value> {
+        let lines = text.lines().skip(1);
+        let mut lines: Vec<Value> = lines
+            .map(|line| serde_json::from_str(line).expect("it is JSON"))
+            .collect();
+        // An ephemeral znode has no session here, and nothing brings versions and times back.
+        lines.retain(|line| line["kind"] != "ephemeral" && line.get("path").is_some());
+        for line in &mut lines {
+            let line = line.as_object_mut().expect("a line is an object");
+            line.retain(|name, _| {
+                [
+                    "path",
+                    "text",
+                    "base64",
+                    "acl",
+                    "kind",
+                    "ttl_ms",
+                    "children_made",
+                ]
+                .contains(&&**name)
+            });
+        }
+        // Format 1 had another order, with parents before their children too.
+        lines.sort_by_key(|line| line["path"].to_string());
+        lines
+    };
+    let exported = run(&["export"]);
+    let (then, now) = (lines(&text(name)), lines(&exported));
+    assert!(20 < then.len());
+    for (then, now) in then.iter().zip(&now) {
+        assert_eq!(then, now);
+    }
+    assert_eq!(then.len(), now.len());
+    exported
+}

@@ -1,0 +1,351 @@
+"""Makes the data fixtures of a release with its server: member directories, an export, a backup and a flight recording.
+
+    python3 tests/released/make_data.py OTTERKEEPER FOLDER PORT CLASSPATH
+
+OTTERKEEPER is the release's binary, and CLASSPATH has ZooKeeper's jars for the mirror to follow. Logs record the members'
+addresses, so each cluster gets fixed ports: three blocks of 200 from PORT on, which no other fixture may use.
+"""
+
+import base64
+import json
+import os
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+from typing import Any
+
+Json = Any
+
+ANN = "ann:secret"
+# The longest time to live, nearly 35 years: these znodes are to be there when the directories are opened.
+DECADES = (1 << 40) - 1
+
+
+class Session:
+    """JSON over a WebSocket."""
+
+    def __init__(self, port: int) -> None:
+        address = ("127.0.0.1", port)
+        self.stream = socket.create_connection(address)
+        self.number = 0
+        head = [
+            "GET /ws HTTP/1.1",
+            f"Host: 127.0.0.1:{port}",
+            "Connection: Upgrade",
+            "Upgrade: websocket",
+            "Sec-WebSocket-Version: 13",
+            "Sec-WebSocket-Key: " + base64.b64encode(bytes(16)).decode(),
+        ]
+        self.stream.sendall("\r\n".join([*head, "", ""]).encode())
+        answer = b""
+        while not answer.endswith(b"\r\n\r\n"):
+            answer += self.exactly(1)
+
+    def exactly(self, length: int) -> bytes:
+        data = b""
+        while len(data) < length:
+            part = self.stream.recv(length - len(data))
+            assert part, "the server hung up"
+            data += part
+        return data
+
+    def send(self, kind: int, data: bytes) -> None:
+        # The mask, which a client must have, is zero.
+        self.stream.sendall(struct.pack("!BBQ4x", 0x80 | kind, 0x80 | 127, len(data)) + data)
+
+    def hear(self) -> tuple[int, bytes]:
+        kind, length = self.exactly(2)
+        if length == 126:
+            (length,) = struct.unpack("!H", self.exactly(2))
+        elif length == 127:
+            (length,) = struct.unpack("!Q", self.exactly(8))
+        return kind & 15, self.exactly(length)
+
+    def ask(self, op: str, **fields: Json) -> Json:
+        """What the server answers."""
+        self.number += 1
+        self.send(1, json.dumps({"id": self.number, "op": op, **fields}).encode())
+        while True:
+            kind, data = self.hear()
+            if kind == 9:
+                self.send(10, data)
+            elif kind == 1:
+                answer = json.loads(data)
+                if answer.get("id") == self.number:
+                    return answer
+
+    def do(self, op: str, **fields: Json) -> Json:
+        """What comes of something that must work."""
+        answer = self.ask(op, **fields)
+        assert "ok" in answer, (op, fields, answer)
+        return answer["ok"]
+
+
+def text(value: str) -> Json:
+    return {"text": value}
+
+
+def acl(perms: int, scheme: str, id: str) -> Json:
+    return {"perms": perms, "scheme": scheme, "id": id}
+
+
+def first_half(session: Session) -> None:
+    """What the snapshot will hold."""
+    session.do("create", path="/app", data=text("an application"))
+    session.do("create", path="/app/null", data=None)
+    session.do("create", path="/app/empty", data=text(""))
+    session.do("create", path="/app/bytes", data={"base64": "AP/+gA=="})
+    session.do("create", path="/app/korean", data=text("\uc218\ub2ec"))
+    session.do("create", path="/acl")
+    session.do("create", path="/acl/digest", acl=[acl(31, "auth", "")])
+    session.do("create", path="/acl/ip", acl=[acl(31, "ip", "127.0.0.0/8")])
+    session.do("create", path="/acl/world", acl=[acl(1, "world", "anyone")])
+    session.do("create", path="/acl/several", acl=[acl(31, "auth", ""), acl(5, "world", "anyone")])
+    session.do("set_acl", path="/acl/several", acl=[acl(31, "auth", ""), acl(1, "ip", "10.0.0.1")])
+    session.do("create", path="/queue")
+    for _ in range(12):
+        last = session.do("create", path="/queue/job-", mode="persistent_sequential")["path"]
+    session.do("delete", path=last)
+    session.do("create", path="/container", mode="container")
+    session.do("create", path="/container/child")
+    session.do("create", path="/containers")
+    session.do("create", path="/containers/c-", mode="container_sequential")
+    session.do("create", path="/ttl", mode="ttl", ttl_ms=DECADES, data=text("for decades"))
+    session.do("create", path="/ttls")
+    session.do("create", path="/ttls/t-", mode="ttl_sequential", ttl_ms=DECADES)
+    session.do("create", path="/session")
+    session.do("create", path="/session/one", mode="ephemeral", data=text("mine"))
+    quota = "/zookeeper/quota/app"
+    limits = "count=100,bytes=-1=;byteHardLimit=2000000;countHardLimit=-1"
+    session.do("create", path=quota)
+    session.do("create", path=f"{quota}/zookeeper_limits", data=text(limits))
+    session.do("create", path=f"{quota}/zookeeper_stats", data=text("count=0,bytes=0"))
+    session.do("create", path="/versions")
+    for version in range(30):
+        session.do("set", path="/versions", data=text(str(version)), version=version)
+
+
+def second_half(session: Session) -> None:
+    """What the log alone will hold."""
+    session.do("create", path="/session/s-", mode="ephemeral_sequential", number=1)
+    session.do("set", path="/app", data=text("a newer version"), version=0, number=2, answered=1)
+    session.do("set", path="/app/empty", data=None)
+    session.do("set", path="/app/null", data=text(""))
+    both = [
+        {"op": "create", "path": "/multi"},
+        {"op": "create", "path": "/multi/a", "data": text("a")},
+        {"op": "check", "path": "/multi", "version": 0},
+        {"op": "set", "path": "/multi", "data": text("both")},
+    ]
+    session.do("multi", ops=both)
+    session.do("multi", ops=[{"op": "delete", "path": "/multi/a"}, {"op": "delete", "path": "/nothing"}])
+    session.do("create", path="/queue/job-", mode="persistent_sequential")
+    session.do("delete", path="/app/bytes")
+    session.do("create", path="/app/bytes", data={"base64": "/wA="})
+    # What the leader cleans away.
+    session.do("create", path="/gone", mode="container")
+    session.do("create", path="/gone/child")
+    session.do("delete", path="/gone/child")
+    session.do("create", path="/short", mode="ttl", ttl_ms=1)
+
+
+def reads(session: Session) -> list[str]:
+    """All that can be read of each znode, a question and its answer in a line."""
+    # The Stat comes with the data; who made a znode is forgotten when a server ends.
+    kept = {"get": ("data", "stat"), "get_acl": ("acl",), "children": ("names",), "explain": ("mode", "ttl_ms")}
+    paths, lines = ["/"], []
+    for path in paths:
+        for op, names in kept.items():
+            answer = session.do(op, path=path)
+            if op == "children":
+                paths += [path.rstrip("/") + "/" + name for name in answer["names"]]
+            answer = {name: answer[name] for name in names if name in answer}
+            if path == "/long":
+                answer.pop("data", None)
+            lines.append(f"{op} {path} {json.dumps(answer)}")
+    return lines
+
+
+class Cluster:
+    """The servers of one fixture. Member N has HTTP on `port + N` and ZooKeeper's protocol on `port + 100 + N`."""
+
+    def __init__(self, binary: str, data: Path, port: int) -> None:
+        self.binary, self.data, self.port = binary, data, port
+        self.servers: dict[int, subprocess.Popen[bytes]] = {}
+        self.credentials: Json = {}
+        data.mkdir()
+
+    def start(self, member: int, *flags: str, command: str = "serve") -> None:
+        words = [self.binary, command, "--id", str(member), "--data", f"{self.data}/{member}"]
+        words += ["--listen", self.http(member), "--zk-listen", f"127.0.0.1:{self.port + 100 + member}"]
+        words += ["--session-max-ms", "3600000", "--container-check-ms", "500", *flags]
+        self.servers[member] = subprocess.Popen(words)
+
+    def http(self, member: int) -> str:
+        return f"127.0.0.1:{self.port + member}"
+
+    def run(self, *words: str | Path, at: int = 1) -> None:
+        subprocess.run([self.binary, "--server", self.http(at), *words], check=True)
+
+    def add(self, member: int, *flags: str) -> None:
+        self.start(member, "--join", *flags)
+        time.sleep(2)
+        self.run("cluster", "add", str(member), f"ws://{self.http(member)}")
+
+    def session(self, member: int = 1) -> Session:
+        """Opens the session that the tests resume, or resumes it."""
+        session = Session(self.port + member)
+        opened = session.do("connect", **(self.credentials or {"timeout_ms": 3_600_000}))
+        self.credentials = {name: opened[name] for name in ("session", "password", "timeout_ms")}
+        session.do("auth", scheme="digest", data=text(ANN))
+        return session
+
+    def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
+        for server in self.servers.values():
+            server.send_signal(how)
+        for server in self.servers.values():
+            server.wait()
+
+    def keep(self, session: Session, members: list[int], out: Path) -> None:
+        """Records what a client reads, kills the servers, and packs their directories."""
+        lines = [json.dumps(self.credentials), *reads(session)]
+        # A log records that an entry is committed only with a later one.
+        for _ in range(3):
+            last = Session(self.port + members[-1])
+            last.do("connect", timeout_ms=10_000)
+            last.do("close")
+        time.sleep(1)
+        self.stop()
+        out.mkdir()
+        (out / "read.txt").write_text("\n".join(lines) + "\n", encoding="ascii")
+        # Log files are nearly all zeros.
+        for file in self.data.glob("*/log/*"):
+            subprocess.run(["fallocate", "--dig-holes", file], check=True)
+        pack(out / "members.tar.gz", self.data, *map(str, members))
+
+
+def pack(archive: Path, folder: Path, *names: str) -> None:
+    flags = ["--sparse", "--owner=0", "--group=0", "--numeric-owner"]
+    subprocess.run(["tar", *flags, "-C", folder, "-czf", archive, *names], check=True)
+
+
+def ordinary(cluster: Cluster, out: Path) -> None:
+    """Three members restart and take a snapshot; a fourth joins, and the third leaves."""
+    peers = [f"--peer={member}=ws://{cluster.http(member)}" for member in (1, 2, 3)]
+    compacting = ["--compact-entries", "60", "--keep-entries", "5"]
+    for member in (1, 2, 3):
+        cluster.start(member, *peers)
+    time.sleep(3)
+    session = cluster.session()
+    first_half(session)
+    cluster.run("export", "--auth", f"digest:{ANN}", "-o", out / "export.jsonl")
+    # Several parts of a snapshot, and next to nothing when packed.
+    session.do("create", path="/long", data=text("otter " * 100_000))
+    # Only what is known to be committed is in the snapshot that a member takes when it restarts.
+    session.do("set", path="/versions", data=text("last"))
+
+    cluster.stop(signal.SIGTERM)
+    for member in (1, 2, 3):
+        cluster.start(member, *peers, *compacting)
+    time.sleep(3)
+    silent = Session(cluster.port + 2)
+    silent.do("connect", timeout_ms=4_000)
+    silent.do("create", path="/expired", mode="ephemeral")
+    silent.stream.close()
+    time.sleep(6)
+    cluster.add(4, *compacting)
+    cluster.run("cluster", "remove", "3")
+    time.sleep(2)
+    session = cluster.session()
+    second_half(session)
+    time.sleep(2)
+    cluster.run("backup", cluster.data / "cluster.backup")
+    pack(out / "backup.tar.gz", cluster.data, "cluster.backup")
+    cluster.keep(session, [1, 2, 4], out / "ordinary")
+
+
+def restored(cluster: Cluster, out: Path, source: Cluster) -> None:
+    """The backup becomes a cluster of three, whose leader is killed and restarted under the flight recorder."""
+    backup, cluster.credentials = source.data / "cluster.backup", source.credentials
+    subprocess.run([cluster.binary, "restore", backup, "--id", "1", "--data", cluster.data / "1"], check=True)
+    cluster.start(1)
+    cluster.add(2)
+    cluster.add(3)
+    session = cluster.session()
+    session.do("create", path="/restored", data=text("0"))
+    # Members exchange a digest every 256 entries.
+    for number in range(300):
+        session.do("set", path="/restored", data=text(str(number)))
+    time.sleep(1)
+    cluster.servers[1].kill()
+    cluster.servers[1].wait()
+    time.sleep(2)
+    cluster.run("flight", "save", cluster.data / "incident.flight", "--with-data", at=2)
+    pack(out / "flight.tar.gz", cluster.data, "incident.flight")
+    cluster.start(1)
+    time.sleep(2)
+    cluster.keep(cluster.session(), [1, 2, 3], out / "restored")
+
+
+def mirrored(cluster: Cluster, out: Path, classpath: str) -> None:
+    """A mirror copies ZooKeeper, gains two members, follows more changes, and takes over."""
+    client, peer, election, closed = (cluster.port + offset for offset in (50, 51, 52, 53))
+    home = cluster.data / "zookeeper"
+    home.mkdir()
+    (home / "myid").write_text("1\n")
+    server = f"server.1=127.0.0.1:{peer}:{election};127.0.0.1"
+    settings = "tickTime=500\ninitLimit=20\nsyncLimit=10\nstandaloneEnabled=false\nadmin.enableServer=false"
+    (home / "zoo.cfg").write_text(f"{settings}\ndataDir={home}\n{server}:{client}\n")
+    # A mirror takes over only once the client port refuses connections, so it is told of a closed one.
+    (home / "mirror.cfg").write_text(f"{server}:{closed}\n")
+    java = ["java", "-Dzookeeper.extendedTypesEnabled=true", "-cp", classpath]
+
+    def shell(*commands: str) -> None:
+        words = [*java, "org.apache.zookeeper.ZooKeeperMain", "-server", f"127.0.0.1:{client}", "-waitforconnection"]
+        script = "\n".join([f"addauth digest {ANN}", *commands, "quit", ""])
+        subprocess.run(words, input=script, text=True, check=True)
+
+    cluster.servers[0] = subprocess.Popen([*java, "org.apache.zookeeper.server.quorum.QuorumPeerMain", home / "zoo.cfg"])
+    shell(
+        *("create /app copied", "create /app/null", "create /app/gone x", "set /app changed", "setquota -N 100 /app"),
+        *("create /secret mine auth::cdrwa", "create -c /container", "create /container/child"),
+        *(f"create -t {DECADES} /ttl decades", "create /queue", *["create -s /queue/job-"] * 3),
+    )
+    cluster.start(1, "--from", f"{home}/mirror.cfg", command="mirror")
+    time.sleep(3)
+    cluster.add(2)
+    cluster.add(3)
+    shell(
+        *("create /followed later", "set /app again", "delete /app/gone", "create -s /queue/job-"),
+        *("setAcl /followed world:anyone:r", "create -e /ephemeral"),
+    )
+    cluster.servers[1].send_signal(signal.SIGUSR1)
+    time.sleep(6)
+    session = cluster.session()
+    session.do("create", path="/taken-over", mode="ephemeral")
+    cluster.keep(session, [1, 2, 3], out / "mirrored")
+
+
+def main() -> None:
+    binary, out, port, classpath = os.path.abspath(sys.argv[1]), Path(sys.argv[2]), int(sys.argv[3]), sys.argv[4]
+    # Backups and flight recordings are for administrators. Servers and commands both read this variable.
+    os.environ["OTTERKEEPER_ADMIN_TOKEN"] = "the token of these fixtures"
+    with tempfile.TemporaryDirectory() as folder:
+        names = ("ordinary", "restored", "mirrored")
+        clusters = [Cluster(binary, Path(folder, name), port + 200 * place) for place, name in enumerate(names)]
+        try:
+            ordinary(clusters[0], out)
+            restored(clusters[1], out, clusters[0])
+            mirrored(clusters[2], out, classpath)
+        finally:
+            for cluster in clusters:
+                cluster.stop()
+
+
+if __name__ == "__main__":
+    main()

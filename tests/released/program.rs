@@ -1,0 +1,112 @@
+//! The program of each release compiles and runs against the packaged crates, as it would against a registry.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use otterkeeper_tests::process::{Cluster, temp_folder};
+
+use super::{path, run};
+
+/// Each program's folder and the name of its binary.
+const PROGRAMS: [(&str, &str); 2] = [
+    ("0.1.0-program", "otterkeeper-released-program"),
+    ("0.1.1-program", "otterkeeper-released-program-0-1-1"),
+];
+/// Each package's name and its folder in the checkout.
+const PACKAGES: [(&str, &str); 3] = [
+    ("otterkeeper-core", "core"),
+    ("otterkeeper-client", "client"),
+    ("otterkeeper", "native"),
+];
+
+/// Copies a folder unless the last copy is the same. Cargo goes by file times, so it then rebuilds exactly what changed.
+fn refresh(from: &Path, to: &Path) {
+    // The excluded files change with every commit or dependency, and do not affect the build.
+    let mut diff = Command::new("diff");
+    diff.args(["-rq", "-x", ".cargo_vcs_info.json", "-x", "Cargo.lock"]);
+    if !diff
+        .args([from, to])
+        .output()
+        .expect("diff starts")
+        .status
+        .success()
+    {
+        let _ = fs::remove_dir_all(to);
+        run(Command::new("cp").arg("-r").args([from, to]));
+    }
+}
+
+/// Packages the crates, and unpacks them into `folder`.
+fn package(root: &Path, folder: &Path) {
+    let stage = temp_folder();
+    run(Command::new(env!("CARGO"))
+        .args(["package", "--no-verify", "--allow-dirty", "--offline"])
+        .args(PACKAGES.iter().flat_map(|(name, _)| ["-p", name]))
+        .arg("--target-dir")
+        .arg(stage.path())
+        .current_dir(root));
+    for (name, _) in PACKAGES {
+        let versioned = format!("{name}-{}", env!("CARGO_PKG_VERSION"));
+        let archive = format!("package/{versioned}.crate");
+        run(Command::new("tar")
+            .args(["-xzf", &archive])
+            .current_dir(&stage));
+        refresh(&stage.path().join(versioned), &folder.join(name));
+    }
+}
+
+/// Copies a program into `workspace`, with dependencies on the first release's version in place of paths.
+fn add_program(name: &str, workspace: &Path) {
+    let stage = temp_folder();
+    run(Command::new("cp")
+        .arg("-r")
+        .arg(path(name).join("src"))
+        .arg(stage.path()));
+    let manifest = fs::read_to_string(path(name).join("Cargo.toml")).expect("it was kept");
+    let mut manifest = manifest.replace("[workspace]", "");
+    for (_, folder) in PACKAGES {
+        manifest = manifest.replace(
+            &format!("path = \"../../../{folder}\""),
+            "version = \"0.1.0\"",
+        );
+    }
+    fs::write(stage.path().join("Cargo.toml"), manifest).expect("it can be written");
+    refresh(stage.path(), &workspace.join(name));
+}
+
+/// The programs name everything that was public, so compiling them is most of the test. They are members of one workspace to
+/// share one build of the packages.
+#[test]
+#[ignore = "compiles the packaged crates, and needs a built server: cargo xtask test --full"]
+fn programs_compile_and_run() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let scratch = Path::new(env!("CARGO_TARGET_TMPDIR")).join("released");
+    let workspace = scratch.join("programs");
+    fs::create_dir_all(&workspace).expect("it can be written");
+    package(&root, &scratch);
+    let members = PROGRAMS.map(|(name, _)| name);
+    members
+        .iter()
+        .for_each(|name| add_program(name, &workspace));
+    let patches = PACKAGES.map(|(name, _)| format!("{name} = {{ path = \"../{name}\" }}\n"));
+    let manifest = format!(
+        "[workspace]\nresolver = \"3\"\nmembers = {members:?}\n\
+         [profile.dev]\ndebug = false\nincremental = false\n\
+         [patch.crates-io]\n{}",
+        patches.concat()
+    );
+    fs::write(workspace.join("Cargo.toml"), manifest).expect("it can be written");
+    // Offline, only the dependency versions of the checkout are sure to be there.
+    fs::copy(root.join("Cargo.lock"), workspace.join("Cargo.lock")).expect("it can be written");
+    run(Command::new(env!("CARGO"))
+        .args(["build", "--quiet", "--offline", "--target-dir", "target"])
+        .current_dir(&workspace));
+
+    let cluster = Cluster::start(1);
+    for (_, binary) in PROGRAMS {
+        let binary = workspace.join("target/debug").join(binary);
+        run(&mut Command::new(&binary));
+        run(Command::new(&binary).arg(&cluster.member(0).http));
+    }
+}

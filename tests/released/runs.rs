@@ -1,0 +1,278 @@
+//! Recorded runs of each release still play: traces, flight recordings, scripts and lessons.
+
+use std::fs;
+use std::path::Path;
+
+use otterkeeper_core::base::id::{ConnId, NodeId};
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::cluster_view::leader;
+use otterkeeper_core::config::Bug;
+use otterkeeper_core::flight::recording::Recording;
+use otterkeeper_core::node::Input;
+use otterkeeper_core::scenario::{Lesson, Order, Progress, Record, holds, play, play_line, set_up};
+use otterkeeper_core::sim::{Event, Invariant, Sim, SimEventKind};
+use otterkeeper_core::trace::{Step, Trace, replay};
+use otterkeeper_core::wire::trace::{decode_trace, encode_trace};
+use otterkeeper_tests::process::temp_folder;
+
+use super::{path, text, unpack};
+
+#[path = "../../web/core_hash.rs"]
+mod core_hash;
+
+/// The name of each release's core.
+const CORES: [(&str, &str); 2] = [("0.1.0", "cde7dfecbe70"), ("0.1.1", "60a7f314a34a")];
+
+/// Whether this is the core that recorded a fixture. Only then must digests agree.
+fn is_same_core(fixture: &str) -> bool {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let core = core_hash::core_hash(&root);
+    CORES
+        .iter()
+        .any(|(release, name)| fixture.starts_with(release) && core == *name)
+}
+
+#[test]
+fn traces_are_played_again() {
+    for (name, calls, planted) in [
+        ("0.1.0/node", 18, None),
+        ("0.1.0/cluster", 806, None),
+        ("0.1.0/planted", 839, Some(Bug::NoPreVote)),
+        ("0.1.1/cluster", 320, None),
+    ] {
+        let bytes = fs::read(path(&format!("{name}.trace"))).expect("it was kept");
+        let trace = decode_trace(&bytes).expect("it is a trace");
+        assert!(
+            encode_trace(&trace) == bytes,
+            "{name}: its release wrote other bytes"
+        );
+        let is_planted =
+            |step: &Step| matches!(step, Step::Boot { planted: found, .. } if *found == planted);
+        assert!(trace.steps.iter().any(is_planted), "{name}");
+        if is_same_core(name) {
+            replay(&trace, None).expect("it goes as it went");
+        }
+        // With another core it may go another way, but it goes.
+        let without_digest = |step| match step {
+            Step::Call {
+                node, now, inputs, ..
+            } => Step::Call {
+                node,
+                now,
+                inputs,
+                digest: None,
+            },
+            boot => boot,
+        };
+        let steps = trace.steps.into_iter().map(without_digest).collect();
+        let replayed = replay(&Trace { steps }, None).expect("it can be played");
+        assert_eq!(replayed.calls, calls, "{name}");
+    }
+}
+
+#[test]
+fn a_version_2_trace_keeps_its_settings_and_inputs() {
+    let bytes = fs::read(path("0.1.1/cluster.trace")).expect("it was kept");
+    assert_eq!(bytes[0], 2);
+    let steps = decode_trace(&bytes).expect("it is a trace").steps;
+    let [Step::Boot { config, .. }, .., Step::Call { inputs, .. }] = &steps[..] else {
+        panic!("it begins with a boot and ends with a call");
+    };
+    assert!(config.gives_way && config.spares_messages);
+    assert_eq!(
+        [config.batch_wait, config.reserve_wait],
+        [20, 150].map(Span::from_ms)
+    );
+    let counts = [
+        config.apply_later_from,
+        config.requests_per_second,
+        config.watches_per_connection,
+        config.ephemerals_per_session,
+    ];
+    assert_eq!(counts, [2, 1_000, 30, 40]);
+    let expected = [
+        Input::ReadyReply {
+            conn: ConnId(1),
+            tag: 5,
+            reply: "reply".into(),
+            close: None,
+        },
+        Input::Identified {
+            question: 6,
+            replica: None,
+        },
+        Input::Room { is_left: false },
+    ];
+    assert_eq!(*inputs, expected);
+}
+
+#[test]
+fn a_flight_recording_shows_its_incident() {
+    let folder = temp_folder();
+    unpack("0.1.1/flight.tar.gz", folder.path());
+    let bytes = fs::read(folder.path().join("incident.flight")).expect("it was unpacked");
+    let mut recording = Recording::read(&bytes, usize::MAX).expect("it is a recording");
+    assert_eq!(recording.recorders.len(), 2);
+    let (mut events, mut leaders) = (Vec::new(), Vec::new());
+    recording.rewind();
+    while recording.step(&mut events) {
+        leaders.extend(leader(&recording).map(|id| id.0));
+    }
+    leaders.dedup();
+    let died = events.iter().filter_map(|event| match event.what {
+        SimEventKind::Died { node, .. } => Some(node),
+        _ => None,
+    });
+    assert_eq!(died.collect::<Vec<_>>(), [NodeId(1)]);
+    assert_eq!((leaders, events.len()), (vec![1, 2], 1449));
+
+    let data = recording.data.as_ref().expect("it was saved with data");
+    let replayed = data.replay(&recording.digests).expect("the log applies");
+    assert_eq!((replayed.differs, replayed.equal), (None, 1));
+}
+
+#[test]
+fn a_record_is_played_again() {
+    let text = text("0.1.0/record.txt");
+    let record = Record::parse(&text).expect("it is a record");
+    assert_eq!(record.deeds.len(), 95);
+    let (moments, digest) = text.split_once("digest").expect("it ends with one");
+    let sim = play(moments).expect("it can be played");
+    if is_same_core("0.1.0") {
+        assert_eq!(digest.trim(), format!("{:016x}", sim.digest()));
+    }
+}
+
+#[test]
+fn scripts_are_understood() {
+    let sim = play(&text("0.1.0/scenario.txt"))
+        .expect("each line is carried out, and each condition comes");
+    assert!(sim.violations().is_empty());
+}
+
+/// Every name that a script can say: of a bug to plant, and of an invariant that may break.
+#[test]
+fn names_are_understood() {
+    let text = text("0.1.0/names.txt");
+    let names = |word: &str| -> Vec<Vec<&str>> {
+        let rows = text.lines().map(|line| line.split(' ').collect::<Vec<_>>());
+        rows.filter(|row| row[0] == word).collect()
+    };
+    let planted = names("planted");
+    let mut bugs: Vec<Bug> = planted
+        .iter()
+        .map(|row| {
+            set_up(&["nodes", "3", "planted", row[1]])
+                .expect("it is a bug")
+                .0
+        })
+        .filter_map(|config| config.planted)
+        .collect();
+    bugs.dedup();
+    assert_eq!((planted.len(), bugs.len()), (69, 69));
+
+    let broken = names("broken");
+    assert_eq!(broken.len(), 25);
+    for row in &broken {
+        let invariant = Invariant::named(row[1]);
+        assert!(invariant.is_some(), "{row:?}");
+        assert_eq!(invariant, Invariant::named(row[2]), "{row:?}");
+    }
+    // Members that do everything wrong break most of them; a script says so with the name of then.
+    let mut seen = Vec::new();
+    for bug in [
+        Bug::AckBeforeSync,
+        Bug::ConfigurationAtCommit,
+        Bug::FrozenDiskLeads,
+        Bug::PersistentWatchesLost,
+        Bug::ListsShownToAll,
+        Bug::PageSkips,
+        Bug::PreVotesCount,
+        Bug::RepeatsRunAgain,
+    ] {
+        for seed in 1..=4 {
+            let sim = troubled(bug, seed);
+            for violation in sim.violations() {
+                let row = broken
+                    .iter()
+                    .find(|row| Invariant::named(row[2]) == Some(violation.invariant))
+                    .expect("it has its name of then");
+                assert_eq!(holds(&sim, &["broken", row[1]]), Ok(true), "{row:?}");
+                seen.push(violation.invariant);
+            }
+        }
+    }
+    seen.sort_unstable();
+    seen.dedup();
+    assert!(12 <= seen.len(), "only {seen:?} broke");
+}
+
+/// A cluster with a bug, to which much happens.
+fn troubled(bug: Bug, seed: u64) -> Sim {
+    let text = text("0.1.0/trouble.txt");
+    let mut lines = text
+        .lines()
+        .map(|line| line.split_whitespace().collect::<Vec<_>>());
+    let (mut config, _) =
+        set_up(&lines.next().expect("it begins with `nodes`")).expect("it is a cluster");
+    config.planted = Some(bug);
+    let mut sim = Sim::new(config, seed);
+    for line in lines {
+        // What cannot be done in this run is left out.
+        let _ = play_line(&mut sim, &line);
+    }
+    sim
+}
+
+#[test]
+fn lessons_are_understood() {
+    let lesson = Lesson::parse(&text("0.1.0/lesson.txt")).expect("it is a lesson");
+    assert!(lesson.paused && !lesson.rule && lesson.look.as_deref() == Some("ring"));
+    let mut sim: Option<Sim> = None;
+    for (place, step) in lesson.steps.iter().enumerate() {
+        let scene = &lesson.scenes[step.scene];
+        if lesson.opens_scene(place) {
+            let words: Vec<&str> = scene.nodes.split_whitespace().collect();
+            let (config, seed) = set_up(&words).expect("it is a cluster");
+            let begun = sim.insert(Sim::new(config, seed));
+            scene
+                .begin
+                .iter()
+                .for_each(|order| carry_out(begun, order, &mut Vec::new()));
+        }
+        let sim = sim.as_mut().expect("the first step opens a scene");
+        let mut events = Vec::new();
+        step.deeds
+            .iter()
+            .for_each(|order| carry_out(sim, order, &mut events));
+        let checks = step.checks.iter().map(String::as_str);
+        let mut progress = Progress::new(checks.clone()).expect("these are conditions");
+        events.iter().for_each(|event| progress.observe(event));
+        for (check, holds) in checks.zip(progress.each(sim)) {
+            assert!(holds, "{}: {check}", step.name);
+        }
+    }
+}
+
+fn carry_out(sim: &mut Sim, order: &Order, events: &mut Vec<Event>) {
+    let line = match order {
+        Order::Run(span) => format!("run {}us", span.0),
+        Order::Until(condition) => match condition.strip_prefix("seen ") {
+            None => format!("until {condition}"),
+            Some(_) => {
+                let mut progress = Progress::new([condition.as_str()]).expect("it is a condition");
+                while !progress.is_done(sim) {
+                    assert!(sim.step_event(), "{condition}");
+                    let new = sim.take_log();
+                    new.iter().for_each(|event| progress.observe(event));
+                    events.extend(new);
+                }
+                return;
+            }
+        },
+        Order::Do(line) => line.clone(),
+    };
+    let words: Vec<&str> = line.split_whitespace().collect();
+    play_line(sim, &words).unwrap_or_else(|miss| panic!("{line}: {}", miss.text()));
+    events.extend(sim.take_log());
+}
