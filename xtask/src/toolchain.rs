@@ -112,7 +112,9 @@ impl Toolchain {
 
     /// A step that calls `cargo check`, otherwise like [`build`](Self::build).
     pub(crate) fn check(self, what: &str, target: &str, std: &str, arguments: &[&str]) -> Step {
+        // These checks run rarely, so an incremental cache would cost more than it saves.
         self.call("check", what, target, std, arguments)
+            .env("CARGO_INCREMENTAL", "0")
     }
 
     fn call(self, verb: &str, what: &str, target: &str, std: &str, arguments: &[&str]) -> Step {
