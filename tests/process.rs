@@ -15,7 +15,7 @@ pub use self::cluster::{Cluster, Member};
 pub use self::ports::{free_address, free_ports, lock_fixed_ports};
 pub use self::probe::{hello, http, metric, word};
 pub use self::programs::{binary, build, otterkeeper, python, wait_for_success};
-pub use self::wait::{PATIENCE, eventually, wait_until, wait_until_async};
+pub use self::wait::{PATIENCE, wait_until, wait_until_async};
 
 /// An empty folder that is removed on drop.
 #[must_use]

@@ -55,12 +55,6 @@ fn pause(waited: Duration, what: &str, seen: &dyn Debug) -> Duration {
     (waited / 10).clamp(PAUSES.0, PAUSES.1)
 }
 
-/// Waits until a condition holds.
-#[track_caller]
-pub fn eventually(holds: impl FnMut() -> bool) {
-    wait_until("a condition holds", holds, |holds| *holds);
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
