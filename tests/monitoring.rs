@@ -137,7 +137,7 @@ fn run(server: &str, args: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs a built server and Prometheus: cargo xtask test"]
+#[ignore = "needs a built server and Prometheus: cargo xtask test --full"]
 fn every_panel_shows_something_and_nothing_fires() {
     let cluster = Cluster::start(3);
     let prometheus = Prometheus::start(&cluster);
@@ -183,7 +183,7 @@ fn every_panel_shows_something_and_nothing_fires() {
 }
 
 #[test]
-#[ignore = "needs a built server, Prometheus and a disk with faults: cargo xtask test"]
+#[ignore = "needs a built server, Prometheus and a disk with faults: cargo xtask test --full"]
 fn a_cluster_that_loses_members_alerts() {
     let library = env::var("OTTERKEEPER_BAD_DISK").expect("the path of the disk with faults");
     let mut cluster = Cluster::prepare(3, &[]);
@@ -243,7 +243,7 @@ fn a_cluster_that_loses_members_alerts() {
 }
 
 #[test]
-#[ignore = "needs a built server and Prometheus: cargo xtask test"]
+#[ignore = "needs a built server and Prometheus: cargo xtask test --full"]
 fn a_server_that_runs_short_alerts() {
     let flags = [
         "--connections=30",
@@ -287,7 +287,7 @@ fn a_server_that_runs_short_alerts() {
 }
 
 #[test]
-#[ignore = "needs a built server, Prometheus and libfaketime: cargo xtask test"]
+#[ignore = "needs a built server, Prometheus and libfaketime: cargo xtask test --full"]
 fn a_wrong_clock_and_an_open_port_alert() {
     let library = env::var("OTTERKEEPER_FAKETIME").expect("the path of libfaketime");
     let mut cluster = Cluster::prepare(1, &[]);
@@ -311,7 +311,7 @@ fn a_wrong_clock_and_an_open_port_alert() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs a built server: cargo xtask test --full"]
 fn commands_say_what_zookeepers_do() {
     let cluster = Cluster::start_with(1, &["--four-letter-words=isro,ruok,mntr,conf,stat"]);
     let server = &cluster.member(0).http;
@@ -347,7 +347,7 @@ fn commands_say_what_zookeepers_do() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs a built server: cargo xtask test --full"]
 fn the_audit_log_has_each_change_and_its_author() {
     let folder = temp_folder();
     let (log, old) = (

@@ -92,7 +92,7 @@ fn memory(cluster: &Cluster) -> u64 {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs a built server: cargo xtask test --full"]
 fn what_clients_are_told_is_true() {
     let (seconds, seed) = (told("SECONDS", 30), told("SEED", 1));
     for members in [3, 5] {

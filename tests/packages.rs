@@ -40,7 +40,7 @@ fn the_sample_configuration_knows_its_settings() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs a built server: cargo xtask test --full"]
 fn the_unit_starts_the_sample_configuration() {
     let scratch = temp_folder();
     let file = |name: &str| scratch.path().join(name).display().to_string();
@@ -89,7 +89,7 @@ fn the_unit_starts_the_sample_configuration() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs a built server: cargo xtask test --full"]
 fn the_manifest_starts_a_cluster() {
     let manifest = shipped("kubernetes/otterkeeper.yaml");
     // Each value as it stands behind its name, a continued line included.
@@ -161,7 +161,7 @@ fn the_manifest_starts_a_cluster() {
 }
 
 #[test]
-#[ignore = "needs the packages: cargo xtask test"]
+#[ignore = "needs the packages: cargo xtask test --full"]
 fn the_packages_hold_what_a_system_needs() {
     let folder =
         PathBuf::from(env::var_os("OTTERKEEPER_DIST").expect("the folder of the packages"));

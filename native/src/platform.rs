@@ -1,5 +1,5 @@
 //! What only Linux has, each with what other systems get in its place. The server is built and tried on Linux;
-//! `cargo xtask test` checks that it compiles for macOS.
+//! `cargo xtask test --full` checks that it compiles for macOS.
 
 #[cfg(windows)]
 compile_error!(
