@@ -10,19 +10,23 @@ use crate::step::Step;
 
 /// A debug build that reads the draft page from disk.
 pub(crate) fn draft() -> Result<PathBuf> {
-    build("build the draft server", "dev", "draft")?;
+    // Debug information and the incremental cache would add a third to the first build.
+    build("build the draft server", "dev", "draft")
+        .env("CARGO_PROFILE_DEV_DEBUG", "false")
+        .env("CARGO_INCREMENTAL", "0")
+        .run()?;
     Ok(crate::target("debug/otterkeeper"))
 }
 
 /// A release build with the optimised page inside, which must have been built.
 pub(crate) fn release() -> Result<PathBuf> {
-    build("build the server", "release", "page")?;
+    build("build the server", "release", "page").run()?;
     Ok(crate::target("release/otterkeeper"))
 }
 
 /// Like [`release`], but less optimised: tests look at what the server does, not at how fast.
 pub(crate) fn staging() -> Result<PathBuf> {
-    build("build the staging server", "staging", "page")?;
+    build("build the staging server", "staging", "page").run()?;
     Ok(crate::target("staging/otterkeeper"))
 }
 
@@ -36,9 +40,11 @@ pub(crate) fn copy_to(server: &Path, folder: &Path) -> Result<PathBuf> {
     Ok(copy)
 }
 
-fn build(what: &str, profile: &str, feature: &str) -> Result<()> {
-    Step::cargo(what, &["build", "-p", "otterkeeper"])
-        .args(&["--profile", profile, "--features", feature])
-        .run()
-        .map(drop)
+fn build(what: &str, profile: &str, feature: &str) -> Step {
+    Step::cargo(what, &["build", "-p", "otterkeeper"]).args(&[
+        "--profile",
+        profile,
+        "--features",
+        feature,
+    ])
 }
