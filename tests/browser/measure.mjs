@@ -55,6 +55,8 @@ async function clock(page) {
 
 async function open(nodes) {
   const context = await browser.newContext({ viewport: { width: 1280, height: 860 }, locale: "en-GB" });
+  // A first visit hides the controls that are used here.
+  await context.addInitScript(() => localStorage.setItem("otterkeeper.panels", "all"));
   const page = await context.newPage();
   page.setDefaultTimeout(600_000);
   await page.goto(home);
