@@ -208,7 +208,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  mainTest("runs from the keyboard alone", async () => {
+  test("runs from the keyboard alone", async () => {
     const page = await settled();
     await press(page, ".");
     const before = await moment(page);
@@ -742,7 +742,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  mainTest("fits a telephone of 390 pixels", async () => {
+  test("fits a telephone of 390 pixels", async () => {
     const phone = await browser.newContext({ viewport: NARROW, hasTouch: true, locale: "en-GB" });
     const page = await open(home, phone);
     const { id, term } = await leader(page);

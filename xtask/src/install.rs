@@ -23,10 +23,8 @@ const AXE: &str = "4.14.1";
 /// The version of npm's `eslint`. Version 10 does not run on Debian 12's Node.
 const ESLINT: &str = "9.39.1";
 const RUFF: &str = "ruff==0.14.0";
-/// The version of `cargo-nextest` that is installed where there is none.
+/// The oldest `cargo-nextest` that is used, and the one that is installed if the machine has none as new.
 const NEXTEST: &str = "0.9.143";
-/// The oldest 0.9.x that understands `.config/nextest.toml` and the flags we pass.
-const OLDEST_NEXTEST: u32 = 120;
 
 /// What the browser is called on various systems.
 const CHROMIUMS: [&str; 5] = [
@@ -165,7 +163,7 @@ pub(crate) fn nextest() -> Result<PathBuf> {
         let output = Command::new(program).arg("--version").output();
         output.is_ok_and(|output| {
             let text = String::from_utf8_lossy(&output.stdout);
-            text.split_whitespace().nth(1).and_then(patch) >= Some(OLDEST_NEXTEST)
+            text.split_whitespace().nth(1).and_then(patch) >= patch(NEXTEST)
         })
     };
     let folder = crate::target("tools/nextest");

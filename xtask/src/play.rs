@@ -23,10 +23,6 @@ const NODES: u16 = 3;
 const START_LIMIT: Duration = Duration::from_secs(60);
 /// How long the servers may take to stop by themselves.
 const STOP_LIMIT: Duration = Duration::from_secs(15);
-/// From where on `cargo xtask test` looks for free ports: apart from those of a cluster that is in use, and below those that
-/// the system gives to outgoing connections.
-const CHECK_HTTP: u16 = 18_080;
-const CHECK_ZK: u16 = 12_181;
 /// How many lines of a cluster that failed are shown.
 const LAST_LINES: usize = 30;
 const POLL: Duration = Duration::from_millis(100);
@@ -70,22 +66,27 @@ pub(crate) fn play(options: &Options) -> Result<ExitCode> {
 /// Starts a cluster, writes through each node, reads it back, fetches the page, and stops it. A `release`
 /// must also serve the page compressed.
 pub(crate) fn check_all(server: &Path, release: bool) -> Result<()> {
+    let (_lease, first) = lease_ports()?;
     let options = Options {
         release,
         no_open: true,
-        http: loopback(free(CHECK_HTTP)?),
-        zk: loopback(free(CHECK_ZK)?),
+        http: loopback(first),
+        zk: loopback(first + NODES),
         check: true,
     };
     run(&options, server)
 }
 
-/// The first of as many free ports as there are nodes.
-fn free(from: u16) -> Result<u16> {
-    let is_free = |port: u16| TcpListener::bind(loopback(port)).is_ok();
-    let mut firsts = (from..from + 1_000).step_by(usize::from(NODES));
-    let first = firsts.find(|first| (0..NODES).all(|node| is_free(first + node)));
-    first.with_context(|| format!("no free ports from {from} on"))
+/// Leases a block of ports as `tests/process/ports.rs` does, and returns the first of two free ports per node.
+fn lease_ports() -> Result<(TcpListener, u16)> {
+    let listen = |port| TcpListener::bind(loopback(port)).ok();
+    let lease = |block: u16| {
+        let lease = listen(block)?;
+        let is_free = (1..=2 * NODES).all(|offset| listen(block + offset).is_some());
+        is_free.then_some((lease, block + 1))
+    };
+    let leased = (10_000..28_000).step_by(100).find_map(lease);
+    leased.context("no block of ports is free")
 }
 
 fn run(options: &Options, server: &Path) -> Result<()> {

@@ -26,9 +26,8 @@ const PROGRAMS: &str = "test(/^released::program::/)";
 /// Other ignored tests that need more than a debug server and kazoo. Those that no filter names run in the main suite.
 const STAGING: &str = "test(/^(gathered::mixed|monitoring|nemesis|packages|rolling|wasm)::/)";
 
-/// How many random clusters run with `--quick`, in the main suite, with `--rest` and with `--long`.
+/// How many random clusters run with `--quick`, `--rest` and `--long`. The main suite runs the tests' default numbers.
 const QUICK_SEEDS: &str = "30";
-const MAIN_SEEDS: &str = "300";
 const REST_SEEDS: &str = "5000";
 const LONG_SEEDS: &str = "20000";
 /// The time limit of the steps that `--long` extends.
@@ -93,7 +92,8 @@ fn quick(report: &Report) {
     checks::run(report, &[checks::FORMAT]);
     checks::run(report, &checks::LINTS);
     if let Some(runner) = report.prepare(Runner::build(report)) {
-        without_processes(&runner, QUICK_SEEDS);
+        runner.run(without_processes(&runner).env("OTTERKEEPER_SEEDS", QUICK_SEEDS));
+        runner.run_doctests();
     }
 }
 
@@ -113,7 +113,8 @@ fn main_suite(report: &Report) {
         || report.prepare(Runner::build(report)),
     );
     let Some(runner) = runner else { return };
-    without_processes(&runner, MAIN_SEEDS);
+    runner.run(without_processes(&runner));
+    runner.run_doctests();
     if let Some(python) = python {
         let filter = format!("not ({ZOOKEEPER} | {PROGRAMS} | {STAGING})");
         let step = runner.ignored("real processes", &filter);
@@ -133,10 +134,8 @@ fn main_suite(report: &Report) {
 }
 
 /// The seeds are the same on every run, so that a newcomer never meets a failure that CI has not seen.
-fn without_processes(runner: &Runner, seeds: &str) {
-    let step = runner.plain("unit tests, stories and simulations", "all()");
-    runner.run(step.env("OTTERKEEPER_SEEDS", seeds));
-    runner.run_doctests();
+fn without_processes(runner: &Runner) -> Step {
+    runner.plain("unit tests, stories and simulations", "all()")
 }
 
 /// What CI adds to the main suite. Everything is compiled first, so that no compiler starves a test of real processes.

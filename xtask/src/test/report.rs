@@ -147,6 +147,9 @@ impl Report {
         for name in &failures {
             say(&format!("FAIL {name}"));
         }
+        if stopped() {
+            say("INTERRUPTED: the tests that had not finished count as skipped");
+        }
         say(&self.totals());
         if failures.is_empty() && !stopped() {
             ExitCode::SUCCESS
