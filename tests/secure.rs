@@ -1,6 +1,6 @@
 //! Protected servers: TLS on all ports, members that recognise each other, and administration for administrators alone.
 
-use core::sync::atomic::{AtomicBool, Ordering};
+use core::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::fs;
 use std::sync::Arc;
 use std::thread::{JoinHandle, spawn};
@@ -85,7 +85,8 @@ fn renewed_certificates_need_no_restart() {
 /// A client that writes until it is told to stop, and counts what was acknowledged.
 struct Writer {
     stop: Arc<AtomicBool>,
-    thread: JoinHandle<u32>,
+    acknowledged: Arc<AtomicU32>,
+    thread: JoinHandle<()>,
 }
 
 impl Writer {
@@ -93,6 +94,8 @@ impl Writer {
         let servers: Vec<String> = (0..3).map(|at| cluster.member(at).http.clone()).collect();
         let stop = Arc::<AtomicBool>::default();
         let told = Arc::clone(&stop);
+        let acknowledged = Arc::<AtomicU32>::default();
+        let count = Arc::clone(&acknowledged);
         let thread = spawn(move || {
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
@@ -103,22 +106,31 @@ impl Writer {
                     options = options.tls(tls);
                 }
                 let client = Client::connect(options).await.expect("it serves");
-                let mut acknowledged = 0;
                 while !told.load(Ordering::Relaxed) {
-                    let path = format!("/{prefix}-{acknowledged}");
+                    let path = format!("/{prefix}-{}", count.load(Ordering::Relaxed));
                     let made = client.create(&path, "", CreateMode::Persistent).await;
                     made.expect("every write is made");
-                    acknowledged += 1;
+                    count.fetch_add(1, Ordering::Relaxed);
                 }
-                acknowledged
-            })
+            });
         });
-        Self { stop, thread }
+        Self {
+            stop,
+            acknowledged,
+            thread,
+        }
+    }
+
+    fn wait_for_more_writes(&self) {
+        let count = || self.acknowledged.load(Ordering::Relaxed);
+        let goal = count() + 10;
+        wait_until("10 more writes are acknowledged", count, |now| goal <= *now);
     }
 
     fn stop(self) -> u32 {
         self.stop.store(true, Ordering::Relaxed);
-        self.thread.join().expect("no write was lost")
+        self.thread.join().expect("no write was lost");
+        self.acknowledged.load(Ordering::Relaxed)
     }
 }
 
@@ -132,10 +144,13 @@ async fn count(client: &Client, prefix: &str) -> Result<usize, ClientError> {
 fn restart_all(
     cluster: &mut Cluster,
     flags: Vec<String>,
+    writer: &Writer,
     run: impl Fn(&str, &[&str]) -> (bool, String),
 ) {
     cluster.set_flags(flags);
     for number in 0..3 {
+        // A client that is still connecting gives up once it has found each member down.
+        writer.wait_for_more_writes();
         cluster.stop(number);
         cluster.run(number);
         // All reach each other again before the next one stops.
@@ -149,6 +164,7 @@ fn restart_all(
             *is_healthy && said.matches(r#""peers_reached":2"#).count() == 3
         });
     }
+    writer.wait_for_more_writes();
 }
 
 #[test]
@@ -159,7 +175,7 @@ fn a_running_cluster_changes_over_to_tls() {
     let plain = Writer::start(&cluster, "plain", None);
     let mut both = credentials.flags();
     both.push("--allow-plain=clients,members".into());
-    restart_all(&mut cluster, both, |server, args| {
+    restart_all(&mut cluster, both, &plain, |server, args| {
         let output = otterkeeper(&[args, &["--server", server]].concat());
         (
             output.status.success(),
@@ -168,9 +184,12 @@ fn a_running_cluster_changes_over_to_tls() {
     });
     let written = [plain.stop()];
     let encrypted = Writer::start(&cluster, "encrypted", Some(credentials.tls()));
-    restart_all(&mut cluster, credentials.flags(), |server, args| {
-        credentials.run(server, args)
-    });
+    restart_all(
+        &mut cluster,
+        credentials.flags(),
+        &encrypted,
+        |server, args| credentials.run(server, args),
+    );
     let written = [written[0], encrypted.stop()];
 
     let runtime = tokio::runtime::Builder::new_current_thread()

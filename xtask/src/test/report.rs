@@ -171,7 +171,9 @@ impl Report {
 
     fn record(&self, case: &Case) {
         if case.verdict == Verdict::Failed {
-            say(&format!("FAIL {}\n{}", case.name, tail(&case.output)));
+            // The servers' logs come last, and would push the reason out of the tail.
+            let (end, panics) = (tail(&case.output), tail(&panics(&case.output)));
+            say(&format!("FAIL {}\n{end}{panics}", case.name));
         } else {
             let is_shown = |line: &&str| SHOWN.iter().any(|start| line.starts_with(start));
             for line in case.output.lines().filter(is_shown) {
@@ -201,6 +203,14 @@ impl Report {
     fn results(&self) -> MutexGuard<'_, Results> {
         self.results.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// The location and the first lines of each panic in a test's output.
+fn panics(output: &str) -> String {
+    let lines: Vec<&str> = output.lines().collect();
+    let starts = (0..lines.len()).filter(|&index| lines[index].contains(" panicked at "));
+    let excerpts = starts.flat_map(|start| lines[start..].iter().take(4));
+    excerpts.flat_map(|line| [line, "\n"]).collect()
 }
 
 fn print_slowest(what: &str, mut durations: Vec<(Duration, String)>) {
@@ -273,6 +283,18 @@ mod tests {
             bail!("no results")
         });
         assert_eq!(report.totals(), "0 passed, 1 failed, 0 skipped");
+    }
+
+    #[test]
+    fn a_panic_is_found_before_long_logs() {
+        let output = format!(
+            "start\nthread 'a' panicked at a.rs:1:1:\nwhy\n{}",
+            "log\n".repeat(100)
+        );
+        assert_eq!(
+            panics(&output),
+            "thread 'a' panicked at a.rs:1:1:\nwhy\nlog\nlog\n"
+        );
     }
 
     #[test]
