@@ -1,7 +1,7 @@
 //! Loopback ports that no other test takes, not even while their server is down.
 //!
 //! A process leases a block of ports by listening on the block's first port until it exits. The browser tests and xtask
-//! follow the same convention. The blocks lie below the range that the system assigns to outgoing connections and to port 0.
+//! follow the same convention. The blocks are below the range that the system assigns to outgoing connections and to port 0.
 
 use core::ops::Range;
 use std::net::TcpListener;

@@ -24,7 +24,7 @@ pub fn build(package: &str) -> PathBuf {
         built.is_ok_and(|status| status.success()),
         "{package} does not build"
     );
-    // This test lies in target/PROFILE/deps.
+    // The test binary is in target/PROFILE/deps.
     let test = std::env::current_exe().expect("a test knows where it lies");
     let target = test.ancestors().nth(3).expect("target/PROFILE/deps/test");
     target.join("debug").join(package)

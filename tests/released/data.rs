@@ -185,7 +185,7 @@ fn read_by_the_library(fixture: &Fixture) {
                 < found
                     .log
                     .last()
-                    .expect("the log goes on behind it")
+                    .expect("the log continues after it")
                     .id
                     .index
         );

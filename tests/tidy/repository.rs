@@ -99,7 +99,7 @@ impl Source {
 pub(super) fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .parent()
-        .expect("the tests lie in the workspace")
+        .expect("the tests are in the workspace")
 }
 
 fn parent(path: &str) -> &str {
