@@ -4,6 +4,7 @@
 //! states.
 
 mod disk;
+mod mark;
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -286,6 +287,10 @@ impl Member {
                 return Ok(());
             }
         }
+        // Some lives end with an orderly stop, which the power may cut short too.
+        if !life.reports_early && below(&mut self.rng, 3) == 0 && wal.seal().is_ok() {
+            self.possible = vec![self.model.clone()];
+        }
         Ok(())
     }
 
@@ -415,9 +420,8 @@ fn trap_17_a_missing_segment_is_noticed() {
             .unwrap();
         member.open().unwrap().0.seal().unwrap();
         let before = member.model.clone();
-        // Damage to the newest segment shows only if the next one was prepared, as a server always does.
-        let names = member.log.list().unwrap();
-        let name = &names[below(&mut member.rng, names.len() - 1)];
+        let names = segments(&member.log);
+        let name = &names[below(&mut member.rng, names.len())];
         member.log.remove(name).unwrap();
         match Wal::open(member.log.clone(), SALT, SEGMENT_BYTES) {
             Err(_) => noticed += 1,
@@ -611,6 +615,13 @@ fn replay_redoes_truncations() {
     wal.append([synced(entries(3, 5..=5))]).unwrap();
     drop(wal);
     assert_eq!(ids(&reopen().1), [(3, 5)]);
+}
+
+/// Names of the segment files, oldest first.
+fn segments(disk: &Disk) -> Vec<String> {
+    let mut names = otterkeeper::files::Files::list(disk).unwrap();
+    names.retain(|name| name.ends_with(".wal"));
+    names
 }
 
 fn id(term: u64, index: u64) -> LogId {

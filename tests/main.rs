@@ -21,6 +21,7 @@ mod kazoo;
 mod lesson;
 mod limits;
 mod linear;
+mod lost_log;
 mod members;
 mod monitoring;
 mod mutant;

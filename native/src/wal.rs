@@ -29,7 +29,8 @@
 //! The first record of a segment is its opening, which repeats the state of the log so far, so that older
 //! segments can be deleted. Each group names the end of the last group that was synced before it. An
 //! unreadable group is therefore *damage* if a later group names a position behind it: the server refuses to
-//! start. Otherwise it is a *torn tail*: zeroes overwrite it before anything is appended.
+//! start. Otherwise it is a *torn tail*: zeroes overwrite it before anything is appended. A log that
+//! ends before the position in its `mark`, a file beside the segments, is refused too.
 //!
 //! After a failed sync Linux keeps the data in memory and never writes it. A server that starts again reads it
 //! all the same. So recovery writes everything again that no group names as synced, zeroes included, unless the
@@ -47,12 +48,14 @@ use otterkeeper_core::raft::message::{Entry, SnapshotMeta, Vote};
 use crate::files::{File, Files, is_full, lacks_descriptors, patiently};
 
 pub(crate) mod layout;
+mod mark;
 mod recover;
 mod segment;
 
 pub use self::recover::WalError;
 
 use self::layout::{HEADER, Place, Record, SECTOR, State};
+use self::mark::Mark;
 use self::segment::{Attempt, Preparation, Prepared};
 
 /// Bytes of the segments that hold no needed entry. The log writes there before it takes more of the disk.
@@ -82,6 +85,7 @@ pub struct Wal<F: Files> {
     highest: Index,
     /// End of the last group that has been synced.
     synced: Place,
+    mark: Mark<F>,
     state: State,
     /// Number of segments at the front of `closed` that hold no needed entry.
     free: usize,
@@ -95,6 +99,14 @@ enum Next<F: Files> {
     /// The segment is being created, usually by another thread.
     Underway(mpsc::Receiver<Attempt<F>>),
     Ready(F::File),
+}
+
+/// What to do when there is no log to open.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum IfAbsent {
+    Create,
+    /// Fail before anything is written, so that the next attempt fails too.
+    Refuse,
 }
 
 /// Contents of a log that has been opened.
@@ -121,8 +133,19 @@ impl<F: Files> Wal<F> {
     /// # Errors
     /// If the files cannot be read or written, or if synced data is missing.
     pub fn open(files: F, salt: u64, segment_bytes: u64) -> Result<(Self, Recovered), WalError> {
-        let found = recover::open(&files, salt, segment_bytes)?;
+        Self::open_or(IfAbsent::Create, files, salt, segment_bytes)
+    }
+
+    /// As `open`, but the caller decides whether a log may be created.
+    pub(crate) fn open_or(
+        if_absent: IfAbsent,
+        files: F,
+        salt: u64,
+        segment_bytes: u64,
+    ) -> Result<(Self, Recovered), WalError> {
+        let found = recover::open(&files, salt, segment_bytes, if_absent)?;
         let mut wal = Self {
+            mark: Mark::new(files.clone(), salt),
             files,
             salt,
             segment_bytes,
@@ -142,6 +165,8 @@ impl<F: Files> Wal<F> {
             wal.write_buffer()?;
         }
         wal.sync()?;
+        // Recovery has synced all that it found, which may be more than the mark says.
+        wal.mark.set(wal.synced);
         let recovered = Recovered {
             fresh: found.fresh,
             vote: wal.state.vote,
@@ -205,8 +230,8 @@ impl<F: Files> Wal<F> {
         }
     }
 
-    /// Records the end of the log as synced, so that damage to the last group is noticed too. Call it at a
-    /// clean stop.
+    /// Records the end of the log as synced, so that damage to the last group is noticed too, and makes the
+    /// mark durable. Call it at a clean stop.
     ///
     /// # Errors
     /// If the operating system reports an error.
@@ -220,7 +245,9 @@ impl<F: Files> Wal<F> {
             layout::end_group(&mut self.buffer, group, self.salt, generation, self.synced);
         }
         self.write_buffer()?;
-        self.sync()
+        self.sync()?;
+        self.mark.sync();
+        Ok(())
     }
 
     /// Size of the log's files in bytes, the prepared segment included.
@@ -265,6 +292,7 @@ impl<F: Files> Wal<F> {
         if self.synced != self.end {
             self.current.sync()?;
             self.synced = self.end;
+            self.mark.set(self.synced);
         }
         self.free = self
             .closed

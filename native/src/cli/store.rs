@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use anyhow::{anyhow, bail};
+use anyhow::anyhow;
 use otterkeeper_core::node::Boot;
 
 use crate::files::{Dir, Patience};
-use crate::identity::{Identity, START_ANEW};
+use crate::identity::Identity;
 use crate::snapshots::Snapshots;
-use crate::wal::{SEGMENT_BYTES, Wal};
+use crate::wal::{IfAbsent, SEGMENT_BYTES, Wal};
 
 /// The contents of the data directory.
 pub(super) struct Store {
@@ -25,12 +25,12 @@ impl Store {
         patience: &Patience,
     ) -> anyhow::Result<Self> {
         let logs = Dir::new(&data.join("log"))?.with_patience(patience);
-        let (wal, found) = Wal::open(logs, identity.replica.salt(), SEGMENT_BYTES)?;
-        if found.fresh && identity.cluster.is_some() {
-            bail!(
-                "its log is missing, and with it the votes and entries that this member acknowledged: {START_ANEW}"
-            );
-        }
+        // A member has a log before it joins a cluster, and may have voted since.
+        let if_absent = match identity.cluster {
+            Some(_) => IfAbsent::Refuse,
+            None => IfAbsent::Create,
+        };
+        let (wal, found) = Wal::open_or(if_absent, logs, identity.replica.salt(), SEGMENT_BYTES)?;
         let files = Dir::new(&data.join("snapshots"))?.with_patience(patience);
         let last = found.snapshot.as_ref().map(|meta| meta.last);
         let snapshots = Snapshots::open(files, last)?;

@@ -168,11 +168,11 @@ pub(super) fn claims_generation(bytes: &[u8], generation: u64) -> bool {
 }
 
 /// Checksum of a group. The salt prevents that a client's data is taken for a group.
-fn checksum(salt: u64, bytes: &[u8]) -> u32 {
+pub(super) fn checksum(salt: u64, bytes: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&salt.to_le_bytes()), bytes)
 }
 
-fn u64_at(bytes: &[u8], at: usize) -> u64 {
+pub(super) fn u64_at(bytes: &[u8], at: usize) -> u64 {
     u64::from_le_bytes(bytes[at..at + 8].try_into().expect("eight bytes"))
 }
 

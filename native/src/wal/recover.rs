@@ -10,6 +10,7 @@ use otterkeeper_core::raft::message::Entry;
 
 use super::layout::{self, Place, Record, SECTOR, State};
 use super::segment::{FILLING, Preparation, segment_name};
+use super::{IfAbsent, mark};
 use crate::files::{File, Files};
 use crate::identity::START_ANEW;
 
@@ -29,7 +30,8 @@ impl fmt::Display for WalError {
             Self::Damaged(what) => write!(
                 f,
                 "the log is damaged ({what}); nothing was changed. Do not delete single files: this member could \
-                 forget a vote or an entry that it acknowledged. Keep the directory as it is, {START_ANEW}"
+                 forget a vote or an entry that it acknowledged. Keep the directory as it is, {START_ANEW}. \
+                 If there is no other member, restore a backup"
             ),
         }
     }
@@ -85,16 +87,25 @@ pub(super) fn open<F: Files>(
     files: &F,
     salt: u64,
     segment_bytes: u64,
+    if_absent: IfAbsent,
 ) -> Result<Opened<F>, WalError> {
     let mut replay = Replay::default();
     let mut segments = read_segments(files, salt, segment_bytes, &mut replay)?;
     // All checks come before the first change to a file.
     let survivors = segments.survivors(salt)?;
     replay.check()?;
+    if let Some(mark) = mark::read(files, salt) {
+        segments.check_mark(mark)?;
+    }
+    let fresh = segments.last.is_none();
+    if fresh && if_absent == IfAbsent::Refuse {
+        return Err(WalError::Damaged(
+            "all segments are missing or empty, but this member belongs to a cluster".into(),
+        ));
+    }
     let torn = segments.cut_tail(&survivors);
     segments.write_again(&replay, torn)?;
 
-    let fresh = segments.last.is_none();
     let mut usable = segments.last.into_iter().chain(segments.unused);
     let current = match usable.next() {
         Some(segment) => segment.file,
@@ -200,6 +211,27 @@ impl<F: File> Segments<F> {
             )))
         });
         checked.collect()
+    }
+
+    /// Checks that the log reaches the position up to which it was once synced.
+    fn check_mark(&self, mark: Place) -> Result<(), WalError> {
+        // Without a readable group, `end` is only where a new log would begin.
+        if self.last.is_some() && mark <= self.end {
+            return Ok(());
+        }
+        let name = segment_name(mark.generation);
+        let mut present = self.last.iter().chain(&self.unused);
+        let what = if present.any(|segment| segment.generation == mark.generation) {
+            format!(
+                "it ends at byte {} of segment {}, but it was synced up to byte {} of segment {name}",
+                self.end.offset,
+                segment_name(self.end.generation),
+                mark.offset
+            )
+        } else {
+            format!("segment {name} is missing")
+        };
+        Err(WalError::Damaged(what))
     }
 
     /// Puts zeroes in place of the torn tail, in memory only, and returns whether there was one.
