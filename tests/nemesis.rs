@@ -6,6 +6,7 @@ mod faults;
 mod history;
 mod judge;
 mod links;
+mod locks;
 mod machines;
 
 use core::sync::atomic::{AtomicBool, Ordering};
@@ -24,8 +25,9 @@ use tokio::task::LocalSet;
 use zookeeper_client::{Acls, Client, CreateMode};
 
 use self::clients::{Notes, PARENTS, Work, Worker};
-use self::faults::Nemesis;
+use self::faults::{Deck, Nemesis};
 use self::history::History;
+use self::locks::{Contenders, Record};
 
 /// Seconds after which the clients stop and are judged. They begin anew on the same members.
 const ROUND: u64 = 60;
@@ -92,19 +94,21 @@ fn memory(cluster: &Cluster) -> u64 {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test --full"]
+#[ignore = "needs a built server and kazoo: cargo xtask test --full"]
 fn what_clients_are_told_is_true() {
     let (seconds, seed) = (told("SECONDS", 30), told("SEED", 1));
+    // The second cluster gets the faults that the first had no time for.
+    let mut deck = Deck::new(seed);
     for members in [3, 5] {
         let only = told("MEMBERS", members as u64);
         if only == members as u64 {
-            torment(members, seconds, seed);
+            torment(members, seconds, seed, &mut deck);
         }
     }
 }
 
 /// Runs a cluster for some seconds, in rounds that are judged one by one.
-fn torment(members: usize, seconds: u64, seed: u64) {
+fn torment(members: usize, seconds: u64, seed: u64, deck: &mut Deck) {
     let (mut cluster, machines) = machines::start(members);
     let before = memory(&cluster);
     let servers = cluster.zk_hosts();
@@ -114,11 +118,12 @@ fn torment(members: usize, seconds: u64, seed: u64) {
         rng: Rng::new(seed),
         history: History::begin(),
         counts: BTreeMap::new(),
-        left: Vec::new(),
+        deck,
     };
     let (begun, mut sums) = (Instant::now(), Sums::default());
     while let left @ 1.. = seconds.saturating_sub(begun.elapsed().as_secs()) {
-        let notes = round(&mut nemesis, &servers, left.min(ROUND), seed + sums.rounds);
+        let length = left.min(ROUND);
+        let (notes, locks) = round(&mut nemesis, &servers, length, seed + sums.rounds);
         let requests = notes.iter().map(|notes| (notes.replies, notes.unknown));
         for (replies, unknown) in requests {
             sums.replies += replies;
@@ -126,6 +131,8 @@ fn torment(members: usize, seconds: u64, seed: u64) {
         }
         sums.events += notes.iter().map(|notes| notes.events).sum::<u64>();
         sums.sessions += notes.iter().map(|notes| notes.sessions).sum::<u64>();
+        sums.handovers += locks.handovers();
+        sums.freezes += locks.freezes();
         sums.rounds += 1;
 
         let (left, count) = runtime().block_on(async {
@@ -133,6 +140,7 @@ fn torment(members: usize, seconds: u64, seed: u64) {
             judge::remains(&client).await
         });
         let mut wrong = judge::judge(notes, &left, count);
+        wrong.extend(locks.judge(length));
         judge::wait_for_no_leftovers(&servers);
         if !judge::have_equal_trees(nemesis.cluster) {
             wrong.push("the members have different trees".into());
@@ -163,10 +171,18 @@ struct Sums {
     unknown: u64,
     events: u64,
     sessions: u64,
+    /// How often kazoo's lock changed hands, and how often the machine starved those clients.
+    handovers: u64,
+    freezes: u64,
 }
 
 /// Lets the clients work for some seconds while things go wrong, and returns what they were told.
-fn round(nemesis: &mut Nemesis<'_>, servers: &str, seconds: u64, seed: u64) -> Vec<Notes> {
+fn round(
+    nemesis: &mut Nemesis<'_>,
+    servers: &str,
+    seconds: u64,
+    seed: u64,
+) -> (Vec<Notes>, Record) {
     let open = CreateMode::Persistent.with_acls(Acls::anyone_all());
     let first = &nemesis.cluster.member(0).http;
     for path in PARENTS {
@@ -182,12 +198,14 @@ fn round(nemesis: &mut Nemesis<'_>, servers: &str, seconds: u64, seed: u64) -> V
     let (history, stop) = (History::begin(), Arc::new(AtomicBool::new(false)));
     let (seen, told, hosts) = (history.clone(), Arc::clone(&stop), servers.to_owned());
     let clients = spawn(move || load(&hosts, &seen, &told, seed));
+    let mut contenders = Contenders::start(servers, &history);
     nemesis.history = history;
     while nemesis.history.now() < seconds * 1_000_000 {
-        nemesis.strike();
+        nemesis.strike(&mut contenders);
         sleep(Duration::from_millis(nemesis.rng.between(0, 1_500)));
     }
     nemesis.cluster.wait_all();
     stop.store(true, Ordering::Relaxed);
-    clients.join().expect("the clients end")
+    let notes = clients.join().expect("the clients end");
+    (notes, contenders.finish())
 }

@@ -1,6 +1,7 @@
 //! A disk with faults, for servers under test on Linux. A process that `LD_PRELOAD` gives this library calls the functions
 //! here instead of those of the C library. The file that `OTTERKEEPER_DISK` names says what its disk does meanwhile:
-//! `slow 50` for syncs that take 50 ms longer, `full`, or `fails`; anything else means a healthy disk.
+//! `slow 50` for syncs that take 50 ms longer, `hung` for syncs that wait until the file changes, `full`, or `fails`; anything
+//! else means a healthy disk.
 #![cfg(target_os = "linux")]
 
 use core::time::Duration;
@@ -26,6 +27,9 @@ fn while_writing() -> Fault {
 }
 
 fn while_syncing() -> Fault {
+    while state().trim() == "hung" {
+        std::thread::sleep(Duration::from_millis(10));
+    }
     let state = state();
     if let Some(ms) = state.trim().strip_prefix("slow ") {
         std::thread::sleep(Duration::from_millis(ms.parse().unwrap_or(0)));

@@ -9,7 +9,7 @@ use otterkeeper_core::sim::linearizability::{Cell, Operation, Outcome, Reason, S
 use tokio::time::{sleep, timeout};
 use zookeeper_client::{
     Acls, AddWatchMode, Client, CreateMode, CreateOptions, Error, EventType, LockOptions,
-    LockPrefix, Stat,
+    LockPrefix, SessionState, Stat,
 };
 
 use super::history::{Colour, History};
@@ -292,7 +292,9 @@ impl Worker {
                 continue;
             };
             if event.event_type == EventType::Session {
-                if event.session_state.is_terminated() {
+                // The library does not restore persistent watches when it reconnects, so start over.
+                let state = event.session_state;
+                if state.is_terminated() || state == SessionState::SyncConnected {
                     return;
                 }
                 continue;

@@ -7,10 +7,10 @@ use std::path::PathBuf;
 use std::thread::sleep;
 
 use otterkeeper_core::base::rng::Rng;
-use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{Cluster, signal, wait_until};
 
 use super::history::{Colour, History};
+use super::locks::Contenders;
 use super::machines::{Machines, Part};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -49,9 +49,27 @@ pub(super) enum Fault {
     Renew,
     /// A byte on the disk of a member changes. The member is removed, and added with an empty disk.
     Damage,
+    /// A member is replaced by a learner, which serves the lock's holder for a while and is then promoted.
+    Learner,
+    /// As `Learner`, but the learner is cut off for longer than a session.
+    IsolateLearner,
+    /// The member of the lock's holder stands still for longer than a session.
+    LongPause,
+    /// The member of the lock's holder reaches no other one for longer than a session.
+    LongIsolate,
+    /// The disk of the holder's member finishes no sync for longer than a session.
+    HungDisk,
+    /// As `HungDisk`, and then the member is cut off too.
+    IsolateHungDisk,
+    /// The member of the lock's holder is removed, and runs on for longer than a session. Then it is added with an empty disk.
+    Remove,
 }
 
-const ALL: [Fault; 17] = [
+/// Least and most milliseconds of a fault that outlasts a session: the timeout of 4 s, the leader's grace of a third of
+/// that, and time for another client to take the lock.
+const LONG_MS: (u64, u64) = (6_500, 7_500);
+
+const ALL: [Fault; 24] = [
     Fault::Kill,
     Fault::KillLeader,
     Fault::KillAll,
@@ -69,6 +87,13 @@ const ALL: [Fault; 17] = [
     Fault::FailingDisk,
     Fault::Renew,
     Fault::Damage,
+    Fault::Learner,
+    Fault::IsolateLearner,
+    Fault::LongPause,
+    Fault::LongIsolate,
+    Fault::HungDisk,
+    Fault::IsolateHungDisk,
+    Fault::Remove,
 ];
 
 pub(super) struct Nemesis<'a> {
@@ -77,13 +102,25 @@ pub(super) struct Nemesis<'a> {
     pub(super) rng: Rng,
     pub(super) history: History,
     pub(super) counts: BTreeMap<Fault, u64>,
-    /// The faults that have not had their turn, so that each one has the same number of them.
-    pub(super) left: Vec<Fault>,
+    pub(super) deck: &'a mut Deck,
 }
 
-impl Nemesis<'_> {
-    /// Does one thing, and mends it.
-    pub(super) fn strike(&mut self) {
+/// Deals the faults in random order, so that each kind gets the same number of turns.
+pub(super) struct Deck {
+    rng: Rng,
+    left: Vec<Fault>,
+}
+
+impl Deck {
+    pub(super) fn new(seed: u64) -> Self {
+        Self {
+            // The clients use the low streams.
+            rng: Rng::stream(seed, u64::MAX),
+            left: Vec::new(),
+        }
+    }
+
+    fn draw(&mut self) -> Fault {
         if self.left.is_empty() {
             let only = std::env::var("OTTERKEEPER_NEMESIS_FAULT").ok();
             let is_wanted = |fault: &&Fault| {
@@ -93,10 +130,21 @@ impl Nemesis<'_> {
             self.left = ALL.iter().filter(is_wanted).copied().collect();
         }
         let place = self.rng.below(self.left.len() as u64) as usize;
-        let fault = self.left.swap_remove(place);
+        self.left.swap_remove(place)
+    }
+}
+
+impl Nemesis<'_> {
+    /// Does one thing, and mends it.
+    pub(super) fn strike(&mut self, contenders: &mut Contenders) {
+        let fault = self.deck.draw();
         let part = match fault {
             Fault::Clock => Some(Part::Clock),
-            Fault::SlowDisk | Fault::FullDisk | Fault::FailingDisk => Some(Part::Disk),
+            Fault::SlowDisk
+            | Fault::FullDisk
+            | Fault::FailingDisk
+            | Fault::HungDisk
+            | Fault::IsolateHungDisk => Some(Part::Disk),
             _ => None,
         };
         if part.is_some_and(|part| !self.machines.can_fail(part)) {
@@ -108,7 +156,7 @@ impl Nemesis<'_> {
             _ => self.rng.below(members as u64) as usize,
         };
         let from = self.history.now();
-        self.do_to(fault, member);
+        self.do_to(fault, member, contenders);
         *self.counts.entry(fault).or_default() += 1;
         let to = self.history.now();
         let lane = format!("member {}", member + 1);
@@ -120,7 +168,7 @@ impl Nemesis<'_> {
         sleep(Duration::from_millis(self.rng.between(least_ms, most_ms)));
     }
 
-    fn do_to(&mut self, fault: Fault, member: usize) {
+    fn do_to(&mut self, fault: Fault, member: usize, contenders: &mut Contenders) {
         match fault {
             Fault::Kill | Fault::KillLeader => {
                 self.cluster.kill(member);
@@ -136,12 +184,7 @@ impl Nemesis<'_> {
                 self.cluster.stop(member);
                 self.cluster.run(member);
             }
-            Fault::Pause => {
-                let process = self.cluster.process(member);
-                signal(process, libc::SIGSTOP);
-                self.wait(50, 3_000);
-                signal(process, libc::SIGCONT);
-            }
+            Fault::Pause => self.pause(member, (50, 3_000)),
             Fault::Isolate => self.cut_for_a_while(|from, to| from == member || to == member),
             Fault::Mute => self.cut_for_a_while(|from, _| from == member),
             Fault::Deafen => self.cut_for_a_while(|_, to| to == member),
@@ -175,15 +218,9 @@ impl Nemesis<'_> {
             }
             Fault::SlowDisk => {
                 let disk = format!("slow {}", self.rng.between(10, 300));
-                self.machines.set(Part::Disk, member, &disk);
-                self.wait(500, 3_000);
-                self.machines.set(Part::Disk, member, "healthy");
+                self.with_disk(member, &disk, |this| this.wait(500, 3_000));
             }
-            Fault::FullDisk => {
-                self.machines.set(Part::Disk, member, "full");
-                self.wait(500, 3_000);
-                self.machines.set(Part::Disk, member, "healthy");
-            }
+            Fault::FullDisk => self.with_disk(member, "full", |this| this.wait(500, 3_000)),
             Fault::FailingDisk => {
                 self.machines.set(Part::Disk, member, "fails");
                 let is_unharmed = self.cluster.ends(member);
@@ -201,7 +238,63 @@ impl Nemesis<'_> {
                 self.cluster.run(other);
             }
             Fault::Damage => self.damage(member),
+            _ => self.do_to_holder(fault, member, contenders),
         }
+    }
+
+    /// The faults that strike a member while one of its clients holds the lock.
+    fn do_to_holder(&mut self, fault: Fault, member: usize, contenders: &mut Contenders) {
+        let is_learner = matches!(fault, Fault::Learner | Fault::IsolateLearner);
+        if is_learner {
+            self.remove(member);
+            self.add_anew(member, &["--learner"]);
+        }
+        self.cluster.wait(member);
+        let count = self.cluster.count();
+        let servers = (member..member + count).map(|at| &*self.cluster.member(at % count).zk);
+        contenders.hold(&servers.collect::<Vec<_>>().join(","));
+        let outlast = |this: &mut Self| this.wait(LONG_MS.0, LONG_MS.1);
+        let isolate = |this: &mut Self| {
+            this.cut(|from, to| from == member || to == member);
+            outlast(this);
+            this.machines.links.mend();
+        };
+        match fault {
+            Fault::Learner => self.wait(500, 1_500),
+            Fault::LongPause => self.pause(member, LONG_MS),
+            Fault::LongIsolate | Fault::IsolateLearner => isolate(self),
+            Fault::HungDisk => self.with_disk(member, "hung", outlast),
+            Fault::IsolateHungDisk => self.with_disk(member, "hung", |this| {
+                this.wait(500, 1_000);
+                isolate(this);
+            }),
+            Fault::Remove => {
+                self.remove(member);
+                // The others stay connected to a removed member for 3 s, which keeps its sessions alive.
+                self.wait(3_000, 3_500);
+                outlast(self);
+                self.add_anew(member, &[]);
+            }
+            _ => unreachable!("{fault:?} needs no holder"),
+        }
+        contenders.release();
+        if is_learner {
+            self.operate("promote", member, &[], "is already a voter");
+        }
+    }
+
+    fn pause(&mut self, member: usize, (least_ms, most_ms): (u64, u64)) {
+        let process = self.cluster.process(member);
+        signal(process, libc::SIGSTOP);
+        self.wait(least_ms, most_ms);
+        signal(process, libc::SIGCONT);
+    }
+
+    /// Keeps a member's disk in this state while `meanwhile` runs.
+    fn with_disk(&mut self, member: usize, state: &str, meanwhile: impl FnOnce(&mut Self)) {
+        self.machines.set(Part::Disk, member, state);
+        meanwhile(self);
+        self.machines.set(Part::Disk, member, "healthy");
     }
 
     fn cut(&self, is_cut: impl Fn(usize, usize) -> bool) {
@@ -225,6 +318,7 @@ impl Nemesis<'_> {
         let log = self.cluster.data(member).join("log");
         let files = fs::read_dir(log).expect("it has a log").flatten();
         let mut files: Vec<PathBuf> = files.map(|file| file.path()).collect();
+        files.retain(|file| file.extension().is_some_and(|kind| kind == "wal"));
         files.sort();
         let place = self.rng.below(files.len() as u64) as usize;
         let mut bytes = fs::read(&files[place]).expect("it can be read");
@@ -235,37 +329,33 @@ impl Nemesis<'_> {
         self.wait(500, 1_500);
 
         self.cluster.kill(member);
-        self.cluster.wipe(member, true);
-        let number = (member + 1).to_string();
-        let url = format!("ws://{}", self.machines.links.addresses[member]);
-        let others = (0..self.cluster.count()).filter(|other| *other != member);
-        let others: Vec<&str> = others
-            .map(|other| &*self.cluster.member(other).http)
-            .collect();
-        let servers = others.join(",");
-        let credentials = &self.machines.credentials;
-        operate(
-            credentials,
-            &servers,
-            &["remove", &number],
-            "is not a member",
-        );
-        self.cluster.run(member);
-        operate(
-            credentials,
-            &servers,
-            &["add", &number, &url],
-            "is already a member",
-        );
+        self.remove(member);
+        self.add_anew(member, &[]);
     }
-}
 
-/// Has the members changed, which an earlier attempt may have done although it failed.
-fn operate(credentials: &Credentials, servers: &str, change: &[&str], done: &str) {
-    let command = [&["cluster"], change].concat();
-    let what = format!("`{}` is done", command.join(" "));
-    let attempt = || credentials.run(servers, &command);
-    wait_until(&what, attempt, |(is_done, said)| {
-        *is_done || said.contains(done)
-    });
+    fn remove(&self, member: usize) {
+        self.operate("remove", member, &[], "is not a member");
+    }
+
+    /// Starts a removed member with an empty directory, and adds it with these flags.
+    fn add_anew(&mut self, member: usize, flags: &[&str]) {
+        self.cluster.kill(member);
+        self.cluster.wipe(member, true);
+        self.cluster.run(member);
+        let url = format!("ws://{}", self.machines.links.addresses[member]);
+        let arguments = [&[&*url], flags].concat();
+        self.operate("add", member, &arguments, "is already a member");
+    }
+
+    /// Runs `cluster VERB` for a member until it succeeds. An attempt that failed may have taken effect all the same,
+    /// and the next one then says `done`.
+    fn operate(&self, verb: &str, member: usize, arguments: &[&str], done: &str) {
+        let (servers, id) = (self.cluster.servers(), (member + 1).to_string());
+        let command = [&["cluster", verb, &id], arguments].concat();
+        let what = format!("`{}` is done", command.join(" "));
+        let attempt = || self.machines.credentials.run(&servers, &command);
+        wait_until(&what, attempt, |(is_done, said)| {
+            *is_done || said.contains(done)
+        });
+    }
 }

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 
 use crate::test::{Report, Runner, nemesis_environment};
-use crate::{page, server};
+use crate::{install, page, server};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -32,6 +32,7 @@ pub(crate) fn nemesis(args: &Args) -> Result<ExitCode> {
     let mut step = runner
         .ignored("nemesis", "test(/^nemesis::/)")
         .env("OTTERKEEPER_BIN", server)
+        .env("OTTERKEEPER_PYTHON", install::python_with_kazoo()?)
         .envs(nemesis_environment()?)
         .env("OTTERKEEPER_NEMESIS_SECONDS", args.seconds.to_string())
         .env("OTTERKEEPER_NEMESIS_SEED", args.seed.to_string())
