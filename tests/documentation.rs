@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use otterkeeper_core::sim::Invariant;
+use otterkeeper_core::sim::Guarantee;
 
 use self::markdown::Page;
 use crate::against::compare::DIFFERENCES;
@@ -94,9 +94,7 @@ fn the_readme_lists_every_page() {
 #[test]
 fn every_invariant_has_its_promise() {
     let rows = first_cells("docs/invariants.md");
-    let names = Invariant::ALL
-        .iter()
-        .map(|invariant| format!("`{}`", invariant.name()));
+    let names = Guarantee::all().map(|invariant| format!("`{}`", invariant.name()));
     assert_eq!(
         rows,
         names.collect(),

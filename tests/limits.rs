@@ -6,7 +6,7 @@ use otterkeeper_core::base::time::{Span, Time};
 use otterkeeper_core::config::Config;
 use otterkeeper_core::node::{Boot, CloseReason, Input, Node, Output};
 use otterkeeper_core::request::{
-    Acl, Connect, CreateMode, Error, Op, Read, ReadKind, Request, Response,
+    Acl, Change, Connect, CreateMode, Error, Once, Op, Read, ReadKind, Request, Response,
 };
 
 const NOW: Time = Time(1_000_000_000);
@@ -149,6 +149,7 @@ fn a_client_has_no_more_watches_and_ephemerals_than_the_limits() {
         assert!(refused(1, "/c"));
         assert!(!refused(2, "/d"), "the other client has its own");
     }
+    assert!(ask(1, watch("/a")).is_ok(), "this watch is no new one");
     let delete = Op::Delete {
         path: "/a".into(),
         version: -1,
@@ -157,6 +158,32 @@ fn a_client_has_no_more_watches_and_ephemerals_than_the_limits() {
     assert!(ask(1, Request::Write(delete)).is_ok());
     assert_ne!(ask(1, create("/c")), Err(Error::QuotaExceeded));
     assert_ne!(ask(1, watch("/e")), Err(Error::QuotaExceeded));
+}
+
+#[test]
+fn a_repeated_change_gets_its_first_result_even_at_a_limit() {
+    let mut alone = Alone::new(|config| config.ephemerals_per_session = 1);
+    alone.attach(1);
+    let mut create = |number, path: &str| {
+        let request = Request::Once(Once {
+            number,
+            answered: 0,
+            change: Change::One(Op::Create {
+                path: path.into(),
+                data: None,
+                acl: vec![Acl::open()],
+                mode: CreateMode::Ephemeral,
+                stat: false,
+            }),
+        });
+        let (conn, tag) = (ConnId(1), number);
+        alone.step(vec![Input::Client { conn, tag, request }]);
+        alone.results.pop().expect("an answer")
+    };
+    let first = create(1, "/a");
+    assert!(first.is_ok());
+    assert_eq!(create(1, "/a"), first);
+    assert_eq!(create(2, "/b"), Err(Error::QuotaExceeded));
 }
 
 #[test]

@@ -28,6 +28,7 @@ mod mutant;
 mod nemesis;
 mod packages;
 mod pipeline;
+mod promises;
 mod protocol;
 mod recipe;
 mod recover;

@@ -6,9 +6,10 @@ use std::sync::Mutex;
 use std::time::Instant;
 use std::{env, thread};
 
-use otterkeeper_core::config::Bug;
+use otterkeeper_core::config::{Bug, Flaw};
+use otterkeeper_core::sim::Guarantee;
 use otterkeeper_core::sim::shrink::{Case, RUNS};
-use otterkeeper_core::sim::swarm::{Options, Profile};
+use otterkeeper_core::sim::swarm::{Options, Profile, run_seed_with};
 
 use crate::script::{self, By};
 use crate::swarm::run_caught;
@@ -173,6 +174,46 @@ fn by_seed(bug: Bug) -> Option<Catch> {
         events,
         how: text,
     })
+}
+
+/// Each flaw is found by the swarm, and by the guarantee that it breaks.
+#[test]
+fn every_planted_flaw_is_caught() {
+    let expected = [
+        (Flaw::LeaderNeverForgotten, Guarantee::StalledMemberLetsGo),
+        (Flaw::ServesWithoutLease, Guarantee::OneHolder),
+        (Flaw::SlowDiskForgiven, Guarantee::SilentSessionEnds),
+        (Flaw::StalledMemberServes, Guarantee::StalledMemberLetsGo),
+        (Flaw::NoBackOff, Guarantee::MajorityCommits),
+        (
+            Flaw::SessionsSurviveRestore,
+            Guarantee::NoSessionOutlivesHistory,
+        ),
+        (
+            Flaw::RestoreRepeatsZxids,
+            Guarantee::NoSessionOutlivesHistory,
+        ),
+        (Flaw::ReplaysFromClientZxid, Guarantee::NoEventTwice),
+        (Flaw::WrongClockLeads, Guarantee::WrongClockNeverLeads),
+        (Flaw::RaisesLevelUnasked, Guarantee::FeatureLevelSupported),
+    ];
+    assert_eq!(expected.map(|(flaw, _)| flaw), Flaw::ALL);
+    for (flaw, guarantee) in expected {
+        let run = |seed| {
+            Some((
+                seed,
+                run_seed_with(flaw, seed, &Options::default()).failure?,
+            ))
+        };
+        let catch = (1..=SEEDS)
+            .filter_map(run)
+            .find(|(_, failure)| failure.name == guarantee.name());
+        let (seed, failure) = catch.unwrap_or_else(|| panic!("{flaw:?} survived"));
+        println!(
+            "{flaw:?}: {} in seed {seed}: {}",
+            failure.name, failure.text
+        );
+    }
 }
 
 /// A failing seed becomes a short script that fails in the same way, and only with the bug.

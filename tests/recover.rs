@@ -5,8 +5,11 @@ use core::time::Duration;
 use std::thread::sleep;
 
 use otterkeeper_client::{Client, ConnectOptions, CreateMode};
-use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success, wait_until, word};
+use otterkeeper_tests::process::{
+    Cluster, PATIENCE, otterkeeper, wait_for_success, wait_until, word,
+};
 use tokio::task::spawn_blocking;
+use tokio::time::timeout;
 
 const SESSION_TIMEOUT: Duration = Duration::from_secs(40);
 
@@ -103,7 +106,7 @@ async fn a_member_that_stops_in_order_keeps_what_it_has_shown() {
     }
 }
 
-/// A client's session outlives the cluster: it goes on with the one that was restored.
+/// A client of the lost cluster learns that its session has expired, and its ephemeral znode stays for now.
 #[tokio::test]
 #[ignore = "needs a built server: cargo xtask test"]
 async fn a_backup_makes_a_new_cluster() {
@@ -149,6 +152,7 @@ async fn a_backup_makes_a_new_cluster() {
     std::fs::write(&half, &bytes[..bytes.len() / 2]).expect("there is room");
     fails(&["backup", "verify", &half], "damaged or incomplete");
 
+    let session = client.session();
     (0..3).for_each(|number| cluster.kill(number));
     (0..3).for_each(|number| cluster.wipe(number, number != 0));
     let data = cluster.data(0).display().to_string();
@@ -159,18 +163,15 @@ async fn a_backup_makes_a_new_cluster() {
         &[&restore[..], &[&file]].concat(),
         "name an empty directory",
     );
-    cluster.run_all();
-    for number in [2, 3] {
-        let url = format!("ws://{}", addresses[number - 1]);
-        cluster.wait_until_up(number - 1);
-        let number = number.to_string();
-        let add = ["cluster", "add", "--server", &addresses[0], &number, &url];
-        wait_for_success(&add);
-    }
-    cluster.wait_all();
+    grow_from_first(&mut cluster, &addresses);
 
-    let session = client.session();
-    let (_, stat) = client.get("/own").await.expect("the session goes on");
+    let expiry = timeout(PATIENCE, client.get("/own")).await;
+    let is_refused = expiry.expect("the client reaches a member").is_err();
+    assert!(is_refused || client.session() != session, "it went on");
+    let client = Client::connect(ConnectOptions::new(&addresses)).await;
+    let client = client.expect("it serves");
+    assert!(session < client.session());
+    let (_, stat) = client.get("/own").await.expect("it stays for 40 s");
     assert_eq!(stat.ephemeral_owner, session);
     let (count, _) = client.get("/count").await.expect("it serves");
     let names = client.get_children("/").await.expect("it serves");
@@ -180,6 +181,47 @@ async fn a_backup_makes_a_new_cluster() {
     let config = || does(&["cluster", "config", "--server", &addresses[2]]).0;
     let has_all = |config: &String| addresses.iter().all(|address| config.contains(address));
     wait_until("the configuration has all addresses", config, has_all);
+}
+
+/// Starts all three servers, and adds the other two to the cluster of the first.
+fn grow_from_first(cluster: &mut Cluster, addresses: &[String]) {
+    cluster.run_all();
+    for number in [2, 3] {
+        let url = format!("ws://{}", addresses[number - 1]);
+        cluster.wait_until_up(number - 1);
+        let number = number.to_string();
+        let add = ["cluster", "add", "--server", &addresses[0], &number, &url];
+        wait_for_success(&add);
+    }
+    cluster.wait_all();
+}
+
+/// Fencing tokens are zxids, and session ids are too.
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn tokens_grow_through_a_recovery_and_two_restores_of_one_backup() {
+    let mut cluster = Cluster::start(3);
+    let token = |cluster: &Cluster, number: usize| {
+        let server = &cluster.member(number).http;
+        let show = ["--", "sh", "-c", "echo $OTTERKEEPER_TOKEN"];
+        let (token, _) = does(&[&["lock", "/l", "--server", server], &show[..]].concat());
+        token.trim().parse::<u64>().expect("a token")
+    };
+    let file = cluster.folder().join("backup").display().to_string();
+    does(&["backup", &file, "--server", &cluster.member(0).http]);
+    cluster.stop(0);
+    let mut tokens: Vec<u64> = (0..5).map(|_| token(&cluster, 1)).collect();
+    (1..3).for_each(|number| cluster.kill(number));
+    let data = cluster.data(0).display().to_string();
+    for verb in [&["recover"][..], &["restore", &file], &["restore", &file]] {
+        does(&[verb, &["--id", "1", "--data", &data]].concat());
+        cluster.run(0);
+        cluster.wait(0);
+        tokens.extend((0..2).map(|_| token(&cluster, 0)));
+        cluster.kill(0);
+        cluster.wipe(0, false);
+    }
+    assert!(tokens.is_sorted_by(|one, next| one < next), "{tokens:?}");
 }
 
 /// Without anything that guards administration, a backup shows nothing that others may not see.

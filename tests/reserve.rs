@@ -72,7 +72,12 @@ fn random_clusters_reach_a_reserve() {
             has_reserve(&sim)
         })
     };
-    let plans = (1..=60).map(|seed| (swarm::plan(seed, &Options::default()).0, seed));
+    let plans = (1..=120).map(|seed| (swarm::plan(seed, &Options::default()).0, seed));
+    // The swarm's clients are too slow for the short wait of a server's settings.
+    let plans = plans.filter(|(config, _)| config.node.reserve_wait != RESERVE_WAIT);
+    // A window that is full by its bytes would look like a reserve.
+    let window = SimConfig::new(1).node.inflight_bytes;
+    let plans = plans.filter(|(config, _)| config.node.inflight_bytes == window);
     let (with, without): (Vec<_>, Vec<_>) =
         plans.partition(|(config, _)| config.node.reserve_wait != Span(0));
     let reached = with.iter().filter(|plan| reaches(plan)).count();

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::spawn;
 
-use otterkeeper_tests::process::{Cluster, binary, wait_until};
+use otterkeeper_tests::process::{Cluster, binary, http, otterkeeper, wait_until};
 use tokio::runtime::Builder;
 use tokio::time::sleep;
 use zookeeper_client::{Acls, Client, CreateMode, CreateOptions, Error};
@@ -84,6 +84,84 @@ fn replace_all(cluster: &mut Cluster, binary: &Path, load: &Load) {
     }
 }
 
+fn replace(cluster: &mut Cluster, number: usize, binary: &Path) {
+    cluster.stop(number);
+    cluster.set_binary(binary);
+    cluster.run(number);
+}
+
+fn level(cluster: &Cluster, number: usize) -> Option<u64> {
+    let (_, status) = http(&cluster.member(number).http, "GET", "/api/v1/status")?;
+    serde_json::from_str::<serde_json::Value>(&status).ok()?["feature_level"].as_u64()
+}
+
+/// Runs a command against the cluster. Returns whether it succeeded, and all that it printed.
+fn operate(cluster: &Cluster, words: &[&str]) -> (bool, String) {
+    let output = otterkeeper(&[words, &["--server", &cluster.servers()]].concat());
+    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    (output.status.success(), said)
+}
+
+/// The level of an upgraded cluster rises only on request and with all members, and then shuts the release out.
+fn raise_level(cluster: &mut Cluster, released: &Path, load: &Load) {
+    const RAISE: [&str; 2] = ["cluster", "raise-level"];
+    let leader = cluster.wait_for_leader();
+    let other = (leader + 1) % 3;
+    replace(cluster, other, released);
+    cluster.wait(other);
+    let (is_raised, said) = operate(cluster, &RAISE);
+    assert!(
+        !is_raised && said.contains(&format!("member {}", other + 1)),
+        "{said}"
+    );
+    assert!(!operate(cluster, &["doctor"]).1.contains("raise-level"));
+    load.wait_for_more_writes();
+
+    replace(cluster, other, binary());
+    cluster.wait(other);
+    assert_eq!(level(cluster, leader), Some(1));
+    assert!(operate(cluster, &["doctor"]).1.contains("raise-level"));
+    let (is_raised, said) = operate(cluster, &RAISE);
+    assert!(is_raised, "{said}");
+    for number in 0..3 {
+        wait_until(
+            "the level is raised",
+            || level(cluster, number),
+            |it| *it == Some(3),
+        );
+    }
+    load.wait_for_more_writes();
+
+    replace(cluster, other, released);
+    let log = || cluster.log(other);
+    wait_until("the release is refused", log, |log| {
+        log.contains("feature level 3") || log.contains("upgrade this node")
+    });
+    cluster.kill(other);
+    cluster.set_binary(binary());
+    cluster.run(other);
+    cluster.wait(other);
+    load.wait_for_more_writes();
+}
+
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn a_new_cluster_starts_at_the_level_that_all_members_support() {
+    for (third, expected) in [(release("0.1.1"), 1), (binary().to_owned(), 3)] {
+        let mut cluster = Cluster::prepare(3, &[]);
+        (0..2).for_each(|number| cluster.run(number));
+        cluster.set_binary(&third);
+        cluster.run(2);
+        cluster.wait_all();
+        let found = wait_until(
+            "the cluster is set up",
+            || level(&cluster, 0),
+            |it| Some(0) < *it,
+        );
+        assert_eq!(found, Some(expected));
+    }
+}
+
 fn serve_together_with(version: &str) {
     let released = release(version);
     let mut cluster = Cluster::launch_as(&released, 3, &[]);
@@ -98,6 +176,7 @@ fn serve_together_with(version: &str) {
     for binary in [binary(), &released, binary()] {
         replace_all(&mut cluster, binary, &load);
     }
+    raise_level(&mut cluster, &released, &load);
     load.stop.store(true, Ordering::Relaxed);
     writer.join().expect("nothing is lost");
 }

@@ -148,7 +148,7 @@ pub fn why(reason: Option<CloseReason>) -> &'static str {
         Some(CloseReason::Closed) => "the session was closed",
         Some(CloseReason::Expired) => "the session has expired",
         Some(CloseReason::Moved) => "the session moved to another connection",
-        Some(CloseReason::Behind) => "the server has not yet seen what this client has seen",
+        Some(CloseReason::Behind) => "the server is behind this client or its cluster",
         Some(CloseReason::Leaderless) => "the server has had no leader for too long",
         Some(CloseReason::SnapshotInstalled) => {
             "the server installed a snapshot, and watches may have missed changes"

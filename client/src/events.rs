@@ -33,7 +33,7 @@ pub enum SessionEvent {
         /// The reason that the server gave, if any.
         reason: Option<CloseReason>,
     },
-    /// The session may have expired: no server has replied for a whole session timeout.
+    /// The session may have expired: no server has replied for two thirds of the session timeout.
     Suspended,
     /// The session exists: a server has replied after `Suspended`.
     Resumed,

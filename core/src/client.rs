@@ -123,7 +123,7 @@ pub struct Client {
     heard: Time,
     /// The time of the last request.
     asked: Time,
-    /// The session exists until this time: one session timeout after the last request that was answered was sent.
+    /// The session exists at least until this time, as the last answered request proves.
     sure_until: Time,
     is_unsure: bool,
     last_tag: u64,
@@ -189,6 +189,11 @@ impl Client {
     #[must_use]
     pub fn is_attached(&self) -> bool {
         self.state == State::Attached
+    }
+
+    /// Whether the client has reported that its session may have expired.
+    pub(crate) const fn is_unsure(&self) -> bool {
+        self.is_unsure
     }
 
     /// Whether the session was closed, or the client was stopped.

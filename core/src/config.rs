@@ -11,8 +11,10 @@ use crate::base::time::Span;
 use crate::raft::configuration::Configuration;
 
 mod bug;
+mod flaw;
 
 pub use self::bug::Bug;
+pub use self::flaw::Flaw;
 /// The path of earlier versions.
 #[doc(hidden)]
 pub use crate::client::config::ClientConfig;
@@ -39,6 +41,18 @@ pub const RESERVE_WAIT: Span = Span::from_ms(10);
 
 /// The value of [`Config::apply_later_from`] on a server. Fewer entries take less time than another step.
 pub const APPLY_LATER_FROM: u32 = 32;
+
+/// The newest feature level that this version supports (docs/design-rules.md#feature-levels).
+pub const FEATURE_LEVEL: u32 = 3;
+
+/// The feature level from which members hold leases on sessions.
+pub(crate) const LEASE_LEVEL: u32 = 3;
+
+/// Lower bound of [`Config::stall_limit_max`]. A write can wait for one sync and then need another, of up to 2 s each.
+const STALL_LIMIT_MAX: Span = Span::from_ms(6_000);
+
+/// Lower bound of a server's [`Config::leaderless_limit`], so that an election of 1 s disconnects no client.
+const LEADERLESS_LIMIT: Span = Span::from_ms(1_200);
 
 /// A node's settings. `Config::new` gives the defaults.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -80,7 +94,8 @@ pub struct Config {
     pub apply_later_from: u32,
     /// Time between two heartbeats of a leader.
     pub heartbeat: Span,
-    /// Age of the oldest unreported write at which a leader gives up its leadership, because its disk hangs.
+    /// How long a leader's disk may lag behind the commits of the others before it gives up its leadership. The limit
+    /// backs off to [`Config::stall_limit_max`] while the disk is known to be slow.
     pub disk_stall_limit: Span,
     /// Time without a leader after which a server closes its client connections, so that clients look for a
     /// server that has a leader.
@@ -269,7 +284,41 @@ impl Config {
         }
     }
 
-    /// The longest election timeout.
+    /// These settings with the options that servers turn on by default. The server, the swarm and the page's rehearsal of
+    /// a real cluster all start from this.
+    #[must_use]
+    pub fn for_server(self) -> Self {
+        let mut config = Self {
+            gives_way: true,
+            spares_messages: true,
+            batch_wait: BATCH_WAIT,
+            reserve_wait: RESERVE_WAIT,
+            apply_later_from: APPLY_LATER_FROM,
+            watches_per_connection: 1_000_000,
+            ephemerals_per_session: 100_000,
+            // The flight recorder keeps the notes.
+            notes: true,
+            lean: true,
+            ..self
+        };
+        config.derive_limits();
+        config
+    }
+
+    /// Sets the limits that a server derives from its election timeout.
+    pub fn derive_limits(&mut self) {
+        self.disk_stall_limit = self.election_max().times(2);
+        self.leaderless_limit = self.election_max().times(2).max(LEADERLESS_LIMIT);
+    }
+
+    /// How long a member may go without writing or applying what it should. After that it gives up any leadership and
+    /// sends its clients away.
+    #[must_use]
+    pub fn stall_limit_max(&self) -> Span {
+        self.disk_stall_limit.max(STALL_LIMIT_MAX)
+    }
+
+    /// The longest election timeout, before any back-off.
     #[must_use]
     pub fn election_max(&self) -> Span {
         self.election_min + self.election_spread

@@ -209,6 +209,8 @@ impl Header {
     pub fn of(message: &Message) -> Self {
         match message {
             Message::Raft(message) => Self::of_raft(message),
+            // Recordings of version 1 have no kind for signals. Nearly all of them keep sessions alive.
+            _ if message.is_signal() => Self::new(Kind::Touch, Term(0)),
             Message::Forward { at, commands, .. } => Self {
                 number: *at,
                 count: commands.len() as u64,

@@ -10,11 +10,17 @@ mod clients;
 mod consistency_check;
 mod expiry;
 mod forwarded;
+mod inheritance;
 mod io;
 mod known_identities;
+mod lag;
+mod levels;
 mod members;
+mod notice;
+mod outage;
 mod planted;
 mod reads;
+mod renewals;
 mod replica;
 mod snapshots;
 mod view;
@@ -25,10 +31,13 @@ use core::mem;
 
 pub use self::access::digest_id;
 pub use self::clients::ConnView;
+pub use self::inheritance::Inheritance;
 pub use self::io::{
     Admin, Boot, BootError, DataNow, Input, Note, Output, ReadNow, SavePart, SnapshotImage,
     SnapshotStage,
 };
+pub use self::notice::Notice;
+pub use self::outage::Outage;
 pub use self::view::View;
 pub use crate::raft::storage::Records;
 pub use crate::raft::view::{PeerState, PeerView, WithheldView};
@@ -46,23 +55,26 @@ use self::consistency_check::ConsistencyCheck;
 use self::expiry::Expiry;
 use self::forwarded::ForwardedStreams;
 use self::known_identities::KnownIdentities;
+use self::lag::Lag;
+use self::levels::Levels;
 use self::members::Members;
+use self::renewals::Renewals;
 use self::replica::Replica;
 use self::snapshots::Snapshots;
 use crate::base::id::{ConnId, Index, LogId, NodeId, SessionId};
 use crate::base::rng::Rng;
 use crate::base::time::Time;
-use crate::config::Config;
+use crate::config::{Config, FEATURE_LEVEL};
 use crate::raft::halt::{Halt, REPLACE_MEMBER};
-use crate::raft::message::{Entry, Payload};
+use crate::raft::message::{Entry, Message as RaftMessage, Payload};
 use crate::raft::{Effect, Raft, SharedEntries};
 use crate::request::{Error, Request, Response};
-use crate::service::command::{Applied, Asker, Change, Command, Origin};
-use crate::service::machine::{FEATURES, Machine};
+use crate::service::command::{Applied, Asker, Change, Command, Directive, Origin};
+use crate::service::machine::Machine;
 use crate::service::session::Deadlines;
 use crate::service::watch::history::History;
 use crate::service::znode_write::ZnodeWrite;
-use crate::wire::message::Message;
+use crate::wire::message::{Message, Signal};
 use crate::wire::{self, WireError, snapshot::Rebuild};
 
 /// A member as one value that one task owns. A clone shares the memory that has not changed since.
@@ -71,7 +83,9 @@ pub struct Node {
     replica: Replica,
     clients: Clients,
     forwarded: ForwardedStreams,
+    renewals: Renewals,
     expiry: Expiry,
+    levels: Levels,
     cleaning: Cleaning,
     members: Members,
     admin: PendingAdmin,
@@ -132,7 +146,9 @@ impl Node {
         Ok(Self {
             clients: Clients::new(incarnation, now, config.retry),
             forwarded: ForwardedStreams::default(),
+            renewals: Renewals::default(),
             expiry: Expiry::default(),
+            levels: Levels::new(incarnation),
             cleaning: Cleaning::new(now),
             members: Members::default(),
             admin: PendingAdmin::default(),
@@ -154,6 +170,7 @@ impl Node {
                 leads: None,
                 deadlines: Deadlines::new(),
                 known_identities: KnownIdentities::default(),
+                lag: Lag::default(),
                 halted: false,
                 out: Vec::new(),
                 config,
@@ -173,6 +190,7 @@ impl Node {
             return;
         }
         mem::swap(&mut self.replica.out, out);
+        self.clients.begin_step(&self.replica);
         self.forgive_lateness(now);
         self.replica.now = self.replica.now.max(now);
         let mut effects = mem::take(&mut self.effects);
@@ -187,14 +205,22 @@ impl Node {
         self.lead();
         self.members.step(&mut self.replica, &mut effects);
         self.carry_out(&mut effects);
-        self.clients.close_if_leaderless(&mut self.replica);
+        self.levels.step(&mut self.replica);
+        self.replica.lag.applied(self.replica.applied.index);
+        self.replica.lag.receives_snapshot = self.snapshots.is_receiving();
+        self.clients.close_during_outage(&mut self.replica);
         self.clients.flush(&mut self.replica);
+        self.renew_leases();
         self.snapshots.step(&mut self.replica);
         self.replica.raft.flush(self.replica.now, &mut effects);
         self.carry_out(&mut effects);
         // A cluster of one member commits without a message.
         self.apply_committed();
         self.clients.serve_confirmed(&mut self.replica);
+        while let Some((to, answer)) = self.renewals.next_answer(&self.replica) {
+            self.signal(to, answer);
+        }
+        self.clients.hold_unleased(&mut self.replica);
         self.effects = effects;
         mem::swap(&mut self.replica.out, out);
     }
@@ -221,22 +247,37 @@ impl Node {
             .min(self.clients.deadline(replica))
             .min(self.snapshots.deadline(replica))
             .min(self.members.deadline(replica))
+            .min(self.levels.deadline())
             .min(self.cleaning.deadline(replica))
             .min(self.expiry.deadline(replica))
     }
 
     /// Answers a request beside `step`, if it changes nothing and no earlier one of its connection waits. The driver
     /// asks this for every request, after `step` has got all earlier ones of the connection.
+    ///
+    /// `now` must be recent: a process that was suspended may have lost the session's lease.
     #[must_use]
-    pub fn read(&self, conn: ConnId, request: &Request) -> ReadNow {
-        self.clients.read_now(conn, request, &self.replica)
+    pub fn read_at(&self, now: Time, conn: ConnId, request: &Request) -> ReadNow {
+        self.clients.read_now(now, conn, request, &self.replica)
     }
 
-    /// Answers the read of a znode's data as `read` does, but without a copy: no request is more frequent. The path must not
+    /// [`Node::read_at`] at the time of the last step.
+    #[must_use]
+    pub fn read(&self, conn: ConnId, request: &Request) -> ReadNow {
+        self.read_at(self.replica.now, conn, request)
+    }
+
+    /// Answers the read of a znode's data as `read_at` does, but without a copy: no request is more frequent. The path must not
     /// be empty.
     #[must_use]
+    pub fn data_at(&self, now: Time, conn: ConnId, path: &str) -> Option<DataNow<'_>> {
+        self.clients.data_now(now, conn, path, &self.replica)
+    }
+
+    /// [`Node::data_at`] at the time of the last step.
+    #[must_use]
     pub fn data(&self, conn: ConnId, path: &str) -> Option<DataNow<'_>> {
-        self.clients.data_now(conn, path, &self.replica)
+        self.data_at(self.replica.now, conn, path)
     }
 
     /// Hash of the replicated state and of the protocol's state. The algorithm is the same on every target.
@@ -254,7 +295,7 @@ impl Node {
         self.clients.digest(&mut into);
         self.snapshots.digest(&mut into);
         into(self.clients.watches().len() as u64);
-        into(self.expiry.writes_in_flight() as u64);
+        into(replica.raft.writes_in_flight() as u64);
         into(u64::from(replica.halted));
         state
     }
@@ -284,6 +325,11 @@ impl Node {
     fn take(&mut self, input: Input, effects: &mut Vec<Effect>) {
         let replica = &mut self.replica;
         match input {
+            Input::Peer { from, message } if from == notice::DRIVER => {
+                if let Some(notice) = message.unsealed() {
+                    self.take_notice(notice);
+                }
+            }
             Input::Peer { from, message } => self.receive(from, message, effects),
             Input::PeerLost { peer } => {
                 replica.raft.peer_lost(peer, effects);
@@ -311,7 +357,9 @@ impl Node {
             Input::ClientGone { conn } => self.clients.gone(conn),
             Input::Touched { conns } => self.clients.touched(&conns, replica),
             Input::Written(id) => {
-                self.expiry.write_reported(id, replica);
+                if let Some(stall) = planted::forgiven_for_write(replica.now, &replica.raft) {
+                    expiry::extend_deadlines(stall, replica);
+                }
                 replica.raft.written(replica.now, id, effects);
             }
             Input::Saved(id) => self.snapshots.saved(id, replica, effects),
@@ -319,10 +367,70 @@ impl Node {
         }
     }
 
+    fn take_notice(&mut self, notice: Notice) {
+        let replica = &mut self.replica;
+        match notice {
+            Notice::FoundingLevel(level) => self.levels.founding = level.clamp(1, FEATURE_LEVEL),
+            Notice::RaiseLevel { tag, level } => self.levels.raise(tag, level, replica),
+            Notice::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
+            Notice::ZooKeeperClient(conn) => self.clients.replay_nothing(conn, replica),
+            Notice::ProbeLeader => self.clients.probe_leader(replica),
+            Notice::Plant(flaw) => replica.raft.plant(flaw),
+        }
+    }
+
+    /// Sends a signal to a member, which may be this one.
+    fn signal(&mut self, to: NodeId, signal: Signal) {
+        match to == self.replica.config.id {
+            true => self.take_signal(to, signal),
+            false => self.replica.send(to, signal.into()),
+        }
+    }
+
+    fn take_signal(&mut self, from: NodeId, signal: Signal) {
+        let replica = &mut self.replica;
+        match signal {
+            Signal::AskLevel { number } => {
+                let level = FEATURE_LEVEL;
+                replica.send(from, Signal::Level { number, level }.into());
+            }
+            Signal::Level { number, level } => self.levels.answered(from, number, level),
+            Signal::Renew { number, sessions } => {
+                self.renewals.take(from, number, sessions, replica);
+            }
+            Signal::Renewed {
+                number,
+                refused,
+                commit,
+            } => {
+                replica.lag.committed(commit, replica.now);
+                replica.lag.applied(replica.applied.index);
+                self.clients.renewed(number, &refused, replica);
+            }
+        }
+    }
+
+    /// Asks the leader to renew the leases of the sessions that were heard.
+    fn renew_leases(&mut self) {
+        if let Some((leader, request)) = self.clients.next_renewal(&self.replica) {
+            self.signal(leader, request);
+        }
+    }
+
     fn receive(&mut self, from: NodeId, message: Message, effects: &mut Vec<Effect>) {
         let replica = &mut self.replica;
         match message {
-            Message::Raft(message) => replica.raft.receive(replica.now, from, message, effects),
+            Message::Raft(message) => {
+                if let RaftMessage::Append { commit, .. } = message {
+                    replica.lag.committed(commit, replica.now);
+                }
+                replica.raft.receive(replica.now, from, message, effects);
+            }
+            _ if message.is_signal() => {
+                if let Some(signal) = message.signal() {
+                    self.take_signal(from, signal);
+                }
+            }
             Message::Forward {
                 stream,
                 at,
@@ -390,10 +498,7 @@ impl Node {
         let replica = &mut self.replica;
         for effect in effects.drain(..) {
             match effect {
-                Effect::Write { id, records } => {
-                    self.expiry.write_issued(id, replica.now);
-                    replica.out.push(Output::Write { id, records });
-                }
+                Effect::Write { id, records } => replica.out.push(Output::Write { id, records }),
                 Effect::Send { to, message } => replica.send(to, Message::Raft(message)),
                 Effect::Note(note) => replica.out.push(Output::Note(Note::Raft(note))),
                 Effect::Halt(why) => replica.halt(why),
@@ -474,9 +579,21 @@ impl Node {
     fn apply_encoded(&mut self, index: Index, bytes: &[u8]) -> Result<(), WireError> {
         match self.replica.read_znode_write(bytes) {
             Some(write) => self.apply_znode_write(index, &write),
-            None => self.apply(index, &wire::decode_command(bytes)?),
+            None => match wire::decode_directive(bytes) {
+                Some(directive) => self.direct(directive),
+                None => self.apply(index, &wire::decode_command(bytes)?),
+            },
         }
         Ok(())
+    }
+
+    fn direct(&mut self, directive: Directive) {
+        let replica = &mut self.replica;
+        let had_leases = replica.has_leases();
+        replica.machine.direct(directive);
+        if replica.has_leases() && !had_leases {
+            self.clients.require_leases(replica);
+        }
     }
 
     fn apply(&mut self, index: Index, command: &Command) {
@@ -638,9 +755,13 @@ impl Node {
             replica.leads = term;
             self.expiry.restart();
             self.forwarded.clear();
+            self.renewals.clear();
             if term.is_some() {
                 self.begin_leadership();
             }
+        }
+        if self.replica.has_leases() {
+            self.replica.deadlines.grant_grace();
         }
         if self.replica.serves_as_leader() {
             if let Some(command) = self.expiry.step(&mut self.replica) {
@@ -664,7 +785,7 @@ impl Node {
             // A new leader is never too busy: only its no-op entry is uncommitted.
             replica.propose(&Command::Init {
                 secret: self.secret,
-                features: FEATURES,
+                features: self.levels.founding,
                 max_depth: replica.config.max_depth,
                 members: replica.raft.configuration().clone(),
             });
@@ -714,7 +835,13 @@ fn rebuild(image: &SnapshotImage) -> Result<Machine, BootError> {
     for part in &image.parts {
         rebuild.add(part).map_err(damaged)?;
     }
-    rebuild.finish().map_err(damaged)
+    let machine = rebuild.finish().map_err(damaged)?;
+    match machine.features() {
+        ..=FEATURE_LEVEL => Ok(machine),
+        level => Err(BootError(alloc::format!(
+            "the data is at feature level {level}, and this version supports up to {FEATURE_LEVEL}: upgrade this node"
+        ))),
+    }
 }
 
 #[cfg(test)]

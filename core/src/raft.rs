@@ -4,6 +4,7 @@
 //! `Raft` is a state machine without clock, network and disk. Its methods are divided by subject:
 //!
 //! - `election`: pre-votes, votes and election timeouts; `transfer`: leadership transfers
+//! - `back_off`: longer timeouts for slow disks; `clocks`: members that should not lead
 //! - `replication`: what a leader sends and commits; `follower`: what a follower stores and answers
 //! - `reserve`: followers that a busy leader needs for no quorum; `timing`: for how long that pays
 //! - `membership`: which configuration is in force; `quorum`: what a majority is
@@ -18,6 +19,8 @@ pub mod note;
 pub mod storage;
 pub mod view;
 
+mod back_off;
+mod clocks;
 mod disk;
 mod election;
 mod fingerprint;
@@ -49,9 +52,11 @@ use bytes::Bytes;
 use crate::base::id::{Index, LogId, NodeId, WriteId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::config::Config;
+use crate::config::{Config, Flaw};
 use crate::raft::halt::{Halt, REPLACE_MEMBER};
 
+use back_off::BackOff;
+use clocks::WrongClocks;
 use disk::{Cut, Disk, DurableUpTo, Origin};
 use leadership::Leadership;
 use lease::Promise;
@@ -171,6 +176,8 @@ pub struct Raft {
     state: State,
     /// The election timer of a node that does not lead.
     timer: Timer,
+    back_off: BackOff,
+    wrong_clocks: WrongClocks,
     membership: Membership,
     log: Log,
     disk: Disk,
@@ -195,6 +202,7 @@ pub struct Raft {
     alarmed: bool,
     mark: invariant::Mark,
     halted: bool,
+    flaw: Option<Flaw>,
 }
 
 /// The role of a node in its term, with the state that only this role needs.
@@ -281,6 +289,8 @@ impl Raft {
                 timeout: Span(0),
                 due: now,
             },
+            back_off: BackOff::new(),
+            wrong_clocks: WrongClocks::default(),
             membership,
             disk: Disk::new(log.last().index, commit, cut),
             write_due: Time::NEVER,
@@ -296,6 +306,7 @@ impl Raft {
             alarmed: false,
             mark: invariant::Mark::default(),
             halted: false,
+            flaw: None,
             config: Arc::new(config.clone()),
         };
         raft.promise_at_start();
@@ -461,7 +472,12 @@ impl Raft {
             return;
         }
         self.now = self.now.max(now);
-        for cut in self.disk.reported(id) {
+        let since = self.disk.waits_since().unwrap_or(self.now);
+        let had_vote = self.disk.holds(self.disk.vote());
+        let cuts = self.disk.reported(id);
+        let held_vote = !had_vote && self.disk.holds(self.disk.vote());
+        self.time_write(self.now.since(since), held_vote);
+        for cut in cuts {
             match cut.origin {
                 Origin::Own => self.compacted(cut),
                 Origin::Received => self.installed(cut.meta, out),
@@ -501,17 +517,21 @@ impl Raft {
             } else if self.quorum_due() <= self.now {
                 self.follow(self.vote.term, None, RoleReason::NoQuorum, out);
             } else {
+                self.hand_over_wrong_clock(out);
                 self.request_heartbeat_round();
                 if self.commits_alone() {
                     self.advance_commit(out);
                 }
             }
         } else if self.timer.due <= self.now {
-            if self.may_campaign() && self.is_free() {
+            if self.may_campaign() && self.is_free() && self.is_election_over() {
                 self.pre_campaign(RoleReason::ElectionTimeout, out);
             } else {
+                self.forget_leader();
                 self.draw_timeout();
             }
+        } else if self.forget_due() <= self.now {
+            self.forget_leader();
         }
     }
 
@@ -529,6 +549,7 @@ impl Raft {
         self.answer_reads(out);
         self.transfer_leadership(out);
         self.write(out);
+        self.notice_outrun();
         self.leave_when_removed(out);
         self.compare_clocks(out);
         self.log.free_some();
@@ -554,7 +575,7 @@ impl Raft {
                     .min(leadership.batch.due())
                     .min(leadership.timing.due(self.config.reserve_wait))
             }
-            _ => self.timer.due,
+            _ => self.timer.due.min(self.forget_due()),
         };
         own.min(self.transfer_due())
             .min(self.read_index_due())
@@ -589,6 +610,7 @@ impl Raft {
         debug_assert!(risen || self.vote.term == vote.term && self.vote.voted_for.is_none());
         if risen {
             self.drop_withheld();
+            self.back_off.terms = self.back_off.terms.saturating_add(1);
         }
         self.vote = vote;
         self.disk.vote_changed(risen);

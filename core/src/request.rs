@@ -470,11 +470,11 @@ pub enum CloseReason {
     Expired,
     /// The session is attached to another connection.
     Moved,
-    /// The client has seen a zxid that this server has not reached.
+    /// This server is behind: it has not reached a zxid that the client has seen, or has stopped applying entries.
     Behind,
-    /// This server has been without a leader for longer than `Config::leaderless_limit`.
+    /// This server has been out of touch with a leader for longer than `Config::leaderless_limit`, or is no member.
     Leaderless,
-    /// This server installed a snapshot, so watches may have missed changes.
+    /// This server installs a snapshot, so watches may have missed changes.
     SnapshotInstalled,
     /// The client failed to authenticate, or did not try although the server requires it.
     AuthFailed,

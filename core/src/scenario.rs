@@ -25,6 +25,7 @@ pub(crate) mod pieces;
 mod play;
 mod record;
 mod search;
+mod settings;
 mod shrink;
 mod trial;
 pub mod write;

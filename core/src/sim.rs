@@ -12,18 +12,22 @@ mod act;
 mod check;
 mod client;
 mod clock;
+mod contender;
 mod cow_vec;
 mod disk;
 mod earlier;
 mod event;
 mod fault;
+mod guarantee;
 mod hash;
 mod intervention;
 mod invariant;
 pub mod judge;
 pub mod linearizability;
 mod member;
+mod monitor;
 mod net;
+mod operator;
 mod oracle;
 mod profile;
 mod store;
@@ -43,6 +47,7 @@ pub use self::clock::DRIFT_PER_MILLE;
 pub use self::earlier::*;
 pub use self::event::{Call, CallEnd, ClientEvent, Event, LossReason, SimEventKind};
 pub use self::fault::Fault;
+pub use self::guarantee::{Breach, Guarantee};
 pub use self::intervention::{Intervention, TimedIntervention};
 pub use self::invariant::Invariant;
 pub use self::profile::{DiskProfile, Faults, LinkProfile, SimConfig, Workload};
@@ -55,17 +60,20 @@ use litemap::LiteMap;
 use self::check::Checker;
 use self::client::{Client, ClientContext, Start};
 use self::clock::Clocks;
+use self::contender::{Contender, Ledger};
 use self::cow_vec::CowVec;
 use self::fault::{Aim, Nemesis};
 use self::hash::mix;
 use self::judge::Judge;
 use self::member::Member;
+use self::monitor::Monitor;
 use self::net::Net;
 use self::oracle::{Complaint, Oracle, Verdict};
 use self::workload::Worker;
 use crate::base::id::{Index, NodeId, ReplicaId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
+use crate::config::Flaw;
 use crate::node::{Output, View};
 use crate::raft::note::Role;
 use crate::recipe::group::GroupMember;
@@ -88,12 +96,18 @@ pub struct Sim {
     members: Vec<Member>,
     net: Net,
     clients: LiteMap<ClientId, Client>,
+    contenders: Vec<Contender>,
+    ledger: Ledger,
     /// What locks protect outside of the cluster, by the paths of the locks.
     stores: BTreeMap<String, Store>,
     oracle: Oracle,
     nemesis: Option<Nemesis>,
     checker: Checker,
+    monitor: Monitor,
     clocks: Clocks,
+    /// The clocks that members know to be wrong, each with its offset in microseconds.
+    wrong_clocks: Vec<(NodeId, i64)>,
+    flaw: Option<Flaw>,
     /// Number of the last client connection.
     conns: u64,
     disk_rng: Rng,
@@ -102,6 +116,7 @@ pub struct Sim {
     interventions: CowVec<TimedIntervention>,
     trace: CowVec<Step>,
     violations: Vec<Violation>,
+    breaches: Vec<Breach>,
     /// What is judged of the clients' calls. The next search is due when this many calls wait for one.
     judge: Arc<Judge>,
     judge_at: u64,
@@ -126,6 +141,7 @@ enum Due {
     Disk(NodeId),
     Node(NodeId),
     Client(ClientId),
+    Contender(usize),
     Nemesis,
 }
 
@@ -144,13 +160,19 @@ impl Sim {
                 .collect(),
             net: Net::new(config.nodes, config.link, config.client_link, net_rng),
             clients: LiteMap::new(),
+            contenders: Vec::new(),
+            ledger: Ledger::default(),
             stores: BTreeMap::new(),
             oracle: Oracle::default(),
             nemesis: config
                 .faults
                 .map(|faults| Nemesis::new(faults, now, Rng::stream(seed, stream::FAULTS))),
             checker: Checker::new(&config),
+            // A cluster that was restored before the run is at the first feature level.
+            monitor: Monitor::new(now, config.begins_after == Index(0)),
             clocks: Clocks::new(now),
+            wrong_clocks: Vec::new(),
+            flaw: None,
             conns: 0,
             disk_rng: Rng::stream(seed, stream::DISK),
             boot_rng: Rng::stream(seed, stream::BOOT),
@@ -158,6 +180,7 @@ impl Sim {
             interventions: CowVec::new(0),
             trace: CowVec::new(0),
             violations: Vec::new(),
+            breaches: Vec::new(),
             judge: Arc::new(Judge::default()),
             judge_at: 0,
             out: Vec::new(),
@@ -250,6 +273,7 @@ impl Sim {
             Due::Disk(id) => self.disk_reports(id),
             Due::Node(id) => self.call(id, Vec::new()),
             Due::Client(id) => self.with_client(id, |client, context| client.wake(context)),
+            Due::Contender(place) => self.run_contender(place, None),
             Due::Nemesis => self.fault(),
         }
         self.settle();
@@ -429,6 +453,25 @@ impl Sim {
         &self.violations
     }
 
+    /// The broken guarantees other than invariants, in order of discovery.
+    #[must_use]
+    pub fn breaches(&self) -> &[Breach] {
+        &self.breaches
+    }
+
+    /// Whether this guarantee has been broken.
+    #[must_use]
+    pub fn is_broken(&self, guarantee: Guarantee) -> bool {
+        let invariants = self.violations.iter().map(|it| it.invariant);
+        let others = self.breaches.iter().map(|it| it.guarantee);
+        let mut broken = invariants.map(Guarantee::Invariant).chain(others);
+        broken.any(|one| one == guarantee)
+    }
+
+    fn has_failed(&self) -> bool {
+        !self.violations.is_empty() || !self.breaches.is_empty()
+    }
+
     /// The number of facts about clients that were dropped because a limit was reached. A contradiction to
     /// such a fact goes unnoticed; seeds of the usual length drop none.
     #[must_use]
@@ -467,6 +510,9 @@ impl Sim {
         }
         for (id, client) in &self.clients {
             earlier(client.deadline(), Due::Client(*id));
+        }
+        for (place, contender) in self.contenders.iter().enumerate() {
+            earlier(contender.deadline(), Due::Contender(place));
         }
         if let Some(nemesis) = &self.nemesis {
             earlier(nemesis.deadline(), Due::Nemesis);
@@ -509,7 +555,10 @@ impl Sim {
                 if let Cargo::End { conn, .. } = &flight.cargo {
                     self.net.forget(*conn);
                 }
-                self.with_client(id, |client, context| client.arrive(context, flight.cargo));
+                match self.contender(id) {
+                    Some(place) => self.run_contender(place, Some(flight.cargo)),
+                    None => self.with_client(id, |it, context| it.arrive(context, flight.cargo)),
+                }
             }
         }
     }
@@ -586,11 +635,12 @@ impl Sim {
         }
     }
 
-    /// Takes over what the checker found.
+    /// Takes over what the checker found, and runs the periodic checks.
     fn settle(&mut self) {
         for (invariant, seen) in self.checker.take_found() {
             self.broken(invariant, seen);
         }
+        self.monitor();
     }
 
     fn broken(&mut self, invariant: Invariant, seen: impl Into<Finding>) {

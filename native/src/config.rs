@@ -85,12 +85,7 @@ impl Settings {
     /// A list of everything that is wrong.
     pub fn validate(self) -> anyhow::Result<Server> {
         let mut server = Server {
-            node: Config {
-                gives_way: true,
-                spares_messages: true,
-                apply_later_from: otterkeeper_core::config::APPLY_LATER_FROM,
-                ..Config::new(NodeId(0), Vec::new())
-            },
+            node: Config::new(NodeId(0), Vec::new()).for_server(),
             data: PathBuf::new(),
             listen: String::new(),
             zk_listen: None,
@@ -140,8 +135,7 @@ impl Settings {
         server.host_names.extend(names);
         let node = &mut server.node;
         node.members = Configuration::of_voters(server.members.keys().copied());
-        node.disk_stall_limit = node.election_max().times(2);
-        node.leaderless_limit = node.election_max().times(2);
+        node.derive_limits();
         Ok(server)
     }
 }
@@ -403,19 +397,7 @@ mod tests {
     fn defaults_are_those_of_the_core() {
         let settings: Settings = toml::from_str("id = 1\ndata = 'x'").unwrap();
         let server = settings.validate().unwrap();
-        let expected = Config {
-            gives_way: true,
-            spares_messages: true,
-            batch_wait: otterkeeper_core::config::BATCH_WAIT,
-            reserve_wait: otterkeeper_core::config::RESERVE_WAIT,
-            apply_later_from: otterkeeper_core::config::APPLY_LATER_FROM,
-            watches_per_connection: 1_000_000,
-            ephemerals_per_session: 100_000,
-            // The flight recorder keeps them.
-            notes: true,
-            lean: true,
-            ..Config::new(NodeId(1), vec![NodeId(1)])
-        };
+        let expected = Config::new(NodeId(1), vec![NodeId(1)]).for_server();
         assert_eq!(server.node, expected);
         assert_eq!(server.words, four_letter_words::Allowed::default());
     }

@@ -82,7 +82,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
         storage: S,
         network: N,
     ) -> (Self, NodeHandle) {
-        let handle = NodeHandle::new(node, connections, disk);
+        let handle = NodeHandle::new(node, clock, connections, disk);
         let driver = Self {
             handle: handle.clone(),
             storage,
@@ -136,6 +136,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
                     if 0 < ahead { "forward" } else { "back" },
                 );
             }
+            self.handle.0.clock.set(self.clock);
             let now = self.clock.now();
             self.handle.0.flight.receive(now, &self.inputs);
             self.handle

@@ -79,6 +79,7 @@ impl FlightRecorder {
         recording.now = now;
         for input in inputs {
             match input {
+                _ if input.is_notice() => break,
                 Input::Peer { from, message } => recording.put(&What::Received {
                     from: *from,
                     header: Header::of(message),

@@ -114,6 +114,10 @@ pub(crate) fn note(incident: Incident, sentence: impl FnOnce() -> String) {
 
 /// Notes that a client was turned away because it has seen more than this server has applied.
 pub(crate) fn client_is_ahead(address: &str, seen: Index, applied: Index) {
+    // A stalled server closes its connections for the same reason.
+    if seen <= applied {
+        return;
+    }
     note(Incident::ClientAhead, || {
         format!(
             "closed the connection of {address}: the client has seen zxid {:#x}, and this server has {:#x}; if the client \

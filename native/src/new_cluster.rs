@@ -6,36 +6,36 @@ use std::io;
 use std::path::Path;
 
 use anyhow::{Context, bail};
-use otterkeeper_core::base::id::{Index, LogId, NodeId, Term};
+use otterkeeper_core::base::id::{LogId, NodeId, Term};
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::node::{Records, SavePart};
-use otterkeeper_core::raft::configuration::{Configuration, Member, MemberRole};
+use otterkeeper_core::node::{Inheritance, Records, SavePart};
+use otterkeeper_core::raft::configuration::{Member, MemberRole};
 use otterkeeper_core::raft::message::{SnapshotMeta, Vote};
 use otterkeeper_core::service::machine::Machine;
 
+use crate::driver::Clock;
 use crate::files::Dir;
-use crate::identity::{Cluster, DataDir, RandomId};
+use crate::identity::{self, Cluster, DataDir, RandomId};
 use crate::snapshots::Snapshots;
 use crate::wal::{SEGMENT_BYTES, Wal};
 
-/// How far the zxids of a new cluster are above those of its data. A client that was connected to the source of the data
-/// has seen later ones, and would be turned away by servers that are behind it.
-const ZXIDS_AHEAD: u64 = 1 << 40;
+/// How far the zxids of a new cluster are at least above those of the ZooKeeper that it replaces, which may go on through
+/// many epochs after its data was copied.
+const ABOVE_ZOOKEEPER: u64 = 1 << 40;
 /// Bytes of one part of the snapshot.
 const PART_BYTES: u64 = 256 << 10;
 
-/// Writes the directory of member `id` at `path`, which must be empty or absent. The state is that after the entry `last`
-/// at the time `stamp`.
+/// The state of a ZooKeeper after the transaction `last` at the time `stamp`.
+pub(crate) fn of_zookeeper(state: Machine, mut last: LogId, stamp: Time) -> Inheritance {
+    last.index.0 += ABOVE_ZOOKEEPER;
+    Inheritance::new(state, last, stamp)
+}
+
+/// Writes the directory of member `id` at `path`, which must be empty or absent.
 ///
 /// The name of the cluster is written first and the log gets its name last, so a server does not start with half of the
 /// directory.
-pub(crate) fn write(
-    path: &Path,
-    id: NodeId,
-    state: Machine,
-    last: LogId,
-    stamp: Time,
-) -> anyhow::Result<()> {
+pub(crate) fn write(path: &Path, id: NodeId, inheritance: Inheritance) -> anyhow::Result<()> {
     let unusable = || format!("{} cannot be written", path.display());
     if path.join("identity").exists() {
         bail!(
@@ -59,22 +59,18 @@ pub(crate) fn write(
         clients: String::new(),
         standing: MemberRole::Voter,
     };
-    let last = LogId {
-        term: last.term.max(Term(1)),
-        index: Index(last.index.0 + ZXIDS_AHEAD),
-    };
-    let meta = SnapshotMeta {
-        last,
-        stamp,
-        configuration: Configuration::new(vec![own.clone()]),
-    };
-    let state = state.taken_over_by(own, last.index, stamp);
+    let (meta, state) = inheritance.found(own, identity::random()?, Clock::start().now());
     let files = Dir::new(&path.join("snapshots")).with_context(unusable)?;
-    save(&state, &meta, Snapshots::open(files, None)?).with_context(unusable)?;
+    save(&state, &meta, &mut Snapshots::open(files, None)?).with_context(unusable)?;
     begin_log(path, identity.replica.salt(), meta).with_context(unusable)
 }
 
-fn save(state: &Machine, meta: &SnapshotMeta, mut snapshots: Snapshots<Dir>) -> io::Result<()> {
+/// Saves the first snapshot of a new cluster.
+pub(crate) fn save(
+    state: &Machine,
+    meta: &SnapshotMeta,
+    snapshots: &mut Snapshots<Dir>,
+) -> io::Result<()> {
     for (number, (bytes, last)) in (0..).zip(state.parts(PART_BYTES)) {
         let meta = meta.clone();
         snapshots.save(&SavePart {
@@ -87,23 +83,27 @@ fn save(state: &Machine, meta: &SnapshotMeta, mut snapshots: Snapshots<Dir>) -> 
     Ok(())
 }
 
-/// Writes a log that begins behind the snapshot.
-fn begin_log(path: &Path, salt: u64, meta: SnapshotMeta) -> anyhow::Result<()> {
-    let unfinished = path.join("log.unfinished");
-    let (mut wal, _) = Wal::open(Dir::new(&unfinished)?, salt, SEGMENT_BYTES)?;
-    let vote = Vote {
-        term: meta.last.term,
-        voted_for: None,
-    };
-    wal.append([Records {
-        vote: Some(vote),
+/// The write that replaces a log by the first snapshot of a new cluster, in a term that is at least `term`.
+pub(crate) fn first_records(meta: SnapshotMeta, term: Term) -> Records {
+    Records {
+        vote: Some(Vote {
+            term: term.max(meta.last.term),
+            voted_for: None,
+        }),
         keep_log_from: Some(meta.last.index.next()),
         commit_hint: Some(meta.last.index),
         snapshot: Some(meta),
         drop_log: true,
         sync: true,
         ..Records::default()
-    }])?;
+    }
+}
+
+/// Writes a log that begins after the snapshot.
+fn begin_log(path: &Path, salt: u64, meta: SnapshotMeta) -> anyhow::Result<()> {
+    let unfinished = path.join("log.unfinished");
+    let (mut wal, _) = Wal::open(Dir::new(&unfinished)?, salt, SEGMENT_BYTES)?;
+    wal.append([first_records(meta, Term(0))])?;
     wal.seal()?;
     fs::rename(unfinished, path.join("log"))?;
     File::open(path)?.sync_all()?;

@@ -20,6 +20,9 @@
 //! cluster holds that replica id, the members accept the new one, and it stores the cluster's id. From then
 //! on the configuration in the log decides which members are connected.
 //!
+//! **Feature levels.** Each handshake names the newest level that the sender supports, and the level of its cluster. The
+//! member that forms a cluster picks the newest that all support. A peer that does not support the cluster's is refused.
+//!
 //! **Recognition.** Anything that can reach this port can claim to be a member. `credentials` tells members from others,
 //! if the settings give them something to prove.
 //!
@@ -50,6 +53,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use otterkeeper_core::base::id::{Index, NodeId};
+use otterkeeper_core::node::Notice;
 use otterkeeper_core::raft::configuration::{Configuration, Member as Configured};
 use otterkeeper_core::raft::message::Message as RaftMessage;
 use otterkeeper_core::wire::message::Message;
@@ -100,6 +104,8 @@ struct Shared {
     gate: RefCell<Rc<Gate>>,
     /// Whether this member was started to join a cluster that exists.
     joins: bool,
+    /// The feature level that the cluster was formed with, or that a peer has reported; 0 if it is unknown.
+    level: Cell<u32>,
     peers: RefCell<BTreeMap<NodeId, Rc<Peer>>>,
     /// The configuration that the node applied last.
     members: RefCell<Configuration>,
@@ -130,6 +136,8 @@ struct Peer {
     questions: Questions,
     /// Description of the peer as a first member. Present while it is connected with an empty data directory.
     empty: RefCell<Option<Member>>,
+    /// The newest feature level that the peer supports, from the handshake that set `empty`.
+    supports: Cell<u32>,
     /// Replica id of the peer, from its last handshake.
     replica: RefCell<Option<RandomId>>,
     /// The peer's process, from the same handshake.
@@ -179,6 +187,7 @@ impl Peers {
             room: Room::default(),
             gate: RefCell::new(Gate::open()),
             joins,
+            level: Cell::default(),
             members: RefCell::default(),
             logged: RefCell::default(),
             encoded: LastAppend::default(),
@@ -251,6 +260,7 @@ impl Peers {
 
     /// Sets the node that receives the messages.
     pub fn attach(&self, hub: NodeHandle) {
+        hub.notify(Notice::FoundingLevel(self.0.level.get()));
         spawn_local(self.clone().keep_addresses(hub.clone()));
         spawn_local(self.clone().watch_health(hub.clone()));
         *self.0.hub.borrow_mut() = Some(hub);
@@ -333,6 +343,7 @@ impl Peer {
             questions: Questions::default(),
             lanes: [Lane::new(CONTROL_QUEUE_BYTES), Lane::new(BULK_QUEUE_BYTES)],
             empty: RefCell::default(),
+            supports: Cell::default(),
             replica: RefCell::default(),
             gone: Cell::new(false),
         })
@@ -360,6 +371,7 @@ impl Peer {
 
 fn lane_of(message: &Message) -> LaneKind {
     match message {
+        _ if message.is_signal() => LaneKind::Control,
         Message::Forward { .. }
         | Message::Raft(
             RaftMessage::Append { .. }

@@ -39,11 +39,6 @@ pub(crate) const DIFFERENCES: &[Difference] = &[
                  proposed is none. The last change at or before the zxid is the same.",
     },
     Difference {
-        what: "`setWatches2` with persistent watches",
-        reason: "Otterkeeper notifies the client of the changes during the disconnection. \
-                 ZooKeeper registers the watches only, so those changes are lost.",
-    },
-    Difference {
         what: "The empty path, and watches on a path with a NUL",
         reason: "Otterkeeper refuses them as bad arguments. ZooKeeper takes the empty path \
                  for the root in reads and for another path in watches, and keeps watches \
@@ -90,15 +85,14 @@ pub(crate) const DIFFERENCES: &[Difference] = &[
 
 /// Indexes into [`DIFFERENCES`].
 const APPLIED: usize = 0;
-const CAUGHT_UP: usize = 1;
-const EMPTY_PATH: usize = 2;
-const WRITE_IN_READ: usize = 3;
-const NO_NUMBER: usize = 4;
-const NOT_ALLOWED: usize = 5;
-const HALVES: usize = 6;
-const SESSION_END: usize = 7;
-const MOVED: usize = 8;
-const THIEF: usize = 9;
+const EMPTY_PATH: usize = 1;
+const WRITE_IN_READ: usize = 2;
+const NO_NUMBER: usize = 3;
+const NOT_ALLOWED: usize = 4;
+const HALVES: usize = 5;
+const SESSION_END: usize = 6;
+const MOVED: usize = 7;
+const THIEF: usize = 8;
 
 /// Which zxid and which session of ZooKeeper stands for which of ours.
 #[derive(Default)]
@@ -151,15 +145,7 @@ impl Pairing {
             return verdict;
         }
         let mut meant = None;
-        let ours = match told_more(pair) {
-            Some(ours) => {
-                meant = Some(CAUGHT_UP);
-                ours
-            }
-            None => pair.ours.to_vec(),
-        };
-        let mut theirs = pair.zookeeper.to_vec();
-        let mut ours = ours;
+        let (mut theirs, mut ours) = (pair.zookeeper.to_vec(), pair.ours.to_vec());
         if pair.action.ends_session() && sort_events(&mut theirs) | sort_events(&mut ours) {
             meant = Some(SESSION_END);
         }
@@ -288,33 +274,6 @@ impl Pairing {
         let floor = self.zxids.is_same_floor(theirs, ours);
         floor.then_some(Verdict::Meant(APPLIED))
     }
-}
-
-/// What Otterkeeper said without the events that ZooKeeper leaves out after a setWatches2; `None` if there
-/// are no such events.
-fn told_more(pair: &Pair<'_>) -> Option<Vec<Said>> {
-    let answers_set_watches = |said: &Said| match said {
-        Said::Answer(answer) => answer.op == op::SET_WATCHES2 && !answer.is_event(),
-        Said::Closed => false,
-    };
-    if pair.ours.len() <= pair.zookeeper.len() || !pair.ours.iter().any(answers_set_watches) {
-        return None;
-    }
-    let mut theirs = pair.zookeeper.iter().peekable();
-    let told = pair.ours.iter().filter(|ours| {
-        let extra = match (ours, theirs.peek()) {
-            (Said::Answer(ours), Some(Said::Answer(theirs))) => {
-                let what = |answer: &Answer| answer.parts.get(3..).map(<[Part]>::to_vec);
-                ours.is_event() && (!theirs.is_event() || what(ours) != what(theirs))
-            }
-            _ => false,
-        };
-        if !extra {
-            theirs.next();
-        }
-        !extra
-    });
-    Some(told.cloned().collect())
 }
 
 /// Sorts the events of one transaction by path, as far as they concern different znodes. Returns whether the

@@ -82,18 +82,21 @@ impl Fixture {
         (ports, cluster)
     }
 
-    /// Resumes the recorded session at a server.
-    fn resume(&self, server: &str) -> Session {
+    /// The request that resumes the recorded session.
+    fn reconnect(&self) -> Value {
         let text = text(&format!("{}/read.txt", self.folder));
         let credentials = text.lines().next().expect("it has a first line");
         let mut connect: Value = serde_json::from_str(credentials).expect("it is JSON");
         connect["op"] = "connect".into();
-        let mut session = Session::open(server);
+        connect
+    }
+
+    /// Resumes the recorded session at a server.
+    fn resume(&self, server: &str) -> Session {
+        let (connect, mut session) = (self.reconnect(), Session::open(server));
         let answer = session.ask(&connect);
         assert_eq!(answer["ok"]["session"], connect["session"], "{answer}");
-        let auth = json!({ "op": "auth", "scheme": "digest", "data": { "text": ANN } });
-        assert_eq!(session.ask(&auth)["ok"]["type"], "authenticated");
-        session.ask(&json!({ "op": "sync", "path": "/" }));
+        log_in(&mut session);
         session
     }
 
@@ -121,6 +124,13 @@ impl Fixture {
             "only {asked} answers were compared"
         );
     }
+}
+
+/// Authenticates as the user who made the recording, and waits until the server is up to date.
+fn log_in(session: &mut Session) {
+    let auth = json!({ "op": "auth", "scheme": "digest", "data": { "text": ANN } });
+    assert_eq!(session.ask(&auth)["ok"]["type"], "authenticated");
+    session.ask(&json!({ "op": "sync", "path": "/" }));
 }
 
 /// Whether all that was said then is said now; there may be more.
@@ -232,18 +242,10 @@ fn read_by_the_library(fixture: &Fixture) {
 /// Checks that the state behind the tree of `make_data.py` came along: counters, repeated writes, the quota and the session.
 fn assert_writes_continue(fixture: &Fixture, cluster: &Cluster) {
     let mut session = fixture.resume(&cluster.member(cluster.count() - 1).http);
-    // Counters go on.
-    let job = json!({ "op": "create", "path": "/queue/job-", "mode": "persistent_sequential" });
-    assert_eq!(session.ask(&job)["ok"]["path"], "/queue/job-0000000013");
     // A change that was made is not made again.
     let change = json!({ "op": "set", "path": "/app", "data": { "text": "a newer version" }, "version": 0, "number": 2 });
     assert_eq!(session.ask(&change)["ok"]["stat"]["version"], 1);
-    // The quota counts.
-    let long =
-        json!({ "op": "create", "path": "/app/more", "data": { "text": "x".repeat(1_000_000) } });
-    assert!(session.ask(&long)["ok"].is_object());
-    let long = json!({ "op": "set", "path": "/app", "data": { "text": "x".repeat(1_000_000) } });
-    assert_eq!(session.ask(&long)["error"], "QUOTA_EXCEEDED");
+    assert_counters_and_quota_continue(&mut session);
     // The session ends, and its znodes with it.
     let root = json!({ "op": "children", "path": "/session" });
     assert_eq!(
@@ -281,6 +283,16 @@ fn members_of_0_1_1_continue() {
     assert_writes_continue(&ORDINARY_0_1_1, &cluster);
 }
 
+fn assert_counters_and_quota_continue(session: &mut Session) {
+    let job = json!({ "op": "create", "path": "/queue/job-", "mode": "persistent_sequential" });
+    assert_eq!(session.ask(&job)["ok"]["path"], "/queue/job-0000000013");
+    let long =
+        json!({ "op": "create", "path": "/app/more", "data": { "text": "x".repeat(1_000_000) } });
+    assert!(session.ask(&long)["ok"].is_object());
+    let long = json!({ "op": "set", "path": "/app", "data": { "text": "x".repeat(1_000_000) } });
+    assert_eq!(session.ask(&long)["error"], "QUOTA_EXCEEDED");
+}
+
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn members_that_0_1_1_restored_continue() {
@@ -315,11 +327,16 @@ fn a_backup_of_0_1_1_is_restored() {
     assert!(restored.status.success(), "{restored:?}");
     cluster.run(0);
     cluster.wait(0);
-    let mut session = ORDINARY_0_1_1.resume(&cluster.member(0).http);
+    let server = &cluster.member(0).http;
+    let answer = Session::open(server).ask(&ORDINARY_0_1_1.reconnect());
+    assert_eq!(answer["error"], "SESSION_EXPIRED");
+    let mut session = Session::open(server);
+    session.ask(&json!({ "op": "connect" }));
+    log_in(&mut session);
     // The new cluster has other members.
     let is_kept = |request: &Value| request["path"] != "/zookeeper/config";
     ORDINARY_0_1_1.assert_same_answers(|request| is_kept(request).then(|| session.ask(request)));
-    assert_writes_continue(&ORDINARY_0_1_1, &cluster);
+    assert_counters_and_quota_continue(&mut session);
 }
 
 #[test]

@@ -239,6 +239,7 @@ pub(crate) fn label(entry: &Entry) -> String {
         Payload::Noop => "no-op".to_owned(),
         Payload::Command(bytes) => match wire::decode_command(bytes) {
             Ok(command) => command_label(&command),
+            Err(_) if wire::decode_directive(bytes).is_some() => "raise-level".to_owned(),
             Err(_) => "?".to_owned(),
         },
         Payload::Membership(configuration) => {

@@ -53,6 +53,8 @@ pub(crate) fn kind_key(cargo: &Cargo) -> &'static str {
                 Raft::ReadIndex { .. } => "kind-read-index",
                 Raft::ReadIndexReply { .. } => "kind-read-index-reply",
             },
+            // Between simulated members, all signals renew sessions.
+            message if message.is_signal() => "kind-touch",
             Message::Forward { .. } => "kind-forward",
             Message::Digest { .. } => "kind-digest",
             Message::Touch { .. } => "kind-touch",

@@ -11,7 +11,7 @@ use otterkeeper_core::node::{CloseReason, Note, PeerState, SnapshotStage};
 use otterkeeper_core::raft::note::{
     Note as RaftNote, Role, RoleReason, TransferEnd, TransferStage, VoteRefusal,
 };
-use otterkeeper_core::sim::{ClientId, End, Event, Invariant, LossReason, SimEventKind};
+use otterkeeper_core::sim::{ClientId, End, Event, Guarantee, Invariant, LossReason, SimEventKind};
 
 pub(crate) use self::client::client_sentence;
 pub(crate) use self::finding::{finding, halt, misfit};
@@ -115,8 +115,41 @@ pub(crate) fn client_name(client: ClientId) -> String {
     }
 }
 
-/// The short name of an invariant.
-pub(crate) fn invariant(words: &Words, invariant: Invariant) -> String {
+/// The short name of a guarantee.
+pub(crate) fn guarantee(words: &Words, guarantee: Guarantee) -> String {
+    use Guarantee as G;
+    words.get(match guarantee {
+        G::Invariant(one) => return invariant(words, one),
+        G::OneHolder => "invariant-one-holder",
+        G::StalledMemberLetsGo => "invariant-stalled-member-lets-go",
+        G::SilentSessionEnds => "invariant-silent-session-ends",
+        G::MajorityCommits => "invariant-majority-commits",
+        G::WrongClockNeverLeads => "invariant-wrong-clock-never-leads",
+        G::NoSessionOutlivesHistory => "invariant-no-session-outlives-history",
+        G::NoEventTwice => "invariant-no-event-twice",
+        G::FeatureLevelSupported => "invariant-feature-level-supported",
+        _ => return guarantee.name().to_owned(),
+    })
+}
+
+/// What a guarantee promises, as a sentence.
+pub(crate) fn promise(words: &Words, guarantee: Guarantee) -> String {
+    use Guarantee as G;
+    words.get(match guarantee {
+        G::Invariant(one) => return promise_of(words, one),
+        G::OneHolder => "promise-one-holder",
+        G::StalledMemberLetsGo => "promise-stalled-member-lets-go",
+        G::SilentSessionEnds => "promise-silent-session-ends",
+        G::MajorityCommits => "promise-majority-commits",
+        G::WrongClockNeverLeads => "promise-wrong-clock-never-leads",
+        G::NoSessionOutlivesHistory => "promise-no-session-outlives-history",
+        G::NoEventTwice => "promise-no-event-twice",
+        G::FeatureLevelSupported => "promise-feature-level-supported",
+        _ => return guarantee.name().to_owned(),
+    })
+}
+
+fn invariant(words: &Words, invariant: Invariant) -> String {
     use Invariant as I;
     words.get(match invariant {
         I::ElectionSafety => "invariant-election-safety",
@@ -147,8 +180,7 @@ pub(crate) fn invariant(words: &Words, invariant: Invariant) -> String {
     })
 }
 
-/// What an invariant promises, as a sentence.
-pub(crate) fn promise(words: &Words, invariant: Invariant) -> String {
+fn promise_of(words: &Words, invariant: Invariant) -> String {
     use Invariant as I;
     words.get(match invariant {
         I::ElectionSafety => "promise-election-safety",

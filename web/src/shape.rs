@@ -33,6 +33,7 @@ pub(crate) fn of(cargo: &Cargo) -> Shape {
     match cargo {
         Cargo::Peer(message) => match &**message {
             Message::Raft(message) => of_raft(message),
+            message if message.is_signal() => shape("client small", DOT),
             Message::Forward { commands, .. } => Shape {
                 mark: commands.len().to_string(),
                 ..shape("client", SQUARE)

@@ -38,7 +38,7 @@ use otterkeeper_core::base::id::{NodeId, Term};
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::cluster_view::{ClusterView, leader};
 use otterkeeper_core::scenario::Record;
-use otterkeeper_core::sim::{ClientId, Flight, Intervention, Invariant, Sim};
+use otterkeeper_core::sim::{Breach, ClientId, Flight, Guarantee, Intervention, Sim};
 
 pub(crate) use self::action::{
     Action, Client, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui, Work,
@@ -101,7 +101,7 @@ pub(crate) enum Notice {
     /// `RunUntil` reached its limit.
     NotReached,
     /// What an invariant promises.
-    Promise(Invariant),
+    Promise(Guarantee),
     /// An export is being written: hundredths done.
     Working(u32),
 }
@@ -280,6 +280,11 @@ impl Model {
         &self.run.sim
     }
 
+    /// The broken guarantees that only the simulator can see.
+    pub(crate) fn breaches(&self) -> &[Breach] {
+        self.sim().breaches()
+    }
+
     /// The cluster at the present moment: all that components may see of it.
     pub(crate) fn cluster(&self) -> &dyn ClusterView {
         match &self.live {
@@ -437,7 +442,7 @@ impl Model {
             Ui::ToggleScissors => self.scissors = !self.scissors,
             Ui::ToggleHeartbeats => self.heartbeats_hidden = !self.heartbeats_hidden,
             Ui::ToggleDetails => self.details = !self.details,
-            Ui::Explain(invariant) => self.notice = Some(Notice::Promise(invariant)),
+            Ui::Explain(guarantee) => self.notice = Some(Notice::Promise(guarantee)),
             Ui::CloseNotice => self.notice = None,
             Ui::Note(note) => self.note = note,
             Ui::CloseHint => self.hint_closed = true,

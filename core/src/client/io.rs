@@ -98,7 +98,8 @@ pub enum Event {
         /// The server's reason; `None` if the connection broke.
         reason: Option<CloseReason>,
     },
-    /// The session may have expired: the server has answered no request that was sent within the last session timeout.
+    /// The session may have expired: the server has answered no request sent within the last two thirds of the session
+    /// timeout.
     Unsure {
         /// The session.
         session: SessionId,

@@ -25,18 +25,18 @@ impl Client {
         }
     }
 
-    /// The time at which the client leaves a silent server: after two thirds of the session timeout, so that one third is
-    /// left to find another server.
+    /// The time at which the client leaves a silent server: after half the session timeout, so that it can find another
+    /// server before it becomes unsure.
     pub(super) fn gives_up(&self) -> Time {
         let patience = match self.state {
-            State::Attached => Span(self.timeout.0 / 3 * 2),
+            State::Attached => Span(self.timeout.0 / 2),
             _ => self.config.attach_limit,
         };
         self.heard + patience
     }
 
     pub(super) fn pings(&self) -> Time {
-        self.asked + Span(self.timeout.0 / 3)
+        self.asked + Span(self.timeout.0 / 4)
     }
 
     pub(super) fn doubts(&self) -> Time {
@@ -154,9 +154,10 @@ impl Client {
         }
     }
 
-    /// Notes that a request sent at this time was answered, which proves that the session exists.
+    /// Notes that a request sent at this time was answered, which proves that the session exists. The proof is
+    /// good for the two thirds of the timeout that servers allow for (docs/design-rules.md#session-leases).
     pub(super) fn is_sure(&mut self, sent: Time, out: &mut Vec<Output>) {
-        self.sure_until = self.sure_until.max(sent + self.timeout);
+        self.sure_until = self.sure_until.max(sent + Span(self.timeout.0 / 3 * 2));
         if core::mem::take(&mut self.is_unsure) {
             let session = self.session;
             self.tell(Event::Sure { session }, out);

@@ -159,20 +159,20 @@ fn done(id: u64, outcome: Outcome) -> Event {
 }
 
 #[test]
-fn a_server_that_is_silent_for_two_thirds_of_the_timeout_is_left() {
+fn a_server_that_is_silent_for_half_the_timeout_is_left() {
     let mut bench = Bench::attached();
     let heard = bench.now;
     bench.wake();
-    assert_eq!(bench.now, heard + Span(TIMEOUT.0 / 3));
+    assert_eq!(bench.now, heard + Span(TIMEOUT.0 / 4));
     let sent = bench.sent();
     assert!(
         matches!(sent[..], [(_, Request::Ping)]),
-        "a ping at one third: {sent:?}"
+        "a ping at a quarter: {sent:?}"
     );
     bench.wake();
-    assert_eq!(bench.now, heard + Span(TIMEOUT.0 / 3 * 2));
+    assert_eq!(bench.now, heard + Span(TIMEOUT.0 / 2));
     let close = Output::Close { link: 1 };
-    assert_eq!(bench.out.first(), Some(&close), "the end at two thirds");
+    assert_eq!(bench.out.first(), Some(&close), "the end at half");
     assert_eq!(bench.events(), vec![Event::Disconnected { reason: None }]);
 }
 
@@ -189,9 +189,9 @@ fn pings_that_are_answered_keep_the_session_sure() {
 }
 
 #[test]
-fn a_session_without_a_reply_for_its_timeout_is_unsure_until_it_is_attached_again() {
+fn a_session_without_a_reply_for_two_thirds_of_its_timeout_is_unsure_until_it_is_attached_again() {
     let mut bench = Bench::attached();
-    let sure_until = bench.now + TIMEOUT;
+    let sure_until = bench.now + Span(TIMEOUT.0 / 3 * 2);
     let session = SessionId(5);
     while !bench.events().contains(&Event::Unsure { session }) {
         assert!(bench.now <= sure_until, "it was never unsure");

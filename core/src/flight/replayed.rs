@@ -8,9 +8,9 @@ use bytes::Bytes;
 
 use super::{Kind, Record, What};
 use crate::base::id::Index;
-use crate::raft::message::{Entry, Payload, SnapshotMeta};
+use crate::raft::message::{Entry, SnapshotMeta};
 use crate::service::machine::Machine;
-use crate::wire::{Rebuild, WireError, decode_command};
+use crate::wire::{Rebuild, WireError, apply_entry};
 
 /// A snapshot and the committed entries behind it.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -62,24 +62,12 @@ impl Data {
             equal: 0,
             differs: None,
         };
-        let mut changes = Vec::new();
         for entry in &self.entries {
             let index = entry.id.index;
             if index != last.next() {
                 return Err(WireError::Malformed);
             }
-            match &entry.payload {
-                Payload::Noop => {}
-                Payload::Command(bytes) => {
-                    let command = decode_command(bytes)?;
-                    machine.apply(index, entry.stamp, &command, &mut changes);
-                }
-                Payload::Membership(configuration) => {
-                    let moment = (index, entry.stamp.as_ms());
-                    machine.configured(moment, configuration, &mut changes);
-                }
-            }
-            changes.clear();
+            apply_entry(&mut machine, entry)?;
             last = index;
             replayed.applied.1 = index;
             let Some(theirs) = digests.get(&index) else {

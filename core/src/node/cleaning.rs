@@ -40,7 +40,7 @@ impl Cleaning {
         if replica.now < self.deadline(replica) {
             return;
         }
-        let now = planted::cleaning_time(replica.now, &replica.config);
+        let now = planted::cleaning_time(replica.raft.date(), &replica.config);
         let from = self.from.take();
         let (znodes, next) = replica.machine.expired_znodes(from, SLICE, now.as_ms());
         let found = !znodes.is_empty();

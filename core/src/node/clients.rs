@@ -8,6 +8,7 @@ mod confirmations;
 mod conn;
 mod held;
 mod keepalive;
+mod lease;
 mod rates;
 mod read_only;
 mod replies;
@@ -31,6 +32,7 @@ use self::read_only::serves_readers;
 use self::reply_queue::PendingReply;
 use super::access::Identities;
 use super::io::Output;
+use super::outage::Outage;
 use super::replica::Replica;
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::{Span, Time};
@@ -57,6 +59,8 @@ pub(super) struct Clients {
     held: HeldWrites,
     confirmations: Confirmations,
     keepalive: Keepalive,
+    /// The outputs of the step up to this position have been checked against the leases.
+    checked: usize,
     rates: Rates,
     /// Whether clients may only delete, because the members' disks have no room for more.
     only_deletes: bool,
@@ -90,7 +94,8 @@ impl Clients {
             commands: Commands::new(incarnation, retry),
             held: HeldWrites::default(),
             confirmations: Confirmations::default(),
-            keepalive: Keepalive::new(now),
+            keepalive: Keepalive::new(incarnation, now),
+            checked: 0,
             rates: Rates::default(),
             only_deletes: false,
             room: BytesMut::new(),
@@ -150,6 +155,9 @@ impl Clients {
                 self.connect(conn, tag, &connect, replica);
             }
             (ConnState::Attached { session, epoch }, request) if !full => {
+                if !client.lease.allows(replica.now) {
+                    self.keepalive.hurry();
+                }
                 self.keepalive.touch(session, replica);
                 if !self.limit_rate(conn, tag, &request, replica) {
                     self.attached_request(conn, (session, epoch), tag, request, replica);
@@ -236,6 +244,9 @@ impl Clients {
         match client.state {
             ConnState::Parting { .. } => return,
             ConnState::Attached { session, .. } if !full => {
+                if !client.lease.allows(replica.now) {
+                    self.keepalive.hurry();
+                }
                 self.keepalive.touch(session, replica);
             }
             ConnState::ReadOnly { .. } if !full => {}
@@ -278,6 +289,7 @@ impl Clients {
     /// Closes a connection.
     pub(super) fn close(&mut self, conn: ConnId, reason: CloseReason, replica: &mut Replica) {
         if self.conns.contains_key(&conn) {
+            self.end_lease(conn, reason, replica);
             self.gone(conn);
             replica.out.push(Output::Hangup { conn, reason });
         }
@@ -299,7 +311,7 @@ impl Clients {
             self.keepalive.is_led(replica.now);
         }
         self.commands.flush(leader, replica);
-        if let Some(leader) = leader {
+        if let Some(leader) = leader.filter(|_| !replica.has_leases()) {
             self.keepalive.report(leader, replica);
         }
     }
@@ -309,14 +321,25 @@ impl Clients {
         self.commands.restart_stream();
     }
 
-    /// Without a leader for too long, a server closes its connections, so that clients find a better one. Those that are
-    /// served reads only stay until the server can do more.
-    pub(super) fn close_if_leaderless(&mut self, replica: &mut Replica) {
-        if self.takes_no_writes(replica) {
+    /// The outage for which this node sends its clients away, if any.
+    pub(super) fn outage(&self, replica: &Replica) -> Option<Outage> {
+        let own = replica.own_outage();
+        own.or_else(|| self.keepalive.outage(replica))
+    }
+
+    /// Closes the connections during an outage, so that clients find a better server. Those that are served reads only
+    /// stay until this one can do more.
+    pub(super) fn close_during_outage(&mut self, replica: &mut Replica) {
+        let outage = self.outage(replica);
+        if outage.is_some() && replica.has_leases() {
+            self.keepalive.forget_sessions();
+        }
+        if outage.is_some() || replica.machine.is_mirror() {
+            let reason = outage.map_or(CloseReason::Leaderless, Outage::close_reason);
             if serves_readers(replica) {
-                self.keep_read_only(replica);
+                self.keep_read_only(reason, replica);
             } else {
-                self.close_all(CloseReason::Leaderless, replica);
+                self.close_all(reason, replica);
             }
         } else if replica.raft.leader().is_some() {
             self.end_read_only(replica);
@@ -327,7 +350,8 @@ impl Clients {
     pub(super) fn deadline(&self, replica: &Replica) -> Time {
         let keepalive = self.keepalive.deadline(!self.conns.is_empty(), replica);
         let commands = self.commands.deadline();
-        commands.min(self.held.deadline()).min(keepalive)
+        let due = commands.min(self.held.deadline()).min(keepalive);
+        due.min(replica.outage_due())
     }
 
     /// Sends the events of a change to the clients that watch it and may read it.

@@ -14,8 +14,7 @@ use crate::raft::message::{Entry, SnapshotMeta, Vote};
 use crate::raft::storage::Records;
 use crate::request::{CloseReason, Error, Identity, Reply, Request, Stat, WatchEvent};
 use crate::service::command::{Command, Mirror, Reconfigure};
-use crate::service::machine::FEATURES;
-use crate::service::machine::Machine;
+use crate::service::machine::{FIRST_LEVEL, Machine};
 use crate::wire::message::Message;
 
 /// The content of the disk when a node starts. The server builds it from its log and snapshot, the simulator from its
@@ -47,7 +46,7 @@ impl SnapshotImage {
     pub fn of_empty_tree(members: Configuration, max_depth: u32, last: LogId, stamp: Time) -> Self {
         let init = Command::Init {
             secret: [1; 32],
-            features: FEATURES,
+            features: FIRST_LEVEL,
             max_depth,
             members: members.clone(),
         };
@@ -296,7 +295,7 @@ pub enum Note {
         /// Whether the session expired, rather than being closed by its client.
         expired: bool,
     },
-    /// All sessions got more time, because this node or its disk stood still.
+    /// All sessions got more time, because this node stood still.
     StallForgiven {
         /// The additional time in microseconds.
         us: u64,

@@ -6,7 +6,7 @@ use alloc::string::String;
 
 use crate::base::id::{Index, LogId, NodeId, SessionId};
 use crate::base::time::{Span, Time};
-use crate::config::{Bug, Config};
+use crate::config::{Bug, Config, Flaw};
 use crate::raft::Raft;
 use crate::raft::configuration::Configuration;
 use crate::raft::message::Entry;
@@ -70,6 +70,13 @@ pub(super) fn forget_answers(machine: &mut Machine, command: &Command, config: &
 /// Whether a new leader gives every session its full timeout, so that no session expires because of an election.
 pub(super) fn renews_sessions(config: &Config) -> bool {
     !config.has(Bug::DeadlinesOutliveLeadership)
+}
+
+/// The time that sessions gain when the disk reports a write: none, because a leader hears keepalives while it waits for
+/// its disk.
+pub(super) fn forgiven_for_write(now: Time, raft: &Raft) -> Option<Span> {
+    let took = now.since(raft.writing_since()?);
+    (raft.has_flaw(Flaw::SlowDiskForgiven) && Span::from_ms(500) < took).then_some(took)
 }
 
 /// Whether the end of silent sessions goes through the log, like every change of the state.

@@ -6,10 +6,11 @@ use alloc::vec::Vec;
 use super::audit_log::AuditLog;
 use super::io::{Note, Output};
 use super::known_identities::KnownIdentities;
+use super::lag::Lag;
 use super::planted;
 use crate::base::id::{ConnId, Index, LogId, NodeId, SessionId, Term};
 use crate::base::time::Time;
-use crate::config::Config;
+use crate::config::{Config, Flaw, LEASE_LEVEL};
 use crate::raft::Raft;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Payload, SnapshotMeta};
@@ -41,6 +42,7 @@ pub(super) struct Replica {
     /// When this leader lets each session expire.
     pub(super) deadlines: Deadlines,
     pub(super) known_identities: KnownIdentities,
+    pub(super) lag: Lag,
     pub(super) halted: bool,
     /// The outputs of the step under way.
     pub(super) out: Vec<Output>,
@@ -67,6 +69,11 @@ impl Replica {
     /// Whether this node leads and may propose.
     pub(super) fn serves_as_leader(&self) -> bool {
         self.leads.is_some() && self.raft.serving()
+    }
+
+    /// Whether this node needs a lease to send anything to a session (docs/design-rules.md#session-leases).
+    pub(super) fn has_leases(&self) -> bool {
+        LEASE_LEVEL <= self.machine.features() && !self.raft.has_flaw(Flaw::ServesWithoutLease)
     }
 
     /// Whether `Config::apply_later_from` entries can be applied. The first of a term never waits, because the duties of a

@@ -125,6 +125,11 @@ impl Snapshots {
         self.pull(replica);
     }
 
+    /// Whether a leader's snapshot is being pulled or installed.
+    pub(super) const fn is_receiving(&self) -> bool {
+        self.receiving.is_some()
+    }
+
     /// When this node has the next piece of work to do.
     pub(super) fn deadline(&self, replica: &Replica) -> Time {
         if let Some(Receiving {

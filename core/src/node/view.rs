@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::access::Identities;
-use super::{ConnView, Node};
+use super::{ConnView, Node, Outage};
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SessionId, Term};
 use crate::base::time::{Span, Time};
 use crate::config::Config;
@@ -74,6 +74,17 @@ impl<'a> View<'a> {
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
         self.node.replica.raft.leader()
+    }
+
+    /// Why this member cannot serve clients; `None` if it can.
+    #[must_use]
+    pub fn outage(&self) -> Option<Outage> {
+        let replica = &self.node.replica;
+        // Existing clients are kept through an election and a short lag, but new ones should go elsewhere.
+        let leaderless = replica.raft.leader().is_none().then_some(Outage::NoLeader);
+        let starting = replica.lag.is_starting().then_some(Outage::Behind);
+        let lasting = self.node.clients.outage(replica);
+        lasting.or(leaderless).or(starting)
     }
 
     /// The voters in force, in ascending order.
@@ -277,7 +288,13 @@ impl<'a> View<'a> {
     /// Writes that the disk has not reported yet.
     #[must_use]
     pub fn writes_in_flight(&self) -> usize {
-        self.node.expiry.writes_in_flight()
+        self.node.replica.raft.writes_in_flight()
+    }
+
+    /// Replies and events that wait until the leader renews their sessions' leases.
+    #[must_use]
+    pub fn held_outputs(&self) -> usize {
+        self.node.clients.held_outputs()
     }
 
     /// The client connections, in ascending order.

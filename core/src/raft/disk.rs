@@ -131,6 +131,11 @@ impl Disk {
         self.in_flight.front().map(|write| write.since)
     }
 
+    /// The number of unreported writes.
+    pub(super) fn in_flight(&self) -> usize {
+        self.in_flight.len()
+    }
+
     /// States the current term.
     pub(super) fn term(&self) -> DurableUpTo {
         self.facts(self.term_in, Index(0))

@@ -68,6 +68,7 @@ impl Raft {
         let (audience, now) = (self.audience(), self.now);
         leadership.track_peers(&audience, self.membership.configuration(), next, now);
         self.state = State::Leader(leadership);
+        self.back_off.terms = 0;
         self.settle_transfer(self.config.id, out);
         self.note_role(RoleReason::Won, out);
         // Entries of earlier terms are committed along with this one; see `advance_commit`.
@@ -130,6 +131,7 @@ impl Raft {
                 self.follow(term, Some(from), why, out);
             }
         }
+        self.back_off.terms = 0;
         self.settle_transfer(from, out);
         self.rearm();
         true
@@ -304,9 +306,29 @@ impl Raft {
             .then_some(VoteRefusal::LogBehind { own, theirs })
     }
 
-    /// Whether this node may campaign: as a voter whose disk responds and whose log is not being replaced.
+    /// Whether this node may campaign: as a voter whose disk responds, whose log is not being replaced and whose clock
+    /// is not known to be wrong.
     pub(super) fn may_campaign(&self) -> bool {
-        self.may_vote() && self.installing.is_none() && self.now < self.stall_due()
+        self.may_vote()
+            && self.installing.is_none()
+            && self.now < self.stall_due()
+            && !self.leaves_election_to_others()
+    }
+
+    /// When a member without an election timer, such as a learner, gives up on a silent leader.
+    pub(super) fn forget_due(&self) -> Time {
+        match self.timer.due == Time::NEVER && self.leader().is_some() && self.forgets_leader() {
+            true => self.timer.armed + self.config.election_max(),
+            false => Time::NEVER,
+        }
+    }
+
+    /// Forgets a silent leader without campaigning, so that this node's clients are sent to other members.
+    pub(super) fn forget_leader(&mut self) {
+        if self.leader().is_some() && self.forgets_leader() {
+            let (leader, heard) = (None, self.now);
+            self.state = State::Follower { leader, heard };
+        }
     }
 
     /// Whether no promise to a leader keeps this node from campaigning.

@@ -14,7 +14,7 @@ use super::storage::Records;
 use super::{Ballot, Effect, Raft, State, Timer};
 use crate::base::id::{Index, LogId, NodeId, Term, WriteId};
 use crate::base::time::{Span, Time};
-use crate::config::{Bug, Config};
+use crate::config::{Bug, Config, Flaw};
 use crate::raft::configuration::Configuration;
 
 /// The vote that a node starts with: the one on its disk, because a vote counts for its whole term.
@@ -69,8 +69,24 @@ pub(super) enum Junction {
     Contradicts,
 }
 
+/// Flaws, which unlike bugs are not part of the settings.
+impl Raft {
+    pub(crate) const fn plant(&mut self, flaw: Flaw) {
+        self.flaw = Some(flaw);
+    }
+
+    pub(crate) fn has_flaw(&self, flaw: Flaw) -> bool {
+        flaw.is(self.flaw)
+    }
+}
+
 /// Elections and terms.
 impl Raft {
+    /// Whether a member that may not campaign forgets a silent leader.
+    pub(super) fn forgets_leader(&self) -> bool {
+        !self.has_flaw(Flaw::LeaderNeverForgotten)
+    }
+
     /// Whether a node asks for pre-votes before it raises its term. A node that cannot win then disturbs no
     /// leader.
     pub(super) fn asks_for_pre_votes(&self) -> bool {
@@ -366,16 +382,6 @@ impl Raft {
                 ..Records::default()
             };
             out.push(Effect::Write { id, records });
-        }
-    }
-
-    /// When the disk counts as hanging: its oldest write will have been unreported for too long.
-    pub(super) fn stall_due(&self) -> Time {
-        match self.disk.waits_since() {
-            Some(since) if !self.config.has(Bug::FrozenDiskLeads) => {
-                since + self.config.disk_stall_limit
-            }
-            _ => Time::NEVER,
         }
     }
 }

@@ -399,7 +399,7 @@ impl Raft {
             term: self.vote.term,
             index: self.log.last().index.next(),
         };
-        let stamp = self.now.max(self.log.last_stamp());
+        let stamp = self.date().max(self.log.last_stamp());
         Entry { id, stamp, payload }
     }
 

@@ -53,6 +53,9 @@ impl Raft {
             Some(id) if !self.membership.voters().contains(&id) => {
                 return Err(format!("{id} is no voting member"));
             }
+            Some(id) if self.has_wrong_clock(id) => {
+                return Err(format!("the clock of member {id} is wrong: set it first"));
+            }
             Some(id) => id,
             None => self.successor().ok_or("no other voting member follows")?,
         };
@@ -146,7 +149,8 @@ impl Raft {
         self.note(|| Note::Transfer { to, stage }, out);
     }
 
-    /// The voter with the longest log, among those that have answered within the longest election timeout.
+    /// The voter with the longest log, among those that have answered within the longest election timeout and whose
+    /// clocks are not known to be wrong.
     fn successor(&self) -> Option<NodeId> {
         let State::Leader(leadership) = &self.state else {
             return None;
@@ -154,9 +158,13 @@ impl Raft {
         let lately = self.now - self.config.election_max();
         let voters = self.membership.voters();
         let fit = leadership.peers.iter().filter(|peer| {
-            matches!(peer.stream, Stream::Replicate(_))
+            // A member that restarted with a complete log stays in the probe state until the next entry.
+            let follows = matches!(peer.stream, Stream::Replicate(_))
+                || peer.matched == self.log.last().index;
+            follows
                 && lately <= peer.answered
                 && voters.contains(&peer.id)
+                && !self.has_wrong_clock(peer.id)
         });
         fit.max_by_key(|peer| (peer.matched, core::cmp::Reverse(peer.id)))
             .map(|peer| peer.id)

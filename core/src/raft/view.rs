@@ -115,6 +115,16 @@ impl Raft {
         self.disk.durable()
     }
 
+    /// When the oldest unreported write began.
+    pub(crate) fn writing_since(&self) -> Option<Time> {
+        self.disk.waits_since()
+    }
+
+    /// The number of unreported writes.
+    pub(crate) fn writes_in_flight(&self) -> usize {
+        self.disk.in_flight()
+    }
+
     /// The last entry of the log.
     #[must_use]
     pub fn last(&self) -> LogId {

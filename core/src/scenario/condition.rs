@@ -14,7 +14,7 @@ use crate::node::View;
 use crate::raft::note::Role;
 use crate::recipe::RecipeStatus;
 use crate::request::{Read, ReadKind, Response};
-use crate::sim::{CallEnd, ClientId, Flight, Invariant, Sim};
+use crate::sim::{CallEnd, ClientId, Flight, Guarantee, Sim};
 
 /// The longest time that an `until` waits, in virtual time.
 pub const PATIENCE: Span = Span::from_ms(60_000);
@@ -136,10 +136,7 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
             _ => false,
         },
         ["broken", name] => {
-            let invariant =
-                Invariant::named(name).ok_or_else(|| format!("{name} is no invariant"))?;
-            let mut broken = sim.violations().iter();
-            broken.any(|violation| violation.invariant == invariant)
+            sim.is_broken(Guarantee::named(name).ok_or_else(|| format!("{name} is no invariant"))?)
         }
         ["joint", id] => view(sim, id)?.configuration().is_joint(),
         ["voters", id, "=", voters] => {

@@ -17,10 +17,10 @@ use crate::recipe::RecipeEvent;
 use crate::recipe::group::GroupEvent;
 use crate::recipe::queue::{ConsumerEvent, ProducerEvent};
 use crate::request::{Change, Once, Op, Read, Reply, Request, Response};
-use crate::service::command::{Command, WriteRequest};
+use crate::service::command::{Command, Directive, WriteRequest};
 use crate::sim::{Cargo, ClientEvent, ClientId, End, LossReason, SimEventKind};
 use crate::wire;
-use crate::wire::message::Message;
+use crate::wire::message::{Message, Signal};
 
 /// An event as a line. `None` for events that scripts leave out.
 #[must_use]
@@ -243,6 +243,9 @@ pub fn payload(entry: &Entry) -> String {
         Payload::Membership(configuration) => return members(configuration),
         Payload::Command(bytes) => bytes,
     };
+    if let Some(Directive::RaiseLevel { level }) = wire::decode_directive(bytes) {
+        return format!("raise-level {level}");
+    }
     match wire::decode_command(bytes) {
         Ok(Command::Init { .. }) => "init".into(),
         Ok(Command::Open { .. }) => "open".into(),
@@ -348,6 +351,13 @@ pub fn cargo(cargo: &Cargo) -> String {
                 format!("read-index-reply term {term} at {index}")
             }
             Raft::TimeoutNow { term, last } => format!("timeout-now term {term} last {last}"),
+        },
+        _ if message.is_signal() => match message.signal() {
+            Some(Signal::Renew { sessions, .. }) => format!("touch {} sessions", sessions.len()),
+            Some(Signal::Renewed { .. }) => "touch-reply".into(),
+            Some(Signal::AskLevel { .. }) => "ask-level".into(),
+            Some(Signal::Level { level, .. }) => format!("level {level}"),
+            None => "signal".into(),
         },
         Message::Forward { commands, .. } => format!("forward {} commands", commands.len()),
         Message::Digest { index, .. } => format!("digest at {index}"),

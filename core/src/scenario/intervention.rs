@@ -9,9 +9,10 @@ use core::fmt::Write as _;
 use super::client;
 use super::format::cargo;
 use super::parse::{link, list, node, number, span, spans};
+use super::settings::fields;
 use super::write;
-use crate::base::id::NodeId;
-use crate::config::Bug;
+use crate::base::id::{Index, NodeId};
+use crate::config::{Bug, MAX_COUNTER};
 use crate::sim::{ClientId, End, Flight, FlightId, Intervention, Sim, SimConfig, Workload};
 use crate::wire::{self, format::INTERVENTION};
 
@@ -26,6 +27,9 @@ const CLIENTS: u64 = 1_000;
 ///     clients 5 workload 50 writes 500 repeat on stall 800ms leases on container-check 500ms append-bytes 1 inflight 2
 ///     compact 10 keep 2 keep-bytes 500 part-bytes 100 read-only on planted commits-alone
 /// ```
+///
+/// `settings server` turns on the options of a real server, with the limits that follow from the election timeout given
+/// before it. The other limits of a node have words too, such as `pending-bytes 500`.
 ///
 /// # Errors
 /// The part of the line that cannot be read.
@@ -47,7 +51,6 @@ pub fn set_up(words: &[&str]) -> Result<(SimConfig, u64), String> {
                 (config.node.election_min, config.node.election_spread) =
                     (span(min)?, span(spread)?);
             }
-            "heartbeat" => config.node.heartbeat = span(value)?,
             "sessions" => {
                 let (min, max) = spans(value)?;
                 if min.as_ms() == 0 || max < min {
@@ -70,21 +73,17 @@ pub fn set_up(words: &[&str]) -> Result<(SimConfig, u64), String> {
             "repeat" => workload(&mut config).repeat = *value == "on",
             "writes" => workload(&mut config).write_per_mille = number(value)? as u32,
             "disk" => (config.disk.min, config.disk.max) = spans(value)?,
-            "stall" => config.node.disk_stall_limit = span(value)?,
-            "leases" => config.node.lease_reads = *value == "on",
-            "container-check" => config.node.container_check = span(value)?,
-            "append-bytes" => config.node.append_bytes = number(value)?,
-            "inflight" => config.node.inflight_messages = number(value)? as u32,
-            "compact" => config.node.compact_entries = number(value)?,
-            "keep" => config.node.keep_entries = number(value)?,
-            "keep-bytes" => config.node.keep_bytes = number(value)?,
-            "read-only" => config.node.read_only_mode = *value == "on",
+            "restored" => config.begins_after = Index(number(value)?.min(MAX_COUNTER / 2)),
+            "settings" if *value == "server" => config.node = config.node.for_server(),
             "planted" => {
                 let bug = Bug::named(value).ok_or_else(|| format!("{value} is no bug"))?;
                 config.planted = Some(bug);
             }
-            "part-bytes" => config.node.snapshot_part_bytes = number(value)?,
-            other => return Err(format!("{other} is no setting")),
+            other => {
+                let field = fields(&mut config.node).find(|(name, _)| *name == other);
+                let (_, field) = field.ok_or_else(|| format!("{other} is no setting"))?;
+                field.set(value)?;
+            }
         }
     }
     Ok((config, seed))

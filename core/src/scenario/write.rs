@@ -6,6 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
+use super::settings::fields;
 use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::recipe::RecipeCommand;
@@ -36,17 +37,10 @@ pub fn settings(config: &SimConfig, seed: u64) -> String {
             let _ = write!(text, " {name} {}", range(min, max));
         }
     }
-    for ((name, value), (_, usual)) in spans(config).into_iter().zip(spans(&usual)) {
-        if value != usual {
-            let _ = write!(text, " {name} {}us", value.0);
-        }
-    }
-    for (name, on) in [
-        ("leases", config.node.lease_reads),
-        ("read-only", config.node.read_only_mode),
-    ] {
-        if on {
-            let _ = write!(text, " {name} on");
+    let (mut own, mut usual) = (config.node.clone(), usual.node);
+    for ((name, value), (_, usual)) in fields(&mut own).zip(fields(&mut usual)) {
+        if value.text() != usual.text() {
+            let _ = write!(text, " {name} {}", value.text());
         }
     }
     if let Some(bug) = config.planted {
@@ -55,19 +49,14 @@ pub fn settings(config: &SimConfig, seed: u64) -> String {
     text
 }
 
-fn numbers(config: &SimConfig) -> [(&'static str, u64); 10] {
-    let (link, node) = (&config.link, &config.node);
+fn numbers(config: &SimConfig) -> [(&'static str, u64); 5] {
+    let link = &config.link;
     [
         ("voters", config.voters.unwrap_or(config.nodes).into()),
         ("loss", link.loss_per_mille.into()),
         ("duplicate", link.duplicate_per_mille.into()),
         ("reorder", link.reorder_per_mille.into()),
-        ("inflight", node.inflight_messages.into()),
-        ("append-bytes", node.append_bytes),
-        ("compact", node.compact_entries),
-        ("keep", node.keep_entries),
-        ("keep-bytes", node.keep_bytes),
-        ("part-bytes", node.snapshot_part_bytes),
+        ("restored", config.begins_after.0),
     ]
 }
 
@@ -77,14 +66,6 @@ const fn ranges(config: &SimConfig) -> [(&'static str, (Span, Span)); 3] {
         ("sessions", (node.session_min, node.session_max)),
         ("delay", (config.link.delay_min, config.link.delay_max)),
         ("disk", (config.disk.min, config.disk.max)),
-    ]
-}
-
-const fn spans(config: &SimConfig) -> [(&'static str, Span); 3] {
-    [
-        ("heartbeat", config.node.heartbeat),
-        ("container-check", config.node.container_check),
-        ("stall", config.node.disk_stall_limit),
     ]
 }
 

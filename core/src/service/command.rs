@@ -118,6 +118,17 @@ pub enum Command {
     },
 }
 
+/// The successor of [`Command`], which takes no new variants. Versions before 0.1.2 halt at such an entry.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Directive {
+    /// Raises the cluster's feature level. The leader proposes it once every member has reported that it supports it.
+    RaiseLevel {
+        /// The new level.
+        level: u32,
+    },
+}
+
 /// Changes of a mirrored ZooKeeper. A mirror that starts again sends all differences, so the changes hold whole znodes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Mirror {

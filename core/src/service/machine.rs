@@ -18,7 +18,9 @@ use crate::request::{
     self, Acl, Error, Identity, List, Listed, Once, Password, Read, ReadKind, Response,
 };
 use crate::service::acl;
-use crate::service::command::{Applied, Asker, Change, Command, IdleSession, Origin, WriteRequest};
+use crate::service::command::{
+    Applied, Asker, Change, Command, Directive, IdleSession, Origin, WriteRequest,
+};
 use crate::service::path;
 use crate::service::session::{Recall, Session, Sessions};
 pub use crate::service::stored::{StoredStat, StoredZnode};
@@ -36,8 +38,8 @@ pub use cleaning::Cursor;
 pub use members::{Members, Pending};
 use transaction::Transaction;
 
-/// The feature level of a new cluster. The first leader writes it into the log.
-pub(crate) const FEATURES: u32 = 1;
+/// The feature level that every version supports.
+pub(crate) const FIRST_LEVEL: u32 = 1;
 /// Estimated bytes of a listed child beside its name and data.
 const LISTED: u64 = 80;
 
@@ -217,6 +219,21 @@ impl Machine {
             }
             Command::Expire { sessions, .. } => self.expire(moment, sessions, changes),
             Command::Mirror { origin, request } => self.mirror(*origin, request, changes),
+        }
+    }
+
+    /// Applies the directive of a log entry.
+    pub fn direct(&mut self, directive: Directive) {
+        let Directive::RaiseLevel { level } = directive;
+        if let Some(constants) = &mut self.constants {
+            constants.features = constants.features.max(level);
+        }
+    }
+
+    /// Replaces the key of the session passwords, so that no existing session can be attached again.
+    pub(crate) fn replace_secret(&mut self, secret: [u8; 32]) {
+        if let Some(constants) = &mut self.constants {
+            constants.secret = secret;
         }
     }
 
@@ -611,7 +628,7 @@ impl Machine {
     }
 
     /// Compares in constant time.
-    fn is_password(&self, session: SessionId, password: &Password) -> bool {
+    pub(crate) fn is_password(&self, session: SessionId, password: &Password) -> bool {
         self.keyed(session)
             .is_some_and(|hash| hash.verify_truncated_left(password).is_ok())
     }

@@ -199,6 +199,19 @@ impl Sessions {
         recall.unwrap_or(Recall::Forgotten)
     }
 
+    /// The result of a numbered change that the session has made before; `None` for a new one.
+    pub(crate) fn earlier_result(
+        &self,
+        id: SessionId,
+        number: u64,
+    ) -> Option<Result<Response, Error>> {
+        match self.live.get(key(id))?.answers.as_ref()?.look_up(number) {
+            Recall::New => None,
+            Recall::Answered(result) => Some(result),
+            Recall::Forgotten => Some(Err(Error::OutcomeUnknown)),
+        }
+    }
+
     /// Keeps the reply to the numbered change that has just run.
     pub(crate) fn keep(&mut self, id: SessionId, result: &Result<Response, Error>) {
         let _ = self.change_live(id, |live| {

@@ -29,6 +29,7 @@ impl Sim {
 
     pub(super) fn carry_out(&mut self, intervention: &Intervention) {
         let now = self.now;
+        self.monitor.calm_since = now;
         self.note(|| SimEventKind::Intervened(intervention.clone()));
         match *intervention {
             Intervention::Kill(id) => {
@@ -64,7 +65,10 @@ impl Sim {
             Intervention::ClockJump { node, by } => {
                 if let Some(member) = self.member_mut(node) {
                     member.change_clock(|clock| clock.jump(by));
+                    member.observed.slow_at = Some(now);
                     self.clocks.jumped(by);
+                    self.monitor.jumped_at = now;
+                    self.compare_clocks();
                 }
             }
             Intervention::Loss { link, per_mille } => {

@@ -120,6 +120,8 @@ pub(super) struct Client {
     recipes: recipe::RecipeSet,
     /// What has arrived since the process was paused. `None` while the process runs.
     paused: Option<VecDeque<Cargo>>,
+    /// Whether the process was paused since it opened its connection.
+    was_frozen: bool,
     /// What the process does as soon as it resumes.
     intends: Vec<Intent>,
 }
@@ -169,6 +171,7 @@ impl Client {
             worker,
             recipes: recipe::RecipeSet::default(),
             paused: None,
+            was_frozen: false,
             intends: Vec::new(),
         }
     }
@@ -198,6 +201,19 @@ impl Client {
             read_only: self.core.is_read_only(),
             repeat: self.config.repeat,
         }
+    }
+
+    /// This client and its timeout, if it has been running and believes that it is connected in this session.
+    pub(super) fn belief(&self, session: SessionId) -> Option<(ClientId, Span)> {
+        // Recipes hold on to their locks without a connection, until the client is unsure.
+        let trusts = self.core.is_attached() || !(self.core.is_unsure() || self.is_gone());
+        let believes = !self.was_frozen && trusts && self.core.session() == session;
+        believes.then(|| (self.id, self.core.timeout()))
+    }
+
+    /// The cluster was replaced, so the session may be reported as expired at once.
+    pub(super) fn expect_expiry(&mut self) {
+        self.contact = None;
     }
 
     /// The fencing tokens of the client's recipes, as far as the client knows.
@@ -421,7 +437,7 @@ impl Client {
         *context.conns += 1;
         let conn = ConnId(*context.conns);
         let node = self.node(server);
-        self.conn = Some((conn, link, node));
+        (self.conn, self.was_frozen) = (Some((conn, link, node)), false);
         let (from, to) = (End::Client(self.id), End::Node(node));
         context
             .net

@@ -12,14 +12,15 @@ use litemap::LiteMap;
 use super::clock::Clock;
 use super::disk::Disk;
 use super::hash::mix;
+use super::monitor::Observed;
 use super::{
     Cargo, ClientId, DiskProfile, DiskView, End, Finding, Flight, Invariant, LossReason, Sim,
     SimEventKind,
 };
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, Term};
-use crate::base::time::Time;
-use crate::config::Config;
-use crate::node::{Input, Node, Output, ReadNow, SnapshotImage, View};
+use crate::base::time::{Span, Time};
+use crate::config::{Config, FEATURE_LEVEL};
+use crate::node::{Input, Node, Note, Notice, Output, ReadNow, SnapshotImage, View};
 use crate::raft::configuration::{self, Configuration, MemberRole};
 use crate::raft::halt::Halt;
 use crate::trace::{DIGEST_EVERY, Step, with_bug};
@@ -35,10 +36,15 @@ pub(super) struct Member {
     waiting: Vec<Input>,
     /// Connections whose reads were answered beside `step` since the last step.
     touched: Vec<ConnId>,
+    /// Notices that go first into the next step.
+    notices: Vec<Input>,
     conns: LiteMap<ConnId, ClientId>,
     calls: u64,
     /// The replica id of the disk. A wiped member gets another one.
-    replica: ReplicaId,
+    pub(super) replica: ReplicaId,
+    /// The newest feature level that the member's version supports.
+    pub(super) level: u32,
+    pub(super) observed: Observed,
     /// Whether the disk was put back from an older copy, so that votes and acknowledgements are lost.
     forgetful: bool,
     pub(super) disk: Disk,
@@ -48,6 +54,9 @@ impl Member {
     pub(super) fn new(now: Time, profile: DiskProfile, replica: ReplicaId) -> Self {
         Self {
             replica,
+            level: FEATURE_LEVEL,
+            observed: Observed::new(now),
+            notices: Vec::new(),
             forgetful: false,
             clock: Clock::new(now),
             node: None,
@@ -63,6 +72,11 @@ impl Member {
 
     pub(super) fn view(&self) -> Option<View<'_>> {
         self.node.as_ref().map(Node::view)
+    }
+
+    /// Tells the node something in its next step.
+    pub(super) fn tell(&mut self, notice: Notice) {
+        self.notices.push(notice.into());
     }
 
     pub(super) const fn is_up(&self) -> bool {
@@ -152,10 +166,8 @@ impl Sim {
             members: self.first_members(id),
             ..self.config.node.clone()
         };
-        let mut entropy = [0; 32];
-        for word in entropy.chunks_exact_mut(8) {
-            word.copy_from_slice(&self.boot_rng.next_u64().to_le_bytes());
-        }
+        let (entropy, notices) = (self.draw_entropy(), self.first_notices());
+        let observed = Observed::new(self.now);
         let Some(member) = self.member_mut(id) else {
             return;
         };
@@ -175,6 +187,8 @@ impl Sim {
                 member.due = member.clock.when(node.deadline());
                 member.node = Some(node);
                 member.calls = 0;
+                member.observed = observed;
+                member.notices = notices.into_iter().map(Input::from).collect();
                 if self.config.record {
                     self.trace.push(step);
                 }
@@ -185,6 +199,14 @@ impl Sim {
             }
             Err(why) => self.halted(id, Halt::Disk(why.0)),
         }
+    }
+
+    pub(super) fn draw_entropy(&mut self) -> [u8; 32] {
+        let mut entropy = [0; 32];
+        for word in entropy.chunks_exact_mut(8) {
+            word.copy_from_slice(&self.boot_rng.next_u64().to_le_bytes());
+        }
+        entropy
     }
 
     /// The configuration that a member boots with: empty for a member or a replica that is added later.
@@ -257,6 +279,12 @@ impl Sim {
 
     /// Ends a member's process, and boots it on an empty disk as another replica.
     pub(super) fn wipe(&mut self, id: NodeId) {
+        self.replace_disk(id);
+        self.boot(id);
+    }
+
+    /// Ends a member's process, and gives it the empty disk of another replica.
+    pub(super) fn replace_disk(&mut self, id: NodeId) {
         let now = self.now;
         self.kill(id, 0);
         // Connections end with the replica, so that its messages are not taken for those of the new one.
@@ -274,7 +302,6 @@ impl Sim {
         *member = Member::new(now, profile, replica);
         member.clock = clock;
         self.checker.forgot(id, replica);
-        self.boot(id);
     }
 
     /// Ends a member's process, and boots the same replica on an older copy of its disk.
@@ -363,10 +390,12 @@ impl Sim {
     /// Lets a paused process go on. All inputs that waited go into one step, so that the node hears of its
     /// successor before its timers fire.
     pub(super) fn resume(&mut self, id: NodeId) {
+        let now = self.now;
         let Some(member) = self.member_mut(id) else {
             return;
         };
         if core::mem::replace(&mut member.paused, false) {
+            (member.observed.heard_at, member.observed.slow_at) = (now, Some(now));
             let inputs = core::mem::take(&mut member.waiting);
             self.call(id, inputs);
         }
@@ -378,6 +407,10 @@ impl Sim {
         let Some(member) = self.members.get_mut(place) else {
             return;
         };
+        let took = member.disk.oldest().map_or(Span(0), |it| now.since(it));
+        if self.config.node.disk_stall_limit < took.times(3) {
+            member.observed.slow_at = Some(now);
+        }
         match member.disk.complete(now, &mut self.disk_rng) {
             Ok((written, saved)) => {
                 if let Some(write) = written {
@@ -398,21 +431,27 @@ impl Sim {
     }
 
     pub(super) fn arrive_at_node(&mut self, id: NodeId, flight: Flight) {
+        if matches!(&flight.cargo, Cargo::Peer(message) if self.is_too_new(id, message)) {
+            return;
+        }
+        let now = self.now;
+        let is_zookeepers = matches!(flight.from, End::Client(it) if self.contender(it).is_some());
         let Some(member) = self.member_mut(id) else {
             return;
         };
         let input = match (flight.from, flight.cargo) {
             (End::Node(from), Cargo::Peer(message)) => {
+                member.observed.heard_at = now;
                 let message = Arc::try_unwrap(message).unwrap_or_else(|shared| (*shared).clone());
                 Input::Peer { from, message }
             }
             (End::Node(peer), Cargo::PeerLost) => Input::PeerLost { peer },
             (End::Client(client), Cargo::Open { conn }) => {
                 member.conns.insert(conn, client);
-                Input::ClientOpened {
-                    conn,
-                    address: format!("client {}", client.0),
-                }
+                let address = format!("client {}", client.0);
+                let mut inputs = Vec::from([Input::ClientOpened { conn, address }]);
+                inputs.extend(is_zookeepers.then(|| Notice::ZooKeeperClient(conn).into()));
+                return self.input(id, inputs);
             }
             (End::Client(client), Cargo::Request { conn, tag, request }) => {
                 if !member.conns.contains_key(&conn) {
@@ -420,7 +459,7 @@ impl Sim {
                 }
                 if !member.paused
                     && let Some(node) = &member.node
-                    && let ReadNow::Now(reply) = node.read(conn, &request)
+                    && let ReadNow::Now(reply) = node.read_at(member.clock.at(now), conn, &request)
                 {
                     if let Err(place) = member.touched.binary_search(&conn) {
                         member.touched.insert(place, conn);
@@ -475,6 +514,10 @@ impl Sim {
             return;
         };
         let Some(node) = &mut member.node else { return };
+        if inputs.iter().any(|it| matches!(it, Input::Written(_))) {
+            member.observed.outrun_at = None;
+        }
+        inputs.splice(..0, member.notices.drain(..));
         if !member.touched.is_empty() {
             let conns = core::mem::take(&mut member.touched);
             inputs.push(Input::Touched { conns });
@@ -503,16 +546,15 @@ impl Sim {
                     .write(now, *id, core::mem::take(records), &mut self.disk_rng);
             }
         }
+        let since = member.disk.oldest().unwrap_or(now);
+        let stall = member.observed.stall_limit(since, node.view(), now);
         if self.config.checks
             && let Some(view) = self.members[place].view()
         {
             let disks: Vec<&Disk> = self.members.iter().map(|member| &member.disk).collect();
-            let mut stall = self.config.node.disk_stall_limit;
-            if view.transfer().is_some() {
-                stall = stall + self.config.node.election_max();
-            }
             let stall = self.clocks.at_most(stall);
             self.checker.stepped(now, id, view, &disks, stall);
+            self.judge_level(id);
         }
         for output in out.drain(..) {
             self.carry_out_output(id, output);
@@ -585,7 +627,16 @@ impl Sim {
                         .stream(now, End::Node(id), End::Client(client), conn, cargo);
                 }
             }
-            Output::Note(note) => self.note(|| SimEventKind::Note { node: id, note }),
+            Output::Note(note) => {
+                if let Note::SessionClosed {
+                    session,
+                    expired: true,
+                } = note
+                {
+                    self.judge_expiry(id, session);
+                }
+                self.note(|| SimEventKind::Note { node: id, note });
+            }
             Output::Halt(why) => {
                 self.halted(id, why);
                 let keep = self.members[place].disk.unsynced();

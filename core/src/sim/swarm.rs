@@ -1,8 +1,9 @@
 //! Runs one seed from beginning to end. The seed draws a cluster and its faults (`plan`), and the safety
-//! phase runs them under load. Then everything is healed, and the cluster must work again (`heal`). `reached`
-//! counts the situations that came up on the way.
+//! phase runs them under load. Then everything is healed, and the cluster must work again (`heal`). Half of
+//! the seeds end with a fault that is never repaired (`ordeal`). `reached` counts the situations that came up.
 
 mod heal;
+mod ordeal;
 mod plan;
 mod reached;
 
@@ -16,11 +17,15 @@ pub use self::plan::{Profile, plan};
 pub use self::reached::Reached;
 
 use self::heal::heal;
+use self::ordeal::Ordeal;
 use self::reached::count;
 use super::hash::mix;
-use super::{ClientId, Event, Intervention, Invariant, Sim};
+use super::operator::OLD_LEVEL;
+use super::{ClientId, Event, Intervention, Sim};
+use crate::base::id::Index;
+use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::config::Bug;
+use crate::config::{Bug, Flaw};
 use crate::trace::Trace;
 
 /// The fewest events of a safety phase.
@@ -71,7 +76,7 @@ impl Default for Options {
 /// How a run failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Failure {
-    /// The name of the broken invariant, or [`LIVENESS`].
+    /// The name of the broken guarantee, or [`LIVENESS`].
     pub name: &'static str,
     /// The number of the event that broke it.
     pub event: u64,
@@ -126,25 +131,50 @@ struct Gathered {
 /// Runs a seed.
 #[must_use]
 pub fn run_seed(seed: u64, options: &Options) -> Outcome {
-    let (config, plan) = plan(seed, options);
+    run(seed, options, None)
+}
+
+/// Runs a seed with a flaw in every member. The flaw has no effect without the feature `planted`.
+#[must_use]
+pub fn run_seed_with(flaw: Flaw, seed: u64, options: &Options) -> Outcome {
+    run(seed, options, Some(flaw))
+}
+
+fn run(seed: u64, options: &Options, flaw: Option<Flaw>) -> Outcome {
+    let (config, mut plan) = plan(seed, options);
     let mut sim = Sim::new(config, seed);
+    if let Some(flaw) = flaw {
+        sim.plant(flaw);
+    }
+    let mut rng = Rng::stream(seed, 16);
+    let upgrades = sim.config().begins_after != Index(0) && rng.chance(500);
+    if upgrades && mix_versions(&mut sim, &mut rng) {
+        plan += ", mixed versions";
+    }
     let mut gathered = Gathered {
         keep: options.last,
         ..Gathered::default()
     };
     let start = sim.now();
     let done = |sim: &Sim| options.events <= sim.events() && options.time <= sim.now().since(start);
-    while !done(&sim) && sim.violations().is_empty() && sim.events() < MOST_EVENTS {
+    while !done(&sim) && !sim.has_failed() && sim.events() < MOST_EVENTS {
         let until = sim.now() + Span::from_ms(1_000);
         sim.run_until(until, SLICE);
         count(&mut sim, &mut gathered);
+        if upgrades && rng.chance(100) {
+            sim.raise_level();
+        }
     }
     let until = sim.now();
     let faults = core::mem::take(&mut gathered.faults);
-    let failure = first_violation(&sim)
+    let mut failure = first_violation(&sim)
         .or_else(|| stuck(&sim))
         .or_else(|| heal(&mut sim, &mut gathered));
     gathered.reached.close(&sim);
+    let forgotten = sim.forgotten();
+    if failure.is_none() && options.profile != Profile::Calm && rng.chance(500) {
+        failure = Ordeal::run(&mut sim, &mut gathered, rng, &mut plan);
+    }
     Outcome {
         seed,
         plan,
@@ -160,9 +190,23 @@ pub fn run_seed(seed: u64, options: &Options) -> Outcome {
         reached: gathered.reached,
         deeds: faults,
         until,
-        forgotten: sim.forgotten(),
+        forgotten,
         trace: options.record.then(|| sim.trace()),
     }
+}
+
+/// Gives some members the version before the newest feature level, unless the members change in this run: an old member
+/// that is added later is refused at the handshake. Returns whether any member is old.
+fn mix_versions(sim: &mut Sim, rng: &mut Rng) -> bool {
+    let is_fixed = sim.config().voters.is_none() && rng.chance(700);
+    let old: Vec<_> = sim
+        .nodes()
+        .filter(|_| is_fixed && rng.chance(500))
+        .collect();
+    for id in &old {
+        sim.install_version(*id, OLD_LEVEL);
+    }
+    !old.is_empty()
 }
 
 /// A hash over every hundredth digest of a seed's cluster, up to this number of events. It is the same
@@ -194,13 +238,21 @@ fn stuck(sim: &Sim) -> Option<Failure> {
     })
 }
 
-/// The first violation of an invariant, as a failure.
+/// The first violation of a guarantee, as a failure.
 pub(crate) fn first_violation(sim: &Sim) -> Option<Failure> {
-    let violation = sim.violations().first()?;
-    Some(Failure {
-        name: Invariant::name(violation.invariant),
-        event: violation.event,
-        after: violation.time.since(sim.config().start),
-        text: violation.seen.to_string(),
-    })
+    let failure = |name, event, time: Time, text| Failure {
+        name,
+        event,
+        after: time.since(sim.config().start),
+        text,
+    };
+    let violation = sim.violations().first();
+    let violation =
+        violation.map(|it| failure(it.invariant.name(), it.event, it.time, it.seen.to_string()));
+    let breach = sim.breaches().first();
+    let breach = breach.map(|it| failure(it.guarantee.name(), it.event, it.time, it.text.clone()));
+    violation
+        .into_iter()
+        .chain(breach)
+        .min_by_key(|it| it.event)
 }

@@ -27,6 +27,12 @@ pub const COMMAND: Format = Format {
     version: 1,
 };
 
+/// Directives: the payloads of log entries from feature level 3 on, beside commands.
+pub const DIRECTIVE: Format = Format {
+    version: 2,
+    ..COMMAND
+};
+
 /// What the log holds beside commands: entries, votes, configurations and descriptions of snapshots.
 pub const LOG: Format = Format {
     name: "log record",
@@ -58,9 +64,10 @@ pub const FLIGHT: Format = Format {
 };
 
 /// Recorded runs. Version 2 adds ready replies and identified servers to the inputs of a node, and a setting of elections.
+/// Version 3 says which nodes were lean.
 pub const TRACE: Format = Format {
     name: "trace",
-    version: 2,
+    version: 3,
 };
 
 impl Format {

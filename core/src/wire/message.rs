@@ -4,6 +4,7 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, SessionId};
@@ -39,4 +40,91 @@ pub enum Message {
         /// The digest of the state at that index.
         digest: u64,
     },
+}
+
+/// The successor of [`Message`], which takes no new variants.
+///
+/// A signal travels inside a `Message::Forward` that continues no stream. Versions before 0.1.2 ignore such a message,
+/// and drivers that know only `Message` deliver it like any other.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Signal {
+    /// Asks a member which feature level it supports.
+    AskLevel {
+        /// A number that the answer repeats.
+        number: u64,
+    },
+    /// The answer to `AskLevel`.
+    Level {
+        /// The number of the question.
+        number: u64,
+        /// The newest level that the sender supports.
+        level: u32,
+    },
+    /// Reports sessions as alive and asks the leader to confirm that. Replaces `Message::Touch` from feature level 3 on.
+    Renew {
+        /// A number that the answer repeats.
+        number: u64,
+        /// The sessions, in ascending order.
+        sessions: Vec<SessionId>,
+    },
+    /// The answer to `Renew`, sent once a quorum has confirmed the leader.
+    Renewed {
+        /// The number of the request.
+        number: u64,
+        /// The sessions that were not renewed, in ascending order.
+        refused: Vec<SessionId>,
+        /// The leader's commit index.
+        commit: Index,
+    },
+}
+
+/// The position in a stream that marks a `Message::Forward` as an envelope.
+const ENVELOPE: u64 = u64::MAX;
+/// The first byte in an envelope.
+const ENVELOPE_VERSION: u8 = 2;
+
+impl Message {
+    /// An envelope with this value in it.
+    pub(crate) fn sealing<T: Serialize>(value: &T) -> Self {
+        // Encoding fails only for sequences of unknown length.
+        let bytes = postcard::to_extend(value, Vec::from([ENVELOPE_VERSION])).unwrap_or_default();
+        Self::Forward {
+            stream: 0,
+            at: ENVELOPE,
+            commands: Vec::from([bytes.into()]),
+        }
+    }
+
+    /// The value in this message, if it is an envelope with a value of this type.
+    pub(crate) fn unsealed<T: DeserializeOwned>(&self) -> Option<T> {
+        let Self::Forward {
+            at: ENVELOPE,
+            commands,
+            ..
+        } = self
+        else {
+            return None;
+        };
+        let body = commands.first()?.strip_prefix(&[ENVELOPE_VERSION])?;
+        postcard::from_bytes(body).ok()
+    }
+
+    /// Whether this message carries a [`Signal`], possibly of a later version.
+    #[must_use]
+    pub const fn is_signal(&self) -> bool {
+        matches!(self, Self::Forward { at: ENVELOPE, .. })
+    }
+
+    /// The signal in this message, if this version knows it.
+    #[must_use]
+    pub fn signal(&self) -> Option<Signal> {
+        self.unsealed()
+    }
+}
+
+impl From<Signal> for Message {
+    fn from(signal: Signal) -> Self {
+        Self::sealing(&signal)
+    }
 }

@@ -7,9 +7,11 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::{WireError, bulk, decoded, encode, encoded, format};
+use crate::config::FEATURE_LEVEL;
 use crate::raft::configuration::Configuration;
-use crate::raft::message::{Entry, SnapshotMeta, Vote};
-use crate::service::command::Command;
+use crate::raft::message::{Entry, Payload, SnapshotMeta, Vote};
+use crate::service::command::{Command, Directive};
+use crate::service::machine::Machine;
 use crate::wire::message::Message;
 
 /// A message to another member, as bytes.
@@ -38,6 +40,36 @@ pub fn encode_command(command: &Command) -> Bytes {
 /// If the bytes hold no command.
 pub fn decode_command(bytes: &[u8]) -> Result<Command, WireError> {
     decoded(format::COMMAND, bytes)
+}
+
+/// A directive, as the payload of a log entry.
+#[must_use]
+pub fn encode_directive(directive: Directive) -> Bytes {
+    encoded(format::DIRECTIVE, &directive)
+}
+
+/// The directive in the payload of a log entry. `None` for a command, and for a directive of a later version.
+#[must_use]
+pub fn decode_directive(bytes: &[u8]) -> Option<Directive> {
+    let directive = decoded(format::DIRECTIVE, bytes).ok()?;
+    let Directive::RaiseLevel { level } = directive;
+    (level <= FEATURE_LEVEL).then_some(directive)
+}
+
+/// Applies a log entry to a state that has no clients or watches.
+pub(crate) fn apply_entry(machine: &mut Machine, entry: &Entry) -> Result<(), WireError> {
+    let (index, changes) = (entry.id.index, &mut Vec::new());
+    match &entry.payload {
+        Payload::Noop => {}
+        Payload::Command(bytes) => match decode_directive(bytes) {
+            Some(directive) => machine.direct(directive),
+            None => drop(machine.apply(index, entry.stamp, &decode_command(bytes)?, changes)),
+        },
+        Payload::Membership(members) => {
+            machine.configured((index, entry.stamp.as_ms()), members, changes);
+        }
+    }
+    Ok(())
 }
 
 /// Appends a log entry.

@@ -1,6 +1,7 @@
 //! Bytes of a trace file. A file may come from anywhere, so every input gives a trace or an error.
 //!
 //! Version 2 has more inputs than version 1, and behind the steps a list with the later settings of each boot.
+//! Version 3 adds a list that says which boots were lean.
 
 use alloc::vec::Vec;
 
@@ -23,13 +24,22 @@ const EARLIER: Format = Format {
     ..format::TRACE
 };
 
+/// Traces without lean nodes.
+const SECOND: Format = Format {
+    version: 2,
+    ..format::TRACE
+};
+
 /// A trace as a file, in the oldest version that can hold it.
 #[must_use]
 pub fn encode_trace(trace: &Trace) -> Vec<u8> {
     let mut out = Vec::new();
-    if trace.steps.iter().any(needs_version_2) {
-        let later: Vec<Later> = boots(trace).map(Later::of).collect();
-        encode(format::TRACE, &(V1(trace), later), &mut out);
+    let later: Vec<Later> = boots(trace).map(Later::of).collect();
+    let lean: Vec<bool> = boots(trace).map(|config| config.lean).collect();
+    if lean.contains(&true) {
+        encode(format::TRACE, &(V1(trace), later, lean), &mut out);
+    } else if trace.steps.iter().any(needs_version_2) {
+        encode(SECOND, &(V1(trace), later), &mut out);
     } else {
         encode(EARLIER, &V1(trace), &mut out);
     }
@@ -91,14 +101,23 @@ pub fn decode_trace(bytes: &[u8]) -> Result<Trace, WireError> {
     if bytes.first() == Some(&EARLIER.version) {
         return decoded(EARLIER, bytes).map(|V1(trace)| trace);
     }
-    let (V1(mut trace), later): (V1<Trace>, Vec<Later>) = decoded(format::TRACE, bytes)?;
-    if boots(&trace).count() != later.len() {
+    let (V1(mut trace), later, lean): (V1<Trace>, Vec<Later>, Vec<bool>) =
+        if bytes.first() == Some(&SECOND.version) {
+            let (trace, later): (_, Vec<Later>) = decoded(SECOND, bytes)?;
+            let lean = later.iter().map(|_| false).collect();
+            (trace, later, lean)
+        } else {
+            decoded(format::TRACE, bytes)?
+        };
+    if boots(&trace).count() != later.len() || later.len() != lean.len() {
         return Err(WireError::Malformed);
     }
-    let mut later = later.into_iter();
+    let mut settings = later.into_iter().zip(lean);
     for step in &mut trace.steps {
         if let Step::Boot { config, .. } = step {
-            later.next().unwrap_or_default().set(config);
+            let (later, lean) = settings.next().unwrap_or_default();
+            later.set(config);
+            config.lean = lean;
         }
     }
     Ok(trace)
@@ -144,7 +163,7 @@ mod tests {
             assert_eq!(bytes[0], version);
             assert_eq!(decode_trace(&bytes), Ok(trace));
         }
-        assert_eq!(decode_trace(&[3]), Err(WireError::Version(3)));
+        assert_eq!(decode_trace(&[4]), Err(WireError::Version(4)));
 
         let mut config = Config::new(NodeId(1), vec![NodeId(1)]);
         config.gives_way = true;
@@ -164,9 +183,14 @@ mod tests {
             entropy: [7; 32],
             now: Time(1),
         };
-        let trace = Trace { steps: vec![boot] };
-        let bytes = encode_trace(&trace);
-        assert_eq!(bytes[0], 2);
-        assert_eq!(decode_trace(&bytes), Ok(trace));
+        let mut trace = Trace { steps: vec![boot] };
+        for (lean, version) in [(false, 2), (true, 3)] {
+            if let Step::Boot { config, .. } = &mut trace.steps[0] {
+                config.lean = lean;
+            }
+            let bytes = encode_trace(&trace);
+            assert_eq!(bytes[0], version);
+            assert_eq!(decode_trace(&bytes).as_ref(), Ok(&trace));
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! `otterkeeper cluster`: shows and changes the cluster as a whole, over HTTP.
 
+mod level;
 mod members;
 mod operator;
 pub(super) mod survey;
@@ -42,6 +43,8 @@ enum Command {
     Promote(members::One),
     /// Remove a member. A leader that is removed first completes the change.
     Remove(members::One),
+    /// Raise the feature level after all members are upgraded. Older versions cannot rejoin afterwards.
+    RaiseLevel(operator::Operator),
 }
 
 #[derive(clap::Args)]
@@ -63,6 +66,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Command::Add(args) => members::add(args),
         Command::Promote(args) => members::promote(args),
         Command::Remove(args) => members::remove(args),
+        Command::RaiseLevel(operator) => level::raise(&operator),
     }
 }
 

@@ -90,6 +90,7 @@ fn examine(answers: &Answers) -> Vec<Finding> {
             Level::Good,
             format!("member {} at {server} leads", status["id"]),
         ));
+        findings.extend(running.iter().filter_map(|other| cut_off(*other)));
         findings.extend(quorum(status, &running));
         findings.extend(running.iter().filter_map(|other| lag(status, *other)));
     }
@@ -102,9 +103,21 @@ fn examine(answers: &Answers) -> Vec<Finding> {
         }
     }
     findings.extend(running.iter().filter_map(|one| disk(*one)));
+    findings.extend(running.iter().filter_map(|one| outage(*one)));
     findings.extend(versions(&running));
+    findings.extend(leader.and_then(|(_, status)| feature_level(status, &running)));
     findings.extend(leader.and_then(|(_, status)| quotas(status)));
     findings
+}
+
+/// Whether a member of a cluster that has a leader does not follow it.
+fn cut_off((server, status): (&String, &Value)) -> Option<Finding> {
+    (status["state"] == "running" && status["leader"].is_null()).then(|| {
+        let text = format!(
+            "{server} runs but is not in touch with the leader: check its network, its version and its log"
+        );
+        (Level::Problem, text)
+    })
 }
 
 /// How many voters may fail.
@@ -112,6 +125,7 @@ fn quorum(leader: &Value, running: &[(&String, &Value)]) -> Vec<Finding> {
     let voters: BTreeSet<u64> = of_list(&leader["voters"], Value::as_u64);
     let up = running
         .iter()
+        .filter(|(_, status)| !status["leader"].is_null())
         .filter_map(|(_, status)| status["id"].as_u64())
         .filter(|id| voters.contains(id))
         .count();
@@ -166,6 +180,29 @@ fn disk((server, status): (&String, &Value)) -> Option<Finding> {
     }
     (status["disk_nearly_full"] == true).then(|| {
         let text = format!("the disk of {server} is nearly full: make room");
+        (Level::Warning, text)
+    })
+}
+
+/// Whether a member that knows a leader still serves no clients.
+fn outage((server, status): (&String, &Value)) -> Option<Finding> {
+    let why = status["outage"].as_str()?;
+    let is_news = status["state"] == "running" && !status["leader"].is_null();
+    is_news.then(|| (Level::Warning, format!("{server} serves no clients: {why}")))
+}
+
+/// Whether all members support a higher feature level than the cluster has.
+fn feature_level(leader: &Value, running: &[(&String, &Value)]) -> Option<Finding> {
+    let level = leader["feature_level"].as_u64()?;
+    let newest = |member: &Value| {
+        let (_, status) = running.iter().find(|(_, it)| it["id"] == member["id"])?;
+        status["newest_feature_level"].as_u64()
+    };
+    let newest = leader["members"].as_array()?.iter().map(newest).min()??;
+    (level < newest).then(|| {
+        let text = format!(
+            "the cluster is at feature level {level}, and all members support level {newest}: once you are sure that you will not downgrade, run `otterkeeper cluster raise-level`"
+        );
         (Level::Warning, text)
     })
 }
@@ -250,6 +287,16 @@ mod tests {
                 (Level::Warning, "0 more may fail"),
             ],
         );
+        let mut cut_off = all.clone();
+        cut_off[2]["leader"] = Value::Null;
+        check(
+            &cut_off,
+            &[
+                leads,
+                (Level::Problem, "h:3 runs but is not in touch"),
+                (Level::Warning, "0 more may fail"),
+            ],
+        );
         let mut late = all.clone();
         late[1]["applied"] = "7".into();
         late[2]["version"] = "2".into();
@@ -267,5 +314,27 @@ mod tests {
             ],
         );
         check(&[Value::Null], &[(Level::Problem, "no server")]);
+    }
+
+    #[test]
+    fn a_higher_level_is_suggested_once_all_members_support_it() {
+        let mut all = [
+            member(1, "leader"),
+            member(2, "follower"),
+            member(3, "follower"),
+        ];
+        all[0]["members"] = json!([{ "id": 1 }, { "id": 2 }, { "id": 3 }]);
+        all[0]["feature_level"] = 1.into();
+        let usual = [(Level::Good, "leads"), (Level::Good, "1 more")];
+        for upgraded in 0..3 {
+            check(&all, &usual);
+            all[upgraded]["newest_feature_level"] = 3.into();
+        }
+        check(
+            &all,
+            &[usual[0], usual[1], (Level::Warning, "cluster raise-level")],
+        );
+        all[0]["feature_level"] = 3.into();
+        check(&all, &usual);
     }
 }

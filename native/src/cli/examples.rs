@@ -214,6 +214,13 @@ pub(super) const EXAMPLES: &[(&str, [&str; 2])] = &[
             "cluster remove --server 10.0.0.1:8080 3",
         ],
     ),
+    (
+        "cluster raise-level",
+        [
+            "cluster raise-level",
+            "cluster raise-level --server 10.0.0.1:8080",
+        ],
+    ),
     ("doctor", ["doctor", "doctor --json"]),
     (
         "reconfig",

@@ -69,7 +69,11 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let (Some(id), Some(data)) = (args.id, &args.data) else {
         return Ok(ExitCode::SUCCESS);
     };
-    new_cluster::write(data, NodeId(id), machine, last, stamp)?;
+    new_cluster::write(
+        data,
+        NodeId(id),
+        new_cluster::of_zookeeper(machine, last, stamp),
+    )?;
     writeln!(
         out,
         "Start this member with `otterkeeper serve --id {id} --data {}` and its addresses. Start the others with --join and \

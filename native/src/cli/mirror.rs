@@ -62,13 +62,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         ))?;
         tree.add_mark();
         let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
-        new_cluster::write(
-            &server.data,
-            server.node.id,
-            machine.into_mirror(),
-            last,
-            stamp,
-        )?;
+        let data = new_cluster::of_zookeeper(machine.into_mirror(), last, stamp);
+        new_cluster::write(&server.data, server.node.id, data)?;
     }
     serve::run_as_mirror(args.serve, follower)
 }

@@ -1,6 +1,5 @@
 //! `otterkeeper recover`: makes a cluster of one member from its data directory, after a majority of the others was
-//! lost for good. The new configuration is a change of the members at the end of the log, so nothing of what the
-//! directory holds is changed.
+//! lost for good. The state at the end of the log becomes the first snapshot of the new cluster.
 
 use core::time::Duration;
 use std::io::{self, Write};
@@ -11,12 +10,10 @@ use std::time::UNIX_EPOCH;
 use anyhow::{Context, anyhow, bail};
 use otterkeeper_core::base::id::{LogId, NodeId};
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::config::Config;
-use otterkeeper_core::node::{Boot, Input, Node, Output, Records};
-use otterkeeper_core::raft::configuration::{Change, Configuration, Member, MemberRole};
-use otterkeeper_core::raft::message::{Entry, Payload};
-use otterkeeper_core::service::command::{Command, Origin, Reconfigure};
-use otterkeeper_core::service::machine::Machine;
+use otterkeeper_core::node::{Boot, Inheritance};
+use otterkeeper_core::raft::configuration::{Configuration, Member, MemberRole};
+use otterkeeper_core::raft::message::Payload;
+use otterkeeper_core::service::command::Command;
 use otterkeeper_core::wire;
 
 use super::access::Access;
@@ -25,10 +22,11 @@ use super::store::Store;
 use crate::driver::Clock;
 use crate::files::Patience;
 use crate::identity::{self, Cluster, DataDir, RandomId};
+use crate::new_cluster;
 
 /// Make a new cluster of one from the data directory of a member, after the majority was lost for good.
 ///
-/// The server must be stopped. Writes that only the lost members had are missing afterwards.
+/// The server must be stopped. Writes that only the lost members had are missing afterwards, and all sessions expire.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Data directory of the member.
@@ -72,35 +70,12 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         ..own.clone()
     };
     let last = last_of(&store.boot);
-    let mut config = Config::new(id, vec![id]);
-    config.replica = identity.replica.number();
-    let alone = Configuration::new(vec![alone]);
-    let change = Payload::Membership(alone.clone());
-    let entries = following(&store.boot, vec![change.clone()]);
-    // The replicated state has members of its own, which the change must agree with.
-    let machine = try_out(config.clone(), &store.boot, &entries).with_context(unusable)?;
-    let pending = machine.members().pending();
-    let abandon = pending.map(|pending| Command::Abandon { change: pending.at });
-    let reconfigure = Command::Reconfigure {
-        origin: Origin {
-            node: id,
-            incarnation: RandomId::draw()?.number().0 as u64,
-            ticket: 1,
-        },
-        request: Reconfigure {
-            version: None,
-            change: Change::Replace(alone.members().to_vec()),
-        },
-    };
-    let commands = abandon.into_iter().chain([reconfigure]);
-    let commands = commands.map(|command| Payload::Command(wire::encode_command(&command)));
-    let entries = following(&store.boot, commands.chain([change]).collect());
-    let machine = try_out(config, &store.boot, &entries).with_context(unusable)?;
-    if machine.members().settled() != &alone {
-        return Err(anyhow!("its log does not take the change of the members"))
-            .with_context(unusable);
-    }
-    let znodes = machine.tree().count();
+    let term = store.boot.vote.term.next();
+    let inheritance = Inheritance::of_disk(store.boot).map_err(|error| anyhow!(error.0));
+    let inheritance = inheritance.with_context(unusable)?;
+    let (meta, state) = inheritance.found(alone, identity::random()?, Clock::start().now());
+    new_cluster::save(&state, &meta, &mut store.snapshots).with_context(unusable)?;
+    let znodes = state.tree().count();
 
     // With the new cluster's id first, an interruption leaves a member that serves nothing, and can be recovered again.
     identity.cluster = Some(Cluster {
@@ -109,11 +84,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     });
     identity.contacts.clear();
     data.store(&identity)?;
-    store.wal.append([Records {
-        entries,
-        sync: true,
-        ..Records::default()
-    }])?;
+    store.wal.append([new_cluster::first_records(meta, term)])?;
     store.wal.seal()?;
     report(path, id, znodes, last)?;
     Ok(ExitCode::SUCCESS)
@@ -171,50 +142,6 @@ fn refuse_if_others_answer(
         }
     }
     Ok(())
-}
-
-/// Entries with these payloads for the end of the log.
-fn following(boot: &Boot, payloads: Vec<Payload>) -> Vec<Entry> {
-    let (LogId { mut index, .. }, stamp) = last_of(boot);
-    let entry = |payload| {
-        index = index.next();
-        let id = LogId {
-            term: boot.vote.term,
-            index,
-        };
-        Entry { id, stamp, payload }
-    };
-    payloads.into_iter().map(entry).collect()
-}
-
-/// Lets a node lead on what the disk would hold with these entries, without writing anything. Returns the state that it
-/// comes to.
-fn try_out(config: Config, boot: &Boot, entries: &[Entry]) -> anyhow::Result<Machine> {
-    let mut boot = boot.clone();
-    boot.log.extend_from_slice(entries);
-    let last = last_of(&boot).0.index;
-    let mut now = Clock::start().now();
-    let node = Node::boot(config, boot, identity::random()?, now);
-    let mut node = node.map_err(|error| anyhow!(error.0))?;
-    let (mut inputs, mut outputs) = (Vec::new(), Vec::new());
-    while node.view().applied() <= last {
-        node.step(now, inputs.drain(..), &mut outputs);
-        for output in outputs.drain(..) {
-            match output {
-                Output::Write { id, .. } => inputs.push(Input::Written(id)),
-                Output::Save { id, .. } => inputs.push(Input::Saved(id)),
-                Output::Halt(why) => bail!("{why}"),
-                _ => {}
-            }
-        }
-        if inputs.is_empty() && node.view().applied() <= last {
-            now = now.max(node.deadline());
-            if now == Time::NEVER {
-                bail!("the member does not become the leader of a cluster of its own");
-            }
-        }
-    }
-    Ok(node.view().machine().clone())
 }
 
 fn report(path: &Path, id: NodeId, znodes: u64, last: (LogId, Time)) -> io::Result<()> {

@@ -123,8 +123,9 @@ fn again(args: &Args, script: &str) -> anyhow::Result<ExitCode> {
         }
     };
     let Some(form) = args.export else {
-        let broken = sim.violations().iter();
-        let broken: Vec<Value> = broken.map(|one| one.invariant.name().into()).collect();
+        let violated = sim.violations().iter().map(|one| one.invariant.name());
+        let breached = sim.breaches().iter().map(|one| one.guarantee.name());
+        let broken: Vec<Value> = violated.chain(breached).map(Value::from).collect();
         let (events, digest) = (sim.events(), hex(sim.digest()));
         println!(
             "{}",

@@ -5,14 +5,15 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::node::Inheritance;
 
 use super::backup::{contents, read};
 use crate::new_cluster;
 
 /// Make the data directory of a new cluster of one member from a backup.
 ///
-/// Clients that were connected to the old cluster go on with their sessions once the new one serves at the same
-/// addresses.
+/// Clients of the old cluster are told that their sessions have expired. Their ephemeral znodes stay for one session
+/// timeout.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// The backup.
@@ -30,7 +31,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let (id, data) = (args.id, args.data.display());
     let (meta, machine) = read(&args.file)?;
     let restored = contents(&meta, &machine);
-    new_cluster::write(&args.data, NodeId(id), machine, meta.last, meta.stamp)?;
+    let backup = Inheritance::new(machine, meta.last, meta.stamp);
+    new_cluster::write(&args.data, NodeId(id), backup)?;
     writeln!(
         io::stdout(),
         "restored {restored}.\n\

@@ -722,7 +722,7 @@ pub const SETTINGS: &[Setting] = &[
         caution: "If it is low, a busy server keeps only the last seconds before an incident.",
         value: Value::Number(0..=u64::MAX, |server, bytes| {
             server.flight_bytes = bytes;
-            (server.node.notes, server.node.lean) = (bytes != 0, true);
+            server.node.notes = bytes != 0;
         }),
     },
     Setting {

@@ -9,7 +9,8 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use otterkeeper_core::base::id::{ConnId, NodeId, SessionId};
-use otterkeeper_core::node::{Admin, CloseReason, DataNow, Input, Node, ReadNow, View};
+use otterkeeper_core::base::time::Time;
+use otterkeeper_core::node::{Admin, CloseReason, DataNow, Input, Node, Notice, ReadNow, View};
 use otterkeeper_core::raft::configuration::Reader;
 use otterkeeper_core::raft::message::Entry;
 use otterkeeper_core::request::{Identity, Read, Reply, Request};
@@ -18,6 +19,7 @@ use tokio::sync::oneshot;
 use tokio::task::spawn_local;
 
 use super::changes::RoleChanges;
+use super::clock::Clock;
 use super::config_znode;
 use super::disk_status::DiskStatus;
 use super::limits::{Addresses, ClientLimits, Place};
@@ -62,6 +64,8 @@ pub struct NodeHandle(pub(super) Rc<Shared>);
 /// What the handles and the driver share. Each part is borrowed for the length of one call only.
 pub(super) struct Shared {
     pub(super) node: RefCell<Node>,
+    /// A copy of the driver's clock.
+    pub(super) clock: Cell<Clock>,
     pub(super) clients: RefCell<BTreeMap<ConnId, Client>>,
     pub(super) queues: RefCell<Queues>,
     pub(super) counters: Cell<Counters>,
@@ -165,9 +169,10 @@ impl Queues {
 }
 
 impl NodeHandle {
-    pub(super) fn new(node: Node, limit: usize, disk: Arc<DiskStatus>) -> Self {
+    pub(super) fn new(node: Node, clock: Clock, limit: usize, disk: Arc<DiskStatus>) -> Self {
         Self(Rc::new(Shared {
             node: RefCell::new(node),
+            clock: Cell::new(clock),
             clients: RefCell::default(),
             queues: RefCell::default(),
             counters: Cell::default(),
@@ -182,6 +187,11 @@ impl NodeHandle {
             is_leaving: Cell::new(false),
             flight: FlightRecorder::default(),
         }))
+    }
+
+    /// The present time on the node's clock.
+    pub(crate) fn now(&self) -> Time {
+        self.0.clock.get().now()
     }
 
     /// What records the last minutes.
@@ -248,7 +258,7 @@ impl NodeHandle {
         let since = may_be_now.then(|| self.begin_read()).flatten();
         if may_be_now
             && client.last_input <= queues.stepped
-            && let ReadNow::Now(reply) = self.0.node.borrow().read(conn, &request)
+            && let ReadNow::Now(reply) = self.0.node.borrow().read_at(self.now(), conn, &request)
         {
             let reader = client.sink.reader(tag);
             let reply = config_znode::shown(reply, reader, &self.0.node);
@@ -266,8 +276,10 @@ impl NodeHandle {
     }
 
     /// Passes the data of a znode to `answer`, if the node can answer at once. If not, the read must go through `request`.
+    /// Reads that arrived together share one `now`.
     pub(crate) fn read_data(
         &self,
+        now: Time,
         conn: ConnId,
         path: &str,
         answer: impl FnOnce(DataNow<'_>),
@@ -282,7 +294,7 @@ impl NodeHandle {
         }
         let since = self.begin_read();
         let node = self.0.node.borrow();
-        let Some(reply) = node.data(conn, path) else {
+        let Some(reply) = node.data_at(now, conn, path) else {
             return false;
         };
         answer(reply);
@@ -375,6 +387,12 @@ impl NodeHandle {
         self.0.disk.bell.notify_one();
     }
 
+    /// Tells the node something in its next step, in order with the inputs of clients.
+    pub(crate) fn notify(&self, notice: Notice) {
+        self.0.queues.borrow_mut().clients.push(notice.into());
+        self.0.disk.bell.notify_one();
+    }
+
     fn queue(&self, conn: ConnId, input: Input) {
         if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
             self.0.queues.borrow_mut().push(client, input);
@@ -406,13 +424,23 @@ impl NodeHandle {
     /// # Errors
     /// The reason why the node refused or gave up.
     pub async fn admin(&self, wish: Admin) -> Result<(), String> {
+        self.operate(|tag| Input::Admin { tag, wish }).await
+    }
+
+    /// Asks the node, which must lead, to raise the cluster's feature level, and waits for the outcome.
+    pub(crate) async fn raise_level(&self, level: u32) -> Result<(), String> {
+        let request = |tag| Notice::RaiseLevel { tag, level }.into();
+        self.operate(request).await
+    }
+
+    async fn operate(&self, request: impl FnOnce(u64) -> Input) -> Result<(), String> {
         let answer = {
             let mut queues = self.0.queues.borrow_mut();
             queues.last_admin += 1;
             let tag = queues.last_admin;
             let (sender, answer) = oneshot::channel();
             queues.admin_requests.insert(tag, sender);
-            queues.clients.push(Input::Admin { tag, wish });
+            queues.clients.push(request(tag));
             answer
         };
         self.0.disk.bell.notify_one();

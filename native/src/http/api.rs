@@ -31,7 +31,7 @@ pub(super) fn router() -> Router<SiteHandle> {
 }
 
 /// The routes that the description has, by their paths there.
-fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 15] {
+fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 16] {
     [
         ("/api/v1", get(describe)),
         ("/api/v1/openapi.json", get(describe)),
@@ -54,6 +54,7 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 15] {
                 .merge(post(leader::transfer))
                 .merge(delete(leader::cancel)),
         ),
+        ("/api/v1/feature-level", post(leader::raise_level)),
         ("/api/v1/znodes/{*path}", znodes_routes()),
         ("/api/v1/export", post(export::export)),
         ("/api/v1/backup", post(backup::backup)),

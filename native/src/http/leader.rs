@@ -1,4 +1,4 @@
-//! The leader over HTTP: where it is, and the transfer of the leadership.
+//! The leader over HTTP: where it is, and what only it can do: transfer the leadership and raise the feature level.
 
 use axum::Json;
 use axum::extract::{Extension, Query, State};
@@ -6,6 +6,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::config::FEATURE_LEVEL;
 use otterkeeper_core::node::{Admin, View};
 use otterkeeper_core::raft::configuration::Member;
 use serde_json::Value;
@@ -50,7 +51,7 @@ pub(super) async fn transfer(
     body: Bytes,
 ) -> Result<Response, Refusal> {
     let Next { id } = from_json(&body)?;
-    if let Some(elsewhere) = elsewhere(&state.0, &arrival).await? {
+    if let Some(elsewhere) = elsewhere(&state.0, &arrival, "leader").await? {
         if !headers.contains_key(header::ORIGIN) {
             return Ok(elsewhere);
         }
@@ -81,15 +82,40 @@ pub(super) async fn cancel(
     Extension(arrival): Extension<Arrival>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
-    if let Some(elsewhere) = elsewhere(&site, &arrival).await? {
+    if let Some(elsewhere) = elsewhere(&site, &arrival, "leader").await? {
         return Ok(elsewhere);
     }
     request(&site, &headers, Admin::CancelTransfer).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
+/// `POST /api/v1/feature-level` raises the cluster's feature level to the newest that the leader supports.
+pub(super) async fn raise_level(
+    _: Administrator,
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    headers: HeaderMap,
+) -> Result<Response, Refusal> {
+    if let Some(elsewhere) = elsewhere(&site, &arrival, "feature-level").await? {
+        return Ok(elsewhere);
+    }
+    on_node(&site, &headers, |_, hub| {
+        Box::pin(async move {
+            hub.raise_level(FEATURE_LEVEL)
+                .await
+                .map_err(Refusal::conflict)
+        })
+    })
+    .await?;
+    Ok(StatusCode::NO_CONTENT.into_response())
+}
+
 /// Sends the client to the leader, if this member is not that itself.
-async fn elsewhere(site: &SiteHandle, arrival: &Arrival) -> Result<Option<Response>, Refusal> {
+async fn elsewhere(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    route: &str,
+) -> Result<Option<Response>, Refusal> {
     let is_for_administrators = arrival.is_for_administrators;
     let address = site.get(move |site| {
         let elsewhere = running(site)?.with_view(|view| {
@@ -109,7 +135,7 @@ async fn elsewhere(site: &SiteHandle, arrival: &Arrival) -> Result<Option<Respon
         Some(_) => "https",
     };
     Ok(address.await??.map(|address| {
-        let location = format!("{scheme}://{address}/api/v1/leader");
+        let location = format!("{scheme}://{address}/api/v1/{route}");
         let location = [(header::LOCATION, location)];
         (StatusCode::TEMPORARY_REDIRECT, location).into_response()
     }))

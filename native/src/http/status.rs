@@ -4,6 +4,7 @@ use axum::Json;
 use axum::extract::{Extension, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use otterkeeper_core::config::FEATURE_LEVEL;
 use otterkeeper_core::node::View;
 use otterkeeper_core::service::tree::Tree;
 use serde_json::{Value, json};
@@ -21,8 +22,12 @@ const SUBTREES_LISTED: usize = 100;
 /// `GET /readyz` says whether clients can use this server.
 pub(super) async fn ready(State(site): State<SiteHandle>) -> Response {
     let leader = site.get(|site| {
-        let leader = running(site)?.with_view(|view| view.leader());
-        leader.ok_or_else(|| Refusal::unavailable("no leader is known"))
+        let hub = running(site)?;
+        let state = match outage(hub) {
+            Some(why) => Err(why),
+            None => Ok(hub.with_view(|view| view.leader().unwrap_or_default())),
+        };
+        state.map_err(Refusal::unavailable)
     });
     match leader.await.and_then(|leader| leader) {
         Ok(leader) => format!("ready, member {leader} leads\n").into_response(),
@@ -31,6 +36,12 @@ pub(super) async fn ready(State(site): State<SiteHandle>) -> Response {
             (StatusCode::SERVICE_UNAVAILABLE, sentence).into_response()
         }
     }
+}
+
+/// Why this member serves no clients; `None` if it does.
+fn outage(hub: &NodeHandle) -> Option<String> {
+    hub.with_view(|view| view.outage())
+        .map(|why| why.to_string())
 }
 
 /// `GET /api/v1/status`.
@@ -64,6 +75,9 @@ fn of_member(site: &Site, hub: &NodeHandle) -> Value {
         json!({
             "state": if is_removed(view) { "removed" } else { "running" },
             "version": env!("CARGO_PKG_VERSION"),
+            "feature_level": view.machine().features(),
+            "newest_feature_level": FEATURE_LEVEL,
+            "outage": outage(hub),
             "cluster": site.peers.cluster(),
             "id": view.id().0,
             "role": role_name(view.role()),
@@ -149,6 +163,9 @@ fn older_shape_of_member(
     json!({
         "state": if is_removed(view) { "removed" } else { "running" },
         "version": env!("CARGO_PKG_VERSION"),
+        "feature_level": view.machine().features(),
+        "newest_feature_level": FEATURE_LEVEL,
+        "outage": outage(hub),
         "id": view.id().0,
         "cluster": site.peers.cluster(),
         "role": role_name(view.role()),

@@ -87,9 +87,9 @@ pub(super) async fn get(
         if shown.latest {
             return Ok(None);
         }
-        let ids = hub.with_view(|view| match view.leader() {
-            None => Err(Refusal::unavailable("no leader is known")),
-            Some(_) => view
+        let ids = hub.with_view(|view| match view.outage() {
+            Some(outage) => Err(Refusal::unavailable(outage.to_string())),
+            None => view
                 .identities(&caller.address, &caller.verified, &caller.proofs)
                 .map_err(|error| Refusal::of(error, "the header Authorization")),
         })?;

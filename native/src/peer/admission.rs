@@ -1,6 +1,7 @@
 //! Admission of peers: what a member says about itself in a handshake, and which handshakes it accepts.
 
 use otterkeeper_core::base::id::{Index, NodeId, ReplicaId};
+use otterkeeper_core::config::FEATURE_LEVEL;
 use otterkeeper_core::raft::configuration::Member as Configured;
 use otterkeeper_core::raft::halt::Halt;
 
@@ -11,7 +12,36 @@ use super::pulse::Mark;
 use crate::driver::NodeHandle;
 use crate::identity::{Cluster, Member, RandomId};
 
+/// The feature level that versions support which announce none. It is needed only by mirrors.
+const UNANNOUNCED_LEVEL: u32 = 2;
+
 impl Peers {
+    /// The feature level of this member's cluster, as far as it is known.
+    fn level(&self) -> u32 {
+        let hub = self.0.hub.borrow();
+        let applied = hub
+            .as_ref()
+            .map(|hub| hub.with_view(|view| view.machine().features()));
+        applied
+            .filter(|level| *level != 0)
+            .unwrap_or(self.0.level.get())
+    }
+
+    /// Refuses a peer unless both ends support the feature level of their cluster.
+    pub(super) fn compare_levels(&self, hello: &Hello) -> Result<(), String> {
+        let level = self.level().max(hello.level);
+        let theirs = (hello.from, hello.supports.max(UNANNOUNCED_LEVEL));
+        match [theirs, (self.own_id(), FEATURE_LEVEL)]
+            .into_iter()
+            .find(|(_, supports)| *supports < level)
+        {
+            None => Ok(()),
+            Some((id, _)) => Err(format!(
+                "the cluster is at feature level {level}, which the version of member {id} does not support: upgrade member {id}"
+            )),
+        }
+    }
+
     pub(super) fn hello(&self, to: NodeId, lane: LaneKind, proof: Option<String>) -> Hello {
         let identity = self.0.identity.borrow();
         let hub = self.0.hub.borrow();
@@ -40,6 +70,8 @@ impl Peers {
             proof,
             process: self.0.process.borrow().clone(),
             acknowledged: self.acknowledged_by(members.member(to)).0,
+            supports: FEATURE_LEVEL,
+            level: self.level(),
             joins: self.0.joins,
             listed: self.0.listed.clone(),
             since: since.0,
@@ -73,6 +105,7 @@ impl Peers {
                 hello.to
             ));
         }
+        self.compare_levels(hello).or_else(wait)?;
         match (&identity.cluster, &hello.cluster) {
             (Some(ours), Some(theirs)) if ours.id != theirs.id => wait(format!(
                 "members {from} and {own} belong to two clusters: if one of them was started by itself by mistake, \
@@ -101,6 +134,7 @@ impl Peers {
                     return wait(format!("member {own} waits to be added to the cluster"));
                 };
                 drop(identity);
+                self.0.level.set(hello.level);
                 self.add_members_of(hello);
                 self.join(cluster).map_err(|sentence| Refusal {
                     sentence,
@@ -117,6 +151,7 @@ impl Peers {
                         "member {from} is not in the member list of member {own}: check --peer"
                     ));
                 };
+                peer.supports.set(hello.supports);
                 *peer.empty.borrow_mut() = Some(Member {
                     node: from,
                     replica: hello.replica.clone(),

@@ -5,6 +5,7 @@ use core::pin::Pin;
 use core::time::Duration;
 
 use otterkeeper_core::base::id::{NodeId, ReplicaId};
+use otterkeeper_core::config::FEATURE_LEVEL;
 use tokio::time::{interval, timeout};
 
 use super::Peers;
@@ -35,6 +36,7 @@ impl Peers {
             }
             if let Some(members) = self.all_empty() {
                 let id = RandomId::draw().map_err(|error| error.to_string())?;
+                self.0.level.set(self.common_level());
                 self.join(Cluster { id, members })?;
                 continue;
             }
@@ -127,6 +129,7 @@ impl Peers {
                 hello.from
             ));
         }
+        self.compare_levels(&hello)?;
         let identity = self.0.identity.borrow();
         let cluster =
             |cluster: &Option<Cluster>| cluster.as_ref().map(|cluster| cluster.id.clone());
@@ -168,6 +171,13 @@ impl Peers {
             members.push(member);
         }
         Some(members)
+    }
+
+    /// The newest feature level that all first members support.
+    fn common_level(&self) -> u32 {
+        let peers = self.0.peers.borrow();
+        let levels = peers.values().map(|peer| peer.supports.get());
+        levels.fold(FEATURE_LEVEL, u32::min)
     }
 
     /// Stores the cluster, then closes all connections, so that the next handshakes tell the peers.

@@ -67,6 +67,12 @@ pub(super) struct Hello {
     /// The last committed entry that the receiver has acknowledged, as far as the sender has heard.
     #[serde(default)]
     pub(super) acknowledged: u64,
+    /// The newest feature level that the sender supports; 0 from versions before 0.1.2.
+    #[serde(default)]
+    pub(super) supports: u32,
+    /// The feature level of the sender's cluster; 0 if it is unknown.
+    #[serde(default)]
+    pub(super) level: u32,
     /// Whether the sender was started to join a cluster.
     pub(super) joins: bool,
     /// Numbers of the members on the sender's command line.

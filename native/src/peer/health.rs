@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use otterkeeper_core::base::id::{Index, NodeId};
-use otterkeeper_core::node::{Admin, View};
+use otterkeeper_core::node::{Notice, Outage, View};
 use otterkeeper_core::raft::configuration::{Configuration, MemberRole};
 use otterkeeper_core::raft::note::Role;
 use tokio::time::sleep;
@@ -31,24 +31,22 @@ const UNFIT_TO_LEAD: i64 = 60_000_000;
 type Clock = (NodeId, i64);
 
 impl Peers {
-    /// Reports lost peers and wrong clocks for as long as it is polled.
+    /// Reports lost peers, wrong clocks and outages for as long as it is polled.
     pub(super) async fn watch_health(self, hub: NodeHandle) {
-        let mut wrong = BTreeMap::new();
+        let (mut wrong, mut outage) = (BTreeMap::new(), None);
         loop {
             sleep(CHECK_EVERY).await;
             let leads = hub.with_view(|view| view.leader() == Some(view.id()));
             self.report_lost_peers(leads);
-            if let Some(successor) = self.check_clocks(&mut wrong)
-                && leads
-            {
-                tracing::warn!(
-                    "the clock of this machine is wrong: member {successor} is to lead instead"
-                );
-                let to = Some(successor);
-                if let Err(why) = hub.admin(Admin::Transfer { to }).await {
-                    tracing::warn!("the leadership was not transferred: {why}");
-                }
+            if let Some(unfit) = self.check_clocks(&mut wrong) {
+                hub.notify(Notice::WrongClocks(unfit));
             }
+            hub.notify(Notice::ProbeLeader);
+            let present = hub.with_view(|view| view.outage());
+            if let Some(new) = present.filter(|it| present != outage && *it != Outage::NoLeader) {
+                tracing::warn!("this member serves no clients: {new}");
+            }
+            outage = present;
         }
     }
 
@@ -107,9 +105,9 @@ impl Peers {
         }
     }
 
-    /// Reports clocks that are wrong for some time, which `wrong` counts. Returns the member that should lead
-    /// if the clock of this one is far off.
-    fn check_clocks(&self, wrong: &mut BTreeMap<NodeId, u32>) -> Option<NodeId> {
+    /// Reports clocks that are wrong for some time, which `wrong` counts. Returns the clocks that are too far off
+    /// for their members to lead, or `None` while that is uncertain.
+    fn check_clocks(&self, wrong: &mut BTreeMap<NodeId, u32>) -> Option<Vec<Clock>> {
         let own = self.0.identity.borrow().node;
         let peers = self.0.peers.borrow();
         let known = peers.iter().filter(|(_, peer)| peer.is_up());
@@ -117,11 +115,12 @@ impl Peers {
         let clocks: Vec<Clock> = known.chain([(own, 0)]).collect();
         let (off, have_majority) = wrong_clocks(&clocks);
         wrong.retain(|id, _| off.iter().any(|(other, _)| other == id));
-        let mut successor = None;
+        let (mut unfit, mut is_settled) = (Vec::new(), true);
         for (id, ahead) in &off {
             let checks = wrong.entry(*id).or_default();
-            *checks += 1;
+            *checks = checks.saturating_add(1);
             if *checks < WRONG_AFTER {
+                is_settled = false;
                 continue;
             }
             let seconds = ahead.unsigned_abs() / 1_000_000;
@@ -136,16 +135,14 @@ impl Peers {
             };
             let subject = format!("the clock of member {id}");
             self.0.warnings.warn_of(&subject, &sentence);
-            if *id == own && have_majority && UNFIT_TO_LEAD < ahead.abs() {
-                *checks = 0; // Another attempt comes after as many checks.
-                let members = self.0.members.borrow();
-                successor = clocks.iter().map(|(id, _)| *id).find(|id| {
-                    let is_right = off.iter().all(|(other, _)| other != id);
-                    is_right && members.voters().any(|voter| voter == *id)
-                });
+            if UNFIT_TO_LEAD < ahead.abs() {
+                unfit.push((*id, *ahead));
             }
         }
-        successor
+        // A member that has lost its peers agrees with itself, which proves nothing.
+        let is_representative =
+            self.0.members.borrow().members().len() < 2 * (clocks.len() - off.len());
+        (have_majority && is_representative && is_settled).then_some(unfit)
     }
 
     /// What this member tells its peers.
@@ -155,7 +152,7 @@ impl Peers {
         let mut acknowledged = self.0.acknowledged.borrow_mut();
         hub.with_view(|view| note_acknowledged(&view, &mut acknowledged));
         Some(Pulse {
-            now: hub.with_view(|view| view.now()),
+            now: hub.now(),
             lacks_room: self.0.room.own_is_low.get(),
             acknowledged: acknowledged
                 .iter()
@@ -169,7 +166,7 @@ impl Peers {
         let Some(peer) = self.peer(from) else { return };
         peer.lacks_room.set(pulse.lacks_room);
         if let Some(hub) = &*self.0.hub.borrow() {
-            let own = hub.with_view(|view| view.now());
+            let own = hub.now();
             peer.clock.set(Some(
                 pulse.now.0.cast_signed().wrapping_sub(own.0.cast_signed()),
             ));

@@ -16,7 +16,7 @@ use std::time::{Instant, SystemTime};
 
 use bytes::{Buf, Bytes, BytesMut};
 use otterkeeper_core::base::id::{ConnId, Index};
-use otterkeeper_core::node::CloseReason;
+use otterkeeper_core::node::{CloseReason, Notice};
 use otterkeeper_core::request::{Identity, Request};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::Sleep;
@@ -327,6 +327,7 @@ impl Connection {
     fn understand(&mut self, buffer: &mut BytesMut) -> Result<bool, End> {
         let before = self.out.borrow().received;
         self.holds_write = false;
+        let now = self.server.hub.now();
         while self.may_read() {
             let Some(length) = buffer.first_chunk::<4>().copied() else {
                 break;
@@ -343,7 +344,7 @@ impl Connection {
             }
             if let Stage::Open(id) = self.stage
                 && let Some((xid, path)) = decode::get_data(&buffer[4..4 + length])
-                && self.server.hub.read_data(id, path, |reply| {
+                && self.server.hub.read_data(now, id, path, |reply| {
                     self.out.borrow_mut().answer_data(xid, &reply);
                 })
             {
@@ -418,6 +419,7 @@ impl Connection {
             End::CutOff(Incident::TooManyConnections, why.into())
         })?;
         self.stage = Stage::Open(id);
+        self.server.hub.notify(Notice::ZooKeeperClient(id));
         for identity in self.ids.drain(..) {
             self.server.hub.identify(id, identity);
         }

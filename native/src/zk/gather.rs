@@ -86,7 +86,7 @@ impl Server {
 fn mode(view: View<'_>) -> Option<&'static str> {
     match view.role() {
         _ if view.is_read_only() => Some("read-only"),
-        _ if view.leader().is_none() => None,
+        _ if view.outage().is_some() => None,
         _ if view.configuration().members().len() == 1 => Some("standalone"),
         Role::Leader => Some("leader"),
         _ if view.is_voter() => Some("follower"),

@@ -4,7 +4,7 @@
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::scenario::Wanted;
-use otterkeeper_core::sim::{ClientId, FlightId, Invariant};
+use otterkeeper_core::sim::{ClientId, FlightId, Guarantee};
 
 use super::Until;
 use crate::export_format::Format;
@@ -72,7 +72,7 @@ pub(crate) enum Ui {
     /// Shows or hides the small steps of the story.
     ToggleDetails,
     /// Shows what an invariant promises.
-    Explain(Invariant),
+    Explain(Guarantee),
     CloseNotice,
     /// Sets the note that goes with the next link, or closes the one that came with this one.
     Note(Option<String>),

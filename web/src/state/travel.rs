@@ -119,7 +119,7 @@ impl Model {
             leaders(self.sim()),
             commit(self.sim()),
             self.watches_fired(),
-            self.sim().violations().len(),
+            self.sim().violations().len() + self.sim().breaches().len(),
         );
         let last = self.sim().flights().map(|flight| flight.id).max();
         let mut sent = None;
@@ -135,7 +135,7 @@ impl Model {
                     before.0.iter().any(|leader| !now.contains(leader))
                 }
                 Until::Watch => self.watches_fired() > before.2,
-                Until::Violation => sim.violations().len() > before.3,
+                Until::Violation => sim.violations().len() + sim.breaches().len() > before.3,
                 Until::Sent(kind) => {
                     let fits = |flight: &&Flight| {
                         last < Some(flight.id) && kind_key(&flight.cargo) == kind

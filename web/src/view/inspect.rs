@@ -237,7 +237,9 @@ fn sessions(model: &Model, id: NodeId) -> Html {
     let rows = cluster.sessions(id).take(SESSIONS).map(|session| {
         let seconds = |span: Span| span.0 / 1_000_000;
         let left = session.deadline.map(|deadline| {
-            let (left, all) = (seconds(deadline.since(now)), seconds(session.timeout));
+            // The leader adds a third to the timeout.
+            let all = Span(session.timeout.0 / 3 * 4);
+            let (left, all) = (seconds(deadline.since(now)), seconds(all));
             words.with("clients-left", &[("left", left.into()), ("all", all.into())])
         });
         html! {

@@ -3,7 +3,9 @@
 use std::rc::Rc;
 
 use otterkeeper_core::sim::linear::{Judgement, Misfit};
-use otterkeeper_core::sim::{ClientEvent, ClientId, Event, Intervention, Invariant, SimEventKind};
+use otterkeeper_core::sim::{
+    ClientEvent, ClientId, Event, Guarantee, Intervention, Invariant, SimEventKind,
+};
 use yew::prelude::*;
 
 use crate::command;
@@ -208,8 +210,13 @@ pub(crate) fn misfit(model: &Model, why: &Misfit) -> String {
     sentence::misfit(words, why, &asked.unwrap_or_default())
 }
 
-/// How an invariant has broken: the way to the event, and what the checker saw. `None` while it holds.
-pub(crate) fn broken(model: &Model, invariant: Invariant) -> Option<(Travel, String)> {
+/// How a guarantee has broken: the way to the event, and what the checker saw. `None` while it holds.
+pub(crate) fn broken(model: &Model, guarantee: Guarantee) -> Option<(Travel, String)> {
+    let Guarantee::Invariant(invariant) = guarantee else {
+        let mut breaches = model.breaches().iter();
+        let breach = breaches.find(|breach| breach.guarantee == guarantee)?;
+        return Some((Travel::ToEvent(breach.event), breach.text.clone()));
+    };
     let violations = model.cluster().violations();
     let found = violations
         .iter()

@@ -2,7 +2,7 @@
 
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::cluster_view::ClusterView;
-use otterkeeper_core::sim::Invariant;
+use otterkeeper_core::sim::Guarantee;
 use yew::prelude::*;
 
 use crate::i18n::{Lang, Words};
@@ -15,9 +15,8 @@ use crate::view::story::broken;
 #[component]
 pub(crate) fn Verdicts(props: &PanelProps) -> Html {
     let model = props.handle.read();
-    let all = Invariant::ALL.iter();
-    let broken: Vec<_> = all
-        .filter_map(|invariant| Some((*invariant, broken(&model, *invariant)?)))
+    let broken: Vec<_> = Guarantee::all()
+        .filter_map(|invariant| Some((invariant, broken(&model, invariant)?)))
         .collect();
     let strip = Promises {
         handle: props.handle.clone(),
@@ -46,41 +45,45 @@ struct Promises {
     /// Whether those that hold are listed too.
     all: bool,
     /// The broken invariants, each with the way to the event and what the checker saw.
-    broken: Vec<(Invariant, (Travel, String))>,
+    broken: Vec<(Guarantee, (Travel, String))>,
 }
 
 #[component]
 fn Strip(promises: &Promises) -> Html {
     let model = promises.handle.read();
     let words = &model.words;
-    let found = |invariant: &Invariant| {
+    let found = |invariant: Guarantee| {
         let mut broken = promises.broken.iter();
-        broken.find(|(one, _)| one == invariant).map(|(_, how)| how)
+        broken
+            .find(|(one, _)| *one == invariant)
+            .map(|(_, how)| how)
     };
-    let holding = Invariant::ALL.len() - promises.broken.len();
+    let holding = Guarantee::all().filter(|one| !one.needs_swarm()).count() - promises.broken.len();
     let summary = html! {
         <button class={classes!("verdict", "summary", promises.broken.is_empty().then_some("all-hold"))} data-testid="promises" aria-expanded={promises.all.to_string()} onclick={promises.handle.on(Ui::TogglePromises)}>
             { icon(icon::TICK) }{ words.with(if promises.broken.is_empty() { "verdicts-all" } else { "verdicts-others" }, &[("n", (holding as u64).into())]) }
         </button>
     };
     // Broken invariants come first, because a narrow page shows only the first ones.
-    let mut all: Vec<_> = Invariant::ALL
-        .iter()
+    let mut all: Vec<_> = Guarantee::all()
         .map(|invariant| (invariant, found(invariant)))
         .collect();
     all.sort_by_key(|(_, broken)| broken.is_none());
     all.retain(|(_, broken)| promises.all || broken.is_some());
     let verdicts = all.into_iter().map(|(invariant, broken)| {
-        let state = if broken.is_some() { "broken" } else { "ok" };
-        let promise = sentence::promise(words, *invariant);
+        let (state, spoken, mark) = match broken {
+            Some(_) => ("broken", "verdict-broken", icon(icon::CROSS)),
+            None if invariant.needs_swarm() => ("untested", "verdict-untested", html! {}),
+            None => ("ok", "verdict-holds", icon(icon::TICK)),
+        };
+        let promise = sentence::promise(words, invariant);
         let (title, go) = match broken {
             Some((way, text)) => (format!("{promise} {text}"), way.clone().into()),
-            None => (promise, Action::from(Ui::Explain(*invariant))),
+            None => (promise, Action::from(Ui::Explain(invariant))),
         };
-        let spoken = words.get(if broken.is_some() { "verdict-broken" } else { "verdict-holds" });
         html! {
             <button key={invariant.name()} class="verdict" data-testid={format!("invariant-{}", invariant.name())} data-state={state} {title} onclick={promises.handle.on(go)}>
-                { icon(if broken.is_some() { icon::CROSS } else { icon::TICK }) }{ sentence::invariant(words, *invariant) }<span class="sr">{ spoken }</span>
+                { mark }{ sentence::guarantee(words, invariant) }<span class="sr">{ words.get(spoken) }</span>
             </button>
         }
     });

@@ -6,6 +6,8 @@ use super::commands::CommandOrigin;
 use super::conn::ConnState;
 use super::read_only::serves_readers;
 use crate::base::id::{ConnId, Index, SessionId};
+use crate::base::time::Span;
+use crate::node::outage::Outage;
 use crate::node::replica::Replica;
 use crate::request::{CloseReason, Connect, Response};
 use crate::service::command::{Command, Origin};
@@ -22,7 +24,8 @@ impl Clients {
     ) {
         let only_reads = self.takes_no_writes(replica);
         if only_reads && !may_read_only(connect, replica) {
-            return self.close(conn, CloseReason::Leaderless, replica);
+            let outage = self.outage(replica).unwrap_or(Outage::NoLeader);
+            return self.close(conn, outage.close_reason(), replica);
         }
         if connect.last_zxid > replica.zxid() {
             return self.close(conn, CloseReason::Behind, replica);
@@ -42,6 +45,13 @@ impl Clients {
                 replaces: connect.replaces,
             }
         } else {
+            // On slow disks the attachment can take longer than the session has left.
+            if replica
+                .machine
+                .is_password(connect.session, &connect.password)
+            {
+                self.keepalive.touch(connect.session, replica);
+            }
             Command::Attach {
                 origin,
                 session: connect.session,
@@ -51,6 +61,7 @@ impl Clients {
         };
         if let Some(client) = self.conns.get_mut(&conn) {
             client.state = ConnState::Attaching { tag };
+            client.asked_at = replica.now;
         }
         self.attaching.insert(ticket, conn);
         let command = wire::encode_command(&command);
@@ -77,6 +88,17 @@ impl Clients {
         {
             client.state = ConnState::Attached { session, epoch };
             self.serving.insert(session, conn);
+            if let Response::Connected { timeout_ms, .. } = response
+                && replica.has_leases()
+            {
+                // The leader starts the session's timeout when it applies the attachment.
+                client.lease.begin(client.asked_at, timeout_ms);
+                // The client counts its next ping from this reply, which may have taken long.
+                if client.asked_at + Span::from_ms(u64::from(timeout_ms) / 8) < replica.now {
+                    self.keepalive.touch(session, replica);
+                    self.keepalive.hurry();
+                }
+            }
             replica.reply(conn, tag, Ok(response));
         }
     }

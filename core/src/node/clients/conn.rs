@@ -2,8 +2,10 @@
 
 use alloc::string::String;
 
+use super::lease::Lease;
 use super::reply_queue::ReplyQueue;
 use crate::base::id::{Index, SessionId};
+use crate::base::time::Time;
 use crate::node::access::Identities;
 use crate::request::CloseReason;
 
@@ -16,6 +18,11 @@ pub(super) struct Conn {
     /// Number of the last write on this attachment.
     pub(super) numbered: u64,
     pub(super) replies: ReplyQueue,
+    /// When the client asked for its session.
+    pub(super) asked_at: Time,
+    pub(super) lease: Lease,
+    /// Whether persistent watches that are set again replay the events that they missed.
+    pub(super) replays: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -50,6 +57,9 @@ impl Conn {
             state: ConnState::Fresh,
             numbered: 0,
             replies: ReplyQueue::new(),
+            asked_at: Time(0),
+            lease: Lease::unlimited(),
+            replays: true,
         }
     }
 

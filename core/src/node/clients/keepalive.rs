@@ -1,59 +1,132 @@
-//! Which sessions are alive, as the leader learns from this node, and how long this node has been without a leader.
+//! Tells the leader which sessions are alive, and tracks how long this node has been out of touch with one.
 
 use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use core::mem;
 
-use crate::base::id::{NodeId, SessionId};
+use crate::base::id::{NodeId, SessionId, Term};
 use crate::base::time::{Span, Time};
+use crate::node::outage::Outage;
 use crate::node::replica::Replica;
-use crate::wire::message::Message;
+use crate::wire::message::{Message, Signal};
 
 #[derive(Clone)]
 pub(super) struct Keepalive {
     /// Sessions whose clients were heard since the last report to the leader.
     touched: BTreeSet<SessionId>,
+    /// Whether the next report goes out even if it is empty.
+    pub(super) probes: bool,
     /// When the leader got the last report.
     reported_at: Time,
+    /// The report that waits for its confirmation. Only clusters with leases have one.
+    open: Option<Report>,
+    /// The number of the last report. It starts at random, so that no answer from before a restart matches.
+    number: u64,
     /// The last moment at which there was a leader.
     led_at: Time,
 }
 
+#[derive(Clone)]
+struct Report {
+    sessions: Vec<SessionId>,
+    /// When the report was first sent. The leader's timeouts start later than this.
+    since: Time,
+    /// The term of the leader that it was last sent to, and when.
+    sent: (Term, Time),
+}
+
 impl Keepalive {
-    pub(super) const fn new(now: Time) -> Self {
+    pub(super) const fn new(incarnation: u64, now: Time) -> Self {
         Self {
             touched: BTreeSet::new(),
+            probes: false,
             reported_at: now,
+            open: None,
+            number: incarnation,
             led_at: now,
         }
     }
 
     /// The client of this session was heard.
     pub(super) fn touch(&mut self, session: SessionId, replica: &mut Replica) {
-        if replica.raft.is_leader() {
+        if replica.raft.is_leader() && !replica.has_leases() {
             replica.touch(session);
         } else {
             self.touched.insert(session);
         }
     }
 
-    /// Tells the leader which sessions are alive, several times within the shortest session timeout.
+    /// Makes the next report due at once, because a client waits for its lease.
+    pub(super) fn hurry(&mut self) {
+        self.reported_at = Time(0);
+    }
+
+    /// Reports live sessions in a cluster without leases, where nothing confirms the report.
     pub(super) fn report(&mut self, leader: NodeId, replica: &mut Replica) {
-        if self.touched.is_empty() || replica.now < self.report_due(replica) {
+        let Some(sessions) = self.take_due(replica) else {
             return;
-        }
-        self.reported_at = replica.now;
-        let touched = core::mem::take(&mut self.touched);
+        };
         if leader == replica.config.id {
-            for session in touched {
+            for session in sessions {
                 replica.touch(session);
             }
         } else {
-            let sessions = touched.into_iter().collect();
             replica.send(leader, Message::Touch { sessions });
         }
     }
 
+    /// The request for leases that is due: a new one, or the open one again.
+    pub(super) fn next_renewal(&mut self, replica: &Replica) -> Option<Signal> {
+        let sent = (replica.raft.term(), replica.now);
+        if self.open.is_none() {
+            self.open = Some(Report {
+                sessions: self.take_due(replica)?,
+                since: replica.now,
+                sent,
+            });
+            self.number = self.number.wrapping_add(1);
+        } else if replica.now < self.report_due(replica) {
+            return None;
+        }
+        let report = self.open.as_mut()?;
+        report.sent = sent;
+        Some(Signal::Renew {
+            number: self.number,
+            sessions: report.sessions.clone(),
+        })
+    }
+
+    /// Takes the leader's confirmation. Returns the sessions of the report, and the start of their leases.
+    pub(super) fn confirmed(&mut self, number: u64) -> Option<(Vec<SessionId>, Time)> {
+        let report = self.open.take_if(|_| number == self.number)?;
+        Some((report.sessions, report.since))
+    }
+
+    /// Drops the keepalives of clients that were sent away, so that a late report prolongs no silent session. An open
+    /// report stays, because its confirmation ends the outage.
+    pub(super) fn forget_sessions(&mut self) {
+        self.touched.clear();
+        if let Some(report) = &mut self.open {
+            report.sessions.clear();
+        }
+    }
+
+    fn take_due(&mut self, replica: &Replica) -> Option<Vec<SessionId>> {
+        if replica.now < self.report_due(replica) {
+            return None;
+        }
+        (self.reported_at, self.probes) = (replica.now, false);
+        Some(mem::take(&mut self.touched).into_iter().collect())
+    }
+
+    /// Reports go out several times within the shortest session timeout.
     fn report_due(&self, replica: &Replica) -> Time {
-        self.reported_at + Span(replica.config.session_min.0 / 8)
+        match self.open.as_ref().map(|report| report.sent) {
+            Some((term, at)) if term == replica.raft.term() => at + replica.config.retry,
+            Some(_) => Time(0),
+            None if self.touched.is_empty() && !self.probes => Time::NEVER,
+            None => self.reported_at + Span(replica.config.session_min.0 / 8),
+        }
     }
 
     /// There is a leader at this moment.
@@ -61,23 +134,39 @@ impl Keepalive {
         self.led_at = now;
     }
 
-    /// Whether there has been no leader for so long that a server closes its client connections.
-    pub(super) fn is_leaderless(&self, replica: &Replica) -> bool {
-        replica.raft.leader().is_none()
-            && self.led_at + replica.config.leaderless_limit <= replica.now
+    /// The outage of a node that has been out of touch with a leader for too long.
+    pub(super) fn outage(&self, replica: &Replica) -> Option<Outage> {
+        if self.leaderless_at(replica) <= replica.now {
+            return Some(Outage::NoLeader);
+        }
+        (self.unconfirmed_at(replica) <= replica.now).then_some(Outage::Unconfirmed)
     }
 
-    /// When the next report is due, or when a server with `clients` must close their connections for want of a leader.
-    pub(super) fn deadline(&self, clients: bool, replica: &Replica) -> Time {
-        if replica.raft.leader().is_some() {
-            return match self.touched.is_empty() {
-                true => Time::NEVER,
-                false => self.report_due(replica),
-            };
+    fn leaderless_at(&self, replica: &Replica) -> Time {
+        match replica.raft.leader() {
+            None => self.led_at + replica.config.leaderless_limit,
+            Some(_) => Time::NEVER,
         }
-        match clients && !self.is_leaderless(replica) {
-            true => self.led_at + replica.config.leaderless_limit,
-            false => Time::NEVER,
+    }
+
+    /// A report may have to wait until a dead leader is noticed, and then for the election.
+    fn unconfirmed_at(&self, replica: &Replica) -> Time {
+        let since = self.open.as_ref().map_or(Time::NEVER, |open| open.since);
+        since + replica.config.election_max() + replica.config.leaderless_limit
+    }
+
+    /// When the next report is due, or when a server with `clients` must close their connections.
+    pub(super) fn deadline(&self, clients: bool, replica: &Replica) -> Time {
+        let report = match replica.raft.leader() {
+            Some(_) => self.report_due(replica).max(replica.now),
+            None => Time::NEVER,
+        };
+        let outage = self
+            .leaderless_at(replica)
+            .min(self.unconfirmed_at(replica));
+        match clients && replica.now < outage {
+            true => report.min(outage),
+            false => report,
         }
     }
 }

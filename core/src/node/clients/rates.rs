@@ -2,7 +2,7 @@
 
 use alloc::collections::BTreeMap;
 
-use super::{Clients, PendingReply};
+use super::Clients;
 use crate::base::id::ConnId;
 use crate::base::time::{Span, Time};
 use crate::node::replica::Replica;
@@ -63,8 +63,11 @@ impl Clients {
         if self.rates.take(identity, limit, replica.now) {
             return false;
         }
-        let refused = PendingReply::Known(Err(Error::ThrottledOp));
-        self.wait(conn, tag, refused, replica);
+        let once = match request {
+            Request::Once(once) => Some(once.number),
+            _ => None,
+        };
+        self.refuse(conn, tag, once, Error::ThrottledOp, replica);
         true
     }
 

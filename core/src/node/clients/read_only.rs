@@ -1,4 +1,4 @@
-//! Methods of [`Clients`] for read-only mode: a server that has had no leader for too long, or whose cluster mirrors a
+//! Methods of [`Clients`] for read-only mode: a server that has an outage, or whose cluster mirrors a
 //! ZooKeeper, serves reads to clients that are content with that. Only this node knows their sessions, which end as soon as
 //! the server can do more.
 
@@ -82,7 +82,7 @@ impl Clients {
 
     /// Closes the connections that need a leader. Those that are served reads only stay, and so do those that have not
     /// asked for a session yet.
-    pub(super) fn keep_read_only(&mut self, replica: &mut Replica) {
+    pub(super) fn keep_read_only(&mut self, reason: CloseReason, replica: &mut Replica) {
         let needs_leader = |state| {
             matches!(
                 state,
@@ -93,7 +93,7 @@ impl Clients {
         let conns = conns.filter(|(_, client)| needs_leader(client.state));
         let conns: Vec<ConnId> = conns.map(|(conn, _)| *conn).collect();
         for conn in conns {
-            self.close(conn, CloseReason::Leaderless, replica);
+            self.close(conn, reason, replica);
         }
     }
 
@@ -106,7 +106,7 @@ impl Clients {
 
     /// Whether this node can serve reads only.
     pub(super) fn takes_no_writes(&self, replica: &Replica) -> bool {
-        self.keepalive.is_leaderless(replica) || replica.machine.is_mirror()
+        self.outage(replica).is_some() || replica.machine.is_mirror()
     }
 
     /// Whether this node serves only reads, to clients that are content with that.

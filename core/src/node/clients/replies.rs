@@ -4,6 +4,7 @@ use super::Clients;
 use super::conn::{Conn, ConnState};
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, SessionId};
+use crate::base::time::Time;
 use crate::node::io::{DataNow, Note, Output, ReadNow};
 use crate::node::replica::Replica;
 use crate::request::{Acl, CloseReason, Identity, Reply, Request, Response};
@@ -18,6 +19,7 @@ impl Clients {
     /// Answers a request at once, if it changes nothing and all earlier requests of its connection are answered.
     pub(in crate::node) fn read_now(
         &self,
+        now: Time,
         conn: ConnId,
         request: &Request,
         replica: &Replica,
@@ -32,7 +34,7 @@ impl Clients {
         if !can_be_now {
             return ReadNow::Later;
         }
-        let Some((session, ids)) = self.reader(conn, replica) else {
+        let Some((session, ids)) = self.reader(now, conn, replica) else {
             return ReadNow::Later;
         };
         let result = match request {
@@ -49,11 +51,12 @@ impl Clients {
     /// Data and Stat of a znode that a client wants to read, if it can be read at once.
     pub(in crate::node) fn data_now<'a>(
         &self,
+        now: Time,
         conn: ConnId,
         path: &str,
         replica: &'a Replica,
     ) -> Option<DataNow<'a>> {
-        let (_, ids) = self.reader(conn, replica)?;
+        let (_, ids) = self.reader(now, conn, replica)?;
         let znode = replica.machine.open_znode(path, Acl::READ, ids);
         Some(DataNow {
             zxid: replica.zxid(),
@@ -62,7 +65,12 @@ impl Clients {
     }
 
     /// The session and the identities of a connection, if its next read can be answered at once.
-    fn reader(&self, conn: ConnId, replica: &Replica) -> Option<(SessionId, &[Identity])> {
+    fn reader(
+        &self,
+        now: Time,
+        conn: ConnId,
+        replica: &Replica,
+    ) -> Option<(SessionId, &[Identity])> {
         // Each request must be counted where there is a limit.
         let is_counted = 0 < replica.config.requests_per_second;
         if is_counted || replica.halted {
@@ -73,7 +81,9 @@ impl Clients {
         else {
             return None;
         };
-        let is_served = client.replies.is_empty() && client.ids.suffice(&replica.config);
+        let is_served = client.replies.is_empty()
+            && client.lease.allows(now)
+            && client.ids.suffice(&replica.config);
         is_served.then(|| (session, client.ids.all()))
     }
 

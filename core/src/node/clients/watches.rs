@@ -4,13 +4,14 @@ use alloc::string::String;
 
 use super::{Clients, may_see};
 use crate::base::id::{ConnId, Index, SessionId};
+use crate::config::Flaw;
 use crate::node::io::Output;
 use crate::node::planted;
 use crate::node::reads::check_path;
 use crate::node::replica::Replica;
 use crate::request::{
     Error, EventKind, Identity, Read, ReadKind, Request, Response, SetWatches, WatchEvent,
-    WatchMode,
+    WatchKind, WatchMode,
 };
 use crate::service::command::Change;
 use crate::service::watch::Watches;
@@ -26,7 +27,11 @@ impl Clients {
         replica: &Replica,
     ) -> Result<Response, Error> {
         if read.watch {
-            self.check_watches(conn, replica)?;
+            let kind = match read.kind {
+                ReadKind::Children => WatchKind::Children,
+                _ => WatchKind::Data,
+            };
+            self.check_watches(conn, kind, &read.path, replica)?;
         }
         let result = replica.read(session, read, ids);
         let found =
@@ -37,10 +42,24 @@ impl Clients {
         result
     }
 
-    /// Refuses one watch more than a connection may have.
-    fn check_watches(&self, conn: ConnId, replica: &Replica) -> Result<(), Error> {
+    /// Turns off the replay of missed events for a connection that cannot say which events it has received.
+    pub(in crate::node) fn replay_nothing(&mut self, conn: ConnId, replica: &Replica) {
+        if let Some(client) = self.conns.get_mut(&conn) {
+            client.replays = replica.raft.has_flaw(Flaw::ReplaysFromClientZxid);
+        }
+    }
+
+    /// Refuses a new watch beyond the connection's limit. One that is registered already stays, so it is not refused.
+    fn check_watches(
+        &self,
+        conn: ConnId,
+        kind: WatchKind,
+        path: &str,
+        replica: &Replica,
+    ) -> Result<(), Error> {
         let limit = replica.config.watches_per_connection as usize;
-        match limit != 0 && limit <= self.watches.count_of(conn) {
+        let is_full = limit != 0 && limit <= self.watches.count_of(conn);
+        match is_full && !self.watches.has(conn, kind, path) {
             true => Err(Error::QuotaExceeded),
             false => Ok(()),
         }
@@ -61,7 +80,11 @@ impl Clients {
             Request::Explain(subject) => replica.explain(&subject, ids),
             Request::AddWatch { path, mode, since } => {
                 check_path(&path)?;
-                self.check_watches(conn, replica)?;
+                let kind = match mode {
+                    WatchMode::Persistent => WatchKind::Persistent,
+                    WatchMode::Recursive => WatchKind::Recursive,
+                };
+                self.check_watches(conn, kind, &path, replica)?;
                 if since.is_some_and(|zxid| replica.zxid() < zxid) {
                     return Err(Error::BadArguments);
                 }
@@ -140,9 +163,9 @@ impl Clients {
         }
     }
 
-    /// Registers the persistent watches of an earlier connection again, and sends the events that they missed. ZooKeeper
-    /// sends none. If the history does not reach so far back, the client gets at least the events that the Stat proves,
-    /// and the result is false.
+    /// Registers the persistent watches of an earlier connection again, and sends the events that they missed, except
+    /// to ZooKeeper's clients. If the history does not reach so far back, the client gets at least the events that the
+    /// Stat proves, and the result is false.
     fn restore_persistent_watches(
         &mut self,
         conn: ConnId,
@@ -163,6 +186,9 @@ impl Clients {
         for (mode, path) in persistent.clone().chain(recursive.clone()) {
             restored.add_persistent(conn, mode, path);
             self.watches.add_persistent(conn, mode, path);
+        }
+        if !self.conns.get(&conn).is_some_and(|client| client.replays) {
+            return false;
         }
         let hears = |change: &Change| restored.fires_for(conn, change);
         if self.replay(conn, had.zxid, hears, replica) {

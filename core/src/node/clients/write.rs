@@ -59,6 +59,10 @@ impl Clients {
         request: WriteRequest,
         replica: &mut Replica,
     ) {
+        let once = match &request {
+            WriteRequest::Once(once) => Some(once.number),
+            _ => None,
+        };
         match self.accept_write(conn, attachment, tag, request, replica) {
             Ok((number, command)) if self.held.holds(conn) => {
                 self.held.hold(conn, number, command, 0);
@@ -67,7 +71,7 @@ impl Clients {
                 let origin = CommandOrigin::Write { conn, number };
                 self.commands.push(origin, command);
             }
-            Err(error) => self.refuse_write(conn, tag, error, replica),
+            Err(error) => self.refuse(conn, tag, once, error, replica),
         }
     }
 
@@ -82,7 +86,7 @@ impl Clients {
         replica: &mut Replica,
     ) {
         if self.is_forbidden(conn, &request, replica) {
-            return self.refuse_write(conn, tag, Error::NoAuth, replica);
+            return self.refuse(conn, tag, None, Error::NoAuth, replica);
         }
         let members = replica.machine.members();
         let request = members.with_named_clients(request);
@@ -96,7 +100,7 @@ impl Clients {
         }
         let (number, command) = match self.accept_write(conn, attachment, tag, request, replica) {
             Ok(write) => write,
-            Err(error) => return self.refuse_write(conn, tag, error, replica),
+            Err(error) => return self.refuse(conn, tag, None, error, replica),
         };
         self.held.hold(conn, number, command, unknown.len());
         for (id, address) in unknown {
@@ -194,11 +198,20 @@ impl Clients {
         Ok((number, command))
     }
 
-    fn refuse_write(&mut self, conn: ConnId, tag: u64, error: Error, replica: &mut Replica) {
-        let zxid = replica.zxid();
-        let result = Err(error);
-        let refused = PendingReply::Answered(Reply { zxid, result });
-        self.wait(conn, tag, refused, replica);
+    /// Refuses a request because of a limit. If it repeats the numbered change `once`, which has taken effect already, the
+    /// client gets the first result instead: a refusal would tell it that nothing happened.
+    pub(super) fn refuse(
+        &mut self,
+        conn: ConnId,
+        tag: u64,
+        once: Option<u64>,
+        error: Error,
+        replica: &mut Replica,
+    ) {
+        let session = self.conns.get(&conn).and_then(|it| it.state.session());
+        let earlier = |(session, number)| replica.machine.sessions.earlier_result(session, number);
+        let result = session.zip(once).and_then(earlier).unwrap_or(Err(error));
+        self.wait(conn, tag, PendingReply::Known(result), replica);
     }
 
     /// A write was applied. If its client is here, the write is answered.

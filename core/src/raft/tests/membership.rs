@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::base::id::ReplicaId;
-use crate::raft::Unready;
 use crate::raft::configuration::{Member, MemberRole};
 use crate::raft::note::RoleReason;
+use crate::raft::{State, Unready};
 
 /// Nodes 1 to `nodes`. The first `voters` of them form the first configuration; the others start without one.
 pub(super) fn net(voters: u64, nodes: u64, change: impl Fn(&mut Config)) -> Net {
@@ -332,6 +332,14 @@ fn a_removed_leader_says_why_it_steps_down() {
     assert!(reasons.contains(&RoleReason::Removed), "{reasons:?}");
 }
 
+/// A member without a vote has one timer: it forgets a silent leader.
+fn assert_never_campaigns(raft: &Raft) {
+    let (mut raft, mut out) = (raft.clone(), Vec::new());
+    raft.tick(raft.deadline(), &mut out);
+    assert_eq!((raft.leader(), raft.deadline()), (None, Time::NEVER));
+    assert!(matches!(raft.state, State::Follower { .. }));
+}
+
 #[test]
 fn removed_members_learn_of_their_removal() {
     let mut net = net(3, 3, |_| {});
@@ -340,7 +348,7 @@ fn removed_members_learn_of_their_removal() {
     net.heartbeat(1);
     assert_eq!(net.raft(3).commit(), net.raft(1).commit());
     assert!(!net.raft(3).is_voter());
-    assert_eq!(net.raft(3).deadline(), Time::NEVER);
+    assert_never_campaigns(net.raft(3));
     // The leader stops sending to it after a while.
     net.pass(Span::from_ms(10_000));
     net.step(1, |raft, now, out| raft.tick(now, out));
@@ -373,7 +381,7 @@ fn a_removed_member_that_comes_back_late_learns_of_it_when_it_campaigns() {
     assert!(net.raft(1).is_leader());
     assert!(!net.raft(3).is_voter());
     assert_eq!(net.raft(3).commit(), net.raft(1).commit());
-    assert_eq!(net.raft(3).deadline(), Time::NEVER);
+    assert_never_campaigns(net.raft(3));
 }
 
 #[test]
@@ -406,7 +414,7 @@ fn learners_never_count() {
     assert_eq!(net.raft(2).last(), id);
     assert!(net.raft(1).commit() < id.index);
     // Learners do not campaign either.
-    assert_eq!(net.raft(2).deadline(), Time::NEVER);
+    assert_never_campaigns(net.raft(2));
 }
 
 #[test]

@@ -195,8 +195,8 @@ fn a_leader_that_notices_late_has_less_time_for_the_transfer() {
     // All disks hang, so that no follower acknowledges the whole log.
     (1..=3).for_each(|node| net.disk(node).frozen = true);
     let config = net.configs[&1].clone();
-    let limit = net.now + config.disk_stall_limit + config.election_max();
-    let late = net.now + config.disk_stall_limit - Span::from_ms(100);
+    let limit = net.now + config.stall_limit_max() + config.election_max();
+    let late = net.now + config.stall_limit_max() - Span::from_ms(100);
     net.propose(1);
     net.settle();
     while net.now < late {

@@ -17,7 +17,7 @@ impl Machine {
     #[must_use]
     pub fn into_mirror(mut self) -> Self {
         if let Some(constants) = &mut self.constants {
-            constants.features = MIRROR;
+            constants.features = constants.features.max(MIRROR);
         }
         self
     }

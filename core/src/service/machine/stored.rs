@@ -1,7 +1,7 @@
 //! A state made of stored znodes, and the stored znodes of a state, for programs that read or write ZooKeeper's files.
 
 use crate::base::id::SessionId;
-use crate::service::machine::{Constants, FEATURES, Machine};
+use crate::service::machine::{Constants, FIRST_LEVEL, Machine};
 use crate::service::stored::{StoredStat, StoredZnode};
 use crate::service::tree::{Facts, Record, Znode};
 
@@ -16,7 +16,7 @@ impl Machine {
         let mut machine = Self::new();
         machine.constants = Some(Constants {
             secret,
-            features: FEATURES,
+            features: FIRST_LEVEL,
             max_depth,
         });
         for znode in znodes {

@@ -83,8 +83,13 @@ impl Answers {
         while let Some(kept) = self.kept.pop_front_if(|kept| kept.number <= answered) {
             self.forget(&kept);
         }
+        let recall = self.look_up(number);
+        self.last = self.last.max(number);
+        recall
+    }
+
+    pub(crate) fn look_up(&self, number: u64) -> Recall {
         if self.last < number {
-            self.last = number;
             return Recall::New;
         }
         let place = self.kept.binary_search_by_key(&number, |kept| kept.number);

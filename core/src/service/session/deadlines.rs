@@ -17,10 +17,13 @@ pub struct Deadlines {
     sessions: BTreeMap<SessionId, Deadline>,
     /// One entry for each session that is not yet reported as due, at or before its deadline.
     queue: BTreeSet<(Time, SessionId)>,
+    /// Whether each session lives a third longer than its timeout.
+    has_grace: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Deadline {
+    /// The session's timeout, with any grace.
     timeout: Span,
     at: Time,
     /// The time of the session's entry in the queue; `None` once the session is reported as due.
@@ -34,6 +37,19 @@ impl Deadlines {
         Self {
             sessions: BTreeMap::new(),
             queue: BTreeSet::new(),
+            has_grace: false,
+        }
+    }
+
+    /// Adds a third to the timeout of every present and future session (docs/design-rules.md#session-leases).
+    pub(crate) fn grant_grace(&mut self) {
+        if core::mem::replace(&mut self.has_grace, true) {
+            return;
+        }
+        for deadline in self.sessions.values_mut() {
+            let grace = grace(deadline.timeout);
+            deadline.timeout = deadline.timeout + grace;
+            deadline.at += grace;
         }
     }
 
@@ -53,7 +69,10 @@ impl Deadlines {
     /// Gives a session that was opened or attached its full timeout from `now`.
     pub fn arm(&mut self, now: Time, session: SessionId, timeout_ms: u32) {
         self.remove(session);
-        let timeout = Span::from_ms(timeout_ms.into());
+        let mut timeout = Span::from_ms(timeout_ms.into());
+        if self.has_grace {
+            timeout = timeout + grace(timeout);
+        }
         let at = now + timeout;
         self.sessions.insert(
             session,
@@ -148,6 +167,10 @@ impl Deadlines {
     }
 }
 
+const fn grace(timeout: Span) -> Span {
+    Span(timeout.0 / 3)
+}
+
 #[cfg(test)]
 mod tests {
     use alloc::vec;
@@ -195,6 +218,18 @@ mod tests {
             (deadlines.next(), deadlines.due(at(160))),
             (at(160), vec![S(1)])
         );
+    }
+
+    #[test]
+    fn the_grace_is_granted_once() {
+        let mut deadlines = Deadlines::new();
+        deadlines.arm(at(0), S(1), 300);
+        deadlines.grant_grace();
+        deadlines.grant_grace();
+        deadlines.arm(at(0), S(2), 600);
+        assert_eq!(deadlines.due(at(399)), []);
+        assert_eq!(deadlines.due(at(799)), [S(1)]);
+        assert_eq!(deadlines.silent(at(799), S(2)), Some(Span::from_ms(799)));
     }
 
     #[test]

@@ -99,6 +99,7 @@ impl Client {
     /// Pauses the process; its connections stay. The opposite of `resume`.
     pub(in crate::sim) fn pause(&mut self) {
         self.paused.get_or_insert_default();
+        self.was_frozen = true;
     }
 
     /// Lets a paused process go on, first with its intentions and then with what has arrived. The opposite of

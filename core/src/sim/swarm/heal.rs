@@ -44,7 +44,7 @@ pub(super) fn heal(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure> {
     while sim.now() < deadline {
         sim.run_until(sim.now() + Span::from_ms(20), SLICE);
         count(sim, gathered);
-        if !sim.violations().is_empty() {
+        if sim.has_failed() {
             return first_violation(sim);
         }
         if !probe_is_answered(sim) {
@@ -154,7 +154,7 @@ fn await_ends(sim: &mut Sim, gathered: &mut Gathered) -> Span {
     let limit = ttl + apart + every.times(2) + Span(sim.config().node.election_max().0 * 4);
     let limit = limit + Span(limit.0 / 10);
     while let Some(path) = overdue(sim)
-        && sim.violations().is_empty()
+        && !sim.has_failed()
     {
         if limit <= sim.now().since(begun) {
             let text = format!("{path} is still there after {} ms", limit.as_ms());
@@ -213,7 +213,8 @@ fn healing(sim: &Sim) -> Vec<Intervention> {
     healing
 }
 
-/// Whether one member leads, and all members of the latest configuration have applied the same entries.
+/// Whether one member leads, and all members of the latest configuration have applied the same entries and
+/// told their clients.
 /// Removed members and members with a lost disk do not count.
 fn agree(sim: &Sim) -> bool {
     let mut first = None;
@@ -224,7 +225,10 @@ fn agree(sim: &Sim) -> bool {
         };
         leaders += u32::from(view.role() == Role::Leader);
         let state = (view.last(), view.commit(), view.tree_digest());
-        if *first.get_or_insert(state) != state || view.commit() != view.last().index {
+        if *first.get_or_insert(state) != state
+            || view.commit() != view.last().index
+            || view.held_outputs() != 0
+        {
             return false;
         }
     }

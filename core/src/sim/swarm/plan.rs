@@ -8,6 +8,7 @@ use super::Options;
 use crate::base::id::Index;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
+use crate::config::Config;
 use crate::sim::{Faults, SimConfig, Workload};
 
 /// The last entry before a cluster that was restored from a backup.
@@ -109,7 +110,7 @@ impl Families {
         }
     }
 
-    /// Makes links, disks and snapshots as rough as the families say.
+    /// Makes links and disks as rough as the families say.
     fn roughen(&self, config: &mut SimConfig, rng: &mut Rng) {
         if self.lossy {
             config.link.loss_per_mille = rng.between(1, 300) as u32;
@@ -120,11 +121,6 @@ impl Families {
         if self.crashes {
             config.disk.max = Span::from_ms(rng.between(3, 40));
         }
-        if self.snapshots {
-            config.node.compact_entries = rng.between(20, 150);
-            config.node.keep_entries = rng.between(0, 20);
-            config.node.snapshot_part_bytes = rng.between(200, 2_000);
-        }
     }
 
     /// The weights of all faults. Where leaders read by lease, clocks drift but do not jump, because a lease
@@ -133,7 +129,11 @@ impl Families {
         let weight = |on: bool, weight: u32| if on { weight } else { 0 };
         Faults {
             every: Span::from_ms(rng.between(200, 1_500)),
-            repair: Span::from_ms(rng.between(200, 2_000)),
+            // In some runs faults outlast sessions.
+            repair: match rng.chance(200) {
+                true => Span::from_ms(rng.between(4_000, 8_000)),
+                false => Span::from_ms(rng.between(200, 2_000)),
+            },
             crash: weight(self.crashes, 6),
             crash_all: weight(self.crashes, 1),
             pause: weight(self.stalls, 3),
@@ -187,20 +187,21 @@ pub fn plan(seed: u64, options: &Options) -> (SimConfig, String) {
         config.voters = Some(nodes);
     }
     families.roughen(&mut config, &mut rng);
-    config.node.container_check = Span::from_ms(rng.between(200, 1_500));
-    let leases = rng.chance(300);
-    config.node.lease_reads = leases;
-    // Of its own, so that all else in the run stays as it was drawn.
-    config.node.gives_way = Rng::stream(seed, 10).chance(500);
-    config.node.spares_messages = Rng::stream(seed, 12).chance(500);
-    if Rng::stream(seed, 13).chance(300) {
-        // Simulated disks and links are slower than those of servers.
-        config.node.batch_wait = Span::from_ms(20);
+    let settings = &mut Rng::stream(seed, 10);
+    let is_server = settings.chance(500) && options.profile == Profile::Mixed;
+    if is_server {
+        config.node = config.node.for_server();
+        if settings.chance(500) {
+            speed_up(&mut config);
+        }
+    } else {
+        draw_options(&mut config.node, settings);
+        draw_limits(&mut config.node, settings);
+        if families.snapshots {
+            draw_snapshots(&mut config.node, settings);
+        }
     }
-    if Rng::stream(seed, 14).chance(300) {
-        config.node.reserve_wait = Span::from_ms(150);
-        config.node.apply_later_from = 2;
-    }
+    let leases = config.node.lease_reads;
     let is_restored = Rng::stream(seed, 11).chance(200);
     if is_restored {
         config.begins_after = Index(RESTORED);
@@ -216,16 +217,100 @@ pub fn plan(seed: u64, options: &Options) -> (SimConfig, String) {
         write_per_mille: if reads { 100 } else { usual.write_per_mille },
         ..usual
     });
-    if families.snapshots {
-        config.node.keep_bytes = rng.between(0, 4_000);
-    }
     let plan = format!(
-        "{nodes} nodes,{}{}{}{}{}",
+        "{nodes} nodes,{}{}{}{}{}{}",
         if names.is_empty() { " calm" } else { &names },
+        if is_server { ", server's settings" } else { "" },
         if is_restored { ", restored" } else { "" },
         if leases { ", leases" } else { "" },
         if repeat { ", repeats" } else { "" },
         if reads { ", mostly read" } else { "" }
     );
     (config, plan)
+}
+
+/// Gives a cluster the latencies of a data center, for which a server's timers are made.
+fn speed_up(config: &mut SimConfig) {
+    for span in [
+        &mut config.link.delay_min,
+        &mut config.link.delay_max,
+        &mut config.disk.min,
+        &mut config.disk.max,
+    ] {
+        span.0 /= 10;
+    }
+}
+
+fn draw_options(node: &mut Config, rng: &mut Rng) {
+    node.container_check = Span::from_ms(rng.between(200, 1_500));
+    node.lease_reads = rng.chance(400);
+    node.gives_way = rng.chance(500);
+    node.spares_messages = rng.chance(500);
+    node.read_only_mode = rng.chance(200);
+    node.lean = rng.chance(200);
+    // Simulated disks and links are slower than those of servers.
+    if rng.chance(400) {
+        node.batch_wait = Span::from_ms(20);
+    }
+    if rng.chance(600) {
+        node.reserve_wait = Span::from_ms(150);
+        node.apply_later_from = 2;
+    }
+    if rng.chance(300) {
+        node.election_min = Span::from_ms(rng.between(150, 400));
+        node.election_spread = Span::from_ms(rng.between(150, 400));
+        node.heartbeat = Span::from_ms(rng.between(30, 75));
+        node.retry = Span::from_ms(rng.between(100, 400));
+        node.session_min = Span::from_ms(rng.between(1_000, 4_000));
+    }
+    node.derive_limits();
+}
+
+/// Makes each limit small in some runs.
+fn draw_limits(node: &mut Config, rng: &mut Rng) {
+    let mut small = |least, most| rng.chance(200).then(|| rng.between(least, most));
+    for (limit, least, most) in [
+        (&mut node.inflight_bytes, 100, 4_000),
+        (&mut node.append_bytes, 1, 1_000),
+        (&mut node.uncommitted_bytes, 500, 4_000),
+        (&mut node.unapplied_bytes, 500, 4_000),
+        (&mut node.withheld_bytes, 100, 1_000),
+        (&mut node.pending_bytes, 100, 2_000),
+        (&mut node.watch_history_bytes, 100, 2_000),
+        (&mut node.explain_bytes, 0, 2_000),
+        (&mut node.digest_every, 8, 64),
+    ] {
+        *limit = small(least, most).unwrap_or(*limit);
+    }
+    for (limit, least, most) in [
+        (&mut node.inflight_messages, 1, 8),
+        (&mut node.catch_up_rounds, 3, 6),
+        (&mut node.forward_streams, 1, 3),
+        (&mut node.waiting_reads, 1, 3),
+        (&mut node.requests_per_connection, 4, 32),
+        (&mut node.connections, 12, 20),
+        (&mut node.requests_per_second, 50, 200),
+        (&mut node.watches_per_connection, 4, 32),
+        (&mut node.ephemerals_per_session, 1, 8),
+        (&mut node.request_bytes, 1_000, 4_000),
+        (&mut node.max_depth, 4, 8),
+        (&mut node.identity_bytes, 300, 1_000),
+    ] {
+        *limit = small(least, most).map_or(*limit, |small| small as u32);
+    }
+    for (limit, least, most) in [
+        (&mut node.change_limit, 5_000, 15_000),
+        (&mut node.farewell, 200, 2_000),
+    ] {
+        *limit = small(least, most).map_or(*limit, Span::from_ms);
+    }
+}
+
+/// Makes logs short and snapshots frequent.
+fn draw_snapshots(node: &mut Config, rng: &mut Rng) {
+    node.compact_entries = rng.between(20, 150);
+    node.compact_bytes = rng.between(2_000, 40_000);
+    node.keep_entries = rng.between(0, 20);
+    node.keep_bytes = rng.between(0, 4_000);
+    node.snapshot_part_bytes = rng.between(200, 2_000);
 }

@@ -303,7 +303,7 @@ fn operations(props: &PanelProps, words: &Words, live: &Live, chosen: Option<&Me
     }
 }
 
-/// Opens the playground with as many voters and learners as the real cluster has, and with its timeouts.
+/// Opens the playground with as many voters and learners as the real cluster has, with its timeouts and a server's options.
 fn rehearse(props: &PanelProps, live: &Live) -> Html {
     let voters = live.cluster.voters().len().clamp(1, MOST_NODES);
     let nodes = live.cluster.members.len().clamp(voters, MOST_NODES);
@@ -314,7 +314,7 @@ fn rehearse(props: &PanelProps, live: &Live) -> Html {
     } = live.cluster.settings;
     let spread = election.1.saturating_sub(election.0);
     let settings = format!(
-        "nodes_{nodes}_voters_{voters}_seed_42_election_{}ms+{spread}ms_heartbeat_{heartbeat}ms_sessions_{}ms..{}ms",
+        "nodes_{nodes}_voters_{voters}_seed_42_election_{}ms+{spread}ms_heartbeat_{heartbeat}ms_sessions_{}ms..{}ms_settings_server",
         election.0, session.0, session.1,
     );
     let list =

@@ -1,0 +1,51 @@
+//! The successor of [`Bug`](super::Bug), which takes no new variants: mistakes that this project has made itself.
+
+use serde::{Deserialize, Serialize};
+
+/// A known mistake that [`Sim::plant`](crate::sim::Sim::plant) can give to a simulated cluster.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Flaw {
+    /// A member that may not campaign never forgets a leader that has gone silent.
+    LeaderNeverForgotten,
+    /// A member answers a session without a lease.
+    ServesWithoutLease,
+    /// A leader adds the duration of each slow write to the deadline of every session.
+    SlowDiskForgiven,
+    /// A member that has stopped applying entries keeps its clients, and reports itself as ready.
+    StalledMemberServes,
+    /// Election timeouts and stall limits never back off.
+    NoBackOff,
+    /// A restored or recovered cluster keeps the password key, so that earlier sessions continue.
+    SessionsSurviveRestore,
+    /// A restored or recovered cluster starts a fixed distance above its last zxid.
+    RestoreRepeatsZxids,
+    /// Persistent watches of ZooKeeper's clients replay from the zxid that the client names.
+    ReplaysFromClientZxid,
+    /// A member leads although its clock is known to be wrong.
+    WrongClockLeads,
+    /// A leader raises the feature level without asking the other members.
+    RaisesLevelUnasked,
+}
+
+impl Flaw {
+    /// All flaws, in the order of declaration.
+    pub const ALL: &'static [Self] = &[
+        Self::LeaderNeverForgotten,
+        Self::ServesWithoutLease,
+        Self::SlowDiskForgiven,
+        Self::StalledMemberServes,
+        Self::NoBackOff,
+        Self::SessionsSurviveRestore,
+        Self::RestoreRepeatsZxids,
+        Self::ReplaysFromClientZxid,
+        Self::WrongClockLeads,
+        Self::RaisesLevelUnasked,
+    ];
+
+    /// Whether this is the planted flaw. Constant false in the server, which is built without planted bugs.
+    #[inline]
+    pub(crate) fn is(self, planted: Option<Self>) -> bool {
+        cfg!(feature = "planted") && planted == Some(self)
+    }
+}

@@ -1,0 +1,168 @@
+//! Methods of [`Clients`] for session leases: a session gets no reply or event unless the leader has recently confirmed
+//! that it lives (docs/design-rules.md#session-leases).
+
+use alloc::vec::Vec;
+use core::mem;
+
+use super::Clients;
+use crate::base::id::{ConnId, NodeId, SessionId};
+use crate::base::time::{Span, Time};
+use crate::node::io::Output;
+use crate::node::replica::Replica;
+use crate::request::CloseReason;
+use crate::wire::message::Signal;
+
+/// Replies and events that one connection may hold back. Beyond this limit it is closed.
+const HELD_OUTPUTS: usize = 100_000;
+
+/// Until when a connection may send, and what waits for more time.
+#[derive(Clone)]
+pub(super) struct Lease {
+    /// `Time::NEVER` for a connection that needs no lease.
+    until: Time,
+    held: Vec<Output>,
+}
+
+impl Lease {
+    pub(super) const fn unlimited() -> Self {
+        Self {
+            until: Time::NEVER,
+            held: Vec::new(),
+        }
+    }
+
+    /// Whether the next output can be sent at once.
+    pub(super) const fn allows(&self, now: Time) -> bool {
+        now.0 < self.until.0 && self.held.is_empty()
+    }
+
+    /// Sets the lease of a session whose timeout at the leader began no earlier than `since`.
+    ///
+    /// The client gives up two thirds of the timeout after the last thing it hears, and the leader waits four thirds.
+    /// Half the timeout leaves a sixth for clock drift and delivery.
+    pub(super) fn begin(&mut self, since: Time, timeout_ms: u32) {
+        self.until = since + Span(Span::from_ms(timeout_ms.into()).0 / 2);
+    }
+}
+
+/// The connection that an output says something to.
+const fn receiver(output: &Output) -> Option<ConnId> {
+    match output {
+        Output::Reply { conn, .. }
+        | Output::Notify { conn, .. }
+        | Output::ReadyReply { conn, .. } => Some(*conn),
+        _ => None,
+    }
+}
+
+impl Clients {
+    pub(in crate::node) const fn begin_step(&mut self, replica: &Replica) {
+        self.checked = replica.out.len();
+    }
+
+    /// Moves the new outputs for connections without a lease out of the step, to be sent after the next renewal.
+    pub(in crate::node) fn hold_unleased(&mut self, replica: &mut Replica) {
+        let (conns, now) = (&mut self.conns, replica.now);
+        let (mut allowed, mut overflowed) = (None, Vec::new());
+        let new = replica.out.extract_if(self.checked.., |output| {
+            let Some(conn) = receiver(output).filter(|conn| allowed != Some(*conn)) else {
+                return false;
+            };
+            let waits = conns.get(&conn).is_some_and(|it| !it.lease.allows(now));
+            allowed = (!waits).then_some(conn);
+            waits
+        });
+        for output in new.collect::<Vec<_>>() {
+            if let Some(conn) = receiver(&output)
+                && let Some(client) = conns.get_mut(&conn)
+            {
+                client.lease.held.push(output);
+                overflowed.extend((client.lease.held.len() == HELD_OUTPUTS).then_some(conn));
+            }
+        }
+        self.checked = replica.out.len();
+        for conn in overflowed {
+            self.close(conn, CloseReason::Refused, replica);
+        }
+    }
+
+    /// Decides about the held outputs of a connection that is being closed. A client gets them only if it caused the
+    /// close itself, because they then include the reason.
+    pub(super) fn end_lease(&mut self, conn: ConnId, reason: CloseReason, replica: &mut Replica) {
+        let Some(client) = self.conns.get_mut(&conn) else {
+            return;
+        };
+        if client.lease.allows(replica.now) {
+            return;
+        }
+        let mut held = mem::take(&mut client.lease.held);
+        let is_its = |output: &mut Output| receiver(output) == Some(conn);
+        held.extend(replica.out.extract_if(self.checked.., is_its));
+        if matches!(
+            reason,
+            CloseReason::Closed | CloseReason::AuthFailed | CloseReason::Refused
+        ) && held.len() < HELD_OUTPUTS
+        {
+            replica.out.append(&mut held);
+        }
+    }
+
+    /// The number of replies and events that wait for a lease.
+    pub(in crate::node) fn held_outputs(&self) -> usize {
+        self.conns.values().map(|it| it.lease.held.len()).sum()
+    }
+
+    /// The request for leases that is due, and the leader to send it to.
+    pub(in crate::node) fn next_renewal(&mut self, replica: &Replica) -> Option<(NodeId, Signal)> {
+        let leader = replica.raft.leader().filter(|_| replica.has_leases())?;
+        Some((leader, self.keepalive.next_renewal(replica)?))
+    }
+
+    /// Makes the next request for leases go out even without a session in it.
+    pub(in crate::node) fn probe_leader(&mut self, replica: &Replica) {
+        self.keepalive.probes = replica.has_leases();
+    }
+
+    /// Extends the leases that the leader has confirmed, and sends what waited for them.
+    pub(in crate::node) fn renewed(
+        &mut self,
+        number: u64,
+        refused: &[SessionId],
+        replica: &mut Replica,
+    ) {
+        let Some((sessions, since)) = self.keepalive.confirmed(number) else {
+            return;
+        };
+        // Outputs of this step must queue behind those that are held already.
+        self.hold_unleased(replica);
+        for session in sessions {
+            if refused.binary_search(&session).is_err()
+                && let Some(conn) = self.serving.get(&session)
+                && let Some(client) = self.conns.get_mut(conn)
+                && let Some(known) = replica.machine.session(session)
+                // An earlier report was about the session's previous connection.
+                && client.asked_at <= since
+            {
+                client.lease.begin(since, known.timeout_ms);
+                if replica.now < client.lease.until {
+                    replica.out.append(&mut client.lease.held);
+                } else if !client.lease.held.is_empty() {
+                    // The confirmation took longer than the lease lasts.
+                    self.keepalive.touch(session, replica);
+                    self.keepalive.hurry();
+                }
+            }
+        }
+    }
+
+    /// Starts leases for the existing sessions when the cluster reaches the feature level that has them.
+    pub(in crate::node) fn require_leases(&mut self, replica: &mut Replica) {
+        for (session, conn) in &self.serving {
+            if let Some(client) = self.conns.get_mut(conn) {
+                client.lease.until = Time(0);
+                self.keepalive.touch(*session, replica);
+            }
+        }
+        self.keepalive.hurry();
+    }
+}

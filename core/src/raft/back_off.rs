@@ -1,0 +1,92 @@
+//! Election timeouts and stall limits that back off while disks are slow (docs/design-rules.md#back-off).
+
+use super::{Raft, State};
+use crate::base::time::{Span, Time};
+use crate::config::{Bug, Flaw};
+
+/// Upper bound of what is added to an election timeout: a voter may finish one sync of 2 s, and then sync its vote.
+const LONGEST: Span = Span::from_ms(4_500);
+/// Terms in a row without a leader that cause no back-off, because healthy members split their votes now and then.
+const FREE_TERMS: u32 = 2;
+/// How long a disk counts as slow after a slow write.
+const SLOW_FOR: Span = Span::from_ms(20_000);
+
+#[derive(Clone)]
+pub(super) struct BackOff {
+    /// Terms that have begun since this node last knew a leader.
+    pub(super) terms: u32,
+    /// Writes that begin before this time get the longer stall limit.
+    slow_until: Time,
+    /// Since when entries have been committed that the disk lacks, without a report from it.
+    outrun_since: Time,
+}
+
+impl BackOff {
+    pub(super) const fn new() -> Self {
+        Self {
+            terms: 0,
+            slow_until: Time(0),
+            outrun_since: Time::NEVER,
+        }
+    }
+}
+
+impl Raft {
+    fn backs_off(&self) -> bool {
+        !self.has_flaw(Flaw::NoBackOff)
+    }
+
+    /// Whether the election timer may start an election. Until its vote is durable, this node has no part in the last one.
+    pub(super) fn is_election_over(&self) -> bool {
+        self.disk.holds(self.disk.vote()) || !self.backs_off()
+    }
+
+    /// Takes the duration of a write that the disk has just reported.
+    pub(super) fn time_write(&mut self, took: Span, held_vote: bool) {
+        self.back_off.outrun_since = Time::NEVER;
+        if self.config.disk_stall_limit < took.times(2) {
+            self.back_off.slow_until = self.now + SLOW_FOR;
+        }
+        if held_vote && self.leader().is_none() && self.backs_off() {
+            self.wait_for_votes(took);
+        }
+    }
+
+    /// Gives the other members time to sync their votes. Their disks are probably as slow as this one; if they are
+    /// slower, the wait doubles with each election that fails.
+    fn wait_for_votes(&mut self, took: Span) {
+        let is_slow = self.config.election_min < took.times(4);
+        let measured = if is_slow { took.times(2) } else { Span(0) };
+        let doubled = match self.back_off.terms.saturating_sub(FREE_TERMS) {
+            0 => Span(0),
+            failed => self.config.election_max().times(1 << failed.min(16)),
+        };
+        let extra = measured.max(doubled).min(LONGEST);
+        if extra != Span(0) {
+            self.timer.due = self.timer.due.max(self.now + extra + self.timer.timeout);
+        }
+    }
+
+    /// Notes when the cluster starts to commit without this node's disk.
+    pub(super) fn notice_outrun(&mut self) {
+        if self.disk.durable() < self.commit {
+            self.back_off.outrun_since = self.back_off.outrun_since.min(self.now);
+        }
+    }
+
+    /// When the disk counts as hanging, so that this node neither leads nor campaigns.
+    pub(super) fn stall_due(&self) -> Time {
+        let since = match self.disk.waits_since() {
+            Some(since) if !self.config.has(Bug::FrozenDiskLeads) => since,
+            _ => return Time::NEVER,
+        };
+        let (limit, latest) = (self.config.disk_stall_limit, self.config.stall_limit_max());
+        match self.state {
+            _ if !self.backs_off() => since + limit,
+            _ if since < self.back_off.slow_until => since + latest,
+            // Another leader helps only if the others have faster disks.
+            State::Leader(_) => (since + latest).min(since.max(self.back_off.outrun_since) + limit),
+            _ => since + limit,
+        }
+    }
+}

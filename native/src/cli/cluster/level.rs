@@ -1,0 +1,41 @@
+//! `otterkeeper cluster raise-level`: ends an upgrade by turning on what older versions cannot handle.
+
+use core::time::Duration;
+use std::process::ExitCode;
+
+use super::super::remote::UNREACHABLE;
+use super::operator::Operator;
+use super::survey::{leader_of, said, survey};
+use crate::cli::http::exchange_within;
+
+/// More than the leader takes to ask all members and commit the entry.
+const LIMIT: Duration = Duration::from_secs(15);
+
+pub(super) fn raise(operator: &Operator) -> anyhow::Result<ExitCode> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    runtime.block_on(ask(operator))
+}
+
+async fn ask(operator: &Operator) -> anyhow::Result<ExitCode> {
+    let answers = survey(&operator.servers).await;
+    let Some((leader, Ok(status))) = leader_of(&answers).map(|it| (it, &answers[it])) else {
+        let why = "no leader can be reached: see `otterkeeper cluster status`";
+        return operator.failed(UNREACHABLE, why);
+    };
+    let Some(level) = status["newest_feature_level"].as_u64() else {
+        let why = format!(
+            "member {} runs an older version: upgrade it first",
+            status["id"]
+        );
+        return operator.failed(1, &why);
+    };
+    let request = ("POST", "/api/v1/feature-level");
+    match exchange_within(LIMIT, &operator.servers.access, leader, request, &[]).await {
+        Ok((204, _)) => operator.done(&format!("the cluster is at feature level {level}")),
+        Ok((307, _)) => operator.failed(1, "the leader has changed: try again"),
+        Ok((_, why)) => operator.failed(1, &said(&why)),
+        Err(why) => operator.failed(UNREACHABLE, &format!("{leader}: {why}")),
+    }
+}
