@@ -192,6 +192,7 @@ impl Client {
     }
 
     /// Whether the client has reported that its session may have expired.
+    #[cfg(feature = "sim")]
     pub(crate) const fn is_unsure(&self) -> bool {
         self.is_unsure
     }
