@@ -158,6 +158,11 @@ impl Snapshots {
         if busy || !(due || asked) || replica.applied.index <= covered {
             return;
         }
+        // The founding members are in no entry. A joining member would save, and later send, a snapshot without members.
+        let members = raft.configuration_at(replica.applied.index).members();
+        if members.is_empty() {
+            return;
+        }
         let (meta, machine) = replica.frozen();
         note(meta.last.index, SnapshotStage::Taken, replica);
         let frozen = Frozen { meta, machine };

@@ -215,14 +215,21 @@ impl<'a> Ordeal<'a> {
             });
             let (path, kind) = ("/ours".into(), Kind::Exclusive);
             let wish = RecipeCommand::Lock { path, kind };
-            self.sim.apply(&Intervention::Recipe { client: ours, wish });
+            let lock = Intervention::Recipe { client: ours, wish };
+            self.sim.apply(&lock);
             self.sim
                 .add_contender((library, Task::Lock), servers, TIMEOUT);
             let hold =
                 |sim: &Sim| sim.contenders[HOLDER].holds() && sim.tokens(OURS[0]).next().is_some();
+            // A small limit may throttle the request, and recipes leave it to their caller to try again.
+            for _ in 0..5 {
+                if !self.wait(Span::from_ms(2_000), hold)? {
+                    self.sim.apply(&lock);
+                }
+            }
             self.demand(
                 Guarantee::MajorityCommits,
-                SET_UP,
+                Span(SET_UP.0 / 2),
                 "both locks are taken",
                 hold,
             )?;
