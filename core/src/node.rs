@@ -551,6 +551,7 @@ impl Node {
             let Some(entry) = entries.get(index) else {
                 return self.replica.halt(Halt::EntryMissing { index });
             };
+            self.clients.before_entry(&entry.payload, &mut self.replica);
             (self.replica.applied, self.replica.stamp) = (entry.id, entry.stamp);
             if let Payload::Membership(configuration) = &entry.payload {
                 let moment = (index, entry.stamp.as_ms());

@@ -41,6 +41,11 @@ impl Confirmations {
         next.map(|(_, conn)| conn)
     }
 
+    /// Whether no request waits for a confirmation.
+    pub(super) fn is_idle(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
     /// Reads up to this number may be answered.
     pub(super) const fn passed(&self) -> u64 {
         self.passed

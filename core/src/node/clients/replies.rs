@@ -7,7 +7,10 @@ use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::Time;
 use crate::node::io::{DataNow, Note, Output, ReadNow};
 use crate::node::replica::Replica;
+use crate::raft::message::Payload;
 use crate::request::{Acl, CloseReason, Identity, Reply, Request, Response};
+use crate::service::command::Command;
+use crate::wire;
 
 /// The next thing to do on a connection.
 enum Due {
@@ -117,6 +120,27 @@ impl Clients {
     pub(in crate::node) fn serve_confirmed(&mut self, replica: &mut Replica) {
         self.confirmations.applied(replica.zxid());
         while let Some(conn) = self.confirmations.next_passed() {
+            self.serve(conn, replica);
+        }
+    }
+
+    /// If the next entry is a write from this node, answers the reads that its client sent before it, so that they do not
+    /// see it. They need no other confirmation: the entry was appended after they arrived, and is committed.
+    pub(in crate::node) fn before_entry(&mut self, entry: &Payload, replica: &mut Replica) {
+        if !self.confirmations.is_idle()
+            && 0 < self.pending_bytes()
+            && let Payload::Command(bytes) = entry
+            && let Ok(Command::Write {
+                session,
+                epoch,
+                number,
+                ..
+            }) = wire::decode_command(bytes)
+            && let Some(&conn) = self.serving.get(&session)
+            && let Some(client) = self.conns.get_mut(&conn)
+            && client.state.attachment() == Some((session, epoch))
+        {
+            client.replies.confirm_reads_before(number);
             self.serve(conn, replica);
         }
     }

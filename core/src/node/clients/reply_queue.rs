@@ -78,6 +78,20 @@ impl ReplyQueue {
         self.0.pop_front_if(|(_, pending)| pending.is_ready(passed))
     }
 
+    /// Counts the linearizable reads before the write with this number as confirmed.
+    pub(super) fn confirm_reads_before(&mut self, number: u64) {
+        let is_it = |(_, pending): &(u64, PendingReply)| matches!(pending, PendingReply::Write(n) if *n == number);
+        let place = self.0.iter().position(is_it).unwrap_or(0);
+        for (_, pending) in self.0.range_mut(..place) {
+            if let PendingReply::Latest(confirmation, ..)
+            | PendingReply::LatestList(confirmation, ..)
+            | PendingReply::Sync(confirmation, _) = pending
+            {
+                *confirmation = 0;
+            }
+        }
+    }
+
     /// Takes the write with this number if it is first, and returns its tag.
     pub(super) fn take_write(&mut self, number: u64) -> Option<u64> {
         let is_it = |(_, pending): &mut (u64, PendingReply)| matches!(pending, PendingReply::Write(n) if *n == number);
