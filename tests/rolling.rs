@@ -95,7 +95,7 @@ fn level(cluster: &Cluster, number: usize) -> Option<u64> {
     serde_json::from_str::<serde_json::Value>(&status).ok()?["feature_level"].as_u64()
 }
 
-/// Runs a command against the cluster. Returns whether it succeeded, and all that it printed.
+/// Runs a command against the cluster. Returns whether it succeeded, and its output.
 fn operate(cluster: &Cluster, words: &[&str]) -> (bool, String) {
     let output = otterkeeper(&[words, &["--server", &cluster.servers()]].concat());
     let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();

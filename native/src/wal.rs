@@ -165,7 +165,7 @@ impl<F: Files> Wal<F> {
             wal.write_buffer()?;
         }
         wal.sync()?;
-        // Recovery has synced all that it found, which may be more than the mark says.
+        // Recovery has synced everything it found, which may be more than the mark says.
         wal.mark.set(wal.synced);
         let recovered = Recovered {
             fresh: found.fresh,

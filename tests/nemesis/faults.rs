@@ -135,7 +135,7 @@ impl Deck {
 }
 
 impl Nemesis<'_> {
-    /// Does one thing, and mends it.
+    /// Injects one fault, and then repairs it.
     pub(super) fn strike(&mut self, contenders: &mut Contenders) {
         let fault = self.deck.draw();
         let part = match fault {

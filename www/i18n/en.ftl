@@ -910,7 +910,7 @@ lesson-membership-elect-task = Let A, B and C stand for election, one after the 
 lesson-membership-successor = The master crashes. Its znode is deleted with its session, and one watch fires: that of the next in line. One client wakes up, and not all of them.
 lesson-membership-successor-task = Kill the master, and see who takes its place.
 lesson-membership-question = The master is cut off from the cluster, but still runs. Does it know that it is not the master any more?
-lesson-membership-answer = The cluster cannot tell it. It knows by its own clock: without any answer for two thirds of the session timeout it must stop, and its recipe says so. Servers that take its orders should check the number that comes with them, a fencing token. The next lesson shows why.
+lesson-membership-answer = The cluster cannot reach it, so it relies on its own clock: if it gets no reply for two thirds of the session timeout, it must stop, and its recipe says so. Servers that take its orders should check the number that comes with them, a fencing token. The next lesson shows why.
 lesson-membership-break = Kill the second in line while the master lives, and then the master. Does the third wake at the right moment? Its watch has moved to the znode before the deleted one. More such recipes: zookeeper.apache.org, "Recipes and Solutions".
 
 lesson-lock = The global lock
