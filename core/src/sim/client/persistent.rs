@@ -386,7 +386,10 @@ impl Watch {
         // Several children may go in one transaction, each with a notification of its own.
         let once = *kind != EventKind::NodeChildrenChanged;
         if !self.notified.insert((*zxid, *kind, path.clone())) && once {
+            // A longer replay may have brought an earlier change of this znode, which the repeat must supersede.
+            let known = self.znodes.get(path);
             return match self.asked {
+                Some(_) if known.is_some_and(|known| known.zxid() < *zxid) => self.follow(event),
                 Some(_) => Ok(()),
                 None => wrong("it was reported twice"),
             };
