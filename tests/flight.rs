@@ -103,10 +103,15 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
     let died =
         |event: &&Event| matches!(event.what, SimEventKind::Died { node, .. } if node == id(old));
     let died = events.iter().find(died).expect("nobody hears it any more");
-    let after = events.iter().filter(|event| died.number < event.number);
-    let (elected, term) = after.clone().find_map(elected).expect("one was elected");
+    let (elected, term) = events
+        .iter()
+        .rev()
+        .find_map(elected)
+        .expect("one was elected");
     assert_eq!(elected, id(new));
-    let asked = after.clone().any(|event| {
+    // A death is dated by the last message that any member took. A busy follower may take that after the other one has
+    // seen its link close, so the election can begin first.
+    let asks = |event: &&Event| {
         matches!(
             &event.what,
             SimEventKind::Note {
@@ -114,16 +119,16 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
                 note: Note::Raft(RaftNote::Role {
                     role: Role::PreCandidate,
                     why: RoleReason::ElectionTimeout,
-                    ..
+                    term: before,
                 }),
-            } if *node == elected
+            } if *node == elected && before.next() == term
         )
-    });
-    assert!(asked, "the reason is missing");
+    };
+    let asked = events.iter().find(asks).expect("the reason is recorded");
 
     // The moment before, forth and back.
     for _ in 0..2 {
-        recording.go_to_event(died.number - 1);
+        recording.go_to_event(died.number.min(asked.number) - 1);
         assert_eq!(leader(&recording), Some(id(old)));
         let before = recording.member(id(old)).expect("others heard it").term;
         assert!(before < term);
