@@ -4,6 +4,7 @@
 
 mod access;
 mod admin;
+mod apply;
 mod audit_log;
 mod cleaning;
 mod clients;
@@ -11,6 +12,7 @@ mod consistency_check;
 mod expiry;
 mod forwarded;
 mod inheritance;
+mod inputs;
 mod io;
 mod known_identities;
 mod lag;
@@ -25,7 +27,7 @@ mod replica;
 mod snapshots;
 mod view;
 
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
 
@@ -61,20 +63,18 @@ use self::members::Members;
 use self::renewals::Renewals;
 use self::replica::Replica;
 use self::snapshots::Snapshots;
-use crate::base::id::{ConnId, Index, LogId, NodeId, SessionId};
+use crate::base::id::{ConnId, LogId};
 use crate::base::rng::Rng;
 use crate::base::time::Time;
 use crate::config::{Config, FEATURE_LEVEL};
-use crate::raft::halt::{Halt, REPLACE_MEMBER};
-use crate::raft::message::{Entry, Message as RaftMessage, Payload};
-use crate::raft::{Effect, Raft, SharedEntries};
-use crate::request::{Error, Request, Response};
-use crate::service::command::{Applied, Asker, Change, Command, Directive, Origin};
+use crate::raft::halt::REPLACE_MEMBER;
+use crate::raft::{Effect, Raft};
+use crate::request::Request;
+use crate::service::command::{Change, Command};
 use crate::service::machine::Machine;
 use crate::service::session::Deadlines;
 use crate::service::watch::history::History;
-use crate::service::znode_write::ZnodeWrite;
-use crate::wire::message::{Message, Signal};
+use crate::wire::message::Message;
 use crate::wire::{self, WireError, snapshot::Rebuild};
 
 /// A member as one value that one task owns. A clone shares the memory that has not changed since.
@@ -322,177 +322,6 @@ impl Node {
         self.fingerprint()
     }
 
-    fn take(&mut self, input: Input, effects: &mut Vec<Effect>) {
-        let replica = &mut self.replica;
-        match input {
-            Input::Peer { from, message } if from == notice::DRIVER => {
-                if let Some(notice) = message.unsealed() {
-                    self.take_notice(notice);
-                }
-            }
-            Input::Peer { from, message } => self.receive(from, message, effects),
-            Input::PeerLost { peer } => {
-                replica.raft.peer_lost(peer, effects);
-                if replica.raft.leader() == Some(peer) {
-                    self.clients.restart_stream();
-                }
-            }
-            Input::ClientOpened { conn, address } => self.clients.open(conn, address, replica),
-            Input::Client { conn, tag, request } => {
-                self.clients.request(conn, tag, request, replica);
-            }
-            Input::ClientIdentified { conn, identity } => {
-                self.clients.identify(conn, identity, replica);
-            }
-            Input::ReadyReply {
-                conn,
-                tag,
-                reply,
-                close,
-            } => self.clients.ready_reply(conn, tag, reply, close, replica),
-            Input::Identified { question, replica } => {
-                self.clients.server_identified(question, replica);
-            }
-            Input::Room { is_left } => self.clients.set_room(is_left),
-            Input::ClientGone { conn } => self.clients.gone(conn),
-            Input::Touched { conns } => self.clients.touched(&conns, replica),
-            Input::Written(id) => {
-                if let Some(stall) = planted::forgiven_for_write(replica.now, &replica.raft) {
-                    expiry::extend_deadlines(stall, replica);
-                }
-                replica.raft.written(replica.now, id, effects);
-            }
-            Input::Saved(id) => self.snapshots.saved(id, replica, effects),
-            Input::Admin { tag, wish } => self.take_admin(tag, wish, effects),
-        }
-    }
-
-    fn take_notice(&mut self, notice: Notice) {
-        let replica = &mut self.replica;
-        match notice {
-            Notice::FoundingLevel(level) => self.levels.founding = level.clamp(1, FEATURE_LEVEL),
-            Notice::RaiseLevel { tag, level } => self.levels.raise(tag, level, replica),
-            Notice::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
-            Notice::ZooKeeperClient(conn) => self.clients.replay_nothing(conn, replica),
-            Notice::ProbeLeader => self.clients.probe_leader(replica),
-            Notice::Plant(flaw) => replica.raft.plant(flaw),
-        }
-    }
-
-    /// Sends a signal to a member, which may be this one.
-    fn signal(&mut self, to: NodeId, signal: Signal) {
-        match to == self.replica.config.id {
-            true => self.take_signal(to, signal),
-            false => self.replica.send(to, signal.into()),
-        }
-    }
-
-    fn take_signal(&mut self, from: NodeId, signal: Signal) {
-        let replica = &mut self.replica;
-        match signal {
-            Signal::AskLevel { number } => {
-                let level = FEATURE_LEVEL;
-                replica.send(from, Signal::Level { number, level }.into());
-            }
-            Signal::Level { number, level } => self.levels.answered(from, number, level),
-            Signal::Renew { number, sessions } => {
-                self.renewals.take(from, number, sessions, replica);
-            }
-            Signal::Renewed {
-                number,
-                refused,
-                commit,
-            } => {
-                replica.lag.committed(commit, replica.now);
-                replica.lag.applied(replica.applied.index);
-                self.clients.renewed(number, &refused, replica);
-            }
-        }
-    }
-
-    /// Asks the leader to renew the leases of the sessions that were heard.
-    fn renew_leases(&mut self) {
-        if let Some((leader, request)) = self.clients.next_renewal(&self.replica) {
-            self.signal(leader, request);
-        }
-    }
-
-    fn receive(&mut self, from: NodeId, message: Message, effects: &mut Vec<Effect>) {
-        let replica = &mut self.replica;
-        match message {
-            Message::Raft(message) => {
-                if let RaftMessage::Append { commit, .. } = message {
-                    replica.lag.committed(commit, replica.now);
-                }
-                replica.raft.receive(replica.now, from, message, effects);
-            }
-            _ if message.is_signal() => {
-                if let Some(signal) = message.signal() {
-                    self.take_signal(from, signal);
-                }
-            }
-            Message::Forward {
-                stream,
-                at,
-                commands,
-            } => self.forwarded.take(from, stream, at, commands, replica),
-            Message::Digest { index, digest } => {
-                self.consistency_check.receive(from, index, digest, replica);
-            }
-            Message::Touch { sessions } => {
-                if replica.raft.is_leader() {
-                    sessions
-                        .into_iter()
-                        .for_each(|session| replica.touch(session));
-                }
-            }
-        }
-    }
-
-    /// Takes an operator's request. Some end here, others in a later step.
-    fn take_admin(&mut self, tag: u64, request: Admin, effects: &mut Vec<Effect>) {
-        let replica = &mut self.replica;
-        let result = match request {
-            Admin::TakeSnapshot => {
-                self.snapshots.take(true, replica);
-                Ok(())
-            }
-            Admin::Campaign => {
-                replica.raft.campaign(replica.now, effects);
-                Ok(())
-            }
-            Admin::Transfer { to } => match replica.raft.transfer(replica.now, to, effects) {
-                Ok(_) => {
-                    self.admin.transfer = Some(tag);
-                    return;
-                }
-                Err(why) => Err(why),
-            },
-            Admin::Reconfigure(request) => {
-                return self.queue_admin(tag, |origin| Command::Reconfigure { origin, request });
-            }
-            Admin::Mirror(_) if !replica.machine.is_mirror() => {
-                Err("this cluster mirrors no ZooKeeper".into())
-            }
-            Admin::Mirror(request) => {
-                return self.queue_admin(tag, |origin| Command::Mirror { origin, request });
-            }
-            Admin::CancelTransfer => match replica.raft.cancel_transfer(effects) {
-                true => Ok(()),
-                false => Err("no transfer is under way".into()),
-            },
-        };
-        replica.out.push(Output::Done { tag, result });
-    }
-
-    /// Queues the command of an operator's request, which ends when the command is applied.
-    fn queue_admin(&mut self, tag: u64, command: impl FnOnce(Origin) -> Command) {
-        let origin = self.clients.next_origin(&self.replica);
-        self.admin.changes.insert(origin.ticket, tag);
-        let command = wire::encode_command(&command(origin));
-        self.clients.queue_admin(origin.ticket, command);
-    }
-
     /// Carries out what Raft wants done.
     fn carry_out(&mut self, effects: &mut Vec<Effect>) {
         let replica = &mut self.replica;
@@ -532,219 +361,6 @@ impl Node {
                     }
                 }
             }
-        }
-    }
-
-    /// Applies the entries up to `Raft::applicable`, one after the other. The events of an entry go out before the
-    /// reply to its client, so that no client sees new data before the event of its watch.
-    fn apply_committed(&mut self) {
-        if self.applies_later {
-            return;
-        }
-        let mut in_a_row = 0;
-        let mut entries = SharedEntries::default();
-        while self.replica.applied.index < self.replica.raft.applicable() && !self.replica.halted {
-            let index = self.replica.applied.index.next();
-            if entries.get(index).is_none() {
-                entries = self.replica.raft.shared_entries(index);
-            }
-            let Some(entry) = entries.get(index) else {
-                return self.replica.halt(Halt::EntryMissing { index });
-            };
-            self.clients.before_entry(&entry.payload, &mut self.replica);
-            (self.replica.applied, self.replica.stamp) = (entry.id, entry.stamp);
-            if let Payload::Membership(configuration) = &entry.payload {
-                let moment = (index, entry.stamp.as_ms());
-                let machine = &mut self.replica.machine;
-                let applied = machine.configured(moment, configuration, &mut self.changes);
-                self.publish(index, applied);
-            } else if let Payload::Command(bytes) = &entry.payload
-                && let Err(error) = self.apply_encoded(index, bytes)
-            {
-                // A leader must not propose commands above the feature level in the log.
-                let why = error.to_string();
-                return self.replica.halt(Halt::Unreadable { index, why });
-            }
-            self.replica.usual_note(Note::Applied { index });
-            self.consistency_check.applied(index, &mut self.replica);
-            in_a_row += 1;
-            let replica = &mut self.replica;
-            if let Some(Entry { id, stamp, .. }) =
-                planted::skips_to(in_a_row, &replica.raft, &replica.config)
-            {
-                (replica.applied, replica.stamp) = (*id, *stamp);
-            }
-        }
-    }
-
-    fn apply_encoded(&mut self, index: Index, bytes: &[u8]) -> Result<(), WireError> {
-        match self.replica.read_znode_write(bytes) {
-            Some(write) => self.apply_znode_write(index, &write),
-            None => match wire::decode_directive(bytes) {
-                Some(directive) => self.direct(directive),
-                None => self.apply(index, &wire::decode_command(bytes)?),
-            },
-        }
-        Ok(())
-    }
-
-    fn direct(&mut self, directive: Directive) {
-        let replica = &mut self.replica;
-        let had_leases = replica.has_leases();
-        replica.machine.direct(directive);
-        if replica.has_leases() && !had_leases {
-            self.clients.require_leases(replica);
-        }
-    }
-
-    fn apply(&mut self, index: Index, command: &Command) {
-        let replica = &mut self.replica;
-        if !planted::applies(index, &replica.config) {
-            return;
-        }
-        if let Command::Write {
-            session, number, ..
-        } = command
-        {
-            planted::allow_repeat(&mut replica.machine, *session, *number, &replica.config);
-        }
-        planted::forget_answers(&mut replica.machine, command, &replica.config);
-        let changes = &mut self.changes;
-        let applied = replica
-            .machine
-            .apply(index, replica.stamp, command, changes);
-        let at = replica.moment(index);
-        replica.audit_log.record(at, command, &applied, changes);
-        self.publish(index, applied);
-    }
-
-    /// Applies a command that writes one znode, and which is most frequent. It was the last that the replica read.
-    fn apply_znode_write(&mut self, index: Index, write: &ZnodeWrite<'_>) {
-        let replica = &mut self.replica;
-        if !planted::applies(index, &replica.config) {
-            return;
-        }
-        let (session, number) = (write.session, write.number);
-        planted::allow_repeat(&mut replica.machine, session, number, &replica.config);
-        let Some(author) = replica.known_identities.last() else {
-            return;
-        };
-        let (at, changes) = (replica.moment(index), &mut self.changes);
-        let (moment, spare) = ((at.zxid, at.ms), mem::take(&mut self.spare_path));
-        let machine = &mut replica.machine;
-        let applied = machine.apply_znode_write(moment, write, &author.ids, changes, spare);
-        replica
-            .audit_log
-            .record_write(at, (session, &author.named), changes);
-        self.publish(index, applied);
-    }
-
-    /// Tells clients and operators what an entry did: first the events of its changes, then the reply.
-    fn publish(&mut self, index: Index, applied: Applied) {
-        let replica = &mut self.replica;
-        debug_assert!(
-            !is_digest_due(index, &replica.machine) || replica.machine.is_digest_right(),
-            "the digest of the state is not that of the state"
-        );
-        for change in self.changes.drain(..) {
-            self.clients.notify(index, &change, replica);
-            self.spare_path = replica.history.push(index, change);
-        }
-        match applied {
-            Applied::Nothing => {}
-            Applied::Attached {
-                origin,
-                session,
-                epoch,
-                timeout_ms,
-                password,
-                replaced,
-                ..
-            } => {
-                if let Some(old) = replaced {
-                    session_ended(old, false, replica);
-                    self.clients.expired(old, replica);
-                }
-                if replica.leads.is_some() {
-                    replica.deadlines.arm(replica.now, session, timeout_ms);
-                }
-                if epoch.0 == session.0 {
-                    replica.note(Note::SessionOpened { session });
-                }
-                let response = Response::Connected {
-                    session,
-                    password,
-                    timeout_ms,
-                    read_only: false,
-                };
-                self.clients
-                    .attached(&origin, session, epoch, response, replica);
-            }
-            Applied::Refused { origin } => self.clients.attach_refused(&origin, replica),
-            Applied::Wrote {
-                session,
-                epoch,
-                number,
-                result,
-            } => {
-                // A follower reports live sessions by messages that may be lost. The write itself cannot be lost.
-                replica.touch(session);
-                if matches!(result, Ok(Response::Closed)) {
-                    session_ended(session, false, replica);
-                }
-                self.clients
-                    .wrote((session, epoch), number, result, replica);
-            }
-            Applied::Pending(asker) => self.change_pending(asker),
-            Applied::Reconfigured { asker, result } => self.change_ended(asker, result),
-            Applied::Expired { sessions } => {
-                for session in sessions {
-                    session_ended(session, true, replica);
-                    self.clients.expired(session, replica);
-                }
-            }
-            Applied::Mirrored { origin, result } => self.admin_applied(origin, result),
-        }
-    }
-
-    /// A change of the members is in the log and pending. Its request need not be sent again.
-    fn change_pending(&mut self, asker: Asker) {
-        match asker {
-            Asker::Operator(origin) if self.clients.is_own(&origin, &self.replica) => {
-                self.clients.settle_admin(origin.ticket, &self.replica);
-            }
-            Asker::Operator(_) => {}
-            Asker::Client {
-                session, number, ..
-            } => self.clients.settle_write(session, number, &self.replica),
-        }
-    }
-
-    /// A change of the members has come to its end. The client or the operator that asked for it gets the result.
-    fn change_ended(&mut self, asker: Asker, result: Result<Response, Error>) {
-        let replica = &mut self.replica;
-        match asker {
-            Asker::Operator(origin) => self.admin_applied(origin, result.map(|_| ())),
-            Asker::Client {
-                session,
-                epoch,
-                number,
-            } => self
-                .clients
-                .wrote((session, epoch), number, result, replica),
-        }
-    }
-
-    /// The command of an operator's request has been applied.
-    fn admin_applied(&mut self, origin: Origin, result: Result<(), Error>) {
-        let replica = &mut self.replica;
-        if !self.clients.is_own(&origin, replica) {
-            return;
-        }
-        self.clients.settle_admin(origin.ticket, replica);
-        if let Some(tag) = self.admin.changes.remove(&origin.ticket) {
-            let result = result.map_err(|error| error.to_string());
-            replica.out.push(Output::Done { tag, result });
         }
     }
 
@@ -803,25 +419,6 @@ impl Node {
             expiry::extend_deadlines(late, &mut self.replica);
         }
     }
-}
-
-/// A session has expired, or was closed or replaced by its client.
-fn session_ended(session: SessionId, expired: bool, replica: &mut Replica) {
-    replica.deadlines.remove(session);
-    let note = Note::SessionClosed { session, expired };
-    if expired {
-        // A server counts these even if `Config::notes` is off.
-        replica.out.push(Output::Note(note));
-    } else {
-        replica.note(note);
-    }
-}
-
-/// Whether a debug build recomputes the digest at this index. That takes time in proportion to the size of the state, so a
-/// larger state is checked less often.
-fn is_digest_due(index: Index, machine: &Machine) -> bool {
-    let size = machine.tree().count().max(256);
-    index.0.is_multiple_of(size.next_power_of_two())
 }
 
 fn rebuild(image: &SnapshotImage) -> Result<Machine, BootError> {

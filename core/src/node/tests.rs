@@ -11,10 +11,12 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::*;
+use crate::base::id::{Index, NodeId, SessionId};
 use crate::base::time::Span;
 use crate::request::{
-    Acl, Connect, CreateMode, Error, Op, Password, Read, ReadKind, Reply, WatchEvent,
+    Acl, Connect, CreateMode, Error, Op, Password, Read, ReadKind, Reply, Response, WatchEvent,
 };
+use crate::service::command::Origin;
 
 /// An output for a client connection.
 #[derive(Clone, PartialEq, Eq, Debug)]

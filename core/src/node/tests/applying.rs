@@ -3,7 +3,7 @@
 use super::*;
 use crate::base::id::{Term, WriteId};
 use crate::config::RESERVE_WAIT;
-use crate::raft::message::Message as RaftMessage;
+use crate::raft::message::{Entry, Message as RaftMessage, Payload};
 
 const NOW: Time = Time(1_000_000);
 const TERM: Term = Term(1);
