@@ -142,6 +142,31 @@ fn a_persistent_watch_of_zookeepers_protocol_hears_nothing_twice() {
     assert_eq!(second.events, 1);
 }
 
+mod disks {
+    use super::*;
+
+    #[test]
+    #[ignore = "needs a built server and the faulty disk: cargo xtask test --full"]
+    fn a_member_is_not_ready_while_its_disk_is_full() {
+        let library = std::env::var("OTTERKEEPER_BAD_DISK").expect("the path of the faulty disk");
+        let mut cluster = Cluster::prepare(3, &[]);
+        let switch = cluster.folder().join("disk");
+        cluster.run_with(0, |it| {
+            it.env("LD_PRELOAD", library)
+                .env("OTTERKEEPER_DISK", &switch)
+        });
+        (1..3).for_each(|number| cluster.run(number));
+        cluster.wait_all();
+
+        std::fs::write(&switch, "full").expect("there is room");
+        wait_for_success(&["set", "/", "new", "--server", &cluster.member(1).http]);
+        let is_full = |(code, why): &(u16, String)| *code == 503 && why.contains("disk is full");
+        wait_until("it is not ready", || readiness(&cluster, 0), is_full);
+        std::fs::write(&switch, "healthy").expect("there is room");
+        cluster.wait(0);
+    }
+}
+
 mod clocks {
     use super::*;
 

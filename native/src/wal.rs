@@ -36,7 +36,7 @@
 //! all the same. So recovery writes everything again that no group names as synced, zeroes included, unless the
 //! last server has closed the log. An entry at index i replaces all entries from i on that were written before it.
 
-use core::sync::atomic::{AtomicU64, Ordering};
+use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::collections::VecDeque;
 use std::io;
 use std::sync::mpsc;
@@ -60,10 +60,25 @@ use self::segment::{Attempt, Preparation, Prepared};
 
 /// Bytes of the segments that hold no needed entry. The log writes there before it takes more of the disk.
 static REUSABLE_BYTES: AtomicU64 = AtomicU64::new(0);
+static WAITS_FOR_ROOM: AtomicBool = AtomicBool::new(false);
 
 /// Bytes on the disk that this process's log can write to again.
 pub(crate) fn reusable_bytes() -> u64 {
     REUSABLE_BYTES.load(Ordering::Relaxed)
+}
+
+/// Whether this process's log waits for room on its disk.
+pub(crate) fn waits_for_room() -> bool {
+    WAITS_FOR_ROOM.load(Ordering::Relaxed)
+}
+
+/// Does `work` patiently, and records meanwhile whether it waits for room.
+fn with_room<F: Files, T>(files: &F, mut work: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+    patiently(files, || {
+        let outcome = work();
+        WAITS_FOR_ROOM.store(outcome.as_ref().is_err_and(is_full), Ordering::Relaxed);
+        outcome
+    })
 }
 
 /// Length of a segment file. Tests use shorter segments.
@@ -281,7 +296,7 @@ impl<F: Files> Wal<F> {
         if !self.buffer.is_empty() {
             // A file system that never overwrites needs room for these bytes although the segment has them.
             let (current, offset) = (&mut self.current, self.end.offset);
-            patiently(&self.files, || current.write_at(offset, &self.buffer))?;
+            with_room(&self.files, || current.write_at(offset, &self.buffer))?;
             self.end.offset += self.buffer.len() as u64;
             self.buffer.clear();
         }

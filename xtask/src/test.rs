@@ -24,8 +24,7 @@ const ZOOKEEPER: &str = "test(/^against::/) | test(/^from_zookeeper::(running|ta
 /// Ignored tests that compile the programs written for earlier releases.
 const PROGRAMS: &str = "test(/^released::program::/)";
 /// Other ignored tests that need more than a debug server and kazoo. Those that no filter names run in the main suite.
-const STAGING: &str =
-    "test(/^(gathered::mixed|monitoring|nemesis|packages|promises::clocks|rolling|wasm)::/)";
+const STAGING: &str = "test(/^(gathered::mixed|monitoring|nemesis|packages|promises::(clocks|disks)|rolling|wasm)::/)";
 
 /// How many random clusters run with `--quick`, `--rest` and `--long`. The main suite runs the tests' default numbers.
 const QUICK_SEEDS: &str = "30";

@@ -38,8 +38,11 @@ pub(super) async fn ready(State(site): State<SiteHandle>) -> Response {
     }
 }
 
-/// Why this member serves no clients; `None` if it does.
+/// Why this member is not ready for clients; `None` if it is.
 fn outage(hub: &NodeHandle) -> Option<String> {
+    if crate::wal::waits_for_room() {
+        return Some("the disk is full".to_owned());
+    }
     hub.with_view(|view| view.outage())
         .map(|why| why.to_string())
 }

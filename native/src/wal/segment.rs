@@ -3,7 +3,8 @@
 use std::collections::VecDeque;
 use std::io;
 
-use crate::files::{File, Files, patiently};
+use super::with_room;
+use crate::files::{File, Files};
 
 /// Limit on freed segments that are kept for reuse.
 const FREE_SEGMENTS: usize = 8;
@@ -65,7 +66,7 @@ impl<F: Files> Preparation<F> {
     /// As `run`, but waits for a while if the system lacks room or descriptors.
     pub(super) fn finish(mut self) -> io::Result<Prepared<F>> {
         let files = self.files.clone();
-        let file = patiently(&files, || self.go_on())?;
+        let file = with_room(&files, || self.go_on())?;
         Ok(Prepared {
             file,
             used: self.used,
