@@ -196,6 +196,8 @@ fn every_planted_flaw_is_caught() {
         (Flaw::ReplaysFromClientZxid, Guarantee::NoEventTwice),
         (Flaw::WrongClockLeads, Guarantee::WrongClockNeverLeads),
         (Flaw::RaisesLevelUnasked, Guarantee::FeatureLevelSupported),
+        (Flaw::ShortLogStarts, Guarantee::ShortLogStopsStart),
+        (Flaw::ClientSuspendsLate, Guarantee::OneHolder),
     ];
     assert_eq!(expected.map(|(flaw, _)| flaw), Flaw::ALL);
     for (flaw, guarantee) in expected {

@@ -23,6 +23,7 @@ use alloc::vec::Vec;
 use crate::base::id::{Index, SessionId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
+use crate::config::Flaw;
 use crate::request::{Password, Request, WatchEvent};
 
 mod calls;
@@ -134,6 +135,8 @@ pub struct Client {
     watches: Watches,
     /// Accepted authentications, which are repeated on each new connection.
     proofs: Vec<Request>,
+    /// Only the simulator sets this.
+    pub(crate) flaw: Option<Flaw>,
 }
 
 impl Client {
@@ -176,6 +179,7 @@ impl Client {
             last_number: 0,
             watches: Watches::default(),
             proofs: Vec::new(),
+            flaw: None,
         }
     }
 

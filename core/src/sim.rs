@@ -700,6 +700,7 @@ impl Sim {
             timeout_ms,
             read_only: false,
             repeat: false,
+            flaw: self.flaw,
             now: self.now,
             rng: Rng::stream(self.seed, stream::CLIENT + u64::from(id.0)),
         }

@@ -128,6 +128,7 @@ pub(crate) fn guarantee(words: &Words, guarantee: Guarantee) -> String {
         G::NoSessionOutlivesHistory => "invariant-no-session-outlives-history",
         G::NoEventTwice => "invariant-no-event-twice",
         G::FeatureLevelSupported => "invariant-feature-level-supported",
+        G::ShortLogStopsStart => "invariant-short-log-stops-start",
         _ => return guarantee.name().to_owned(),
     })
 }
@@ -145,6 +146,7 @@ pub(crate) fn promise(words: &Words, guarantee: Guarantee) -> String {
         G::NoSessionOutlivesHistory => "promise-no-session-outlives-history",
         G::NoEventTwice => "promise-no-event-twice",
         G::FeatureLevelSupported => "promise-feature-level-supported",
+        G::ShortLogStopsStart => "promise-short-log-stops-start",
         _ => return guarantee.name().to_owned(),
     })
 }

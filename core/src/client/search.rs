@@ -6,6 +6,7 @@ use super::watches::Watches;
 use super::{Client, Event, Output, Purpose, State};
 use crate::base::id::SessionId;
 use crate::base::time::{Span, Time};
+use crate::config::Flaw;
 use crate::request::{CloseReason, Connect, Reply, Request, Response};
 
 impl Client {
@@ -157,7 +158,11 @@ impl Client {
     /// Notes that a request sent at this time was answered, which proves that the session exists. The proof is
     /// good for the two thirds of the timeout that servers allow for (docs/design-rules.md#session-leases).
     pub(super) fn is_sure(&mut self, sent: Time, out: &mut Vec<Output>) {
-        self.sure_until = self.sure_until.max(sent + Span(self.timeout.0 / 3 * 2));
+        let trusted = match Flaw::ClientSuspendsLate.is(self.flaw) {
+            true => self.timeout,
+            false => Span(self.timeout.0 / 3 * 2),
+        };
+        self.sure_until = self.sure_until.max(sent + trusted);
         if core::mem::take(&mut self.is_unsure) {
             let session = self.session;
             self.tell(Event::Sure { session }, out);

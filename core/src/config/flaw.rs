@@ -26,6 +26,10 @@ pub enum Flaw {
     WrongClockLeads,
     /// A leader raises the feature level without asking the other members.
     RaisesLevelUnasked,
+    /// A member starts with a log that ends before its mark.
+    ShortLogStarts,
+    /// Our client trusts its locks for the whole session timeout after its last answered request.
+    ClientSuspendsLate,
 }
 
 impl Flaw {
@@ -41,6 +45,8 @@ impl Flaw {
         Self::ReplaysFromClientZxid,
         Self::WrongClockLeads,
         Self::RaisesLevelUnasked,
+        Self::ShortLogStarts,
+        Self::ClientSuspendsLate,
     ];
 
     /// Whether this is the planted flaw. Constant false in the server, which is built without planted bugs.

@@ -27,7 +27,7 @@ use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
 use crate::client::{self, Event, Input, Outcome, Output};
-use crate::config::ClientConfig;
+use crate::config::{ClientConfig, Flaw};
 use crate::node::View;
 use crate::recipe::group::GroupMember;
 use crate::recipe::{self, RecipeKind, RecipeOutput, RecipeStatus};
@@ -65,6 +65,7 @@ pub(super) struct Start {
     pub(super) read_only: bool,
     /// Whether the client repeats the requests that a lost connection left without a reply.
     pub(super) repeat: bool,
+    pub(super) flaw: Option<Flaw>,
     pub(super) now: Time,
     pub(super) rng: Rng,
 }
@@ -134,6 +135,7 @@ impl Client {
             timeout_ms,
             read_only,
             repeat,
+            flaw,
             now,
             mut rng,
         } = start;
@@ -148,11 +150,13 @@ impl Client {
             // A simulated cluster has at most nine members.
             ..ClientConfig::new(servers.len() as u32)
         };
+        let mut core = client::Client::new(config, rng.next_u64(), now);
+        core.flaw = flaw;
         Self {
             id,
             servers,
             config,
-            core: client::Client::new(config, rng.next_u64(), now),
+            core,
             rng,
             conn: None,
             last_zxid: Index(0),

@@ -12,8 +12,10 @@ use super::profile::DiskProfile;
 use crate::base::id::{Index, LogId, SaveId, Term, WriteId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
+use crate::config::Flaw;
 use crate::node::{Boot, Records, SavePart, SnapshotImage};
 use crate::raft::message::{Entry, Payload, SnapshotMeta, Vote};
+use crate::raft::storage::reaches_mark_with;
 
 /// Latency of a group of writes that asks for no sync, and so only reaches the page cache.
 const UNSYNCED_WRITE: Span = Span(50);
@@ -26,6 +28,8 @@ struct Image {
     snapshot: Option<Arc<SnapshotImage>>,
     /// The entries, numbered by index.
     log: CowVec<Entry>,
+    /// The position of the log's end, as the number of writes in it.
+    end: u64,
 }
 
 #[derive(Clone)]
@@ -42,6 +46,8 @@ pub(super) struct Disk {
     pub(super) profile: DiskProfile,
     frozen: bool,
     synced: Image,
+    /// The end of the log at the last sync, kept apart from it.
+    mark: u64,
     /// Writes that a crash may take, in the order of their numbers.
     queue: VecDeque<Queued>,
     /// The last write of the group under way, and when the group is done.
@@ -66,7 +72,9 @@ impl Disk {
                 commit_hint: Index(0),
                 snapshot: None,
                 log: CowVec::new(1),
+                end: 0,
             },
+            mark: 0,
             queue: VecDeque::new(),
             syncing: None,
             saves: VecDeque::new(),
@@ -89,6 +97,7 @@ impl Disk {
             commit_hint: last.index,
             snapshot: Some(Arc::clone(&snapshot)),
             log: CowVec::new(last.index.next().0),
+            end: 0,
         };
         disk.files.push_back(snapshot);
         disk
@@ -150,6 +159,7 @@ impl Disk {
                     self.synced.apply(&records, u32::MAX, &self.files)?;
                     self.sweep(&records);
                 }
+                self.mark = self.synced.end;
             } else {
                 self.queue
                     .iter_mut()
@@ -203,12 +213,24 @@ impl Disk {
 
     /// Replaces the disk by its copy, after a crash. Returns false if there is no copy.
     pub(super) fn put_back(&mut self) -> bool {
+        let has_copy = self.lose_end();
+        self.mark = self.synced.end;
+        has_copy
+    }
+
+    /// Takes the log back to its copy after a crash, and keeps the mark. Returns false if there is no copy.
+    pub(super) fn lose_end(&mut self) -> bool {
         let Some(copy) = &self.copy else {
             return false;
         };
         self.synced = copy.clone();
         self.files = self.synced.snapshot.iter().cloned().collect();
         true
+    }
+
+    /// Whether a member may start from this disk.
+    pub(super) fn is_whole(&self, flaw: Option<Flaw>) -> bool {
+        reaches_mark_with(flaw, Some(self.synced.end), self.mark)
     }
 
     pub(super) const fn has_copy(&self) -> bool {
@@ -410,6 +432,7 @@ impl Image {
         mut keep: u32,
         files: &VecDeque<Arc<SnapshotImage>>,
     ) -> Result<(), String> {
+        self.end += 1;
         let mut next = || {
             let go = 0 < keep;
             keep = keep.saturating_sub(1);

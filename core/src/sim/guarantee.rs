@@ -27,6 +27,8 @@ pub enum Guarantee {
     NoEventTwice,
     /// No member gets a message or an entry above the feature level that it supports.
     FeatureLevelSupported,
+    /// A member whose log ends before its mark does not start.
+    ShortLogStopsStart,
 }
 
 /// The first violation of a [`Guarantee`] that is no [`Invariant`].
@@ -56,6 +58,7 @@ impl Guarantee {
             Self::NoSessionOutlivesHistory,
             Self::NoEventTwice,
             Self::FeatureLevelSupported,
+            Self::ShortLogStopsStart,
         ])
     }
 
@@ -72,6 +75,7 @@ impl Guarantee {
             Self::NoSessionOutlivesHistory => "no-session-outlives-history",
             Self::NoEventTwice => "no-event-twice",
             Self::FeatureLevelSupported => "feature-level-supported",
+            Self::ShortLogStopsStart => "short-log-stops-start",
         }
     }
 
@@ -82,13 +86,16 @@ impl Guarantee {
         invariant.or_else(|| Self::all().find(|one| one.name() == name))
     }
 
-    /// Whether only the swarm can put this guarantee to the test, because it needs a restore, a ZooKeeper client or a
-    /// member of an earlier version.
+    /// Whether only the swarm can put this guarantee to the test, because it needs a restore, a ZooKeeper client, a
+    /// member of an earlier version or a damaged log.
     #[must_use]
     pub const fn needs_swarm(self) -> bool {
         matches!(
             self,
-            Self::NoSessionOutlivesHistory | Self::NoEventTwice | Self::FeatureLevelSupported
+            Self::NoSessionOutlivesHistory
+                | Self::NoEventTwice
+                | Self::FeatureLevelSupported
+                | Self::ShortLogStopsStart
         )
     }
 }

@@ -167,11 +167,11 @@ impl Sim {
             ..self.config.node.clone()
         };
         let (entropy, notices) = (self.draw_entropy(), self.first_notices());
-        let observed = Observed::new(self.now);
+        let (observed, flaw) = (Observed::new(self.now), self.flaw);
         let Some(member) = self.member_mut(id) else {
             return;
         };
-        if member.node.is_some() {
+        if member.node.is_some() || !member.disk.is_whole(flaw) {
             return;
         }
         let boot = member.disk.image();
@@ -314,6 +314,18 @@ impl Sim {
             return;
         };
         member.forgetful = member.disk.put_back();
+        let replica = member.replica;
+        self.checker.forgot(id, replica);
+        self.boot(id);
+    }
+
+    /// Ends a member's process, and tries to boot it with only the part of its log that was copied.
+    pub(super) fn lose_log_end(&mut self, id: NodeId) {
+        self.kill(id, 0);
+        let Some(member) = self.member_mut(id) else {
+            return;
+        };
+        member.forgetful = member.disk.lose_end();
         let replica = member.replica;
         self.checker.forgot(id, replica);
         self.boot(id);

@@ -20,7 +20,7 @@ pub(super) const OLD_LEVEL: u32 = 2;
 const WRONG_CLOCK: Span = Span::from_ms(60_000);
 
 impl Sim {
-    /// Plants a flaw in every member, now and after each restart. It has no effect without the feature `planted`.
+    /// Plants a flaw in every member, now and after each restart, and in new clients. It has no effect without the feature `planted`.
     pub fn plant(&mut self, flaw: Flaw) {
         self.flaw = Some(flaw);
         for member in &mut self.members {

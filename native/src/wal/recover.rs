@@ -7,6 +7,7 @@ use std::io;
 
 use otterkeeper_core::base::id::Index;
 use otterkeeper_core::raft::message::Entry;
+use otterkeeper_core::raft::storage::reaches_mark;
 
 use super::layout::{self, Place, Record, SECTOR, State};
 use super::segment::{FILLING, Preparation, segment_name};
@@ -216,7 +217,7 @@ impl<F: File> Segments<F> {
     /// Checks that the log reaches the position up to which it was once synced.
     fn check_mark(&self, mark: Place) -> Result<(), WalError> {
         // Without a readable group, `end` is only where a new log would begin.
-        if self.last.is_some() && mark <= self.end {
+        if reaches_mark(self.last.as_ref().map(|_| self.end), mark) {
             return Ok(());
         }
         let name = segment_name(mark.generation);

@@ -18,8 +18,9 @@ use crate::config::{Config, FEATURE_LEVEL};
 use crate::node::View;
 use crate::recipe::RecipeCommand;
 use crate::recipe::lock::Kind;
+use crate::request::Request;
 use crate::sim::contender::{Library, Task};
-use crate::sim::{ClientId, Guarantee, Intervention, Sim, SimConfig};
+use crate::sim::{ClientId, ClientView, Guarantee, Intervention, Sim, SimConfig};
 
 /// Time between two looks at the cluster.
 const TICK: Span = Span::from_ms(50);
@@ -47,6 +48,8 @@ pub(super) struct Ordeal<'a> {
     rng: Rng,
     voters: Vec<NodeId>,
     learners: Vec<NodeId>,
+    /// Whether our lock's holder can reach only the victim, and keeps asking it. It then trusts its lock the longest.
+    is_stranded: bool,
 }
 
 impl<'a> Ordeal<'a> {
@@ -63,6 +66,7 @@ impl<'a> Ordeal<'a> {
             rng,
             voters: Vec::new(),
             learners: Vec::new(),
+            is_stranded: false,
         };
         let (Ok(()) | Err(Over)) = ordeal.draw_and_run(plan);
         first_violation(ordeal.sim)
@@ -104,6 +108,7 @@ impl<'a> Ordeal<'a> {
         } else {
             self.pick(others)
         };
+        self.is_stranded = self.rng.chance(500);
         self.open_clients(victim, elsewhere)?;
         self.endure(fault, victim)
     }
@@ -206,9 +211,10 @@ impl<'a> Ordeal<'a> {
         libraries.rotate_left(self.rng.below(2) as usize);
         for ((library, ours), first) in libraries.into_iter().zip(OURS).zip([home, elsewhere]) {
             let servers = self.sim.all_from(first);
+            let is_stranded = self.is_stranded && ours == OURS[0];
             self.sim.apply(&Intervention::OpenClientWith {
                 client: ours,
-                servers: servers.clone(),
+                servers: servers[..if is_stranded { 1 } else { servers.len() }].to_vec(),
                 timeout_ms: TIMEOUT.as_ms() as u32,
                 read_only: false,
                 repeat: true,
@@ -261,6 +267,7 @@ impl<'a> Ordeal<'a> {
             }
             self.sim.run_until(self.sim.now() + TICK, u64::MAX);
             count(self.sim, self.gathered);
+            self.keep_asking();
             let holders = self.sim.clients().filter(|it| it.attached);
             let holders = holders.filter(|it| self.sim.tokens(it.id).next().is_some());
             if 1 < holders.count() && self.sim.has_leases() {
@@ -272,6 +279,14 @@ impl<'a> Ordeal<'a> {
             }
         }
         Ok(true)
+    }
+
+    fn keep_asking(&mut self) {
+        let (client, request) = (OURS[0], Request::Ping);
+        let is_idle = |it: ClientView| it.id == client && it.attached && it.pending == 0;
+        if self.is_stranded && self.sim.clients().any(is_idle) {
+            self.sim.apply(&Intervention::Client { client, request });
+        }
     }
 
     fn pass(&mut self, span: Span) -> Flow {

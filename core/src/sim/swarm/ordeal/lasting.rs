@@ -38,10 +38,12 @@ pub(super) enum Lasting {
     /// All disks are slow, and the member crashes.
     SlowDisksAndCrash,
     WrongClock,
+    /// The member crashes, loses the end of its log, and is started again.
+    ShortLog,
 }
 
 impl Lasting {
-    pub(super) const ALL: [Self; 13] = [
+    pub(super) const ALL: [Self; 14] = [
         Self::Crash,
         Self::Pause,
         Self::CutOff,
@@ -55,6 +57,7 @@ impl Lasting {
         Self::SlowDisks,
         Self::SlowDisksAndCrash,
         Self::WrongClock,
+        Self::ShortLog,
     ];
 
     pub(super) const fn slows_all(self) -> bool {
@@ -173,6 +176,10 @@ impl Ordeal<'_> {
                 self.tempt_wrong_clock(node)?;
                 Vec::new()
             }
+            Lasting::ShortLog => {
+                self.shorten_log(node)?;
+                Vec::new()
+            }
         };
         interventions.iter().for_each(|it| self.sim.apply(it));
         Ok(sync)
@@ -216,6 +223,22 @@ impl Ordeal<'_> {
         if self.sim.running().any(has_wrong_stamps) {
             let text = "the log has timestamps of the wrong clock".into();
             return self.fail(Guarantee::WrongClockNeverLeads, text);
+        }
+        Ok(())
+    }
+
+    /// Takes synced entries off the end of a member's log, and tries to start it again.
+    fn shorten_log(&mut self, node: NodeId) -> Flow {
+        let last = |sim: &Sim| sim.disk(node).map(|disk| disk.last);
+        let before = last(self.sim);
+        self.sim.apply(&Intervention::CopyDisk(node));
+        let has_grown = |sim: &Sim| before < last(sim);
+        let what = "a healthy member's log grows";
+        self.demand(Guarantee::MajorityCommits, ELECTION, what, has_grown)?;
+        self.sim.lose_log_end(node);
+        if self.sim.node(node).is_some() {
+            let text = format!("member {node} started although its log has lost synced entries");
+            return self.fail(Guarantee::ShortLogStopsStart, text);
         }
         Ok(())
     }
