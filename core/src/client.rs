@@ -23,7 +23,6 @@ use alloc::vec::Vec;
 use crate::base::id::{Index, SessionId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::config::Flaw;
 use crate::request::{Password, Request, WatchEvent};
 
 mod calls;
@@ -135,8 +134,8 @@ pub struct Client {
     watches: Watches,
     /// Accepted authentications, which are repeated on each new connection.
     proofs: Vec<Request>,
-    /// Only the simulator sets this.
-    pub(crate) flaw: Option<Flaw>,
+    /// A planted flaw, which only the simulator sets.
+    pub(crate) suspends_late: bool,
 }
 
 impl Client {
@@ -179,7 +178,7 @@ impl Client {
             last_number: 0,
             watches: Watches::default(),
             proofs: Vec::new(),
-            flaw: None,
+            suspends_late: false,
         }
     }
 

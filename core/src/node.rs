@@ -17,6 +17,7 @@ mod io;
 mod known_identities;
 mod lag;
 mod levels;
+pub(crate) mod mark;
 mod members;
 mod notice;
 mod outage;
@@ -38,6 +39,7 @@ pub use self::io::{
     Admin, Boot, BootError, DataNow, Input, Note, Output, ReadNow, SavePart, SnapshotImage,
     SnapshotStage,
 };
+pub use self::mark::reaches_mark;
 pub use self::notice::Notice;
 pub use self::outage::Outage;
 pub use self::view::View;

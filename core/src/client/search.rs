@@ -6,7 +6,6 @@ use super::watches::Watches;
 use super::{Client, Event, Output, Purpose, State};
 use crate::base::id::SessionId;
 use crate::base::time::{Span, Time};
-use crate::config::Flaw;
 use crate::request::{CloseReason, Connect, Reply, Request, Response};
 
 impl Client {
@@ -158,7 +157,7 @@ impl Client {
     /// Notes that a request sent at this time was answered, which proves that the session exists. The proof is
     /// good for the two thirds of the timeout that servers allow for (docs/design-rules.md#session-leases).
     pub(super) fn is_sure(&mut self, sent: Time, out: &mut Vec<Output>) {
-        let trusted = match Flaw::ClientSuspendsLate.is(self.flaw) {
+        let trusted = match self.suspends_late {
             true => self.timeout,
             false => Span(self.timeout.0 / 3 * 2),
         };

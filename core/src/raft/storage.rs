@@ -1,11 +1,10 @@
-//! The records that Raft hands to the disk, and the check that a log has kept them. The driver writes them.
+//! The records that Raft hands to the disk. They are types only; the driver writes them.
 
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
 use crate::base::id::Index;
-use crate::config::Flaw;
 use crate::raft::message::{Entry, SnapshotMeta, Vote};
 
 /// The content of one write. Its records are applied in this order, and a crash may tear the write between
@@ -27,17 +26,4 @@ pub struct Records {
     pub commit_hint: Option<Index>,
     /// Whether the write must be synced before it is reported.
     pub sync: bool,
-}
-
-/// Whether a member may start with a log that ends at `end`, or has no records at all.
-///
-/// `mark` is the position up to which the log was once synced, kept outside the log. Every prefix of a log is a valid log,
-/// so only the mark can show that acknowledged records are gone. Positions are the driver's own, and only grow.
-#[must_use]
-pub fn reaches_mark<P: Ord>(end: Option<P>, mark: P) -> bool {
-    reaches_mark_with(None, end, mark)
-}
-
-pub(crate) fn reaches_mark_with<P: Ord>(flaw: Option<Flaw>, end: Option<P>, mark: P) -> bool {
-    Some(mark) <= end || Flaw::ShortLogStarts.is(flaw)
 }

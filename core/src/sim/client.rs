@@ -151,7 +151,7 @@ impl Client {
             ..ClientConfig::new(servers.len() as u32)
         };
         let mut core = client::Client::new(config, rng.next_u64(), now);
-        core.flaw = flaw;
+        core.suspends_late = Flaw::ClientSuspendsLate.is(flaw);
         Self {
             id,
             servers,

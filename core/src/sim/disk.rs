@@ -13,9 +13,9 @@ use crate::base::id::{Index, LogId, SaveId, Term, WriteId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
 use crate::config::Flaw;
+use crate::node::mark::reaches_mark_with;
 use crate::node::{Boot, Records, SavePart, SnapshotImage};
 use crate::raft::message::{Entry, Payload, SnapshotMeta, Vote};
-use crate::raft::storage::reaches_mark_with;
 
 /// Latency of a group of writes that asks for no sync, and so only reaches the page cache.
 const UNSYNCED_WRITE: Span = Span(50);

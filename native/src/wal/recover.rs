@@ -6,8 +6,8 @@ use std::collections::VecDeque;
 use std::io;
 
 use otterkeeper_core::base::id::Index;
+use otterkeeper_core::node::reaches_mark;
 use otterkeeper_core::raft::message::Entry;
-use otterkeeper_core::raft::storage::reaches_mark;
 
 use super::layout::{self, Place, Record, SECTOR, State};
 use super::segment::{FILLING, Preparation, segment_name};
