@@ -9,6 +9,8 @@ use otterkeeper_core::request::{
     Acl, Change, Connect, CreateMode, Error, Once, Op, Read, ReadKind, Request, Response,
 };
 
+use crate::counting::peak_bytes;
+
 const NOW: Time = Time(1_000_000_000);
 
 /// The only member of its cluster. It leads, and its disk reports at once.
@@ -218,4 +220,31 @@ fn an_identity_sends_no_more_requests_a_second_than_the_limit() {
     assert_eq!(taken(2, &read), 0, "both connections have one identity");
     assert_eq!(taken(2, &Request::Ping), 20, "its session lives on");
     assert_eq!(taken(3, &read), 10, "the other client has its own");
+}
+
+#[test]
+fn a_multi_copies_a_large_parent_once_however_many_children_it_creates() {
+    const DATA: usize = 500_000;
+    let mut alone = Alone::new(|_| {});
+    alone.attach(1);
+    let create = |path: String, bytes| Op::Create {
+        path,
+        data: Some(vec![0; bytes].into()),
+        acl: vec![Acl::open()],
+        mode: CreateMode::Persistent,
+        stat: false,
+    };
+    let mut ask = |request| {
+        let (conn, tag) = (ConnId(1), 1);
+        alone.step(vec![Input::Client { conn, tag, request }]);
+    };
+    ask(Request::Write(create("/table".into(), DATA)));
+    let rows = (0..200).map(|row| create(format!("/table/{row}"), 0));
+    let multi = Request::Multi(rows.collect());
+    let ((), peak) = peak_bytes(|| ask(multi));
+    assert!(peak < 3 * DATA, "{peak} bytes");
+    assert_eq!(
+        alone.node.view().machine().tree().count_below("/table"),
+        200
+    );
 }

@@ -213,8 +213,8 @@ impl Machine {
             }
             &Command::Abandon { change } => self.abandon(change),
             Command::Clean { znodes } => {
-                let mut transaction = self.transaction(moment, SessionId(0), &[], changes);
-                znodes.iter().for_each(|znode| transaction.clean(znode));
+                self.transaction(moment, SessionId(0), &[], changes)
+                    .clean(znodes);
                 Applied::Nothing
             }
             Command::Expire { sessions, .. } => self.expire(moment, sessions, changes),
@@ -569,10 +569,12 @@ impl Machine {
                 .session(session)
                 .is_some_and(|known| known.epoch == epoch)
             {
-                self.end(moment, session, changes);
+                self.sessions.close(session);
                 ended.push(session);
             }
         }
+        self.transaction(moment, SessionId(0), &[], changes)
+            .end_sessions(&ended);
         Applied::Expired { sessions: ended }
     }
 
@@ -602,7 +604,7 @@ impl Machine {
 
     fn end(&mut self, moment: (Index, u64), session: SessionId, changes: &mut Vec<Change>) {
         self.transaction(moment, session, &[], changes)
-            .end_session();
+            .end_sessions(&[session]);
         self.sessions.close(session);
     }
 

@@ -1,6 +1,7 @@
 //! The operations on znodes, with ZooKeeper's order of errors. One transaction is one log entry: all its
 //! changes share a zxid and a time.
 
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -34,6 +35,9 @@ pub(super) struct Transaction<'a> {
     /// The steps that undo a multi. A single operation needs none: it changes nothing before it is sure to
     /// succeed.
     journal: Option<Vec<Undo>>,
+    /// New metadata by path, which a transaction of many operations writes at its end. Each write copies and hashes the
+    /// znode's data, which a parent must not pay for every child.
+    deferred: Option<BTreeMap<String, Facts>>,
     /// The memory for the path of the next change.
     pub(super) spare: String,
 }
@@ -63,6 +67,7 @@ impl<'a> Transaction<'a> {
             ids,
             max_depth,
             journal: None,
+            deferred: None,
             spare: String::new(),
         }
     }
@@ -117,6 +122,7 @@ impl<'a> Transaction<'a> {
     pub(super) fn multi(mut self, ops: &[Op]) -> Response {
         let changes_before = self.changes.len();
         self.journal = Some(Vec::new());
+        self.deferred = Some(BTreeMap::new());
         let mut results = Vec::with_capacity(ops.len());
         for op in ops {
             let result = self.op(op);
@@ -138,6 +144,7 @@ impl<'a> Transaction<'a> {
                 _ => Err(Error::RuntimeInconsistency),
             }));
         }
+        self.finish();
         Response::Multi(results)
     }
 
@@ -154,16 +161,16 @@ impl<'a> Transaction<'a> {
         Some((data, stat))
     }
 
-    /// Deletes the ephemeral znodes of a session that has ended, in byte order of their paths.
-    pub(super) fn end_session(&mut self) {
-        let paths: Vec<String> = self
-            .tree
-            .ephemerals(self.session)
-            .map(String::from)
-            .collect();
-        for path in paths {
-            self.remove(&path);
+    /// Deletes the ephemeral znodes of sessions that have ended, those of each in byte order of their paths.
+    pub(super) fn end_sessions(mut self, sessions: &[SessionId]) {
+        self.deferred = Some(BTreeMap::new());
+        for session in sessions {
+            let paths: Vec<String> = self.tree.ephemerals(*session).map(String::from).collect();
+            for path in paths {
+                self.remove(&path);
+            }
         }
+        self.finish();
     }
 
     fn create(
@@ -180,8 +187,7 @@ impl<'a> Transaction<'a> {
         }
         let acl = acl::stored(acl, self.ids)?;
         let parent_path = path::parent(asked);
-        let (place, parent) = self.tree.find(parent_path).ok_or(Error::NoNode)?;
-        let (mut parent, _) = parent.open();
+        let (place, mut parent) = self.find(parent_path).ok_or(Error::NoNode)?;
         self.permit(&parent, Acl::CREATE)?;
 
         let path = if mode.is_sequential() {
@@ -219,7 +225,7 @@ impl<'a> Transaction<'a> {
             acl: 0,
             ..Facts::default()
         };
-        self.change(place, 0, |record| record.set_facts(&parent));
+        self.set_facts(parent_path, place, parent);
         let facts = Facts {
             acl: self.tree.acl_number(&acl),
             ..facts
@@ -247,12 +253,17 @@ impl<'a> Transaction<'a> {
         })
     }
 
-    /// Deletes an expired znode, unless it was replaced or changed since the leader found it.
-    pub(super) fn clean(&mut self, expired: &ExpiredZnode) {
-        let Some(znode) = self.tree.get(&expired.path) else {
+    /// Deletes expired znodes, except those that were replaced or changed since the leader found them.
+    pub(super) fn clean(mut self, znodes: &[ExpiredZnode]) {
+        self.deferred = Some(BTreeMap::new());
+        znodes.iter().for_each(|znode| self.clean_one(znode));
+        self.finish();
+    }
+
+    fn clean_one(&mut self, expired: &ExpiredZnode) {
+        let Ok(facts) = self.facts(&expired.path) else {
             return;
         };
-        let (facts, _) = znode.open();
         let same = match facts.life() {
             Life::Container => facts.counter != 0,
             Life::Ttl(_) => facts.mzxid == expired.mzxid,
@@ -267,8 +278,7 @@ impl<'a> Transaction<'a> {
         if !path::is_plausible(path) || path::is_system(path) {
             return Err(Error::BadArguments);
         }
-        let parent = self.tree.get(path::parent(path)).ok_or(Error::NoNode)?;
-        self.permit(&parent.open().0, Acl::DELETE)?;
+        self.permit(&self.facts(path::parent(path))?, Acl::DELETE)?;
         let facts = self.facts(path)?;
         expect(version, facts.version)?;
         if facts.num_children != 0 {
@@ -284,6 +294,9 @@ impl<'a> Transaction<'a> {
         data: Option<&[u8]>,
         version: i32,
     ) -> Result<Response, Error> {
+        if let Some(facts) = self.take_deferred(path) {
+            self.write_facts(path, &facts);
+        }
         // A path that is in the tree needs no other check.
         let (place, znode) = match self.tree.find(path) {
             Some(found) => found,
@@ -310,15 +323,16 @@ impl<'a> Transaction<'a> {
             return Err(Error::BadArguments);
         }
         let acl = acl::stored(acl, self.ids)?;
-        let (mut facts, data) = self.tree.get(path).ok_or(Error::NoNode)?.open();
+        let mut facts = self.facts(path)?;
         self.permit(&facts, Acl::ADMIN)?;
         expect(version, facts.aversion)?;
         facts.aversion = next_version(facts.aversion);
-        let stat = facts.stat(data);
-        let data = data.map(Bytes::copy_from_slice);
         facts.acl = self.tree.acl_number(&acl);
-        self.put(Record::new(path, &facts, data.as_deref()));
-        Ok(stat)
+        match &mut self.deferred {
+            Some(deferred) => drop(deferred.insert(path.into(), facts)),
+            None => self.write_facts(path, &facts),
+        }
+        Ok(facts.stat(self.tree.get(path).and_then(|znode| znode.data())))
     }
 
     fn check(&self, path: &str, version: i32) -> Result<(), Error> {
@@ -332,7 +346,40 @@ impl<'a> Transaction<'a> {
 
     /// The metadata of a znode.
     fn facts(&self, path: &str) -> Result<Facts, Error> {
-        Ok(self.tree.get(path).ok_or(Error::NoNode)?.open().0)
+        Ok(self.find(path).ok_or(Error::NoNode)?.1)
+    }
+
+    /// Where a znode lies, and its metadata as this transaction has left it.
+    fn find(&self, path: &str) -> Option<(Place, Facts)> {
+        let (place, znode) = self.tree.find(path)?;
+        let deferred = self.deferred.as_ref().and_then(|all| all.get(path));
+        Some((place, deferred.map_or_else(|| znode.open().0, |it| *it)))
+    }
+
+    /// Changes the metadata of a znode, but not its access control list.
+    fn set_facts(&mut self, path: &str, place: Place, facts: Facts) {
+        match &mut self.deferred {
+            Some(deferred) => drop(deferred.insert(path.into(), facts)),
+            None => self.change(place, 0, |record| record.set_facts(&facts)),
+        }
+    }
+
+    fn take_deferred(&mut self, path: &str) -> Option<Facts> {
+        self.deferred.as_mut()?.remove(path)
+    }
+
+    fn write_facts(&mut self, path: &str, facts: &Facts) {
+        if let Some(znode) = self.tree.get(path) {
+            self.put(Record::new(path, facts, znode.data()));
+        }
+    }
+
+    /// Writes the deferred metadata.
+    fn finish(mut self) {
+        self.journal = None;
+        for (path, facts) in self.deferred.take().unwrap_or_default() {
+            self.write_facts(&path, &facts);
+        }
     }
 
     /// Checks that the client has any of these permissions.
@@ -347,19 +394,18 @@ impl<'a> Transaction<'a> {
     fn remove(&mut self, path: &str) {
         let parent_path = path::parent(path);
         let mut parent_acl = 0;
-        if let Some((place, parent)) = self.tree.find(parent_path) {
-            let (mut facts, _) = parent.open();
+        if let Some((place, mut facts)) = self.find(parent_path) {
             parent_acl = facts.acl;
             facts.num_children = facts.num_children.saturating_sub(1);
             facts.pzxid = self.zxid;
-            self.change(place, 0, |record| record.set_facts(&facts));
+            self.set_facts(parent_path, place, facts);
         }
         let old = self.tree.take(path);
         let (facts, data) = match &old {
             Some(old) => old.open(),
             None => (Facts::default(), None),
         };
-        let acl = facts.acl;
+        let acl = self.take_deferred(path).unwrap_or(facts).acl;
         let less = Usage {
             count: -1,
             bytes: -length(data),
@@ -450,6 +496,7 @@ impl<'a> Transaction<'a> {
     }
 
     fn roll_back(&mut self) {
+        self.deferred = None;
         for undo in self.journal.take().unwrap_or_default().into_iter().rev() {
             match undo {
                 Undo::Put(record) => drop(self.tree.put(record)),

@@ -289,3 +289,21 @@ fn reconfig_checks_in_zookeepers_order() {
     check(&anyone, "nonsense", "", wrong, "RECONFIG_IN_PROGRESS");
     check_state(&log.machine);
 }
+
+#[test]
+fn a_list_that_a_multi_sets_counts_for_its_later_operations() {
+    let mut log = check_as(&[
+        ("", "create /p", "/p +/p ~/"),
+        (
+            "",
+            "multi setacl /p world:anyone:r; create /p/a",
+            "[OK NO_AUTH]",
+        ),
+        ("", "getacl /p", "world:anyone:cdrwa"),
+    ]);
+    log.line("multi create /p/a; setacl /p world:anyone:a; setacl /p world:anyone:crw; set /p x; create /p/b");
+    assert_eq!(log.line("getacl /p"), "world:anyone:crw");
+    let stat = log.machine.tree().get("/p").unwrap().stat();
+    assert_eq!((stat.num_children, stat.aversion, stat.version), (2, 2, 1));
+    check_state(&log.machine);
+}
