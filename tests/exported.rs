@@ -15,11 +15,11 @@ loss all 100
 event 622 at 1000000us
 kill 3
 cut 1->3
-event 1087 at 1900000us
+event 1114 at 1900000us
 restart 3
 heal
-event 1428 at 2400000us
-digest b5652a6e31c79870
+event 1438 at 2400000us
+digest d777433f0fe5b882
 "##;
 
 #[test]

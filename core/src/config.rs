@@ -48,6 +48,9 @@ pub const FEATURE_LEVEL: u32 = 3;
 /// The feature level from which members hold leases on sessions.
 pub(crate) const LEASE_LEVEL: u32 = 3;
 
+/// The feature level from which a leader reports gaps in a follower's stream of commands.
+pub(crate) const GAP_LEVEL: u32 = 3;
+
 /// Lower bound of [`Config::stall_limit_max`]. A write can wait for one sync and then need another, of up to 2 s each.
 const STALL_LIMIT_MAX: Span = Span::from_ms(6_000);
 
@@ -125,7 +128,7 @@ pub struct Config {
     pub change_limit: Span,
     /// How long a leader keeps sending to a removed member, so that the member learns of its removal.
     pub farewell: Span,
-    /// Encoded bytes of entries in flight to one peer.
+    /// Encoded bytes in flight to one peer: of entries, of forwarded commands, or of snapshot parts.
     pub inflight_bytes: u64,
     /// Encoded bytes of the entries in one append.
     pub append_bytes: u64,

@@ -64,7 +64,7 @@ use self::levels::Levels;
 use self::members::Members;
 use self::renewals::Renewals;
 use self::replica::Replica;
-use self::snapshots::Snapshots;
+use self::snapshots::{Part, Snapshots};
 use crate::base::id::{ConnId, LogId};
 use crate::base::rng::Rng;
 use crate::base::time::Time;
@@ -343,9 +343,12 @@ impl Node {
                     next,
                     bytes,
                     ..
-                } => self
-                    .snapshots
-                    .part_received(last, &cursor, next, bytes, replica),
+                } => self.snapshots.part_received(Part {
+                    last,
+                    cursor,
+                    next,
+                    bytes,
+                }),
                 Effect::Installed { meta } => {
                     if self.snapshots.install(&meta, replica) {
                         if planted::closes_clients_on_install(&replica.config) {

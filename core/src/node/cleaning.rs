@@ -9,10 +9,10 @@ use crate::service::machine::Cursor;
 
 /// Znodes looked at in one step, and so the most that one entry removes.
 const SLICE: usize = 1_000;
-/// Time between two slices if the first had no expired znode.
+/// Shortest time between two slices.
 const PAUSE: Span = Span::from_ms(10);
-/// Time between two slices if the first had one. Ten slices a minute remove 10,000 znodes, as in ZooKeeper.
-const LONG_PAUSE: Span = Span::from_ms(6_000);
+/// Time between two slices for each znode that the first removes. That makes 10,000 a minute, as in ZooKeeper.
+const PAUSE_PER_ZNODE: Span = Span::from_ms(6);
 
 /// How far the leader has looked, and when it goes on.
 #[derive(Clone, Debug)]
@@ -42,17 +42,17 @@ impl Cleaning {
         }
         let now = planted::cleaning_time(replica.raft.date(), &replica.config);
         let from = self.from.take();
-        let (znodes, next) = replica.machine.expired_znodes(from, SLICE, now.as_ms());
+        let limits = (SLICE, replica.config.request_bytes as usize);
+        let (znodes, next) = replica.machine.expired_within(from, limits, now.as_ms());
+        let pause = match next {
+            None => replica.config.container_check,
+            Some(_) => Span(PAUSE_PER_ZNODE.0 * znodes.len() as u64).max(PAUSE),
+        };
         let found = !znodes.is_empty();
         if found {
             // A leader that is too busy finds them again in the next round.
             replica.propose(&Command::Clean { znodes });
         }
-        let pause = match (&next, found) {
-            (None, _) => replica.config.container_check,
-            (Some(_), true) => LONG_PAUSE,
-            (Some(_), false) => PAUSE,
-        };
         self.due = replica.now + pause;
         if found {
             self.due = planted::next_cleaning(self.due, &replica.config);
@@ -63,10 +63,24 @@ impl Cleaning {
 
 #[cfg(test)]
 mod tests {
+    use alloc::format;
     use alloc::vec::Vec;
 
     use crate::node::tests::{Alone, read, write};
     use crate::request::ReadKind;
+
+    #[test]
+    fn a_clean_up_of_long_paths_is_split_into_entries_that_fit() {
+        let mut alone = Alone::with(|config| config.request_bytes = 5_000);
+        let (conn, ..) = alone.open();
+        for number in 0..30 {
+            let create = write(&format!("create -t 1 /{number:x<1000}"));
+            alone.ask(conn, create).unwrap();
+        }
+        alone.pass(61_000);
+        assert_eq!(alone.node.view().machine().tree().expirable_count(), 0);
+        assert!((4_000..5_100).contains(&alone.largest_entry()));
+    }
 
     /// Containers and znodes with a time to live are removed by the clock, and their removal fires watches.
     #[test]

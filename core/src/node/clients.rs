@@ -321,6 +321,11 @@ impl Clients {
         self.commands.restart_stream();
     }
 
+    /// The leader has taken only this many commands of a stream.
+    pub(super) fn fill_gap(&mut self, stream: u64, taken: u64) {
+        self.commands.fill_gap(stream, taken);
+    }
+
     /// The outage for which this node sends its clients away, if any.
     pub(super) fn outage(&self, replica: &Replica) -> Option<Outage> {
         let own = replica.own_outage();

@@ -14,6 +14,9 @@ use crate::service::command::Command;
 /// A step this much later than its deadline means that the process stood still.
 pub(super) const LATE: Span = Span::from_ms(100);
 
+/// The most encoded bytes of one session in the command that lets it expire.
+const SESSION_BYTES: usize = 30;
+
 #[derive(Clone, Default)]
 pub(super) struct Expiry {
     /// Overdue sessions, and the round that must confirm the leadership first.
@@ -34,10 +37,13 @@ impl Expiry {
                 return None;
             }
             // A session may have been touched while the round was under way.
-            let sessions = overdue(sessions, replica);
+            let mut sessions = overdue(sessions, replica);
+            let most = (replica.config.request_bytes as usize / SESSION_BYTES).max(1);
+            let later = sessions.split_off(most.min(sessions.len()));
             // A leader that is busy tries again at the next step.
             if sessions.is_empty() || replica.propose(&replica.expire(&sessions)) {
-                self.confirming = None;
+                let later: Vec<SessionId> = later.into_iter().map(|(id, _)| id).collect();
+                self.confirming = (!later.is_empty()).then_some((*round, later));
                 // No keepalive can save these sessions now, so none may be confirmed.
                 for (session, _) in sessions {
                     replica.deadlines.remove(session);

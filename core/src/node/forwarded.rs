@@ -8,9 +8,11 @@ use litemap::LiteMap;
 use super::replica::Replica;
 use crate::base::id::NodeId;
 use crate::base::time::Time;
+use crate::config::GAP_LEVEL;
 use crate::raft::message::Payload;
 use crate::service::command::Command;
 use crate::wire;
+use crate::wire::message::Signal;
 
 /// How much of each follower's stream this leader has taken.
 #[derive(Clone, Default)]
@@ -44,8 +46,18 @@ impl ForwardedStreams {
         if stream.number != number && at == 0 {
             (stream.number, stream.taken) = (number, 0);
         }
-        // Behind a gap the rest of the stream is useless. The follower will start it again.
+        // After a gap the rest of the stream is useless. Only the follower's periodic question is answered, so that a busy
+        // leader does not get the rest again and again.
         if (stream.number, stream.taken) != (number, at) {
+            if commands.is_empty() && GAP_LEVEL <= replica.machine.features() {
+                let taken = if stream.number == number {
+                    stream.taken
+                } else {
+                    0
+                };
+                let stream = number;
+                replica.send(from, Signal::Gap { stream, taken }.into());
+            }
             return;
         }
         for command in commands {

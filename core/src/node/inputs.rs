@@ -87,6 +87,7 @@ impl Node {
                 replica.send(from, Signal::Level { number, level }.into());
             }
             Signal::Level { number, level } => self.levels.answered(from, number, level),
+            Signal::Gap { stream, taken } => self.clients.fill_gap(stream, taken),
             Signal::Renew { number, sessions } => {
                 self.renewals.take(from, number, sessions, replica);
             }

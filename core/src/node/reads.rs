@@ -12,6 +12,9 @@ use crate::service::acl;
 use crate::service::command::{Command, IdleSession};
 use crate::service::path;
 
+/// Limit on the data and names in the reply to one multi-read. A short request could otherwise ask for gigabytes.
+const MULTI_READ_BYTES: usize = 64 << 20;
+
 impl Replica {
     pub(super) fn read(
         &self,
@@ -27,9 +30,17 @@ impl Replica {
         session: SessionId,
         reads: &[Read],
         ids: &[Identity],
-    ) -> Response {
-        let results = reads.iter().map(|read| self.read(session, read, ids));
-        Response::Multi(results.collect())
+    ) -> Result<Response, Error> {
+        let (mut results, mut bytes) = (Vec::with_capacity(reads.len()), 0);
+        for read in reads {
+            let result = self.read(session, read, ids);
+            bytes += result.as_ref().map_or(0, content_bytes);
+            if MULTI_READ_BYTES < bytes {
+                return Err(Error::QuotaExceeded);
+            }
+            results.push(result);
+        }
+        Ok(Response::Multi(results))
     }
 
     pub(super) fn list(&self, list: &List, ids: &[Identity]) -> Result<Response, Error> {
@@ -108,6 +119,17 @@ impl Replica {
             sessions,
             leader: self.config.id,
         }
+    }
+}
+
+/// The bytes of a reply's data or names, the latter with their lengths.
+fn content_bytes(response: &Response) -> usize {
+    match response {
+        Response::Data { data, .. } => data.as_ref().map_or(0, |data| data.len()),
+        Response::Children { names, .. } | Response::Paths(names) => {
+            names.iter().map(|name| 4 + name.len()).sum()
+        }
+        _ => 0,
     }
 }
 

@@ -2,12 +2,17 @@
 //! writes of the log. A snapshot is a clone of the state machine, which shares its pages. Its parts are encoded when the
 //! disk or a peer asks for them, so that each step does a bounded piece of the work.
 
+mod sending;
+
 use alloc::boxed::Box;
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::mem;
 
 use bytes::Bytes;
+use litemap::LiteMap;
 
+use self::sending::{Sending, WINDOW};
 use super::io::{Note, Output, SavePart, SnapshotStage};
 use super::planted;
 use super::replica::Replica;
@@ -22,6 +27,10 @@ use crate::wire::snapshot::Rebuild;
 
 /// Parts handed to the disk and not yet reported.
 const PARTS_IN_FLIGHT: u64 = 2;
+/// Parts that may wait for the disk before this node stops asking for more.
+const PARTS_UNSAVED: u64 = 64;
+/// How many times `Config::compact_bytes` the log may hold for a peer that catches up from a snapshot.
+const CATCH_UP_LOGS: u64 = 8;
 /// Pages of an old snapshot that leave memory in one step: some hundred microseconds of work.
 const DROP_PAGES: usize = 32;
 /// Time between two steps that only free memory.
@@ -40,6 +49,8 @@ pub(super) struct Snapshots {
     retired: Vec<Retired>,
     taking: Option<Taking>,
     receiving: Option<Receiving>,
+    arrived: VecDeque<Part>,
+    sending: LiteMap<NodeId, Sending>,
     /// The last part handed to the disk.
     issued: SaveId,
     /// The last part reported by the disk.
@@ -53,6 +64,16 @@ pub(super) struct Snapshots {
 struct Frozen {
     meta: SnapshotMeta,
     machine: Machine,
+}
+
+/// The part of the snapshot up to `last` that begins at `cursor`.
+#[derive(Clone)]
+pub(super) struct Part {
+    pub(super) last: LogId,
+    pub(super) cursor: Bytes,
+    /// Where the next part begins; `None` in the last one.
+    pub(super) next: Option<Bytes>,
+    pub(super) bytes: Bytes,
 }
 
 /// A snapshot of this node that is being saved.
@@ -111,6 +132,8 @@ impl Snapshots {
             retired: Vec::new(),
             taking: None,
             receiving: None,
+            arrived: VecDeque::new(),
+            sending: LiteMap::new(),
             issued: SaveId(0),
             saved: SaveId(0),
             bytes,
@@ -122,6 +145,7 @@ impl Snapshots {
         self.take(false, replica);
         self.save_next_part(replica);
         self.drop_old(replica);
+        self.add_part(replica);
         self.pull(replica);
     }
 
@@ -132,13 +156,19 @@ impl Snapshots {
 
     /// When this node has the next piece of work to do.
     pub(super) fn deadline(&self, replica: &Replica) -> Time {
+        if !self.arrived.is_empty() {
+            return replica.now;
+        }
         if let Some(Receiving {
             state: Incoming::Pulling { ask_at, .. },
             ..
         }) = self.receiving
         {
-            let durable = replica.raft.term_is_durable();
-            return if durable { ask_at } else { Time::NEVER };
+            return if self.may_pull(replica) {
+                ask_at
+            } else {
+                Time::NEVER
+            };
         }
         let is_freeing = !self.retired.is_empty() || replica.raft.is_freeing();
         match &self.taking {
@@ -151,8 +181,11 @@ impl Snapshots {
     /// Freezes the state if the log has grown enough, or in any case if an operator has `asked`.
     pub(super) fn take(&mut self, asked: bool, replica: &mut Replica) {
         let raft = &replica.raft;
-        let log_entries = raft.last().index.0 + 1 - raft.first_index().0;
-        let due = self.is_due(&replica.config, raft.log_bytes(), log_entries) && !raft.is_cutting();
+        // Entries that a peer still needs would outlast the snapshot, so they do not count.
+        let end = self.needed_after(replica).unwrap_or(raft.last().index);
+        let log_entries = end.0 + 1 - raft.first_index().0;
+        let log_bytes = raft.log_bytes() - raft.log_bytes_after(end);
+        let due = self.is_due(&replica.config, log_bytes, log_entries) && !raft.is_cutting();
         let covered = raft.snapshot().map_or(Index(0), |meta| meta.last.index);
         let busy = self.taking.is_some() || self.receiving.is_some();
         if busy || !(due || asked) || replica.applied.index <= covered {
@@ -167,7 +200,7 @@ impl Snapshots {
         note(meta.last.index, SnapshotStage::Taken, replica);
         let frozen = Frozen { meta, machine };
         if !planted::keeps_log_until_saved(&replica.config) {
-            cut_log(frozen.meta.clone(), replica);
+            self.cut_log(frozen.meta.clone(), replica);
         }
         self.taking = Some(Taking {
             frozen,
@@ -176,6 +209,21 @@ impl Snapshots {
             bytes: 0,
             id: self.issued,
         });
+    }
+
+    /// The entry after which the log is kept for peers that catch up from a snapshot.
+    fn needed_after(&self, replica: &Replica) -> Option<Index> {
+        let limit = replica.config.compact_bytes.saturating_mul(CATCH_UP_LOGS);
+        replica.raft.catching_up_after(limit.max(self.bytes))
+    }
+
+    /// Cuts the log behind a snapshot. Some entries stay, for peers that are a little behind or are catching up.
+    fn cut_log(&self, meta: SnapshotMeta, replica: &mut Replica) {
+        let last = meta.last.index;
+        let few = Index(last.0.saturating_sub(replica.config.keep_entries) + 1);
+        let usual = few.max(replica.raft.tail(last, replica.config.keep_bytes));
+        let needed = self.needed_after(replica).unwrap_or(last).next();
+        replica.raft.compact(meta, usual.min(needed));
     }
 
     fn is_due(&self, config: &Config, log_bytes: u64, log_entries: u64) -> bool {
@@ -225,7 +273,7 @@ impl Snapshots {
             let meta = taken.frozen.meta.clone();
             self.keep(taken.frozen, taken.bytes);
             note(meta.last.index, SnapshotStage::InForce, replica);
-            cut_log(meta, replica);
+            self.cut_log(meta, replica);
         }
         if let Some(receiving) = &mut self.receiving
             && let Incoming::Saving(machine) = &receiving.state
@@ -266,14 +314,19 @@ impl Snapshots {
         self.pull(replica);
     }
 
+    /// Whether the disk has this node's term, which a request states, and keeps up with the parts. If not, its report
+    /// causes the next step.
+    fn may_pull(&self, replica: &Replica) -> bool {
+        replica.raft.term_is_durable() && self.issued.0 - self.saved.0 < PARTS_UNSAVED
+    }
+
     /// Asks for the next part when that is due. A snapshot that this node's log has overtaken is given up.
     fn pull(&mut self, replica: &mut Replica) {
         let overtaken = |receiving: &Receiving| receiving.meta.last.index <= replica.applied.index;
         if self.receiving.as_ref().is_some_and(overtaken) {
             self.stop_receiving();
         }
-        if !replica.raft.term_is_durable() {
-            // The message would state the term. The disk's report causes the next step.
+        if !self.may_pull(replica) {
             return;
         }
         let Some(receiving) = &mut self.receiving else {
@@ -302,40 +355,49 @@ impl Snapshots {
     }
 
     /// A peer asks for a part of a snapshot that it was offered.
-    pub(super) fn pulled(&self, from: NodeId, last: LogId, cursor: Bytes, replica: &mut Replica) {
-        let term = replica.raft.term();
-        let mut kept = [&self.newest, &self.previous].into_iter().flatten();
-        let message = match (kept.find(|frozen| frozen.meta.last == last), &self.newest) {
-            (Some(frozen), _) => {
-                let limit = replica.config.snapshot_part_bytes;
-                let (bytes, next) = frozen.machine.part(&cursor, limit);
-                RaftMessage::SnapshotPart {
-                    term,
-                    last,
-                    cursor,
-                    next,
-                    bytes,
-                }
-            }
-            // Two newer snapshots came since the offer. Without a new offer, the peer would ask for this one for ever.
-            (None, Some(newest)) => RaftMessage::SnapshotOffer {
-                term,
-                meta: newest.meta.clone(),
-            },
-            (None, None) => return,
-        };
-        replica.send(from, Message::Raft(message));
-    }
-
-    /// A part of the leader's snapshot has come. The last one completes the state.
-    pub(super) fn part_received(
+    pub(super) fn pulled(
         &mut self,
+        from: NodeId,
         last: LogId,
-        cursor: &Bytes,
-        next: Option<Bytes>,
-        bytes: Bytes,
+        cursor: Bytes,
         replica: &mut Replica,
     ) {
+        let term = replica.raft.term();
+        let mut kept = [&self.newest, &self.previous].into_iter().flatten();
+        if let Some(frozen) = kept.find(|frozen| frozen.meta.last == last) {
+            let sending = self.sending.entry(from).or_default();
+            sending.pulled(last, cursor);
+            while let Some(part) = sending.next_part(frozen, term, &replica.config) {
+                replica.send(from, Message::Raft(part));
+            }
+        } else if let Some(newest) = &self.newest {
+            // Two newer snapshots came since the offer. Without a new offer, the peer would ask for this one for ever.
+            let meta = newest.meta.clone();
+            replica.send(
+                from,
+                Message::Raft(RaftMessage::SnapshotOffer { term, meta }),
+            );
+        }
+    }
+
+    /// A part of the leader's snapshot has come. It waits for a step of its own, because a whole window takes too long.
+    pub(super) fn part_received(&mut self, part: Part) {
+        if self.is_receiving() && self.arrived.len() < 2 * WINDOW {
+            self.arrived.push_back(part);
+        }
+    }
+
+    /// Adds the next part that has come to the state. The last one completes it.
+    fn add_part(&mut self, replica: &mut Replica) {
+        let Some(Part {
+            last,
+            cursor,
+            next,
+            bytes,
+        }) = self.arrived.pop_front()
+        else {
+            return;
+        };
         let Some(receiving) = &mut self.receiving else {
             return;
         };
@@ -348,7 +410,14 @@ impl Snapshots {
         else {
             return;
         };
-        if receiving.meta.last != last || expected != cursor {
+        if receiving.meta.last != last {
+            return;
+        }
+        if *expected != cursor {
+            // The expected part may be behind this one on a busy link.
+            if replica.now < *ask_at {
+                *ask_at = replica.now + replica.config.retry;
+            }
             return;
         }
         if rebuild.add(&bytes).is_err() {
@@ -374,8 +443,7 @@ impl Snapshots {
             *expected = next;
             *ask_at = replica.now;
             *retries = 0;
-            replica.out.push(save);
-            return self.pull(replica);
+            return replica.out.push(save);
         }
         let rebuild = mem::replace(&mut **rebuild, Rebuild::new());
         let Ok(machine) = rebuild.finish() else {
@@ -439,6 +507,9 @@ impl Snapshots {
     /// Frees some pages of a retired snapshot. A snapshot holds the old state of each znode that has changed since, so a
     /// server keeps the previous one only while a peer may pull it.
     fn drop_old(&mut self, replica: &Replica) {
+        if !self.sending.is_empty() && !replica.raft.offers_snapshot() {
+            self.sending.clear();
+        }
         let is_unused = |_: &mut Frozen| replica.config.lean && !replica.raft.offers_snapshot();
         if let Some(previous) = self.previous.take_if(is_unused) {
             self.retired.push(previous.machine.retire());
@@ -465,14 +536,6 @@ impl Snapshots {
         into(taking.map_or(0, |taking| taking.number.into()));
         into(receiving.map_or(0, |receiving| receiving.number.into()));
     }
-}
-
-/// Cuts the log behind a snapshot. Some entries stay, for peers that are a little behind.
-fn cut_log(meta: SnapshotMeta, replica: &mut Replica) {
-    let last = meta.last.index;
-    let few = Index(last.0.saturating_sub(replica.config.keep_entries) + 1);
-    let keep_from = few.max(replica.raft.tail(last, replica.config.keep_bytes));
-    replica.raft.compact(meta, keep_from);
 }
 
 /// Emits a note about a snapshot.

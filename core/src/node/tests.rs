@@ -2,6 +2,7 @@
 //! each connection, in the order in which they go out.
 
 mod applying;
+mod flow;
 
 use alloc::format;
 use alloc::string::String;
@@ -179,6 +180,13 @@ impl Alone {
             _ => None,
         };
         self.heard.drain(..).filter_map(text).collect()
+    }
+
+    /// Encoded bytes of the largest entry in the log.
+    pub(super) fn largest_entry(&self) -> u64 {
+        let raft = &self.node.replica.raft;
+        let entries = (1..=raft.last().index.0).filter_map(|index| raft.entry(Index(index)));
+        entries.map(|entry| entry.encoded_bytes()).max().unwrap()
     }
 
     pub(super) fn zxid(&self) -> Index {

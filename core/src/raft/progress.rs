@@ -46,6 +46,8 @@ pub(super) struct Progress {
     pub(super) answered: Time,
     /// When the latest round was sent that the peer has answered with a promise, which leases rest on.
     pub(super) promised: Time,
+    /// The last entry of the snapshot that the peer catches up from, until it has been sent all committed entries.
+    pub(super) resumes_after: Option<Index>,
     /// How a learner catches up; `None` for a voter.
     learner: Option<CatchUp>,
     /// Since when the peer is not a member. It still gets messages for a while, to learn of its removal.
@@ -128,6 +130,7 @@ impl Progress {
             round: 0,
             answered: now,
             promised: Time(0),
+            resumes_after: None,
             learner: None,
             removed: None,
         }

@@ -187,6 +187,7 @@ impl Raft {
             last: meta.last,
             since: self.now,
         };
+        peer.resumes_after = Some(meta.last.index);
         let (to, term) = (peer.id, self.vote.term);
         let message = Message::SnapshotOffer { term, meta };
         out.push(Effect::Send { to, message });
@@ -327,6 +328,9 @@ impl Raft {
             return; // No answer to this leader.
         }
         let begins = peer.acknowledged(matched, reachable, self.now);
+        if self.commit < peer.next {
+            peer.resumes_after = None;
+        }
         peer.advance_catch_up(last, self.config.election_min, self.now);
         if begins {
             self.note_stream(from, PeerState::Replicate, StreamReason::Agreed, out);

@@ -49,6 +49,21 @@ impl Raft {
         matches!(&self.state, State::Leader(leadership) if leadership.peers.iter().any(pulls))
     }
 
+    /// The entry after which responsive peers need the log to catch up from a snapshot. A peer that needs more than
+    /// `limit_bytes` does not count.
+    pub(crate) fn catching_up_after(&self, limit_bytes: u64) -> Option<Index> {
+        let State::Leader(leadership) = &self.state else {
+            return None;
+        };
+        let needs = |peer: &Progress| {
+            let after = peer.resumes_after?.max(peer.matched);
+            let is_there = self.now < peer.answered + self.config.stall_limit_max();
+            let is_in_log = (self.log.base().index..=self.log.last().index).contains(&after);
+            (is_there && is_in_log && self.log.bytes_after(after) <= limit_bytes).then_some(after)
+        };
+        leadership.peers.iter().filter_map(needs).min()
+    }
+
     /// Replaces the log by a received snapshot whose parts are saved. `Effect::Installed` follows once that
     /// is durable. It does not follow if the log has reached the snapshot in the meantime.
     pub fn install(&mut self, meta: SnapshotMeta, out: &mut Vec<Effect>) {
@@ -129,9 +144,11 @@ impl Raft {
             last: offered,
             since,
         } = &mut peer.stream
-            && *offered == last
         {
-            *since = now;
+            peer.resumes_after = Some(last.index);
+            if *offered == last {
+                *since = now;
+            }
         }
         out.push(Effect::Pulled { from, last, cursor });
     }

@@ -77,6 +77,13 @@ pub enum Signal {
         /// The leader's commit index.
         commit: Index,
     },
+    /// The answer to a `Message::Forward` without commands, if the leader lacks some of those before it.
+    Gap {
+        /// The number of the stream.
+        stream: u64,
+        /// How many of its commands the leader has taken.
+        taken: u64,
+    },
 }
 
 /// The position in a stream that marks a `Message::Forward` as an envelope.

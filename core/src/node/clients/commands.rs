@@ -2,9 +2,10 @@
 //!
 //! Every change that is asked of this node becomes a command in one queue, in the order of arrival over all
 //! connections. A leader proposes the commands itself; a follower forwards them in a stream. They stay in the queue
-//! until they have been applied here. They are sent again, in order and from the oldest on, whenever the leader changes
-//! or none of them is applied for a while. The state machine runs each command once and in order, so a command that
-//! travels twice does no harm.
+//! until they have been applied here, and only a window of them is under way at a time. They are sent again, in order
+//! and from the oldest on, whenever the leader changes. If none is applied for a while, the follower asks the leader how
+//! much of the stream it has taken, and repeats the rest. The state machine runs each command once and in order, so a
+//! command that travels twice does no harm.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -14,6 +15,7 @@ use bytes::Bytes;
 use crate::base::batch::{Batch, Load};
 use crate::base::id::{ConnId, NodeId, Term};
 use crate::base::time::{Span, Time};
+use crate::config::GAP_LEVEL;
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
 use crate::wire::message::Message;
@@ -27,8 +29,10 @@ pub(super) struct Commands {
     queue: VecDeque<Pending>,
     /// Bytes of all commands in the queue.
     bytes: u64,
-    /// How many commands, from the front, went to the leader in the present stream.
+    /// How many commands, from the front, went to the present leader.
     sent: usize,
+    /// Their share of the window.
+    sent_bytes: u64,
     /// The term and the leader that the present stream belongs to.
     target: Option<(Term, NodeId)>,
     /// Number of the present stream.
@@ -47,6 +51,17 @@ pub(super) struct Commands {
 struct Pending {
     origin: CommandOrigin,
     command: Bytes,
+}
+
+impl Pending {
+    /// The command's share of the window. Only writes have one: a snapshot can hide the outcome of an operator's command,
+    /// which would then take up room for good.
+    fn weight(&self) -> u64 {
+        match self.origin {
+            CommandOrigin::Write { .. } => self.command.len() as u64,
+            CommandOrigin::Attach { .. } | CommandOrigin::Admin { .. } => 0,
+        }
+    }
 }
 
 /// The request behind a command.
@@ -73,6 +88,7 @@ impl Commands {
             queue: VecDeque::new(),
             bytes: 0,
             sent: 0,
+            sent_bytes: 0,
             target: None,
             stream,
             carried: 0,
@@ -103,9 +119,22 @@ impl Commands {
 
     /// Starts the stream to the leader again, from the oldest command.
     pub(super) fn restart_stream(&mut self) {
+        self.restart_from(0);
+    }
+
+    /// The leader has taken only this many commands of a stream. A new one begins with the rest.
+    pub(super) fn fill_gap(&mut self, stream: u64, taken: u64) {
+        if stream == self.stream && taken < self.carried {
+            let lost = usize::try_from(self.carried - taken).unwrap_or(usize::MAX);
+            self.restart_from(self.sent.saturating_sub(lost));
+        }
+    }
+
+    fn restart_from(&mut self, place: usize) {
         self.stream = self.stream.wrapping_add(1);
         self.carried = 0;
-        self.sent = 0;
+        self.sent = place;
+        self.sent_bytes = self.queue.range(..place).map(Pending::weight).sum();
         self.batch = Batch::new();
         self.resend_at = Time::NEVER;
     }
@@ -115,12 +144,15 @@ impl Commands {
         let sent = self.sent;
         let mut place = 0;
         let mut sent_left = sent;
-        let bytes = &mut self.bytes;
+        let (bytes, sent_bytes) = (&mut self.bytes, &mut self.sent_bytes);
         self.queue.retain(|pending| {
             let stays = pending.origin.conn() != Some(conn);
             if !stays {
                 *bytes -= pending.command.len() as u64;
-                sent_left -= usize::from(place < sent);
+                if place < sent {
+                    sent_left -= 1;
+                    *sent_bytes -= pending.weight();
+                }
             }
             place += 1;
             stays
@@ -137,9 +169,10 @@ impl Commands {
         };
         if let Some(settled) = self.queue.remove(place) {
             self.bytes -= settled.command.len() as u64;
-        }
-        if place < self.sent {
-            self.sent -= 1;
+            if place < self.sent {
+                self.sent -= 1;
+                self.sent_bytes -= settled.weight();
+            }
         }
         let retry = replica.config.retry;
         self.resend_after = retry;
@@ -158,8 +191,7 @@ impl Commands {
             self.restart_stream();
             self.resend_after = replica.config.retry;
         } else if self.resend_at <= replica.now {
-            self.restart_stream();
-            self.resend_after = self.resend_after.times(2).min(RESEND_MAX);
+            self.recover(leader, replica);
         }
         match leader {
             Some(leader) if leader == replica.config.id => self.propose(replica),
@@ -168,12 +200,35 @@ impl Commands {
         }
     }
 
+    /// No command was applied for a while: the leader is slow, or some were lost.
+    fn recover(&mut self, leader: Option<NodeId>, replica: &mut Replica) {
+        match leader.filter(|_| GAP_LEVEL <= replica.machine.features()) {
+            // An empty message travels behind the others, and the leader answers it if it has not taken them all.
+            Some(leader) => {
+                self.send(leader, Vec::new(), replica);
+                self.resend_at = replica.now + replica.config.retry;
+            }
+            None => {
+                self.restart_stream();
+                self.resend_after = self.resend_after.times(2).min(RESEND_MAX);
+            }
+        }
+    }
+
+    /// The next command to send, if the window has room for it.
+    fn next(&self, window: u64) -> Option<&Pending> {
+        let fits = |it: &&Pending| self.sent_bytes == 0 || self.sent_bytes + it.weight() <= window;
+        self.queue.get(self.sent).filter(fits)
+    }
+
     fn propose(&mut self, replica: &mut Replica) {
-        while let Some(pending) = self.queue.get(self.sent) {
+        let window = window(replica);
+        while let Some(pending) = self.next(window) {
             let payload = Payload::Command(pending.command.clone());
             if replica.raft.propose(replica.now, payload).is_err() {
                 break;
             }
+            self.sent_bytes += pending.weight();
             self.sent += 1;
         }
         // A proposed command stays in the log for as long as this node leads.
@@ -188,29 +243,35 @@ impl Commands {
         let leaves = self
             .batch
             .leaves(load, replica.config.batch_wait, replica.now);
-        while leaves && self.sent < self.queue.len() {
-            let at = self.carried;
+        let window = window(replica);
+        while leaves && self.next(window).is_some() {
             let mut commands = Vec::new();
             let mut bytes = 0;
-            while let Some(pending) = self.queue.get(self.sent) {
+            while let Some(pending) = self.next(window) {
                 bytes += pending.command.len() as u64;
                 if !commands.is_empty() && bytes > replica.config.append_bytes {
                     break;
                 }
                 commands.push(pending.command.clone());
+                self.sent_bytes += pending.weight();
                 self.sent += 1;
-                self.carried += 1;
             }
-            let message = Message::Forward {
-                stream: self.stream,
-                at,
-                commands,
-            };
-            replica.send(leader, message);
+            self.send(leader, commands, replica);
         }
         if self.sent > 0 && self.resend_at == Time::NEVER {
             self.resend_at = replica.now + self.resend_after;
         }
+    }
+
+    fn send(&mut self, leader: NodeId, commands: Vec<Bytes>, replica: &mut Replica) {
+        let (stream, at) = (self.stream, self.carried);
+        self.carried += commands.len() as u64;
+        let message = Message::Forward {
+            stream,
+            at,
+            commands,
+        };
+        replica.send(leader, message);
     }
 
     /// Hashes the state of the stream.
@@ -220,4 +281,12 @@ impl Commands {
         into(self.sent as u64);
         into(self.queue.len() as u64);
     }
+}
+
+/// The bytes of writes that a member may have under way. The windows of all members fit into what a leader may have
+/// uncommitted, and each fits into the queue of a link.
+fn window(replica: &Replica) -> u64 {
+    let members = replica.raft.configuration().members().len().max(1) as u64;
+    let share = replica.config.uncommitted_bytes / members;
+    share.min(replica.config.inflight_bytes)
 }

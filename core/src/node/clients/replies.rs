@@ -42,7 +42,7 @@ impl Clients {
         };
         let result = match request {
             Request::Read(read) => replica.read(session, read, ids),
-            Request::MultiRead(reads) => Ok(replica.multi_read(session, reads, ids)),
+            Request::MultiRead(reads) => replica.multi_read(session, reads, ids),
             Request::List(list) => replica.list(list, ids),
             Request::Explain(subject) => replica.explain(subject, ids),
             _ => Ok(Response::Pong),

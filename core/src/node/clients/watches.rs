@@ -75,7 +75,7 @@ impl Clients {
         replica: &mut Replica,
     ) -> Result<Response, Error> {
         match request {
-            Request::MultiRead(reads) => Ok(replica.multi_read(session, &reads, ids)),
+            Request::MultiRead(reads) => replica.multi_read(session, &reads, ids),
             Request::List(list) => replica.list(&list, ids),
             Request::Explain(subject) => replica.explain(&subject, ids),
             Request::AddWatch { path, mode, since } => {

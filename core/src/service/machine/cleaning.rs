@@ -8,7 +8,10 @@ use super::Machine;
 use crate::base::id::SessionId;
 use crate::base::map::Key;
 use crate::service::command::ExpiredZnode;
-use crate::service::tree::{Life, Znode};
+use crate::service::tree::{Life, Owned, Znode};
+
+/// The most encoded bytes of an [`ExpiredZnode`] beside its path.
+const BESIDE_PATH: usize = 24;
 
 /// The position of a walk over containers and znodes with a time to live.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -27,6 +30,17 @@ impl Machine {
         many: usize,
         now_ms: u64,
     ) -> (Vec<ExpiredZnode>, Option<Cursor>) {
+        self.expired_within(from, (many, usize::MAX), now_ms)
+    }
+
+    /// As `expired_znodes`, but stops before the expired znodes need more than `limit_bytes` in a command. The first one
+    /// is always taken.
+    pub(crate) fn expired_within(
+        &self,
+        from: Option<Cursor>,
+        (many, limit_bytes): (usize, usize),
+        now_ms: u64,
+    ) -> (Vec<ExpiredZnode>, Option<Cursor>) {
         let key = from.as_ref().map_or(
             Key {
                 first: 0,
@@ -37,11 +51,20 @@ impl Machine {
                 rest: cursor.path.as_bytes(),
             },
         );
-        let mut expirables = self.tree.expirables(key);
-        let seen = expirables.by_ref().take(many);
-        let found = seen
-            .filter_map(|owned| if_expired(self.tree.get(owned.path())?, now_ms))
-            .collect();
+        let mut expirables = self.tree.expirables(key).peekable();
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        for _ in 0..many {
+            let cost = |path: &str| path.len() + BESIDE_PATH;
+            let fits = |it: &&Owned| found.is_empty() || bytes + cost(it.path()) <= limit_bytes;
+            let Some(owned) = expirables.next_if(fits) else {
+                break;
+            };
+            let znode = self.tree.get(owned.path());
+            if let Some(expired) = znode.and_then(|znode| if_expired(znode, now_ms)) {
+                bytes += cost(&expired.path);
+                found.push(expired);
+            }
+        }
         let next = expirables.next().map(|owned| Cursor {
             owner: owned.owner(),
             path: owned.path().into(),
