@@ -59,12 +59,12 @@ impl Lane {
         self.link.get()
     }
 
-    /// Queues a frame. Returns false if it does not fit.
+    /// Queues a frame. Returns false if the queue is full.
     pub(super) fn push(&self, frame: Frame) -> bool {
-        let bytes = self.queued_bytes.get() + frame.len();
-        let fits = bytes <= self.limit_bytes;
+        let bytes = self.queued_bytes.get();
+        let fits = bytes < self.limit_bytes;
         if fits {
-            self.queued_bytes.set(bytes);
+            self.queued_bytes.set(bytes + frame.len());
             self.queue.borrow_mut().push_back(frame);
         }
         fits

@@ -293,6 +293,7 @@ impl Tree {
         self.count_quotas();
         let stored = self.znodes.iter().map(|(path, znode)| znode.stored(path));
         let mut all = stored.collect::<anyhow::Result<Vec<_>>>()?;
+        all.iter().try_for_each(|it| check_size(it, COPIED_MIB))?;
         // The new tree has them in this order, and is made faster so.
         all.sort_by_key(|znode| depth(znode.path));
         let max_depth = Config::new(Default::default(), Vec::new()).max_depth;
@@ -365,6 +366,21 @@ impl Znode {
             stat: self.stat,
         })
     }
+}
+
+/// Limit on a copied znode in MiB. Its part of a snapshot must fit into one message between members.
+const COPIED_MIB: usize = 31;
+
+/// Refuses a znode whose path and data exceed a limit.
+fn check_size(znode: &StoredZnode<'_>, limit_mib: usize) -> anyhow::Result<()> {
+    let bytes = znode.path.len() + znode.data.map_or(0, <[u8]>::len);
+    if limit_mib << 20 < bytes {
+        bail!(
+            "{} has {bytes} bytes, and the limit is {limit_mib} MiB: shrink or delete it in ZooKeeper",
+            znode.path
+        );
+    }
+    Ok(())
 }
 
 /// The session that an ephemeral znode belongs to.
