@@ -1,6 +1,8 @@
 //! Promises of ZooKeeper's protocol whose test takes a real server and handmade bytes: order in a pipeline,
 //! odd numbers, what must survive a restart. The traps are numbered in docs/design-rules.md#protocol-traps.
 
+mod overload;
+
 use core::time::Duration;
 use std::thread::sleep;
 

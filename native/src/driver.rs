@@ -10,6 +10,7 @@ mod farewell;
 mod handle;
 mod limits;
 mod traits;
+mod write_line;
 
 use core::cell::LazyCell;
 use core::convert::Infallible;
@@ -21,7 +22,6 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
-use otterkeeper_core::base::time::Span;
 use otterkeeper_core::node::{Input, Node, Note, Output};
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::note::Note as RaftNote;
@@ -37,7 +37,7 @@ pub use self::limits::ClientLimits;
 pub use self::traits::Scout;
 pub use self::traits::{ClientSink, Network, PeerProbe, Storage};
 
-use self::handle::Client;
+use self::handle::{Client, TOUCH_EVERY};
 use crate::audit::Audited;
 use crate::durations::{COMMITS, LEADERLESS};
 use crate::incidents::{Incident, note};
@@ -45,9 +45,6 @@ use crate::service_manager;
 
 /// Inputs of one kind that go into one step; the rest waits for the next.
 const INPUTS_PER_STEP: usize = 8_192;
-
-/// Sessions whose reads were answered beside `step` are reported to the node after this time at the latest.
-const TOUCH_EVERY: Span = Span::from_ms(200);
 
 /// The loop around the node.
 pub struct Driver<S, N> {
@@ -147,7 +144,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
             self.handle
                 .with_view(|node| self.handle.flight().look(node));
             self.carry_out()?;
-            self.handle.resume_writes();
+            self.handle.resume_writes(now);
             self.time_commits();
             self.log_role();
             self.configure_network();

@@ -16,6 +16,9 @@ use crate::stream::{Binding, Proof, Stream};
 use crate::tls::Tls;
 use crate::turns::Turns;
 
+/// How many TLS handshakes advance between two steps of the node.
+const HANDSHAKE_STEPS: usize = 16;
+
 /// Time for the handshake of TLS.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
 /// Time between two looks at the files of the certificates.
@@ -39,7 +42,7 @@ impl Gate {
         Ok(Rc::new(Self {
             tls: Tls::load(&security)?,
             security: Arc::new(security),
-            turns: Turns::new(),
+            turns: Turns::new(HANDSHAKE_STEPS),
         }))
     }
 
@@ -48,7 +51,7 @@ impl Gate {
         Rc::new(Self {
             security: Arc::default(),
             tls: None,
-            turns: Turns::new(),
+            turns: Turns::new(HANDSHAKE_STEPS),
         })
     }
 

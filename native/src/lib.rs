@@ -40,6 +40,7 @@ mod text_file;
 mod tls;
 mod turns;
 pub mod wal;
+mod window;
 pub mod ws;
 pub mod zk;
 mod zookeeper;

@@ -1,57 +1,85 @@
-//! Work that many clients ask for at once, such as TLS handshakes, in small portions: one thread does it beside the
-//! node, whose heartbeats must not wait.
+//! Work that many clients ask for at once, such as TLS handshakes and large replies, in small portions: one thread does
+//! it beside the node, whose heartbeats must not wait.
 
 use core::cell::{Cell, RefCell};
 use core::future::poll_fn;
 use core::pin::pin;
 use core::task::{Poll, Waker};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use tokio::task::{spawn_local, yield_now};
 
-/// How many futures make a piece of progress between two steps of the node: some milliseconds of work.
-const PORTION: usize = 16;
-
-/// The turns that are left of the present portion, and the futures that wait for the next.
+/// What is left of the present portion, and the tasks that wait for the next.
 pub(crate) struct Turns {
+    /// The weight of the work between two steps of the node. It should take a few milliseconds.
+    portion: usize,
     left: Cell<usize>,
-    waiting: RefCell<VecDeque<Waker>>,
+    is_renewing: Cell<bool>,
+    waiting: RefCell<VecDeque<(usize, Waker)>>,
+    /// The addresses of these tasks. A task that asks again keeps its one place in line.
+    in_line: RefCell<BTreeSet<usize>>,
 }
 
 impl Turns {
-    pub(crate) fn new() -> Rc<Self> {
+    pub(crate) fn new(portion: usize) -> Rc<Self> {
         Rc::new(Self {
-            left: Cell::new(PORTION),
+            portion,
+            left: Cell::new(portion),
+            is_renewing: Cell::new(false),
             waiting: RefCell::default(),
+            in_line: RefCell::default(),
         })
     }
 
-    /// Runs a future to its end. Each of its pieces takes a turn.
+    /// Whether work of this weight may be done now. If not, `waker` is woken when it is worth asking again.
+    pub(crate) fn take(self: &Rc<Self>, weight: usize, waker: &Waker) -> bool {
+        if !self.is_renewing.replace(true) {
+            spawn_local(Rc::clone(self).renew());
+        }
+        let left = self.left.get();
+        if left == 0 && self.in_line.borrow_mut().insert(waker.data().addr()) {
+            self.waiting.borrow_mut().push_back((weight, waker.clone()));
+        }
+        self.left.set(left.saturating_sub(weight));
+        0 < left
+    }
+
+    /// Waits until work of this weight may be done.
+    pub(crate) async fn wait(self: &Rc<Self>, weight: usize) {
+        poll_fn(|cx| match self.take(weight, cx.waker()) {
+            true => Poll::Ready(()),
+            false => Poll::Pending,
+        })
+        .await;
+    }
+
+    /// Runs a future to its end. Each of its pieces takes a turn of weight 1.
     pub(crate) async fn run<F: Future>(self: &Rc<Self>, future: F) -> F::Output {
         let mut future = pin!(future);
-        poll_fn(|cx| {
-            let left = self.left.get();
-            if left == 0 {
-                self.waiting.borrow_mut().push_back(cx.waker().clone());
-                return Poll::Pending;
-            }
-            if left == PORTION {
-                spawn_local(Rc::clone(self).renew());
-            }
-            self.left.set(left - 1);
-            future.as_mut().poll(cx)
+        poll_fn(|cx| match self.take(1, cx.waker()) {
+            true => future.as_mut().poll(cx),
+            false => Poll::Pending,
         })
         .await
     }
 
-    /// Begins the next portion once all other tasks that are ready have run.
+    /// Begins a new portion each time the sockets have been polled and all ready tasks have run, until no task waits.
     async fn renew(self: Rc<Self>) {
-        yield_now().await;
-        self.left.set(PORTION);
-        let mut waiting = self.waiting.borrow_mut();
-        let next = PORTION.min(waiting.len());
-        waiting.drain(..next).for_each(Waker::wake);
+        while self.is_renewing.get() {
+            yield_now().await;
+            self.left.set(self.portion);
+            let mut waiting = self.waiting.borrow_mut();
+            self.is_renewing.set(!waiting.is_empty());
+            let mut woken = 0;
+            while woken < self.portion
+                && let Some((weight, waker)) = waiting.pop_front()
+            {
+                woken += weight;
+                self.in_line.borrow_mut().remove(&waker.data().addr());
+                waker.wake();
+            }
+        }
     }
 }
 
@@ -59,11 +87,27 @@ impl Turns {
 mod tests {
     use super::*;
 
+    const PORTION: usize = 16;
+
+    #[test]
+    fn a_task_that_gives_up_its_turn_holds_up_no_other() {
+        let runtime = tokio::runtime::LocalRuntime::new().unwrap();
+        runtime.block_on(async {
+            let turns = Turns::new(PORTION);
+            assert!(turns.take(PORTION, Waker::noop()));
+            assert!((0..3).all(|_| !turns.take(PORTION, Waker::noop())));
+            assert_eq!(turns.waiting.borrow().len(), 1);
+            let limit = core::time::Duration::from_secs(30);
+            let waiter = spawn_local(async move { turns.wait(1).await });
+            assert!(tokio::time::timeout(limit, waiter).await.is_ok());
+        });
+    }
+
     #[test]
     fn others_run_between_two_portions() {
         let runtime = tokio::runtime::LocalRuntime::new().unwrap();
         runtime.block_on(async {
-            let (turns, done) = (Turns::new(), Rc::new(Cell::new(0)));
+            let (turns, done) = (Turns::new(PORTION), Rc::new(Cell::new(0)));
             let work = |_| {
                 let (turns, done) = (Rc::clone(&turns), Rc::clone(&done));
                 spawn_local(async move { turns.run(async { done.set(done.get() + 1) }).await })

@@ -49,6 +49,7 @@ mod paths;
 
 use core::cell::RefCell;
 use core::mem;
+use core::pin::pin;
 use core::time::Duration;
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -67,15 +68,12 @@ use tokio_tungstenite::tungstenite;
 use self::outbox::{Encoding, Outbox, Sink};
 use crate::driver::NodeHandle;
 use crate::incidents::{Incident, client_is_ahead, note};
+use crate::window::LARGE;
 
 /// Time after which a client that reads nothing is disconnected.
 const STALL_LIMIT: Duration = Duration::from_secs(10);
 /// Time in which a client must answer the end of the connection.
 const CLOSING_LIMIT: Duration = Duration::from_secs(2);
-/// Limit on unanswered requests. The server reads nothing more from the connection until replies are sent.
-const UNANSWERED_LIMIT: usize = 1_000;
-/// Limit on unsent bytes, beyond which the server reads nothing more from the connection.
-const UNSENT_LIMIT: usize = 1 << 20;
 /// Limit on the frames that are read before replies are written.
 const FRAMES_PER_READ: usize = 64;
 
@@ -132,6 +130,7 @@ pub(crate) async fn serve_known(
         out,
         wake,
         chosen: false,
+        held: None,
         seen: Index(0),
         message_limit: message_limit(request_bytes),
     };
@@ -175,6 +174,26 @@ enum End {
     CutOff(Incident, Cow<'static, str>),
 }
 
+const SLOW: End = End::CutOff(
+    Incident::SlowReader,
+    Cow::Borrowed("it does not take its replies"),
+);
+
+/// Completes a write to the socket. A client that makes room in a full socket counts as alive.
+async fn send(
+    write: impl Future<Output = Result<(), axum::Error>>,
+    hub: &NodeHandle,
+    id: ConnId,
+) -> Result<(), End> {
+    let mut write = pin!(write);
+    if let Some(written) = write.as_mut().now_or_never() {
+        return written.map_err(|_| End::Gone);
+    }
+    let written = timeout(STALL_LIMIT, write).await.map_err(|_| SLOW)?;
+    hub.touch(id);
+    written.map_err(|_| End::Gone)
+}
+
 /// The code of the WebSocket protocol for the end of a connection.
 fn code_of(incident: Incident) -> u16 {
     match incident {
@@ -209,12 +228,28 @@ struct Client {
     socket: WebSocket,
     out: Rc<RefCell<Outbox>>,
     wake: Rc<Notify>,
+    held: Option<Box<Held>>,
     /// Whether a frame has decided the encoding.
     chosen: bool,
     /// The highest zxid that the client had seen when it connected.
     seen: Index,
     /// Limit on the size of a message in bytes.
     message_limit: usize,
+}
+
+/// A large request that waits.
+struct Held {
+    id: u64,
+    request: Request,
+    wait: Wait,
+}
+
+#[derive(Clone, Copy)]
+enum Wait {
+    /// For the turn of a read whose reply has this many bytes.
+    Turn(usize),
+    /// For room for a write of this length.
+    Room(usize),
 }
 
 impl Client {
@@ -225,6 +260,13 @@ impl Client {
         loop {
             if let Err(end) = self.write().await {
                 return end;
+            }
+            if let Some(wait) = self.held.as_ref().map(|held| held.wait)
+                && Self::may_pass(&self.hub, self.id, wait).await
+                && let Some(held) = self.held.take()
+            {
+                self.hub.request(self.id, held.id, held.request);
+                continue;
             }
             let session_ms = self.out.borrow().session_ms;
             if let (false, Some(ms)) = (attached, session_ms) {
@@ -258,20 +300,28 @@ impl Client {
         }
     }
 
+    /// Whether the held request may go to the node. If not, the sink wakes this task later.
+    async fn may_pass(hub: &NodeHandle, id: ConnId, wait: Wait) -> bool {
+        match wait {
+            Wait::Turn(reply_bytes) => {
+                hub.turns().wait(reply_bytes).await;
+                true
+            }
+            Wait::Room(length) => hub.takes_write(id, length),
+        }
+    }
+
     fn may_read(&self) -> bool {
         let out = self.out.borrow();
-        !out.connecting && out.unanswered < UNANSWERED_LIMIT && out.bytes < UNSENT_LIMIT
+        !out.connecting && self.held.is_none() && !out.window.is_full(out.bytes)
     }
 
     /// Sends all waiting frames with one flush.
     async fn write(&mut self) -> Result<(), End> {
-        const SLOW: End = End::CutOff(
-            Incident::SlowReader,
-            Cow::Borrowed("it does not take its replies"),
-        );
+        let limit = self.hub.limits().unsent_bytes;
         let (frames, end) = {
             let mut out = self.out.borrow_mut();
-            if self.hub.limits().unsent_bytes < mem::take(&mut out.bytes) {
+            if limit < mem::take(&mut out.bytes) {
                 return Err(SLOW);
             }
             let end = match (out.closing, out.is_sent_away) {
@@ -282,14 +332,13 @@ impl Client {
             (mem::take(&mut out.frames), end)
         };
         if !frames.is_empty() {
-            let send = async {
-                for frame in frames {
-                    self.socket.feed(frame).await?;
+            for frame in frames {
+                send(self.socket.feed(frame), &self.hub, self.id).await?;
+                if limit < self.out.borrow().bytes {
+                    return Err(SLOW);
                 }
-                self.socket.flush().await
-            };
-            let sent = timeout(STALL_LIMIT, send).await;
-            sent.map_err(|_| SLOW)?.map_err(|_| End::Gone)?;
+            }
+            send(self.socket.flush(), &self.hub, self.id).await?;
         }
         end
     }
@@ -342,7 +391,7 @@ impl Client {
                     if let Request::Reconfig(change) = &mut request {
                         change.met.clear();
                     }
-                    self.request(id, request);
+                    self.request(id, request, bytes.len());
                 }
                 _ => {
                     let why = "a binary frame is not a valid request";
@@ -360,7 +409,7 @@ impl Client {
                 id: Some(PONG),
                 message: "this id is reserved".into(),
             },
-            Ok((id, request)) => return self.request(id, request),
+            Ok((id, request)) => return self.request(id, request, text.len()),
             Err(error) => error,
         };
         self.out
@@ -368,7 +417,7 @@ impl Client {
             .push(Message::Text(json::encode_refusal(&error).into()));
     }
 
-    fn request(&mut self, id: u64, request: Request) {
+    fn request(&mut self, id: u64, request: Request, length: usize) {
         let mut out = self.out.borrow_mut();
         let is_first = out.session_ms.is_none() && !matches!(request, Request::Connect(_));
         if is_first && out.encoding == Encoding::Json && out.closing.is_none() {
@@ -379,15 +428,25 @@ impl Client {
             };
             return out.push(Message::Text(json::encode_refusal(&error).into()));
         }
-        out.unanswered += 1;
+        let reply_bytes = self.hub.reply_bytes(&request);
+        out.window.ask(length, reply_bytes);
         if let Request::Connect(connect) = &request {
             out.connecting = true;
             self.seen = connect.last_zxid;
         }
         drop(out);
-        match paths::complaint(&request) {
-            Some(sentence) => self.hub.ready_reply(self.id, id, sentence.into(), None),
-            None => self.hub.request(self.id, id, request),
+        let is_write = matches!(
+            request,
+            Request::Write(_) | Request::Multi(_) | Request::Once(_)
+        );
+        let wait = match reply_bytes {
+            Some(bytes @ LARGE..) => Some(Wait::Turn(bytes)),
+            _ => (is_write && LARGE <= length).then_some(Wait::Room(length)),
+        };
+        match (paths::complaint(&request), wait) {
+            (Some(sentence), _) => self.hub.ready_reply(self.id, id, sentence.into(), None),
+            (None, Some(wait)) => self.held = Some(Box::new(Held { id, request, wait })),
+            (None, None) => self.hub.request(self.id, id, request),
         }
     }
 }

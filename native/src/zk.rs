@@ -180,7 +180,8 @@ impl Server {
         self.hub.gone(id);
         if let Some((_, out)) = self.connections.borrow_mut().remove(&id) {
             let (out, (received, sent)) = (out.borrow(), self.past.get());
-            self.past.set((received + out.received, sent + out.sent));
+            self.past
+                .set((received + out.window.asked(), sent + out.sent));
         }
     }
 
@@ -192,7 +193,7 @@ impl Server {
             .values()
             .fold(past, |(received, sent), (_, out)| {
                 let out = out.borrow();
-                (received + out.received, sent + out.sent)
+                (received + out.window.asked(), sent + out.sent)
             })
     }
 

@@ -2,14 +2,14 @@
 //! beside the step. It lives on the thread of the driver, so nothing is locked.
 
 use core::cell::{Cell, OnceCell, RefCell};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
 use otterkeeper_core::base::id::{ConnId, NodeId, SessionId};
-use otterkeeper_core::base::time::Time;
+use otterkeeper_core::base::time::{Span, Time};
 use otterkeeper_core::node::{Admin, CloseReason, DataNow, Input, Node, Notice, ReadNow, View};
 use otterkeeper_core::raft::configuration::Reader;
 use otterkeeper_core::raft::message::Entry;
@@ -24,16 +24,25 @@ use super::config_znode;
 use super::disk_status::DiskStatus;
 use super::limits::{Addresses, ClientLimits, Place};
 use super::traits::{ClientSink, PeerProbe};
+use super::write_line::{Room, Turn, WriteLine};
 use crate::audit::Audited;
 use crate::durations::Operation;
 use crate::flight::FlightRecorder;
+use crate::turns::Turns;
+use crate::window;
 
 /// There are `Config::connections` client connections already.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TooMany;
 
+/// Sessions that are alive without a request in a step are reported to the node after this time at the latest.
+pub(super) const TOUCH_EVERY: Span = Span::from_ms(200);
+
 /// Reads that are answered beside a step for each one that is timed.
 const READS_PER_LOOK: u64 = 64;
+
+/// The bytes of large replies, and of long runs of requests, that all connections may handle between two steps.
+const BYTES_PER_STEP: usize = 1 << 20;
 
 /// More bytes than a command usually has beside the request of a client.
 const BESIDE_REQUEST: usize = 256;
@@ -78,6 +87,7 @@ pub(super) struct Shared {
     /// What one client may take.
     limits: Cell<ClientLimits>,
     addresses: Addresses,
+    turns: Rc<Turns>,
     pub(super) changes: RefCell<RoleChanges>,
     /// How many connections to clients are not over yet.
     pub(super) served: Cell<usize>,
@@ -98,10 +108,11 @@ pub(super) struct Queues {
     /// When the first request in `clients` came. The others come at the same moment: a step takes what all connections
     /// have read.
     since: Option<Instant>,
-    /// Estimated bytes of the writes in `clients` that ZooKeeper's clients sent.
+    /// Estimated bytes of the writes in `clients` that have asked for room.
     write_bytes: u64,
-    /// Connections that hold a write back until earlier ones are applied.
-    held: BTreeSet<ConnId>,
+    line: WriteLine,
+    /// When the connections in the line were last counted as alive.
+    line_touched_at: Time,
     last_conn: ConnId,
     last_admin: u64,
     /// Operators that wait for `Done`, by the tag of their request.
@@ -111,6 +122,7 @@ pub(super) struct Queues {
 pub(super) struct Client {
     pub(super) sink: Box<dyn ClientSink>,
     _place: Place,
+    turn: Turn,
     /// The last input of this connection, counted as `Queues::stepped` counts. Until it has been stepped, the node does
     /// not know of all earlier requests, so nothing may be read beside `step`.
     last_input: u64,
@@ -161,6 +173,12 @@ impl Queues {
         count
     }
 
+    fn touch(&mut self, conn: ConnId, client: &mut Client) {
+        if !core::mem::replace(&mut client.touched, true) {
+            self.touched.push(conn);
+        }
+    }
+
     /// Queues an input of a client connection.
     fn push(&mut self, client: &mut Client, input: Input) {
         self.clients.push(input);
@@ -182,6 +200,7 @@ impl NodeHandle {
             peer_probe: OnceCell::new(),
             limits: Cell::default(),
             addresses: Addresses::default(),
+            turns: Turns::new(BYTES_PER_STEP),
             changes: RefCell::default(),
             served: Cell::new(0),
             is_leaving: Cell::new(false),
@@ -214,6 +233,7 @@ impl NodeHandle {
         let mut client = Client {
             sink,
             _place: self.0.addresses.take_place(&address),
+            turn: Turn::Outside,
             last_input: 0,
             touched: false,
             unflushed: false,
@@ -275,14 +295,31 @@ impl NodeHandle {
         self.0.disk.bell.notify_one();
     }
 
-    /// Passes the data of a znode to `answer`, if the node can answer at once. If not, the read must go through `request`.
-    /// Reads that arrived together share one `now`.
+    /// About how many bytes the reply to a read would have now; `None` for other requests.
+    pub(crate) fn reply_bytes(&self, request: &Request) -> Option<usize> {
+        self.with_view(|view| window::reply_bytes(request, view.machine().tree()))
+    }
+
+    /// The turns that connections take for large pieces of work, weighed in bytes.
+    pub(crate) fn turns(&self) -> &Rc<Turns> {
+        &self.0.turns
+    }
+
+    /// Counts a client as alive although none of its requests was passed on.
+    pub(crate) fn touch(&self, conn: ConnId) {
+        if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
+            self.0.queues.borrow_mut().touch(conn, client);
+        }
+    }
+
+    /// Passes the data of a znode to `answer`, if the node can answer at once. If it cannot, or `answer` declines, the read
+    /// must go through `request`. Reads that arrived together share one `now`.
     pub(crate) fn read_data(
         &self,
         now: Time,
         conn: ConnId,
         path: &str,
-        answer: impl FnOnce(DataNow<'_>),
+        answer: impl FnOnce(DataNow<'_>) -> bool,
     ) -> bool {
         let mut clients = self.0.clients.borrow_mut();
         let Some(client) = clients.get_mut(&conn).filter(|_| !self.is_leaving()) else {
@@ -294,10 +331,9 @@ impl NodeHandle {
         }
         let since = self.begin_read();
         let node = self.0.node.borrow();
-        let Some(reply) = node.data_at(now, conn, path) else {
+        if !node.data_at(now, conn, path).is_some_and(answer) {
             return false;
-        };
-        answer(reply);
+        }
         self.end_read(conn, client, &mut queues, since);
         true
     }
@@ -321,10 +357,7 @@ impl NodeHandle {
             durations.add_many(since.elapsed(), READS_PER_LOOK);
         }
         self.count(|counters| counters.reads += 1);
-        if !client.touched {
-            client.touched = true;
-            queues.touched.push(conn);
-        }
+        queues.touch(conn, client);
     }
 
     /// Answers a read from the present state, for a client with these identities that has no session.
@@ -337,33 +370,48 @@ impl NodeHandle {
     }
 
     /// Whether a write of this length may be passed on now, so that the node will not refuse it as too much. If not, the
-    /// sink's `resume` is called once earlier writes are applied.
+    /// sink's `resume` is called when it is the connection's turn.
     pub(crate) fn takes_write(&self, conn: ConnId, length: usize) -> bool {
         let bytes = (length + BESIDE_REQUEST) as u64;
-        let mut queues = self.0.queues.borrow_mut();
-        let (pending, limit) =
-            self.with_view(|view| (view.pending_bytes(), view.config().pending_bytes));
-        let before = pending + queues.write_bytes;
-        if before == 0 || before + bytes <= limit {
-            queues.write_bytes += bytes;
+        let (mut clients, mut queues) = (self.0.clients.borrow_mut(), self.0.queues.borrow_mut());
+        let Some(client) = clients.get_mut(&conn) else {
             return true;
+        };
+        let (asker, room) = ((conn, &mut client.turn), self.room(&queues));
+        let is_taken = queues.line.takes(asker, bytes, room, || self.now());
+        if is_taken {
+            queues.write_bytes += bytes;
         }
-        queues.held.insert(conn);
-        false
+        is_taken
     }
 
-    /// Lets held connections go on when half of the room for writes is free.
-    pub(super) fn resume_writes(&self) {
+    fn room(&self, queues: &Queues) -> Room {
+        self.with_view(|view| Room {
+            used: view.pending_bytes() + queues.write_bytes,
+            limit: view.config().pending_bytes,
+        })
+    }
+
+    /// Calls the connections for whose writes there is room now. Those that are still waiting count as alive, because their
+    /// pings cannot get through.
+    pub(super) fn resume_writes(&self, now: Time) {
         let mut queues = self.0.queues.borrow_mut();
-        if queues.held.is_empty()
-            || self.with_view(|view| view.config().pending_bytes / 2 < view.pending_bytes())
-        {
+        if queues.line.waiting().len() == 0 {
             return;
         }
-        let mut clients = self.0.clients.borrow_mut();
-        for conn in core::mem::take(&mut queues.held) {
+        let (mut clients, mut room) = (self.0.clients.borrow_mut(), self.room(&queues));
+        while let Some(conn) = queues.line.call(&mut room, now) {
             if let Some(client) = clients.get_mut(&conn) {
+                client.turn = Turn::Called;
                 client.sink.resume();
+            }
+        }
+        if queues.line_touched_at + TOUCH_EVERY <= now {
+            queues.line_touched_at = now;
+            for conn in queues.line.waiting().collect::<Vec<_>>() {
+                if let Some(client) = clients.get_mut(&conn) {
+                    queues.touch(conn, client);
+                }
             }
         }
     }

@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 
 use super::PONG;
 use crate::driver::ClientSink;
+use crate::window::Window;
 
 /// Encoding of the frames on one connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,8 +27,7 @@ pub(super) struct Outbox {
     pub(super) encoding: Encoding,
     pub(super) frames: Vec<Message>,
     pub(super) bytes: usize,
-    /// Number of unanswered requests.
-    pub(super) unanswered: usize,
+    pub(super) window: Window,
     /// Whether `connect` has no reply yet. Nothing is read until then, because the node takes no other request.
     pub(super) connecting: bool,
     /// Timeout of the session in milliseconds, once it is open.
@@ -49,7 +49,7 @@ impl Outbox {
             encoding: Encoding::Json,
             frames: Vec::new(),
             bytes: 0,
-            unanswered: 0,
+            window: Window::default(),
             connecting: false,
             session_ms: None,
             zxid: Index(0),
@@ -88,7 +88,7 @@ impl ClientSink for Sink {
         if tag == PONG {
             return;
         }
-        out.unanswered = out.unanswered.saturating_sub(1);
+        out.window.answer();
         out.connecting = false;
         out.zxid = out.zxid.max(reply.zxid);
         if let Ok(Response::Connected { timeout_ms, .. }) = &reply.result {
@@ -112,7 +112,7 @@ impl ClientSink for Sink {
     /// The only such replies are refusals of invalid paths, and their bytes are the sentence for people.
     fn ready_reply(&mut self, tag: u64, sentence: Bytes) {
         let mut out = self.out.borrow_mut();
-        out.unanswered = out.unanswered.saturating_sub(1);
+        out.window.answer();
         let (zxid, result) = (out.zxid, Err(Error::BadArguments));
         let message = String::from_utf8_lossy(&sentence);
         out.push_frame(
@@ -140,6 +140,10 @@ impl ClientSink for Sink {
 
     fn send_away(&mut self) {
         self.out.borrow_mut().is_sent_away = true;
+        self.wake.notify_one();
+    }
+
+    fn resume(&mut self) {
         self.wake.notify_one();
     }
 

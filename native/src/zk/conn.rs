@@ -7,7 +7,7 @@ mod outbox;
 use core::cell::RefCell;
 use core::future::{Future, poll_fn};
 use core::pin::{Pin, pin};
-use core::task::{Context, Poll};
+use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 use std::collections::VecDeque;
 use std::io;
@@ -32,6 +32,7 @@ use crate::accept::turned_away;
 use crate::incidents::{Incident, client_is_ahead, note};
 use crate::open_files::{Purpose, has_room};
 use crate::stream::Stream;
+use crate::window::LARGE;
 
 /// A connection to a server without a cluster is closed after this time.
 pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
@@ -91,7 +92,9 @@ pub(super) async fn run(server: Rc<Server>, stream: Stream, address: String, ids
         limit: Some(Box::pin(tokio::time::sleep(login))),
         marks: VecDeque::new(),
         seen: Index(0),
-        holds_write: false,
+        held: None,
+        last_read: 0,
+        is_blocked: false,
     };
     let end = poll_fn(|cx| conn.poll(cx)).await;
     if let Stage::Open(id) = conn.stage {
@@ -144,9 +147,21 @@ struct Connection {
     marks: VecDeque<(u64, Instant)>,
     /// The highest zxid that the client had seen when it connected.
     seen: Index,
-    /// Whether the next packet is a write that must wait until the node has applied earlier ones. ZooKeeper's clients
-    /// before 3.7 do not know the error for a server under load.
-    holds_write: bool,
+    /// The next request, if it waits for its turn or for room at the node. ZooKeeper's clients before 3.7 do not know
+    /// the error for a server under load.
+    held: Option<Box<Ask>>,
+    /// The bytes that the last read brought.
+    last_read: usize,
+    /// Whether the socket took nothing at the last attempt.
+    is_blocked: bool,
+}
+
+/// A request on its way to the node.
+struct Ask {
+    tag: Tag,
+    request: Request,
+    length: usize,
+    is_write: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -177,19 +192,27 @@ impl Connection {
         loop {
             self.write(cx)?;
             self.watch_limit(cx)?;
+            if let (Stage::Open(id), Some(ask)) = (self.stage, self.held.take())
+                && self.pass_on(id, *ask, cx.waker())
+            {
+                continue;
+            }
             if !self.may_read() {
+                self.read_ahead(cx);
                 return Ok(());
             }
             if !self.rest.is_empty() {
                 let mut rest = core::mem::take(&mut self.rest);
-                let understood = self.understand(&mut rest);
+                let understood = self.understand(&mut rest, cx.waker());
                 self.rest = rest;
                 if understood? {
                     continue;
                 }
-                if self.holds_write {
-                    return Ok(());
-                }
+            }
+            // A client that keeps the socket full must let the others in.
+            let is_bulk = READ_BYTES / 4 <= self.last_read;
+            if is_bulk && !self.server.hub.turns().take(self.last_read, cx.waker()) {
+                return Ok(());
             }
             if self.read(cx)?.is_pending() {
                 return Ok(());
@@ -197,11 +220,33 @@ impl Connection {
         }
     }
 
+    /// Reads a little while requests must wait, so that the client's pings still keep its session alive. The end of the
+    /// stream is left to `read`, after the requests before it.
+    fn read_ahead(&mut self, cx: &mut Context<'_>) {
+        let mut rest = core::mem::take(&mut self.rest);
+        while self.out.borrow().phase == Phase::Open && rest.len() < READ_BYTES {
+            rest.reserve(4 << 10);
+            let Ok(Poll::Ready(())) = self.fill(cx, &mut rest) else {
+                break;
+            };
+            self.touch();
+        }
+        if !rest.is_empty() {
+            self.rest = rest;
+        }
+    }
+
+    fn touch(&self) {
+        if let Stage::Open(id) = self.stage {
+            self.server.hub.touch(id);
+        }
+    }
+
     fn may_read(&self) -> bool {
         let out = self.out.borrow();
         match self.stage {
             Stage::Fresh => true,
-            Stage::Open(_) => out.phase == Phase::Open && !out.is_full(),
+            Stage::Open(_) => out.phase == Phase::Open && !out.is_full() && self.held.is_none(),
             Stage::Ending => false,
         }
     }
@@ -210,15 +255,25 @@ impl Connection {
     fn write(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
         let out = &mut *self.out.borrow_mut();
         while out.taken < out.bytes.len() {
-            let write = pin!(self.stream.write(&out.bytes[out.taken..]));
-            match write.poll(cx)? {
+            let written = pin!(self.stream.write(&out.bytes[out.taken..])).poll(cx);
+            match written? {
                 Poll::Ready(0) => return Err(End::Gone),
-                Poll::Ready(len) => out.taken += len,
+                Poll::Ready(len) => {
+                    out.taken += len;
+                    // Only a client that reads makes room in a full socket.
+                    if core::mem::take(&mut self.is_blocked) {
+                        self.touch();
+                    }
+                }
                 Poll::Pending if self.server.hub.limits().unsent_bytes < out.unsent() => {
                     let why = format!("it left {} bytes of replies unread", out.unsent());
                     return Err(End::CutOff(Incident::SlowReader, why));
                 }
-                Poll::Pending => return Ok(()),
+                Poll::Pending => {
+                    self.is_blocked = true;
+                    out.drop_taken();
+                    return Ok(());
+                }
             }
         }
         // With TLS, the last bytes may still wait for the socket.
@@ -228,7 +283,7 @@ impl Connection {
         if 0 < out.taken {
             out.written = Some(SystemTime::now());
             let server = &self.server.latency;
-            server.measure(&out.latency, &mut self.marks, out.answered);
+            server.measure(&out.latency, &mut self.marks, out.window.answered());
         }
         out.taken = 0;
         out.bytes.clear();
@@ -286,7 +341,7 @@ impl Connection {
             let read = self.fill(cx, &mut scratch)?;
             if read.is_ready() {
                 self.borrow_buffer();
-                self.understand(&mut scratch)?;
+                self.understand(&mut scratch, cx.waker())?;
                 self.rest = BytesMut::from(scratch.as_ref());
             }
             return Ok(read);
@@ -297,7 +352,7 @@ impl Connection {
         rest.reserve(rest.len().clamp(4 << 10, READ_BYTES));
         let read = self.fill(cx, &mut rest);
         if matches!(read, Ok(Poll::Ready(()))) {
-            self.understand(&mut rest)?;
+            self.understand(&mut rest, cx.waker())?;
         }
         if !rest.is_empty() {
             self.rest = rest;
@@ -315,18 +370,22 @@ impl Connection {
     }
 
     fn fill(&mut self, cx: &mut Context<'_>, buffer: &mut BytesMut) -> Result<Poll<()>, End> {
-        match pin!(self.stream.read_buf(buffer)).poll(cx)? {
+        self.last_read = 0;
+        let read = pin!(self.stream.read_buf(buffer)).poll(cx);
+        match read? {
             Poll::Ready(0) => Err(End::Gone),
-            Poll::Ready(_) => Ok(Poll::Ready(())),
+            Poll::Ready(len) => {
+                self.last_read = len;
+                Ok(Poll::Ready(()))
+            }
             Poll::Pending => Ok(Poll::Pending),
         }
     }
 
     /// Passes on the complete frames at the front of `buffer`, as long as the connection may read. Returns whether
     /// there was one.
-    fn understand(&mut self, buffer: &mut BytesMut) -> Result<bool, End> {
-        let before = self.out.borrow().received;
-        self.holds_write = false;
+    fn understand(&mut self, buffer: &mut BytesMut, waker: &Waker) -> Result<bool, End> {
+        let before = self.out.borrow().window.asked();
         let now = self.server.hub.now();
         while self.may_read() {
             let Some(length) = buffer.first_chunk::<4>().copied() else {
@@ -345,28 +404,28 @@ impl Connection {
             if let Stage::Open(id) = self.stage
                 && let Some((xid, path)) = decode::get_data(&buffer[4..4 + length])
                 && self.server.hub.read_data(now, id, path, |reply| {
-                    self.out.borrow_mut().answer_data(xid, &reply);
+                    let bytes = reply
+                        .result
+                        .as_ref()
+                        .map_or(0, |(data, _)| data.map_or(0, <[u8]>::len));
+                    let has_turn = self.has_turn(bytes, waker);
+                    if has_turn {
+                        self.out.borrow_mut().answer_data(xid, &reply);
+                    }
+                    has_turn
                 })
             {
                 buffer.advance(4 + length);
                 continue;
             }
-            if let Stage::Open(id) = self.stage
-                && decode::is_write(&buffer[4..4 + length])
-                && !self.server.hub.takes_write(id, length)
-            {
-                self.holds_write = true;
-                break;
-            }
             buffer.advance(4);
             let frame = buffer.split_to(length).freeze();
-            self.out.borrow_mut().received += 1;
             match self.stage {
-                Stage::Open(id) => self.submit(id, &frame)?,
+                Stage::Open(id) => self.submit(id, &frame, waker)?,
                 _ => self.open(&frame)?,
             }
         }
-        let received = self.out.borrow().received;
+        let received = self.out.borrow().window.asked() + u64::from(self.held.is_some());
         if before < received {
             self.marks.push_back((received, Instant::now()));
         }
@@ -403,6 +462,7 @@ impl Connection {
 
     /// Opens the connection at the node with its first packet.
     fn open(&mut self, frame: &Bytes) -> Result<(), End> {
+        self.out.borrow_mut().window.ask(frame.len(), None);
         let hello = decode::hello(frame)?;
         if !has_room(&self.stream, Purpose::Session) {
             return Err(End::CutOff(Incident::TooManyFiles, String::new()));
@@ -452,6 +512,7 @@ impl Connection {
 
     /// Answers a packet without the node, which only keeps the reply until its turn.
     fn answer(&self, id: ConnId, xid: i32, op: i32, reply: Bytes, close: Option<CloseReason>) {
+        self.out.borrow_mut().window.ask(0, None);
         if close.is_some() {
             self.out.borrow_mut().phase = Phase::Parting;
         }
@@ -459,7 +520,27 @@ impl Connection {
         self.server.hub.ready_reply(id, tag.into(), reply, close);
     }
 
-    fn submit(&mut self, id: ConnId, frame: &Bytes) -> Result<(), End> {
+    /// Whether a reply of this size may be made now. If not, the task is woken for its turn.
+    fn has_turn(&self, reply_bytes: usize, waker: &Waker) -> bool {
+        reply_bytes < LARGE || self.server.hub.turns().take(reply_bytes, waker)
+    }
+
+    /// Passes a request to the node, or holds it. Returns whether it was passed on.
+    fn pass_on(&mut self, id: ConnId, ask: Ask, waker: &Waker) -> bool {
+        let hub = &self.server.hub;
+        let reply_bytes = hub.reply_bytes(&ask.request);
+        if !self.has_turn(reply_bytes.unwrap_or(0), waker)
+            || ask.is_write && !hub.takes_write(id, ask.length)
+        {
+            self.held = Some(Box::new(ask));
+            return false;
+        }
+        self.out.borrow_mut().window.ask(ask.length, reply_bytes);
+        hub.request(id, ask.tag.into(), ask.request);
+        true
+    }
+
+    fn submit(&mut self, id: ConnId, frame: &Bytes, waker: &Waker) -> Result<(), End> {
         if let Some(token) = decode::sasl(frame) {
             let (xid, token) = token?;
             self.converse(id, xid, &token);
@@ -471,8 +552,13 @@ impl Connection {
                 if request == Request::Close {
                     self.out.borrow_mut().phase = Phase::Parting;
                 }
-                let tag = Tag::Packet { xid, op };
-                self.server.hub.request(id, tag.into(), request);
+                let ask = Ask {
+                    tag: Tag::Packet { xid, op },
+                    request,
+                    length: frame.len(),
+                    is_write: decode::is_write(frame),
+                };
+                self.pass_on(id, ask, waker);
             }
             Err(refusal) => {
                 // Only an unknown operation closes the connection.

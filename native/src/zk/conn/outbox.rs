@@ -13,14 +13,13 @@ use otterkeeper_core::raft::configuration::Reader;
 use otterkeeper_core::request::{Reply, Response, WatchEvent};
 
 use crate::driver::ClientSink;
+use crate::window::Window;
 use crate::zk::decode::{self, op};
 use crate::zk::encode::{self, Tag};
 use crate::zk::{Latency, four_letter_words};
 
-/// Requests without a reply, beyond which nothing more is read from the socket.
-const UNANSWERED_LIMIT: u64 = 1_000;
-/// Bytes that the client has not taken, beyond which nothing more is read from the socket.
-const UNSENT_LIMIT: usize = 1 << 20;
+/// Bytes that the socket has taken stay in the buffer until there are this many, and more than those that wait.
+const STALE_BYTES: usize = 64 << 10;
 
 /// Packets on their way to a client, and counters of its connection.
 pub(in crate::zk) struct Outbox {
@@ -30,10 +29,8 @@ pub(in crate::zk) struct Outbox {
     pub(super) phase: Phase,
     /// Why the node has closed the connection.
     pub(super) closed: Option<CloseReason>,
-    /// Packets from the client, the first one included.
-    pub(in crate::zk) received: u64,
-    /// Replies to these packets.
-    pub(super) answered: u64,
+    /// Packets from the client, the first one included, and their replies.
+    pub(in crate::zk) window: Window,
     /// Packets to the client, events included.
     pub(in crate::zk) sent: u64,
     /// The highest zxid that the client has been sent.
@@ -46,7 +43,7 @@ pub(in crate::zk) struct Outbox {
     /// When the socket took the last packets.
     pub(super) written: Option<SystemTime>,
     pub(super) latency: Latency,
-    /// The counts of `received` and `sent` at the last `crst`.
+    /// The counts of received and sent packets at the last `crst`.
     forgotten: (u64, u64),
     /// Set while the connection's task sleeps.
     pub(super) asleep: Option<Waker>,
@@ -71,8 +68,7 @@ impl Outbox {
             taken: 0,
             phase: Phase::Handshake,
             closed: None,
-            received: 0,
-            answered: 0,
+            window: Window::default(),
             sent: 0,
             zxid: Index(0),
             session: (0, 0),
@@ -87,12 +83,15 @@ impl Outbox {
 
     /// Whether the client has fallen too far behind for more of its requests to be read.
     pub(super) fn is_full(&self) -> bool {
-        UNANSWERED_LIMIT <= self.unanswered() || UNSENT_LIMIT <= self.unsent()
+        self.window.is_full(self.unsent())
     }
 
-    /// Requests without a reply.
-    pub(in crate::zk) fn unanswered(&self) -> u64 {
-        self.received - self.answered
+    /// Frees what the socket has taken, for a client that never catches up completely.
+    pub(super) fn drop_taken(&mut self) {
+        if STALE_BYTES.max(self.unsent()) <= self.taken {
+            self.bytes.drain(..self.taken);
+            self.taken = 0;
+        }
     }
 
     /// Bytes that the socket has not taken.
@@ -104,8 +103,8 @@ impl Outbox {
     pub(in crate::zk) fn shown(&self, address: String) -> four_letter_words::Connection {
         four_letter_words::Connection {
             address,
-            queued: self.unanswered(),
-            received: self.received - self.forgotten.0,
+            queued: self.window.unanswered(),
+            received: self.window.asked() - self.forgotten.0,
             sent: self.sent - self.forgotten.1,
             paused: self.is_full(),
             session: self.session.0,
@@ -122,7 +121,7 @@ impl Outbox {
 
     /// Starts the counters again, as the word `crst` asks.
     pub(in crate::zk) fn reset(&mut self) {
-        self.forgotten = (self.received, self.sent);
+        self.forgotten = (self.window.asked(), self.sent);
         self.last = None;
         self.latency.reset();
     }
@@ -130,7 +129,7 @@ impl Outbox {
     /// Answers a `getData` that the connection has just received.
     pub(super) fn answer_data(&mut self, xid: i32, reply: &DataNow<'_>) {
         encode::data(&mut self.bytes, xid, reply);
-        self.received += 1;
+        self.window.ask(0, None);
         self.last = Some((xid, op::GET_DATA));
         self.zxid = self.zxid.max(reply.zxid);
         self.answered();
@@ -138,7 +137,7 @@ impl Outbox {
 
     /// Counts a reply that is in `bytes`, and wakes the connection's task to write it.
     fn answered(&mut self) {
-        self.answered += 1;
+        self.window.answer();
         self.sent += 1;
         self.wake();
     }
@@ -245,4 +244,23 @@ impl ClientSink for Sink {
 fn since_1970(time: SystemTime) -> u64 {
     let since = time.duration_since(UNIX_EPOCH);
     since.map_or(0, |since| since.as_millis() as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reader_that_stays_behind_needs_no_more_than_twice_its_backlog() {
+        const BACKLOG: usize = 1 << 20;
+        let mut out = Outbox::new();
+        out.bytes.resize(BACKLOG, 0);
+        for _ in 0..1_000 {
+            out.bytes.extend([1; 10_000]);
+            out.taken += 10_000;
+            out.drop_taken();
+            assert_eq!(out.unsent(), BACKLOG);
+            assert!(out.bytes.len() <= 2 * BACKLOG);
+        }
+    }
 }
