@@ -2,6 +2,8 @@
 //! with the same load from `otterkeeper bench`. Beside them stand etcd, if it is installed, and the floor: servers that do the
 //! least there is to do. The figure of a cell is the median of its rounds, and the results are ratios of medians, because a machine's speed drifts.
 
+mod client;
+mod deployed;
 mod ensemble;
 mod etcd;
 mod memory;
@@ -59,6 +61,12 @@ pub(crate) struct Args {
     /// Instead: memory for sessions, watches and znodes, and the times of a start, of new sessions and of one change to many
     #[arg(long)]
     memory: bool,
+    /// Instead: large writes, long lists and a large session's end beside a light reader, on disks whose sync takes 1 ms (Linux)
+    #[arg(long, conflicts_with = "memory")]
+    deployed: bool,
+    /// Measures this server, such as an earlier release, instead of building one
+    #[arg(long, value_name = "FILE", conflicts_with = "packed")]
+    program: Option<PathBuf>,
 }
 
 /// One row of the table: a kind of load.
@@ -78,12 +86,15 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
     let program = match args.packed {
         true if !packed.is_file() => bail!("nothing is packed yet: run `cargo xtask dist` first"),
         true => packed.to_owned(),
-        false => build_server()?,
+        false => args.program.clone().map_or_else(build_server, Ok)?,
     };
     take(&program)?;
     let kinds = args.only.map_or(Kind::ALL.to_vec(), |kind| vec![kind]);
     if kinds.contains(&Kind::ZooKeeper) {
         zookeeper::install()?;
+    }
+    if args.deployed {
+        return deployed::measure(&kinds, args).map(|()| ExitCode::SUCCESS);
     }
     if args.memory {
         let held = memory::measure(&kinds)?;
@@ -301,8 +312,13 @@ fn placed(mut addresses: Vec<String>, leader: usize, at_leader: bool) -> String 
 fn start(kind: Kind) -> Result<Ensemble> {
     say(&format!(".... three processes of {}", kind.name()));
     let ensemble = Ensemble::start(kind)?;
-    ready(&ensemble)?;
-    let warm_up = [
+    warm_up(&ensemble)?;
+    Ok(ensemble)
+}
+
+fn warm_up(ensemble: &Ensemble) -> Result<()> {
+    ready(ensemble)?;
+    let load = [
         "-c",
         "64",
         "-w",
@@ -312,8 +328,7 @@ fn start(kind: Kind) -> Result<Ensemble> {
         "--seconds",
         WARM_UP,
     ];
-    bench(&ensemble, &warm_up)?;
-    Ok(ensemble)
+    bench(ensemble, &load).map(drop)
 }
 
 /// Waits until every server takes sessions and has caught up.

@@ -38,8 +38,17 @@ impl Kind {
     }
 }
 
+/// Where the members keep their data.
+#[derive(Clone)]
+pub(super) struct Disks {
+    pub(super) folder: PathBuf,
+    /// A library to preload, which changes how the disk behaves.
+    pub(super) library: Option<PathBuf>,
+}
+
 pub(super) struct Ensemble {
     kind: Kind,
+    disks: Disks,
     ports: Vec<Ports>,
     members: Vec<Child>,
 }
@@ -47,12 +56,18 @@ pub(super) struct Ensemble {
 impl Ensemble {
     /// Starts all members with empty data.
     pub(super) fn start(kind: Kind) -> Result<Self> {
-        let folder = super::folder().join(kind.name());
+        let (folder, library) = (super::folder(), None);
+        Self::start_on(kind, Disks { folder, library })
+    }
+
+    pub(super) fn start_on(kind: Kind, disks: Disks) -> Result<Self> {
+        let folder = disks.folder.join(kind.name());
         if folder.exists() {
             fs::remove_dir_all(&folder)?;
         }
         let mut ensemble = Self {
             kind,
+            disks,
             ports: free_ports()?,
             members: Vec::new(),
         };
@@ -87,7 +102,30 @@ impl Ensemble {
 
     /// The members' log files.
     pub(super) fn logs(&self) -> String {
-        format!("{}/*/log", super::folder().join(self.kind.name()).display())
+        format!("{}/*/log", self.folder().display())
+    }
+
+    fn folder(&self) -> PathBuf {
+        self.disks.folder.join(self.kind.name())
+    }
+
+    /// The term or epoch of the present leader, which counts the elections.
+    pub(super) fn elections(&self) -> Result<u64> {
+        let ports = &self.ports[self.leader()?];
+        let number = match self.kind {
+            Kind::ZooKeeper => srvr(ports.client)?
+                .lines()
+                .find_map(|line| u64::from_str_radix(line.strip_prefix("Zxid: 0x")?, 16).ok())
+                .map(|zxid| zxid >> 32),
+            Kind::Otterkeeper => ask(
+                ports.peer,
+                b"GET /api/v1/status HTTP/1.0\r\nHost: localhost\r\n\r\n",
+            )?
+            .split_once("\r\n\r\n")
+            .and_then(|(_, body)| serde_json::from_str::<serde_json::Value>(body).ok())
+            .and_then(|status| status["term"].to_string().trim_matches('"').parse().ok()),
+        };
+        number.context("the leader does not name its term")
     }
 
     /// The member that says that it leads.
@@ -128,14 +166,13 @@ impl Ensemble {
     }
 
     fn spawn(&self, at: usize) -> Result<Child> {
-        let folder = super::folder()
-            .join(self.kind.name())
-            .join((at + 1).to_string());
+        let folder = self.folder().join((at + 1).to_string());
         fs::create_dir_all(&folder)?;
         let mut command = match self.kind {
             Kind::ZooKeeper => zookeeper::command(&folder, at, &self.ports)?,
             Kind::Otterkeeper => otterkeeper(folder.join("data"), at, &self.ports),
         };
+        command.envs(self.disks.library.iter().map(|it| ("LD_PRELOAD", it)));
         launch(&mut command, &folder)
     }
 }
@@ -193,8 +230,13 @@ fn otterkeeper(data: PathBuf, at: usize, members: &[Ports]) -> Command {
 
 /// Sends `srvr`, one of ZooKeeper's four-letter words, and returns the answer.
 fn srvr(port: u16) -> Result<String> {
+    ask(port, b"srvr")
+}
+
+/// Sends a question, and reads until the server closes the connection.
+fn ask(port: u16, question: &[u8]) -> Result<String> {
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port))?;
-    stream.write_all(b"srvr")?;
+    stream.write_all(question)?;
     let mut text = String::new();
     stream.read_to_string(&mut text)?;
     if text.is_empty() {

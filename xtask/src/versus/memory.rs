@@ -5,17 +5,19 @@
 
 use core::time::Duration;
 use std::fs;
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::thread;
 use std::time::Instant;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use comfy_table::{CellAlignment, Table, presets};
 use serde_json::{Value, json};
 
+use super::client::{
+    ABREAST, CREATE, Client, EXISTS, GET_DATA, MULTI, PATIENCE, PERSISTENT, PING, SET_DATA, multi,
+    path_length, watched,
+};
 use super::ensemble::{Ensemble, Kind};
-use super::{bench, median, ready};
+use super::{bench, client, median, ready};
 use crate::screen::say;
 
 const SESSIONS: usize = 10_000;
@@ -31,14 +33,10 @@ const BATCH: usize = 500;
 const DATA: &[u8] = &[b'x'; 16];
 /// All sessions send a ping each time this many new ones are open.
 const GROUP: usize = 500;
-/// Handshakes under way at a time.
-const ABREAST: usize = 200;
 /// How long a server may free memory and write behind before its memory is read.
 const SETTLE: Duration = Duration::from_secs(10);
 /// The same after a load, which a server must first notice to be over.
 const CALM: Duration = Duration::from_secs(20);
-const TIMEOUT_MS: u32 = 40_000;
-const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The figures of one server.
 #[derive(Default)]
@@ -205,7 +203,7 @@ fn connections(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
             client.answer()?;
         }
         let started = Instant::now();
-        writer.send(SET_DATA, &set("/told"))?;
+        writer.send(SET_DATA, &client::set("/told", DATA))?;
         for client in &mut clients {
             client.frame().context("a session hears nothing")?;
         }
@@ -310,144 +308,8 @@ fn ping(clients: &mut [Client]) -> Result<()> {
     clients.iter_mut().try_for_each(|client| client.answer())
 }
 
-const CREATE: i32 = 1;
-const EXISTS: i32 = 3;
-const GET_DATA: i32 = 4;
-const SET_DATA: i32 = 5;
-const PING: i32 = 11;
-const MULTI: i32 = 14;
-/// The xid of events.
-const EVENT: [u8; 4] = (-1_i32).to_be_bytes();
-/// The xid of pings. ZooKeeper answers every ping with it. A ping that was sent with another xid stays in its
-/// count of open requests, and under load ZooKeeper stops reading from that connection.
-const PING_XID: i32 = -2;
-
-/// A connection with a session of ZooKeeper's protocol.
-struct Client(TcpStream);
-
-impl Client {
-    /// Opens sessions at these servers in turn, a number of them at a time.
-    fn many(addresses: &[String], count: usize) -> Result<Vec<Self>> {
-        let mut clients = Vec::with_capacity(count);
-        while clients.len() < count {
-            let from = clients.len();
-            for at in from..count.min(from + ABREAST) {
-                let stream = TcpStream::connect(&addresses[at % addresses.len()])?;
-                stream.set_nodelay(true)?;
-                stream.set_read_timeout(Some(PATIENCE))?;
-                let mut client = Self(stream);
-                let mut hello = vec![0; 12];
-                hello.extend(TIMEOUT_MS.to_be_bytes());
-                hello.extend([0; 8]);
-                put(&mut hello, &[0; 16]);
-                let mut framed = Vec::new();
-                put(&mut framed, &hello);
-                client.0.write_all(&framed)?;
-                clients.push(client);
-            }
-            for client in &mut clients[from..] {
-                client.frame().context("no session is opened")?;
-            }
-        }
-        Ok(clients)
-    }
-
-    fn send(&mut self, op: i32, body: &[u8]) -> Result<()> {
-        let xid = if op == PING { PING_XID } else { 1 };
-        let mut packet = xid.to_be_bytes().to_vec();
-        packet.extend(op.to_be_bytes());
-        packet.extend(body);
-        let mut framed = Vec::new();
-        put(&mut framed, &packet);
-        Ok(self.0.write_all(&framed)?)
-    }
-
-    fn ask(&mut self, op: i32, body: &[u8]) -> Result<()> {
-        self.send(op, body)?;
-        self.answer()
-    }
-
-    /// Reads the next reply. The only error it may hold is that there is no such znode.
-    fn answer(&mut self) -> Result<()> {
-        const NO_NODE: i32 = -101;
-        loop {
-            let frame = self.frame().context("a request is not answered")?;
-            if frame.starts_with(&EVENT) {
-                continue;
-            }
-            let error = frame.get(12..16).and_then(|bytes| bytes.try_into().ok());
-            return match error.map(i32::from_be_bytes) {
-                Some(0 | NO_NODE) => Ok(()),
-                other => bail!("the server answers {other:?}"),
-            };
-        }
-    }
-
-    fn frame(&mut self) -> Result<Vec<u8>> {
-        let mut length = [0; 4];
-        self.0.read_exact(&mut length)?;
-        let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-        self.0.read_exact(&mut frame)?;
-        Ok(frame)
-    }
-}
-
-/// Appends a length and the bytes.
-fn put(out: &mut Vec<u8>, bytes: &[u8]) {
-    // Paths, values and single requests of this file are far below 4 GiB.
-    let length = u32::try_from(bytes.len()).expect("what is sent here is short");
-    out.extend(length.to_be_bytes());
-    out.extend(bytes);
-}
-
-/// The length of the path that a record begins with; 0 if the record is too short to have one.
-fn path_length(record: &[u8]) -> usize {
-    let length = record.first_chunk().copied().unwrap_or_default();
-    u32::from_be_bytes(length) as usize
-}
-
 fn create(path: &str) -> Vec<u8> {
-    let mut out = Vec::new();
-    put(&mut out, path.as_bytes());
-    put(&mut out, DATA);
-    out.extend(1_i32.to_be_bytes());
-    out.extend(31_i32.to_be_bytes());
-    put(&mut out, b"world");
-    put(&mut out, b"anyone");
-    out.extend(0_i32.to_be_bytes());
-    out
-}
-
-/// A read that registers a watch.
-fn watched(path: &str) -> Vec<u8> {
-    let mut out = Vec::new();
-    put(&mut out, path.as_bytes());
-    out.push(1);
-    out
-}
-
-fn set(path: &str) -> Vec<u8> {
-    let mut out = Vec::new();
-    put(&mut out, path.as_bytes());
-    put(&mut out, DATA);
-    out.extend((-1_i32).to_be_bytes());
-    out
-}
-
-fn multi(creates: &[Vec<u8>]) -> Vec<u8> {
-    let header = |op: i32, done: u8| {
-        let mut header = op.to_be_bytes().to_vec();
-        header.push(done);
-        header.extend((-1_i32).to_be_bytes());
-        header
-    };
-    let mut out = Vec::new();
-    for record in creates {
-        out.extend(header(CREATE, 0));
-        out.extend(record);
-    }
-    out.extend(header(-1, 1));
-    out
+    client::create(path, DATA, PERSISTENT)
 }
 
 fn table(measured: &[(Kind, Figures)]) -> Table {
