@@ -71,8 +71,13 @@ fn seeds() {
         println!("seed {seed} with what it needs to fail, for tests/scripts:\n");
         println!("{}", case.shrink(RUNS, |_, _| {}).script());
     }
-    let failed = tally.failed.len();
-    assert_eq!(failed, 0, "{failed} of {} seeds failed", tally.seeds);
+    // Reports show only the end of the output, so the message names the seeds.
+    let failed = &tally.failed;
+    assert!(
+        failed.is_empty(),
+        "of {} seeds, these failed: {failed:?}",
+        tally.seeds
+    );
     assert_eq!(tally.forgotten, 0, "the oracle forgot something in a seed");
     if ENOUGH <= tally.seeds && options.profile == Profile::Mixed {
         for (name, count) in tally.reached.counts() {

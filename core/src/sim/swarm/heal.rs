@@ -10,6 +10,7 @@ use super::reached::count;
 use super::{Failure, Gathered, SLICE, first_violation};
 use crate::base::id::{NodeId, SessionId};
 use crate::base::time::Span;
+use crate::node::View;
 use crate::raft::note::Role;
 use crate::request::{Acl, CreateMode, Error, Identity, Op, Read, ReadKind, Request};
 use crate::sim::client::Client;
@@ -18,8 +19,9 @@ use crate::sim::member::Member;
 use crate::sim::oracle::{Complaint, Verdict};
 use crate::sim::{CallEnd, ClientId, End, Intervention, Invariant, LinkProfile, Sim};
 
-/// Longest election timeouts that a healed cluster may take to recover.
+/// Longest election timeouts that a healed cluster may take to recover, beside the time to transfer its log.
 const RECOVERY_TIMEOUTS: u64 = 30;
+const HEALED_LINK: LinkProfile = LinkProfile::new(5, 15);
 /// The client that writes to see whether the cluster has recovered.
 const PROBE: ClientId = ClientId(1);
 /// The name of a failure to recover.
@@ -37,7 +39,7 @@ pub(super) fn heal(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure> {
     for intervention in healing(sim) {
         sim.apply(&intervention);
     }
-    let limit = Span(sim.config().node.election_max().0 * RECOVERY_TIMEOUTS);
+    let limit = Span(sim.config().node.election_max().0 * RECOVERY_TIMEOUTS) + transfer_time(sim);
     let mut deadline = sim.now() + limit;
     open_probe(sim);
     let (mut quiet, mut ended) = (false, false);
@@ -68,6 +70,22 @@ pub(super) fn heal(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure> {
         }
     }
     Some(not_recovered(sim, limit, quiet))
+}
+
+/// The time that the window of appends needs for the longest backlog. It is zero unless the seed has drawn a narrow one.
+fn transfer_time(sim: &Sim) -> Span {
+    let config = &sim.config().node;
+    let window = u64::from(config.inflight_messages).saturating_mul(config.append_bytes);
+    let window = window.min(config.inflight_bytes).max(1);
+    let shortest = sim.running().map(|it| it.last().index).min();
+    let round_trips = |view: View<'_>| {
+        let after = shortest?.max(view.first_index().prev());
+        // Each round trip carries at least one entry.
+        let entries = view.last().index.0 - after.0;
+        Some(entries.min(view.log_bytes_after(after) / window))
+    };
+    let round_trip = HEALED_LINK.delay_max.times(2) + sim.config().disk.max;
+    round_trip.times(sim.running().filter_map(round_trips).max().unwrap_or(0))
 }
 
 /// A client writes, to see whether the cluster has recovered.
@@ -181,7 +199,6 @@ fn overdue(sim: &Sim) -> Option<String> {
 }
 
 fn healing(sim: &Sim) -> Vec<Intervention> {
-    let link = LinkProfile::new(5, 15);
     let mut healing = vec![
         Intervention::Faults(false),
         Intervention::HealAll,
@@ -199,8 +216,8 @@ fn healing(sim: &Sim) -> Vec<Intervention> {
         },
         Intervention::Delay {
             link: None,
-            min: link.delay_min,
-            max: link.delay_max,
+            min: HEALED_LINK.delay_min,
+            max: HEALED_LINK.delay_max,
         },
     ];
     for node in sim.nodes() {
