@@ -144,8 +144,10 @@ fn next_write(rng: &mut Rng, model: &Model) -> (Records, Vec<SavePart>) {
 }
 
 fn entry(rng: &mut Rng, term: Term, index: Index) -> Entry {
-    let length = match below(rng, 20) {
-        0 => below(rng, 3_000),
+    let length = match below(rng, 200) {
+        // Often longer than a segment.
+        0 => below(rng, 20_000),
+        1..10 => below(rng, 3_000),
         _ => below(rng, 200),
     };
     let payload = match length {
@@ -615,6 +617,37 @@ fn replay_redoes_truncations() {
     wal.append([synced(entries(3, 5..=5))]).unwrap();
     drop(wal);
     assert_eq!(ids(&reopen().1), [(3, 5)]);
+}
+
+#[test]
+fn a_segment_grows_for_a_long_entry_and_is_not_reused() {
+    use otterkeeper::files::{File as _, Files as _};
+    let (files, mut rng) = (Disk::default(), Rng::new(1));
+    let reopen = || Wal::open(files.clone(), SALT, SEGMENT_BYTES).unwrap();
+    let longest = || {
+        let length = |name: String| files.open(&name).unwrap().length().unwrap();
+        segments(&files).into_iter().map(length).max().unwrap()
+    };
+    let mut of = |index, length| Entry {
+        id: id(1, index),
+        stamp: Time(0),
+        payload: Payload::Command(bytes(&mut rng, length)),
+    };
+    let written = vec![of(1, 100), of(2, 30_000), of(3, 100)];
+    reopen().0.append([synced(written.clone())]).unwrap();
+    let (mut wal, found) = reopen();
+    assert_eq!(found.log, written);
+    assert!(30_000 < longest());
+    for index in 4..20 {
+        let keep_log_from = Some(Index(index));
+        let records = synced(vec![of(index, 5_000)]);
+        wal.append([Records {
+            keep_log_from,
+            ..records
+        }])
+        .unwrap();
+    }
+    assert_eq!(longest(), SEGMENT_BYTES);
 }
 
 /// Names of the segment files, oldest first.

@@ -6,6 +6,7 @@ use std::sync::Mutex;
 use std::time::Instant;
 use std::{env, thread};
 
+use otterkeeper_core::base::time::Span;
 use otterkeeper_core::config::{Bug, Flaw};
 use otterkeeper_core::sim::Guarantee;
 use otterkeeper_core::sim::shrink::{Case, RUNS};
@@ -198,15 +199,23 @@ fn every_planted_flaw_is_caught() {
         (Flaw::RaisesLevelUnasked, Guarantee::FeatureLevelSupported),
         (Flaw::ShortLogStarts, Guarantee::ShortLogStopsStart),
         (Flaw::ClientSuspendsLate, Guarantee::OneHolder),
+        (Flaw::ParentCopiedPerChild, Guarantee::LoadHarmsNoOne),
+        (Flaw::CleanUpUnbounded, Guarantee::MemoryWithinLimits),
+        (Flaw::NoWriteWindow, Guarantee::LoadHarmsNoOne),
+        (Flaw::SnapshotPartPerRoundTrip, Guarantee::FollowerCatchesUp),
+        (Flaw::RepliesNotCounted, Guarantee::MemoryWithinLimits),
+        (Flaw::BusyReaderExpires, Guarantee::LoadHarmsNoOne),
+        (Flaw::NoTurns, Guarantee::LoadHarmsNoOne),
+        (Flaw::SentBytesKept, Guarantee::MemoryWithinLimits),
     ];
     assert_eq!(expected.map(|(flaw, _)| flaw), Flaw::ALL);
     for (flaw, guarantee) in expected {
-        let run = |seed| {
-            Some((
-                seed,
-                run_seed_with(flaw, seed, &Options::default()).failure?,
-            ))
-        };
+        let mut options = Options::default();
+        // Load comes last in a seed, on a cluster of its own, so the phase before it can be empty.
+        if Flaw::ParentCopiedPerChild <= flaw {
+            (options.events, options.time) = (0, Span(0));
+        }
+        let run = |seed| Some((seed, run_seed_with(flaw, seed, &options).failure?));
         let catch = (1..=SEEDS)
             .filter_map(run)
             .find(|(_, failure)| failure.name == guarantee.name());

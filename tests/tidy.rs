@@ -74,10 +74,24 @@ const ROOMS: &[(&str, &[&str])] = &[
             "trace",
         ],
     ),
+    // Flow control around a node.
+    (
+        "flow",
+        &[
+            "base",
+            "config",
+            "request",
+            "raft::message",
+            "service::tree",
+            "wire::message",
+        ],
+    ),
     // One member of a cluster, the only place where Raft and the service meet.
     (
         "node",
-        &["base", "config", "request", "raft", "service", "wire"],
+        &[
+            "base", "config", "request", "raft", "service", "wire", "flow",
+        ],
     ),
     // What stands on the service.
     ("client", &["base", "config", "request", "wire"]),
@@ -96,6 +110,7 @@ const ROOMS: &[(&str, &[&str])] = &[
             "raft::note",
             "raft::view",
             "wire",
+            "flow",
             "node",
             "client",
             "recipe",

@@ -20,6 +20,25 @@ use crate::task::{Asker, Attachment, Order, Task, Trial};
 /// Time that closing a session has, before it is left to expire.
 const CLOSE_LIMIT: Duration = Duration::from_secs(3);
 
+/// A server with default settings closes the connection on a longer request, without a reply.
+const LONG_DATA_BYTES: usize = 4 << 20;
+
+fn why_silent(request: &Request) -> &'static str {
+    let ops = match request {
+        Request::Write(op) => core::slice::from_ref(op),
+        Request::Multi(ops) => ops,
+        _ => &[],
+    };
+    let data = |op: &Op| match op {
+        Op::Create { data, .. } | Op::SetData { data, .. } => data.as_ref().map_or(0, Bytes::len),
+        _ => 0,
+    };
+    match ops.iter().map(data).sum() {
+        ..LONG_DATA_BYTES => "the servers are silent",
+        _ => "the request may be far longer than the servers' --request-bytes, or they are silent",
+    }
+}
+
 /// A handle to one session. Clones share the session; it stays open until [`Client::close`], or until all handles
 /// are dropped and it expires.
 #[derive(Clone, Debug)]
@@ -121,7 +140,7 @@ impl Client {
             let order = Order::Call(request.clone(), Asker::Call(sender));
             self.orders.send(order).map_err(|_| CLOSED)?;
             match timeout_at(limit, outcome).await {
-                Err(_) => return Err(ClientError::Unanswered("the servers are silent")),
+                Err(_) => return Err(ClientError::Unanswered(why_silent(&request))),
                 Ok(Err(_)) => return Err(CLOSED),
                 Ok(Ok(Outcome::Answered(reply))) => return Ok(reply),
                 Ok(Ok(Outcome::Unsent)) => return Err(ClientError::Expired),

@@ -11,6 +11,7 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::error::ProtocolError;
 use tokio_tungstenite::tungstenite::http::Response;
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, client_async_with_config};
 
@@ -18,6 +19,8 @@ use crate::dial::{Tls, dial};
 
 /// Time that a server has to accept a connection.
 const CONNECT_LIMIT: Duration = Duration::from_secs(2);
+/// Limit on a frame from a server: twice the largest znode.
+const REPLY_BYTES: usize = 128 << 20;
 
 /// Begins the reasons for which a server that answers did not accept a connection.
 pub(crate) const ANSWERED: &str = "it answers: ";
@@ -131,7 +134,10 @@ async fn carry(
 async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, String> {
     let open = async {
         let stream = dial(server, tls).await?;
-        client_async_with_config(format!("ws://{server}/ws"), stream, None).await
+        let limits = WebSocketConfig::default()
+            .max_message_size(Some(REPLY_BYTES))
+            .max_frame_size(Some(REPLY_BYTES));
+        client_async_with_config(format!("ws://{server}/ws"), stream, Some(limits)).await
     };
     match timeout(CONNECT_LIMIT, open).await {
         Ok(Ok((socket, _))) => Ok(socket),

@@ -51,6 +51,15 @@ pub(crate) const LEASE_LEVEL: u32 = 3;
 /// The feature level from which a leader reports gaps in a follower's stream of commands.
 pub(crate) const GAP_LEVEL: u32 = 3;
 
+/// The feature level from which all members can log, relay and snapshot requests of [`MAX_REQUEST_BYTES`].
+pub(crate) const LONG_REQUEST_LEVEL: u32 = 3;
+
+/// Upper bound of [`Config::request_bytes`].
+pub const MAX_REQUEST_BYTES: u32 = 64 << 20;
+
+/// Upper bound of a request below feature level 3, and at any level of everything in a request but znode data.
+pub const SHORT_REQUEST_BYTES: u32 = 8 << 20;
+
 /// Lower bound of [`Config::stall_limit_max`]. A write can wait for one sync and then need another, of up to 2 s each.
 const STALL_LIMIT_MAX: Span = Span::from_ms(6_000);
 
@@ -188,7 +197,8 @@ pub struct Config {
     /// Ephemeral znodes of one session, or 0 for any number. Traces carry it beside the settings.
     #[serde(skip)]
     pub ephemerals_per_session: u32,
-    /// Bytes of one client request, and so of one command in the log (ZooKeeper's `jute.maxbuffer`).
+    /// Bytes of one client request, and so of one command in the log (ZooKeeper's `jute.maxbuffer`). See
+    /// [`Config::request_bytes_at`].
     pub request_bytes: u32,
     /// Elements of one path.
     pub max_depth: u32,
@@ -308,10 +318,25 @@ impl Config {
         config
     }
 
-    /// Sets the limits that a server derives from its election timeout.
+    /// Sets the limits that a server derives from its election timeout and its longest request.
     pub fn derive_limits(&mut self) {
         self.disk_stall_limit = self.election_max().times(2);
         self.leaderless_limit = self.election_max().times(2).max(LEADERLESS_LIMIT);
+        self.pending_bytes = self.pending_bytes.max(2 * u64::from(self.request_bytes));
+    }
+
+    /// The limit on a request that is in force at this feature level.
+    #[must_use]
+    pub fn request_bytes_at(&self, level: u32) -> u32 {
+        self.request_bytes.min(match level {
+            LONG_REQUEST_LEVEL.. => MAX_REQUEST_BYTES,
+            _ => SHORT_REQUEST_BYTES,
+        })
+    }
+
+    /// How much longer than `retry` the answer to a message of this length may take before the message counts as lost.
+    pub(crate) const fn transfer_time(&self, bytes: u64) -> Span {
+        self.retry.times(bytes >> 20)
     }
 
     /// How long a member may go without writing or applying what it should. After that it gives up any leadership and

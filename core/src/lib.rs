@@ -41,6 +41,11 @@ pub mod service;
 // Bytes of all of these.
 pub mod wire;
 
+// Windows, queues and budgets, which the server and the simulator put around a node.
+#[cfg(feature = "node")]
+#[doc(hidden)]
+pub mod flow;
+
 // One member of a cluster, which joins Raft and the service.
 #[cfg(feature = "node")]
 pub mod node;

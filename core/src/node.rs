@@ -33,7 +33,7 @@ use alloc::vec::Vec;
 use core::mem;
 
 pub use self::access::digest_id;
-pub use self::clients::ConnView;
+pub use self::clients::{ConnView, Deferred};
 pub use self::inheritance::Inheritance;
 pub use self::io::{
     Admin, Boot, BootError, DataNow, Input, Note, Output, ReadNow, SavePart, SnapshotImage,
@@ -280,6 +280,12 @@ impl Node {
     #[must_use]
     pub fn data(&self, conn: ConnId, path: &str) -> Option<DataNow<'_>> {
         self.data_at(self.replica.now, conn, path)
+    }
+
+    /// After [`Notice::DeferRepliesFrom`], an `Output::ReadyReply` without bytes stands for a long reply. The driver takes
+    /// that reply here before the next step, and holds back the connection's later outputs until it has built and sent it.
+    pub fn take_deferred(&mut self, conn: ConnId) -> Option<Deferred> {
+        self.clients.take_deferred(conn)
     }
 
     /// Hash of the replicated state and of the protocol's state. The algorithm is the same on every target.

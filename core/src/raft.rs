@@ -52,7 +52,7 @@ use bytes::Bytes;
 use crate::base::id::{Index, LogId, NodeId, WriteId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::config::{Config, Flaw};
+use crate::config::{Config, Flaw, SHORT_REQUEST_BYTES};
 use crate::raft::halt::{Halt, REPLACE_MEMBER};
 
 use back_off::BackOff;
@@ -203,6 +203,8 @@ pub struct Raft {
     mark: invariant::Mark,
     halted: bool,
     flaw: Option<Flaw>,
+    /// The index and the bytes of each very long entry that this node has proposed lately.
+    long_entries: Vec<(Index, u64)>,
 }
 
 /// The role of a node in its term, with the state that only this role needs.
@@ -307,6 +309,7 @@ impl Raft {
             mark: invariant::Mark::default(),
             halted: false,
             flaw: None,
+            long_entries: Vec::new(),
             config: Arc::new(config.clone()),
         };
         raft.promise_at_start();
@@ -449,7 +452,13 @@ impl Raft {
         if !self.has_room(&entry) {
             return Err(Refusal::Busy);
         }
-        let id = entry.id;
+        let (id, bytes) = (entry.id, entry.encoded_bytes());
+        if is_long(bytes) {
+            let ready = self.ready();
+            self.long_entries.retain(|(index, _)| ready < *index);
+            self.long_entries.push((id.index, bytes));
+            self.expect_stalls(bytes);
+        }
         self.log.push(entry);
         Ok(id)
     }
@@ -462,8 +471,17 @@ impl Raft {
         if self.log.bytes() + bytes <= uncommitted.min(unapplied) {
             return true;
         }
-        let before = self.uncommitted_bytes();
-        (before == 0 || before + bytes <= uncommitted) && self.unapplied_bytes() <= unapplied
+        // Very long entries do not count, or one would shut out all others. Each member has at most one under way.
+        let long_after = |last: Index| -> u64 {
+            let long = self.long_entries.iter().filter(|(index, _)| last < *index);
+            long.map(|(_, bytes)| bytes).sum()
+        };
+        let before = self
+            .uncommitted_bytes()
+            .saturating_sub(long_after(self.commit));
+        let bytes = if is_long(bytes) { 0 } else { bytes };
+        (before == 0 || before + bytes <= uncommitted)
+            && self.unapplied_bytes() <= unapplied.saturating_add(long_after(self.ready()))
     }
 
     /// Takes the report that every write up to `id` is durable.
@@ -661,4 +679,9 @@ impl Raft {
         self.halted = true;
         out.push(Effect::Halt(why));
     }
+}
+
+/// Whether an entry is longer than a member's whole window.
+const fn is_long(bytes: u64) -> bool {
+    (SHORT_REQUEST_BYTES as u64) < bytes
 }

@@ -121,6 +121,8 @@ pub struct Sim {
     judge: Arc<Judge>,
     judge_at: u64,
     out: Vec<Output>,
+    /// If present, messages and outputs for clients are left here, for a driver that models sockets itself.
+    diverted: Option<Vec<Output>>,
 }
 
 /// The random stream of each cause, so that more chance in one does not change the others.
@@ -184,6 +186,7 @@ impl Sim {
             judge: Arc::new(Judge::default()),
             judge_at: 0,
             out: Vec::new(),
+            diverted: None,
             config,
         };
         if sim.config.begins_after != Index(0) {

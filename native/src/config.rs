@@ -17,7 +17,7 @@ use anyhow::{Context, bail};
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::config::Config;
+use otterkeeper_core::config::{Config, SHORT_REQUEST_BYTES};
 use otterkeeper_core::raft::configuration::Configuration;
 use serde::Deserialize;
 use tracing::Level;
@@ -167,6 +167,14 @@ fn check_together(server: &Server, wrong: &mut Vec<String>) {
     }
     if node.session_max < node.session_min {
         wrong.push("--session-max-ms is below --session-min-ms".into());
+    }
+    let least_reserve = 2 * u64::from(node.request_bytes);
+    if SHORT_REQUEST_BYTES < node.request_bytes && (1..least_reserve).contains(&server.disk_reserve)
+    {
+        wrong.push(format!(
+            "--disk-reserve-bytes must be at least {least_reserve}, twice --request-bytes, or one write and its snapshot \
+             can fill the disk"
+        ));
     }
 }
 
@@ -326,6 +334,11 @@ mod tests {
             &["--super-digest super:test", "--enforce-auth none"],
         );
         check("id = 4\ndata = 'x'\njoin = true", &[]);
+        check("id = 1\ndata = 'x'\nrequest-bytes = 67108864", &[]);
+        check(
+            "id = 1\ndata = 'x'\nrequest-bytes = 9000000\ndisk-reserve-bytes = 10000000",
+            &["--disk-reserve-bytes must be at least 18000000"],
+        );
         check(
             "id = 1\ndata = 'x'\nzk-listen = '[::]:2181'\nzk-advertise = 'zk1.example:2181'",
             &[],
@@ -343,10 +356,10 @@ mod tests {
             &["member 3, is missing"],
         );
         check(
-            "id = 1\ndata = 'x'\nheartbeat-ms = 0\nrequest-bytes = 8388609\nsasl-user = ['secret']",
+            "id = 1\ndata = 'x'\nheartbeat-ms = 0\nrequest-bytes = 67108865\nsasl-user = ['secret']",
             &[
                 "--heartbeat-ms 0",
-                "--request-bytes 8388609",
+                "--request-bytes 67108865",
                 "--sasl-user has a value that is not",
             ],
         );

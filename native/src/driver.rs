@@ -2,31 +2,32 @@
 //! then peers, then clients), calls `step`, and carries out the outputs: writes go to the disk thread, messages to
 //! the links, replies to the connections. The driver knows no bytes, no sockets and no members.
 
+mod builder;
 mod changes;
 mod clock;
 mod config_znode;
+mod delivery;
 mod disk_status;
 mod farewell;
+mod flow;
 mod handle;
 mod limits;
 mod traits;
-mod write_line;
 
-use core::cell::LazyCell;
+use core::cell::OnceCell;
 use core::convert::Infallible;
 use core::future::poll_fn;
 use core::task::Poll;
 use core::time::Duration;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
-use otterkeeper_core::node::{Input, Node, Note, Output};
+use otterkeeper_core::node::{Input, Node, Note, Notice, Output};
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::note::Note as RaftNote;
 use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::request::{Error, Reply, Response};
 
 pub(crate) use self::changes::RoleChanges;
 pub use self::clock::Clock;
@@ -37,8 +38,12 @@ pub use self::limits::ClientLimits;
 pub use self::traits::Scout;
 pub use self::traits::{ClientSink, Network, PeerProbe, Storage};
 
-use self::handle::{Client, TOUCH_EVERY};
-use crate::audit::Audited;
+pub(crate) use self::handle::Reading;
+pub(crate) use self::traits::Encoder;
+
+use self::builder::Builder;
+use self::delivery::Delivery;
+use self::handle::TOUCH_EVERY;
 use crate::durations::{COMMITS, LEADERLESS};
 use crate::incidents::{Incident, note};
 use crate::service_manager;
@@ -56,6 +61,8 @@ pub struct Driver<S, N> {
     outputs: Vec<Output>,
     /// Connections whose sinks were given something in the step under way.
     unflushed: Vec<ConnId>,
+    /// Absent if its thread could not be started. The node then builds all replies itself.
+    builder: Option<Builder>,
     /// The last write and the last snapshot part that the node knows to be durable.
     written: WriteId,
     saved: SaveId,
@@ -79,15 +86,19 @@ impl<S: Storage, N: Network> Driver<S, N> {
         storage: S,
         network: N,
     ) -> (Self, NodeHandle) {
+        let builder = Builder::start(Arc::clone(&disk)).ok();
         let handle = NodeHandle::new(node, clock, connections, disk);
+        let long = u32::try_from(handle.flow().step).unwrap_or(u32::MAX);
+        let defers = builder.as_ref().map(|_| Notice::DeferRepliesFrom(long));
         let driver = Self {
             handle: handle.clone(),
             storage,
             network,
             clock,
-            inputs: Vec::new(),
+            inputs: defers.into_iter().map(Input::from).collect(),
             outputs: Vec::new(),
             unflushed: Vec::new(),
+            builder,
             written: WriteId(0),
             saved: SaveId(0),
             uncommitted: VecDeque::new(),
@@ -145,6 +156,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
                 .with_view(|node| self.handle.flight().look(node));
             self.carry_out()?;
             self.handle.resume_writes(now);
+            self.handle.resume_backlogs();
             self.time_commits();
             self.log_role();
             self.configure_network();
@@ -204,9 +216,14 @@ impl<S: Storage, N: Network> Driver<S, N> {
     fn carry_out(&mut self) -> Result<(), String> {
         let shared = &*self.handle.0;
         let mut counters = shared.counters.get();
-        let clients = &mut *shared.clients.borrow_mut();
-        let unflushed = &mut self.unflushed;
-        let now = LazyCell::new(Instant::now);
+        let mut delivery = Delivery {
+            shared,
+            clients: &mut shared.clients.borrow_mut(),
+            builder: self.builder.as_ref(),
+            unflushed: &mut self.unflushed,
+            now: OnceCell::new(),
+        };
+        delivery.take_built();
         for output in self.outputs.drain(..) {
             if let Output::Note(note) = &output {
                 shared.flight.note(note);
@@ -227,40 +244,10 @@ impl<S: Storage, N: Network> Driver<S, N> {
                     counters.dropped += u64::from(!is_queued);
                     shared.flight.send(to, &message, is_queued);
                 }
-                Output::Reply { conn, tag, reply } => {
-                    if reply.result == Err(Error::MarshallingError) {
-                        note(Incident::LongWrite, || {
-                            "refused a write that is longer than --request-bytes".into()
-                        });
-                    }
-                    if let Some(client) = changed(conn, clients, unflushed) {
-                        if let Some(waiting) = client.waiting.pop_front() {
-                            let took = now.duration_since(waiting.since);
-                            waiting.operation.durations().add(took);
-                            if let Some(audited) = waiting.audited {
-                                record(audited, conn, &reply, &shared.node.borrow());
-                            }
-                        }
-                        let reader = client.sink.reader(tag);
-                        let reply = config_znode::shown(reply, reader, &shared.node);
-                        client.sink.reply(tag, reply);
-                    }
-                }
-                Output::ReadyReply { conn, tag, reply } => {
-                    if let Some(client) = changed(conn, clients, unflushed) {
-                        client.sink.ready_reply(tag, reply);
-                    }
-                }
-                Output::Notify { conn, event } => {
-                    if let Some(client) = changed(conn, clients, unflushed) {
-                        client.sink.event(event);
-                    }
-                }
-                Output::Hangup { conn, reason } => {
-                    if let Some(mut client) = clients.remove(&conn) {
-                        client.sink.hangup(reason);
-                    }
-                }
+                Output::Reply { conn, .. }
+                | Output::ReadyReply { conn, .. }
+                | Output::Notify { conn, .. }
+                | Output::Hangup { conn, .. } => delivery.take(conn, output)?,
                 Output::Identify {
                     question,
                     id,
@@ -291,12 +278,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
         }
         self.storage.flush();
         self.network.flush();
-        for conn in unflushed.drain(..) {
-            if let Some(client) = clients.get_mut(&conn) {
-                client.unflushed = false;
-                client.sink.flush();
-            }
-        }
+        delivery.flush();
         shared.counters.set(counters);
         Ok(())
     }
@@ -356,29 +338,6 @@ impl<S: Storage, N: Network> Driver<S, N> {
         drop(node);
         self.network.configured(&self.configuration);
     }
-}
-
-/// Writes what a client has changed, or tried to change, to the audit log.
-fn record(audited: Audited, conn: ConnId, reply: &Reply, node: &Node) {
-    let succeeded = match &reply.result {
-        Ok(Response::Multi(results)) => results.iter().all(Result::is_ok),
-        result => result.is_ok(),
-    };
-    let (session, ids) = node.view().client(conn).unwrap_or_default();
-    audited.record(session, ids, succeeded);
-}
-
-/// A connection that gets something in this step, and is flushed at its end.
-fn changed<'a>(
-    conn: ConnId,
-    clients: &'a mut BTreeMap<ConnId, Client>,
-    unflushed: &mut Vec<ConnId>,
-) -> Option<&'a mut Client> {
-    let client = clients.get_mut(&conn)?;
-    if !core::mem::replace(&mut client.unflushed, true) {
-        unflushed.push(conn);
-    }
-    Some(client)
 }
 
 /// Lets every task that is ready add its inputs first, so that they share one step. Unlike the runtime's own way to

@@ -67,7 +67,7 @@ pub(crate) async fn serve_behind(
 ) {
     let (handle, mut calls) = SiteHandle::new(Arc::clone(gate.security()));
     let (stage, wishes) = cluster::Stage::new();
-    let router = api::router()
+    let router = api::router(site.request_bytes)
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(status::ready))
         .route("/metrics", get(metrics))
@@ -227,7 +227,12 @@ async fn client(
             .on_upgrade(async move |socket| {
                 let serve = move |site: &Rc<Site>| {
                     if let Some(hub) = site.hub.get() {
-                        spawn_local(ws::serve_known(socket, hub.clone(), address, ids));
+                        spawn_local(ws::serve_known(
+                            (socket, Some(arrival.socket)),
+                            hub.clone(),
+                            address,
+                            ids,
+                        ));
                     }
                 };
                 site_again.run(serve).await;

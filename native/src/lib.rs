@@ -34,13 +34,13 @@ mod platform;
 mod security;
 mod service_manager;
 pub mod snapshots;
+mod socket;
 mod stream;
 mod text_file;
 #[cfg_attr(not(feature = "tls"), path = "tls_absent.rs")]
 mod tls;
 mod turns;
 pub mod wal;
-mod window;
 pub mod ws;
 pub mod zk;
 mod zookeeper;

@@ -53,9 +53,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use otterkeeper_core::base::id::{Index, NodeId};
+use otterkeeper_core::flow::{Limits, is_bulk};
 use otterkeeper_core::node::Notice;
 use otterkeeper_core::raft::configuration::{Configuration, Member as Configured};
-use otterkeeper_core::raft::message::Message as RaftMessage;
 use otterkeeper_core::wire::message::Message;
 use tokio::sync::Notify;
 use tokio::task::spawn_local;
@@ -78,10 +78,6 @@ use self::warnings::Warnings;
 use crate::driver::{Network, NodeHandle};
 use crate::gate::Gate;
 use crate::identity::{DataDir, Identity, Member, RandomId};
-
-/// Limits on the bytes that wait for one connection. Messages beyond them are dropped.
-const CONTROL_QUEUE_BYTES: usize = 1 << 20;
-const BULK_QUEUE_BYTES: usize = 32 << 20;
 
 /// This member's connections to its peers. Clones share them; they stay on the driver's thread.
 #[derive(Clone)]
@@ -328,6 +324,8 @@ impl Network for Peers {
 
 impl Peer {
     fn new(address: &str, listed: &str) -> Rc<Self> {
+        // No setting of a server changes these.
+        let limits = Limits::default();
         Rc::new(Self {
             address: RefCell::new(address.to_owned()),
             listed: listed.to_owned(),
@@ -341,7 +339,7 @@ impl Peer {
             trouble: RefCell::default(),
             traffic: Traffic::default(),
             questions: Questions::default(),
-            lanes: [Lane::new(CONTROL_QUEUE_BYTES), Lane::new(BULK_QUEUE_BYTES)],
+            lanes: [limits.control_queue, limits.bulk_queue].map(Lane::new),
             empty: RefCell::default(),
             supports: Cell::default(),
             replica: RefCell::default(),
@@ -369,16 +367,9 @@ impl Peer {
     }
 }
 
-fn lane_of(message: &Message) -> LaneKind {
-    match message {
-        _ if message.is_signal() => LaneKind::Control,
-        Message::Forward { .. }
-        | Message::Raft(
-            RaftMessage::Append { .. }
-            | RaftMessage::Appended { .. }
-            | RaftMessage::Rejected { .. }
-            | RaftMessage::SnapshotPart { .. },
-        ) => LaneKind::Bulk,
-        Message::Raft(_) | Message::Touch { .. } | Message::Digest { .. } => LaneKind::Control,
+const fn lane_of(message: &Message) -> LaneKind {
+    match is_bulk(message) {
+        true => LaneKind::Bulk,
+        false => LaneKind::Control,
     }
 }

@@ -1,34 +1,27 @@
-//! Work that many clients ask for at once, such as TLS handshakes and large replies, in small portions: one thread does
-//! it beside the node, whose heartbeats must not wait.
+//! Lets tasks take turns for work that many clients ask for at once, such as TLS handshakes and large replies. One thread
+//! does it beside the node, whose heartbeats must not wait.
 
 use core::cell::{Cell, RefCell};
 use core::future::poll_fn;
 use core::pin::pin;
 use core::task::{Poll, Waker};
-use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
+use otterkeeper_core::flow;
 use tokio::task::{spawn_local, yield_now};
 
-/// What is left of the present portion, and the tasks that wait for the next.
 pub(crate) struct Turns {
-    /// The weight of the work between two steps of the node. It should take a few milliseconds.
-    portion: usize,
-    left: Cell<usize>,
+    /// A task is known by the address in its waker.
+    line: RefCell<flow::Turns<usize, Waker>>,
     is_renewing: Cell<bool>,
-    waiting: RefCell<VecDeque<(usize, Waker)>>,
-    /// The addresses of these tasks. A task that asks again keeps its one place in line.
-    in_line: RefCell<BTreeSet<usize>>,
 }
 
 impl Turns {
+    /// Turns for work of this weight between two steps of the node.
     pub(crate) fn new(portion: usize) -> Rc<Self> {
         Rc::new(Self {
-            portion,
-            left: Cell::new(portion),
+            line: RefCell::new(flow::Turns::new(portion)),
             is_renewing: Cell::new(false),
-            waiting: RefCell::default(),
-            in_line: RefCell::default(),
         })
     }
 
@@ -37,12 +30,8 @@ impl Turns {
         if !self.is_renewing.replace(true) {
             spawn_local(Rc::clone(self).renew());
         }
-        let left = self.left.get();
-        if left == 0 && self.in_line.borrow_mut().insert(waker.data().addr()) {
-            self.waiting.borrow_mut().push_back((weight, waker.clone()));
-        }
-        self.left.set(left.saturating_sub(weight));
-        0 < left
+        let task = waker.data().addr();
+        self.line.borrow_mut().take(weight, task, || waker.clone())
     }
 
     /// Waits until work of this weight may be done.
@@ -68,17 +57,8 @@ impl Turns {
     async fn renew(self: Rc<Self>) {
         while self.is_renewing.get() {
             yield_now().await;
-            self.left.set(self.portion);
-            let mut waiting = self.waiting.borrow_mut();
-            self.is_renewing.set(!waiting.is_empty());
-            let mut woken = 0;
-            while woken < self.portion
-                && let Some((weight, waker)) = waiting.pop_front()
-            {
-                woken += weight;
-                self.in_line.borrow_mut().remove(&waker.data().addr());
-                waker.wake();
-            }
+            let had_waiters = self.line.borrow_mut().renew(Waker::wake);
+            self.is_renewing.set(had_waiters);
         }
     }
 }
@@ -96,7 +76,6 @@ mod tests {
             let turns = Turns::new(PORTION);
             assert!(turns.take(PORTION, Waker::noop()));
             assert!((0..3).all(|_| !turns.take(PORTION, Waker::noop())));
-            assert_eq!(turns.waiting.borrow().len(), 1);
             let limit = core::time::Duration::from_secs(30);
             let waiter = spawn_local(async move { turns.wait(1).await });
             assert!(tokio::time::timeout(limit, waiter).await.is_ok());

@@ -3,7 +3,7 @@
 //! Raft.
 //!
 //! The log consists of segment files, which are filled with zeroes before they are used, and reused
-//! afterwards:
+//! afterwards. A segment that has grown for one very long record is deleted instead.
 //!
 //! ```text
 //! 0000000000000007.wal  0000000000000008.wal  0000000000000009.wal      one segment each, by generation
@@ -214,16 +214,15 @@ impl<F: Files> Wal<F> {
                     self.next_segment()?;
                     group = layout::begin_group(&mut self.buffer);
                     self.buffer.extend_from_slice(&moved);
-                    if self.room() < self.buffer.len().next_multiple_of(SECTOR) {
-                        return Err(io::Error::other(
-                            "a record is longer than a segment of the log",
-                        ));
-                    }
+                    // A record that is longer than a segment makes this one grow.
+                    let needed = self.buffer.len().next_multiple_of(SECTOR) as u64;
+                    self.capacity = self.capacity.max(needed);
                 }
                 self.note(&record);
             }
         }
         self.write_group(group)?;
+        self.buffer.shrink_to(2 * SEGMENT_BYTES as usize);
         if sync {
             self.sync()?;
         }

@@ -44,14 +44,16 @@
 //! An invalid text frame is answered with `{"id": .., "error": "BAD_REQUEST", "message": ".."}`, and the
 //! connection stays open. An invalid binary frame closes it.
 
+mod decoded;
 mod outbox;
 mod paths;
+mod writing;
 
 use core::cell::RefCell;
 use core::mem;
-use core::pin::pin;
 use core::time::Duration;
 use std::borrow::Cow;
+use std::os::fd::RawFd;
 use std::rc::Rc;
 
 use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
@@ -59,21 +61,18 @@ use bytes::Bytes;
 use futures_util::{FutureExt, SinkExt, StreamExt};
 use otterkeeper_core::base::id::{ConnId, Index};
 use otterkeeper_core::request::{CloseReason, Identity, Request};
-use otterkeeper_core::wire::client::{ClientFrame, decode_client};
 use otterkeeper_core::wire::json::{self, JsonError};
 use tokio::sync::Notify;
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_tungstenite::tungstenite;
 
-use self::outbox::{Encoding, Outbox, Sink};
+use self::decoded::Decoded;
+use self::outbox::{Encoding, Outbox, Sink, length_of};
 use crate::driver::NodeHandle;
 use crate::incidents::{Incident, client_is_ahead, note};
-use crate::window::LARGE;
+use crate::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 
-/// Time after which a client that reads nothing is disconnected.
-const STALL_LIMIT: Duration = Duration::from_secs(10);
-/// Time in which a client must answer the end of the connection.
-const CLOSING_LIMIT: Duration = Duration::from_secs(2);
 /// Limit on the frames that are read before replies are written.
 const FRAMES_PER_READ: usize = 64;
 
@@ -89,12 +88,12 @@ pub(crate) const fn message_limit(request_bytes: u32) -> usize {
 
 /// Serves one client until its connection ends.
 pub async fn serve(socket: WebSocket, hub: NodeHandle, address: String) {
-    serve_known(socket, hub, address, Vec::new()).await;
+    serve_known((socket, None), hub, address, Vec::new()).await;
 }
 
-/// Serves one client that has these identities already.
+/// Serves one client that has these identities already. The WebSocket comes with its TCP socket, if that is known.
 pub(crate) async fn serve_known(
-    socket: WebSocket,
+    (mut socket, tcp): (WebSocket, Option<RawFd>),
     hub: NodeHandle,
     address: String,
     ids: Vec<Identity>,
@@ -106,9 +105,9 @@ pub(crate) async fn serve_known(
         note(Incident::CrowdedAddress, || {
             format!("turned away {address}: {why}")
         });
-        return part(socket, close_code::AGAIN, why.into()).await;
+        return part(&mut socket, close_code::AGAIN, why.into()).await;
     }
-    let out = Rc::new(RefCell::new(Outbox::new(request_bytes)));
+    let out = Rc::new(RefCell::new(Outbox::new(hub.flow())));
     let wake = Rc::new(Notify::new());
     let sink = Box::new(Sink {
         out: Rc::clone(&out),
@@ -118,7 +117,12 @@ pub(crate) async fn serve_known(
         note(Incident::TooManyConnections, || {
             format!("turned away {address}: there are as many clients as --connections permits")
         });
-        return part(socket, close_code::AGAIN, "too many connections".into()).await;
+        return part(
+            &mut socket,
+            close_code::AGAIN,
+            "too many connections".into(),
+        )
+        .await;
     };
     for identity in ids {
         hub.identify(id, identity);
@@ -127,6 +131,9 @@ pub(crate) async fn serve_known(
         hub,
         id,
         socket,
+        tcp: tcp.map(Socket).inspect(|it| it.buffer_little(0)),
+        is_behind: false,
+        undecoded: None,
         out,
         wake,
         chosen: false,
@@ -140,26 +147,7 @@ pub(crate) async fn serve_known(
         let applied = client.hub.with_view(|view| view.applied());
         client_is_ahead(&address, client.seen, applied);
     }
-    match end {
-        End::Gone => {
-            // The library has an answer ready if the client ended the connection.
-            let _ = timeout(CLOSING_LIMIT, client.socket.flush()).await;
-        }
-        End::Closed => {
-            let why = "the frame before gives the reason";
-            part(client.socket, close_code::NORMAL, why.into()).await;
-        }
-        End::SentAway => {
-            let why = "the server stops: try another server";
-            part(client.socket, close_code::AWAY, why.into()).await;
-        }
-        End::CutOff(incident, why) => {
-            note(incident, || {
-                format!("closed the connection of {address}: {why}")
-            });
-            part(client.socket, code_of(incident), why).await;
-        }
-    }
+    client.end(end, &address).await;
 }
 
 /// Why a connection ends.
@@ -168,30 +156,12 @@ enum End {
     Gone,
     /// The node closed the connection, and everything is sent.
     Closed,
+    /// The node closed the connection, and what the client has not taken is dropped.
+    Late,
     /// The server stops, and everything is sent.
     SentAway,
     /// The client broke the protocol or a limit, as this text says.
     CutOff(Incident, Cow<'static, str>),
-}
-
-const SLOW: End = End::CutOff(
-    Incident::SlowReader,
-    Cow::Borrowed("it does not take its replies"),
-);
-
-/// Completes a write to the socket. A client that makes room in a full socket counts as alive.
-async fn send(
-    write: impl Future<Output = Result<(), axum::Error>>,
-    hub: &NodeHandle,
-    id: ConnId,
-) -> Result<(), End> {
-    let mut write = pin!(write);
-    if let Some(written) = write.as_mut().now_or_never() {
-        return written.map_err(|_| End::Gone);
-    }
-    let written = timeout(STALL_LIMIT, write).await.map_err(|_| SLOW)?;
-    hub.touch(id);
-    written.map_err(|_| End::Gone)
 }
 
 /// The code of the WebSocket protocol for the end of a connection.
@@ -205,7 +175,7 @@ fn code_of(incident: Incident) -> u16 {
 
 /// Ends a connection with a reason, and waits for the client to end it too: if data lay unread, closing would reset the
 /// connection, and the last frames could be lost.
-async fn part(mut socket: WebSocket, code: u16, reason: Cow<'static, str>) {
+async fn part(socket: &mut WebSocket, code: u16, reason: Cow<'static, str>) {
     let farewell = async {
         let reason = reason.into_owned().into();
         let sent = socket.send(Message::Close(Some(CloseFrame { code, reason })));
@@ -226,6 +196,11 @@ struct Client {
     hub: NodeHandle,
     id: ConnId,
     socket: WebSocket,
+    tcp: Option<Socket>,
+    /// Whether the frames to send have had to wait for the socket.
+    is_behind: bool,
+    /// A long message, which another thread decodes.
+    undecoded: Option<Message>,
     out: Rc<RefCell<Outbox>>,
     wake: Rc<Notify>,
     held: Option<Box<Held>>,
@@ -253,6 +228,45 @@ enum Wait {
 }
 
 impl Client {
+    /// Tells the client why the connection ends, if it still listens.
+    async fn end(mut self, end: End, address: &str) {
+        let is_abrupt = self.out.borrow().closing.is_some_and(closes_at_once);
+        let socket = &mut self.socket;
+        let is_late = match end {
+            End::Gone => {
+                // The library has an answer ready if the client ended the connection.
+                let _ = timeout(CLOSING_LIMIT, socket.flush()).await;
+                false
+            }
+            End::Late => true,
+            End::Closed => {
+                let why = "the frame before gives the reason";
+                let limit = if is_abrupt {
+                    ABRUPT_LIMIT
+                } else {
+                    CLOSING_LIMIT
+                };
+                let farewell = part(socket, close_code::NORMAL, why.into());
+                timeout(limit, farewell).await.is_err() && is_abrupt
+            }
+            End::SentAway => {
+                let why = "the server stops: try another server";
+                part(socket, close_code::AWAY, why.into()).await;
+                false
+            }
+            End::CutOff(incident, why) => {
+                note(incident, || {
+                    format!("closed the connection of {address}: {why}")
+                });
+                part(socket, code_of(incident), why).await;
+                matches!(incident, Incident::SlowReader)
+            }
+        };
+        if let Some(tcp) = self.tcp.filter(|_| is_late) {
+            tcp.reset_on_close();
+        }
+    }
+
     async fn run(&mut self) -> End {
         // Deadline for opening a session. Afterwards the time of the next ping.
         let mut deadline = Instant::now() + self.hub.limits().login;
@@ -260,6 +274,16 @@ impl Client {
         loop {
             if let Err(end) = self.write().await {
                 return end;
+            }
+            if let Some(message) = self.undecoded.take() {
+                let decoded = spawn_blocking(move || Decoded::of(&message)).await;
+                match decoded
+                    .map_err(|_| End::Gone)
+                    .and_then(|it| self.pass_on(it))
+                {
+                    Ok(()) => continue,
+                    Err(end) => return end,
+                }
             }
             if let Some(wait) = self.held.as_ref().map(|held| held.wait)
                 && Self::may_pass(&self.hub, self.id, wait).await
@@ -313,34 +337,8 @@ impl Client {
 
     fn may_read(&self) -> bool {
         let out = self.out.borrow();
-        !out.connecting && self.held.is_none() && !out.window.is_full(out.bytes)
-    }
-
-    /// Sends all waiting frames with one flush.
-    async fn write(&mut self) -> Result<(), End> {
-        let limit = self.hub.limits().unsent_bytes;
-        let (frames, end) = {
-            let mut out = self.out.borrow_mut();
-            if limit < mem::take(&mut out.bytes) {
-                return Err(SLOW);
-            }
-            let end = match (out.closing, out.is_sent_away) {
-                (Some(_), _) => Err(End::Closed),
-                (None, true) => Err(End::SentAway),
-                (None, false) => Ok(()),
-            };
-            (mem::take(&mut out.frames), end)
-        };
-        if !frames.is_empty() {
-            for frame in frames {
-                send(self.socket.feed(frame), &self.hub, self.id).await?;
-                if limit < self.out.borrow().bytes {
-                    return Err(SLOW);
-                }
-            }
-            send(self.socket.flush(), &self.hub, self.id).await?;
-        }
-        end
+        let waits = out.connecting || self.held.is_some() || self.undecoded.is_some();
+        !waits && !out.window.is_full(out.bytes)
     }
 
     /// Handles a frame and those that have arrived after it.
@@ -383,38 +381,28 @@ impl Client {
             let why = "it mixes text and binary frames";
             return Err(End::CutOff(Incident::Malformed, why.into()));
         }
-        match message {
-            Message::Text(text) => self.submit_text(&text),
-            Message::Binary(bytes) => match decode_client(&bytes) {
-                Ok(ClientFrame { id, mut request }) if id != PONG => {
-                    // A client cannot vouch for the identity of new members: the node has them identified.
-                    if let Request::Reconfig(change) = &mut request {
-                        change.met.clear();
-                    }
-                    self.request(id, request, bytes.len());
-                }
-                _ => {
-                    let why = "a binary frame is not a valid request";
-                    return Err(End::CutOff(Incident::Malformed, why.into()));
-                }
-            },
-            _ => {}
+        if self.hub.flow().step < length_of(&message) {
+            self.undecoded = Some(message);
+            return Ok(());
+        }
+        self.pass_on(Decoded::of(&message))
+    }
+
+    fn pass_on(&mut self, decoded: Decoded) -> Result<(), End> {
+        match decoded {
+            Decoded::Request(id, request, length) => self.request(id, request, length),
+            Decoded::Refused(error) => self.refuse(&error),
+            Decoded::Malformed => {
+                let why = "a binary frame is not a valid request";
+                return Err(End::CutOff(Incident::Malformed, why.into()));
+            }
         }
         Ok(())
     }
 
-    fn submit_text(&mut self, text: &str) {
-        let error = match json::decode_request(text) {
-            Ok((PONG, _)) => JsonError {
-                id: Some(PONG),
-                message: "this id is reserved".into(),
-            },
-            Ok((id, request)) => return self.request(id, request, text.len()),
-            Err(error) => error,
-        };
-        self.out
-            .borrow_mut()
-            .push(Message::Text(json::encode_refusal(&error).into()));
+    fn refuse(&self, error: &JsonError) {
+        let refusal = Message::Text(json::encode_refusal(error).into());
+        self.out.borrow_mut().push(refusal);
     }
 
     fn request(&mut self, id: u64, request: Request, length: usize) {
@@ -426,10 +414,15 @@ impl Client {
                 message: "the first request opens a session: {\"id\": 1, \"op\": \"connect\"}"
                     .into(),
             };
-            return out.push(Message::Text(json::encode_refusal(&error).into()));
+            drop(out);
+            return self.refuse(&error);
         }
         let reply_bytes = self.hub.reply_bytes(&request);
         out.window.ask(length, reply_bytes);
+        let large = out.window.limits().large;
+        if large <= length || out.too_long.is_empty() {
+            out.too_long = self.hub.too_long();
+        }
         if let Request::Connect(connect) = &request {
             out.connecting = true;
             self.seen = connect.last_zxid;
@@ -440,8 +433,8 @@ impl Client {
             Request::Write(_) | Request::Multi(_) | Request::Once(_)
         );
         let wait = match reply_bytes {
-            Some(bytes @ LARGE..) => Some(Wait::Turn(bytes)),
-            _ => (is_write && LARGE <= length).then_some(Wait::Room(length)),
+            Some(bytes) if large <= bytes => Some(Wait::Turn(bytes)),
+            _ => (is_write && large <= length).then_some(Wait::Room(length)),
         };
         match (paths::complaint(&request), wait) {
             (Some(sentence), _) => self.hub.ready_reply(self.id, id, sentence.into(), None),
@@ -456,7 +449,7 @@ fn end_of(error: axum::Error, limit: usize) -> End {
     let error = error.into_inner().downcast::<tungstenite::Error>();
     match error.as_deref() {
         Ok(tungstenite::Error::Capacity(_)) => {
-            let why = format!("a message is longer than {limit} bytes: see --request-bytes");
+            let why = format!("a message is longer than {limit} bytes, four times --request-bytes");
             End::CutOff(Incident::LongRequest, why.into())
         }
         _ => End::Gone,

@@ -1,6 +1,7 @@
 //! Clients that ask for more than a server can do at once are slowed down, and nothing else happens.
 
-use otterkeeper_tests::process::metric;
+use otterkeeper_tests::process::{metric, otterkeeper, signal};
+use tokio_tungstenite::tungstenite;
 
 use super::*;
 
@@ -68,4 +69,133 @@ fn a_slow_reader_keeps_its_session() {
         }
     }
     assert_eq!(metric(&member.http, "sessions"), Some(1));
+}
+
+/// The server has made these events while it had the cluster. A client that went on receiving them would believe that it
+/// still holds its locks.
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_backlog_is_not_sent_without_a_lease() {
+    const EVENTS: usize = 400;
+    // The member keeps its clients for far longer than their leases last.
+    let flags = ["--election-min-ms=2000", "--election-spread-ms=500"];
+    let cluster = Cluster::start_with(3, &flags);
+    let member = cluster.member(0);
+    let path = format!("/{}", "x".repeat(100_000));
+    let name = Jute::default().text(path.as_bytes());
+    let mut writer = Client::new(&member.zk);
+    writer.done(op::CREATE, &create(&path, None, OPEN, 0));
+    let mut holder = Client::with_timeout(&member.zk, 4_000);
+    holder.done(op::ADD_WATCH, &name.clone().int(0));
+    let (mut browser, _) = tungstenite::connect(format!("ws://{}/ws", member.http)).unwrap();
+    let watch = format!(r#"{{"id":2,"op":"add_watch","path":"{path}"}}"#);
+    for request in [r#"{"id":1,"op":"connect","timeout_ms":4000}"#, &watch] {
+        browser.send(request.into()).unwrap();
+        let reply = browser.read().unwrap().to_string();
+        assert!(!reply.contains("error"), "{reply}");
+    }
+    let set = name.buffer(None).int(-1);
+    (0..EVENTS).for_each(|_| writer.send(1, op::SET_DATA, &set));
+    (0..EVENTS).for_each(|_| assert_eq!(writer.answer(op::SET_DATA).error, 0));
+
+    let others = [1, 2].map(|number| cluster.process(number));
+    others.iter().for_each(|it| signal(*it, libc::SIGSTOP));
+    // A lease lasts half the session's timeout.
+    sleep(Duration::from_millis(2_100));
+    let received = std::thread::scope(|scope| {
+        let held = scope.spawn(|| core::iter::from_fn(|| holder.wire.frame()).count());
+        let browsed = core::iter::from_fn(|| browser.read().ok()).count();
+        [held.join().unwrap(), browsed]
+    });
+    others.iter().for_each(|it| signal(*it, libc::SIGCONT));
+    // The sockets hold some.
+    assert!(received.iter().all(|it| *it < EVENTS / 4), "{received:?}");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn long_lists_keep_their_place_among_replies_and_events() {
+    const CHILDREN: i64 = 20_000;
+    let cluster = Cluster::start(1);
+    let mut client = Client::new(&cluster.member(0).zk);
+    client.done(op::CREATE, &create("/a", None, OPEN, 0));
+    let child = |number| create(&format!("/a/{number}"), None, OPEN, 0);
+    for first in (0..CHILDREN).step_by(5_000) {
+        let creates: Vec<_> = (first..first + 5_000)
+            .map(|it| (op::CREATE, child(it)))
+            .collect();
+        client.done(op::MULTI, &multi(&creates));
+    }
+    for round in 0..3 {
+        client.send(1, op::GET_CHILDREN, &watched("/a"));
+        client.send(2, op::GET_DATA, &quietly("/a"));
+        client.send(3, op::CREATE, &child(CHILDREN + round));
+    }
+    client.send(4, op::GET_CHILDREN, &quietly("/a"));
+    client.send(5, -11, &Jute::default());
+    let frames: Vec<Vec<u8>> = core::iter::from_fn(|| client.wire.frame()).collect();
+    let int = |frame: &[u8], at: usize| i32::from_be_bytes(frame[at..at + 4].try_into().unwrap());
+    let xids: Vec<i32> = frames.iter().map(|frame| int(frame, 0)).collect();
+    assert_eq!(xids, [&[1, 2, -1, 3].repeat(3)[..], &[4, 5]].concat());
+    let lists = frames.iter().filter(|it| [1, 4].contains(&int(it, 0)));
+    let counts: Vec<i64> = lists.map(|frame| int(frame, 16).into()).collect();
+    assert_eq!(counts, [0, 1, 2, 3].map(|more| CHILDREN + more));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn members_with_default_settings_log_relay_and_snapshot_the_longest_write() {
+    // Unoptimised builds need seconds to copy this much.
+    let patient = ["--election-min-ms=4000", "--election-spread-ms=500"];
+    let mut cluster = Cluster::start_with(3, &patient);
+    let leader = cluster.wait_for_leader();
+    let (door, absent) = ((leader + 1) % 3, (leader + 2) % 3);
+    cluster.stop(absent);
+    cluster.stop(door);
+    cluster.run_with(door, |it| it.arg("--request-bytes=67108864"));
+    cluster.wait(door);
+    let data: Vec<u8> = (0..=250).collect::<Vec<u8>>().repeat(267_365);
+    assert!((64 << 20) - data.len() < 1_000);
+    let mut client = Client::new(&cluster.member(door).zk);
+    client.done(op::CREATE, &create("/a", Some(&data), OPEN, 0));
+    let snapshots = || metric(&cluster.member(leader).http, "snapshot_seconds_count");
+    wait_until("the leader has a snapshot", snapshots, |it| Some(0) < *it);
+    cluster.kill(door);
+    for number in [door, absent] {
+        cluster.run(number);
+    }
+    cluster.wait_all();
+    for number in [door, absent] {
+        let server = &cluster.member(number).http;
+        let got = otterkeeper(&["get", "/a", "--raw", "--server", server]);
+        assert!(
+            got.stdout == data,
+            "{}",
+            String::from_utf8_lossy(&got.stderr)
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_slow_reader_on_a_websocket_keeps_its_session() {
+    const READS: usize = 200;
+    let cluster = Cluster::start(1);
+    let member = cluster.member(0);
+    let data = vec![b'x'; 50_000];
+    Client::new(&member.zk).done(op::CREATE, &create("/a", Some(&data), OPEN, 0));
+    let (mut socket, _) = tungstenite::connect(format!("ws://{}/ws", member.http)).unwrap();
+    let connect = r#"{"id":1,"op":"connect","timeout_ms":4000}"#;
+    let gets = core::iter::repeat_n(r#"{"id":2,"op":"get","path":"/a"}"#, READS);
+    for request in [connect].into_iter().chain(gets) {
+        socket.send(request.into()).unwrap();
+    }
+    let replies = core::iter::from_fn(|| socket.read().ok()).filter(|it| data.len() < it.len());
+    // 100 kB a second, for longer than the session's timeout.
+    let slowly =
+        |(number, _): &(usize, _)| sleep(Duration::from_millis(500) * (*number < 13).into());
+    assert_eq!(
+        replies.enumerate().inspect(slowly).take(READS).count(),
+        READS
+    );
 }

@@ -129,6 +129,9 @@ pub(crate) fn guarantee(words: &Words, guarantee: Guarantee) -> String {
         G::NoEventTwice => "invariant-no-event-twice",
         G::FeatureLevelSupported => "invariant-feature-level-supported",
         G::ShortLogStopsStart => "invariant-short-log-stops-start",
+        G::MemoryWithinLimits => "invariant-memory-within-limits",
+        G::LoadHarmsNoOne => "invariant-load-harms-no-one",
+        G::FollowerCatchesUp => "invariant-follower-catches-up",
         _ => return guarantee.name().to_owned(),
     })
 }
@@ -147,6 +150,9 @@ pub(crate) fn promise(words: &Words, guarantee: Guarantee) -> String {
         G::NoEventTwice => "promise-no-event-twice",
         G::FeatureLevelSupported => "promise-feature-level-supported",
         G::ShortLogStopsStart => "promise-short-log-stops-start",
+        G::MemoryWithinLimits => "promise-memory-within-limits",
+        G::LoadHarmsNoOne => "promise-load-harms-no-one",
+        G::FollowerCatchesUp => "promise-follower-catches-up",
         _ => return guarantee.name().to_owned(),
     })
 }

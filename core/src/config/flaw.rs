@@ -30,6 +30,22 @@ pub enum Flaw {
     ShortLogStarts,
     /// Our client trusts its locks for the whole session timeout after its last answered request.
     ClientSuspendsLate,
+    /// An entry copies and hashes a parent once for each child that it changes.
+    ParentCopiedPerChild,
+    /// The leader's clean-up is limited in znodes, but not in bytes.
+    CleanUpUnbounded,
+    /// A follower fills all its room with large writes, and forwards them at once.
+    NoWriteWindow,
+    /// A snapshot travels one part at a time, while the leader cuts the log after it.
+    SnapshotPartPerRoundTrip,
+    /// A connection's window does not count the bytes that its requests ask for.
+    RepliesNotCounted,
+    /// A client that is taking bytes does not count as alive.
+    BusyReaderExpires,
+    /// All large replies that clients ask for are built in one step.
+    NoTurns,
+    /// Output that a client has taken is freed only once it has taken everything.
+    SentBytesKept,
 }
 
 impl Flaw {
@@ -47,6 +63,14 @@ impl Flaw {
         Self::RaisesLevelUnasked,
         Self::ShortLogStarts,
         Self::ClientSuspendsLate,
+        Self::ParentCopiedPerChild,
+        Self::CleanUpUnbounded,
+        Self::NoWriteWindow,
+        Self::SnapshotPartPerRoundTrip,
+        Self::RepliesNotCounted,
+        Self::BusyReaderExpires,
+        Self::NoTurns,
+        Self::SentBytesKept,
     ];
 
     /// Whether this is the planted flaw. Constant false in the server, which is built without planted bugs.

@@ -7,7 +7,9 @@ use litemap::LiteMap;
 
 use crate::base::id::NodeId;
 use crate::base::time::Span;
+use crate::config::{LONG_REQUEST_LEVEL, MAX_REQUEST_BYTES};
 use crate::raft::note::TransferEnd;
+use crate::service::command::Mirror;
 
 /// The tags of requests that wait for `Output::Done`.
 #[derive(Clone, Default)]
@@ -31,4 +33,20 @@ pub(super) fn transfer_result(to: NodeId, end: TransferEnd, limit: Span) -> Resu
             Err(format!("member {leader} leads now, and not member {to}"))
         }
     }
+}
+
+/// Why members at this feature level could not log the changes of a mirror, if that is so.
+pub(super) fn too_large(request: &Mirror, level: u32) -> Option<String> {
+    // Earlier versions need an entry to fit into a segment of 16 MiB.
+    let (limit_mib, remedy) = match level {
+        LONG_REQUEST_LEVEL.. => (MAX_REQUEST_BYTES as usize >> 20, "shrink it in ZooKeeper"),
+        _ => (15, "raise the feature level"),
+    };
+    request.changes.iter().find_map(|change| {
+        let data = change.znode.as_ref().and_then(|znode| znode.data.as_ref());
+        let (path, bytes) = (&change.path, data.map_or(0, |data| data.len()));
+        (limit_mib << 20 < path.len() + bytes).then(|| {
+            format!("{path} has {bytes} bytes, and the limit is {limit_mib} MiB: {remedy}")
+        })
+    })
 }

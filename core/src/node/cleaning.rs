@@ -42,7 +42,10 @@ impl Cleaning {
         }
         let now = planted::cleaning_time(replica.raft.date(), &replica.config);
         let from = self.from.take();
-        let limits = (SLICE, replica.config.request_bytes as usize);
+        let limits = (
+            SLICE,
+            planted::cleaning_bytes(replica.own_bytes(), &replica.raft),
+        );
         let (znodes, next) = replica.machine.expired_within(from, limits, now.as_ms());
         let pause = match next {
             None => replica.config.container_check,

@@ -6,6 +6,7 @@ mod auth;
 mod commands;
 mod confirmations;
 mod conn;
+mod deferred;
 mod held;
 mod keepalive;
 mod lease;
@@ -25,6 +26,7 @@ use bytes::{Bytes, BytesMut};
 use self::commands::{CommandOrigin, Commands};
 use self::confirmations::Confirmations;
 use self::conn::{Conn, ConnState};
+pub use self::deferred::Deferred;
 use self::held::HeldWrites;
 use self::keepalive::Keepalive;
 use self::rates::Rates;
@@ -61,6 +63,10 @@ pub(super) struct Clients {
     keepalive: Keepalive,
     /// The outputs of the step up to this position have been checked against the leases.
     checked: usize,
+    /// Replies of this many bytes or more are left to the driver.
+    defers_from: Option<usize>,
+    /// The replies that the driver has yet to take, oldest first.
+    deferred: Vec<(ConnId, Deferred)>,
     rates: Rates,
     /// Whether clients may only delete, because the members' disks have no room for more.
     only_deletes: bool,
@@ -96,6 +102,8 @@ impl Clients {
             confirmations: Confirmations::default(),
             keepalive: Keepalive::new(incarnation, now),
             checked: 0,
+            defers_from: None,
+            deferred: Vec::new(),
             rates: Rates::default(),
             only_deletes: false,
             room: BytesMut::new(),

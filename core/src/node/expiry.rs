@@ -38,7 +38,7 @@ impl Expiry {
             }
             // A session may have been touched while the round was under way.
             let mut sessions = overdue(sessions, replica);
-            let most = (replica.config.request_bytes as usize / SESSION_BYTES).max(1);
+            let most = (replica.own_bytes() / SESSION_BYTES).max(1);
             let later = sessions.split_off(most.min(sessions.len()));
             // A leader that is busy tries again at the next step.
             if sessions.is_empty() || replica.propose(&replica.expire(&sessions)) {

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use super::admin::too_large;
 use super::io::{Admin, Input, Output};
 use super::notice::{self, Notice};
 use super::{Node, expiry, planted};
@@ -25,6 +26,7 @@ impl Node {
             Input::Peer { from, message } => self.receive(from, message, effects),
             Input::PeerLost { peer } => {
                 replica.raft.peer_lost(peer, effects);
+                self.snapshots.peer_lost(peer);
                 if replica.raft.leader() == Some(peer) {
                     self.clients.restart_stream();
                 }
@@ -67,7 +69,11 @@ impl Node {
             Notice::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
             Notice::ZooKeeperClient(conn) => self.clients.replay_nothing(conn, replica),
             Notice::ProbeLeader => self.clients.probe_leader(replica),
-            Notice::Plant(flaw) => replica.raft.plant(flaw),
+            Notice::Plant(flaw) => {
+                replica.raft.plant(flaw);
+                replica.machine.tree.flaw = Some(flaw);
+            }
+            Notice::DeferRepliesFrom(bytes) => self.clients.defer_from(bytes),
         }
     }
 
@@ -167,9 +173,10 @@ impl Node {
             Admin::Mirror(_) if !replica.machine.is_mirror() => {
                 Err("this cluster mirrors no ZooKeeper".into())
             }
-            Admin::Mirror(request) => {
-                return self.queue_admin(tag, |origin| Command::Mirror { origin, request });
-            }
+            Admin::Mirror(request) => match too_large(&request, replica.machine.features()) {
+                Some(why) => Err(why),
+                None => return self.queue_admin(tag, |origin| Command::Mirror { origin, request }),
+            },
             Admin::CancelTransfer => match replica.raft.cancel_transfer(effects) {
                 true => Ok(()),
                 false => Err("no transfer is under way".into()),

@@ -35,6 +35,9 @@ pub enum Notice {
     ProbeLeader,
     /// Plants a flaw. It has no effect without the feature `planted`.
     Plant(Flaw),
+    /// The driver builds the replies to reads of about this many bytes or more itself: see
+    /// [`Node::take_deferred`](super::Node::take_deferred).
+    DeferRepliesFrom(u32),
 }
 
 impl From<Notice> for Input {

@@ -93,6 +93,14 @@ pub(super) fn cleaning_time(now: Time, config: &Config) -> Time {
     }
 }
 
+/// The limit on the bytes of one clean-up.
+pub(super) fn cleaning_bytes(limit: usize, raft: &Raft) -> usize {
+    match raft.has_flaw(Flaw::CleanUpUnbounded) {
+        false => limit,
+        true => usize::MAX,
+    }
+}
+
 /// When a leader cleans again after it has removed znodes.
 pub(super) fn next_cleaning(due: Time, config: &Config) -> Time {
     match config.has(Bug::CleansOnce) {

@@ -31,22 +31,12 @@ impl Replica {
         reads: &[Read],
         ids: &[Identity],
     ) -> Result<Response, Error> {
-        let (mut results, mut bytes) = (Vec::with_capacity(reads.len()), 0);
-        for read in reads {
-            let result = self.read(session, read, ids);
-            bytes += result.as_ref().map_or(0, content_bytes);
-            if MULTI_READ_BYTES < bytes {
-                return Err(Error::QuotaExceeded);
-            }
-            results.push(result);
-        }
-        Ok(Response::Multi(results))
+        multi_read(reads, |read| self.read(session, read, ids))
     }
 
     pub(super) fn list(&self, list: &List, ids: &[Identity]) -> Result<Response, Error> {
         check_path(&list.path)?;
-        self.machine
-            .list(list, ids, u64::from(self.config.request_bytes))
+        self.machine.list(list, ids, self.own_bytes() as u64)
     }
 
     /// Explains the last change of a znode, or the state of a session. A znode is explained to clients that may read
@@ -120,6 +110,22 @@ impl Replica {
             leader: self.config.id,
         }
     }
+}
+
+/// The result of a multi-read, given a way to do one read.
+pub(super) fn multi_read(
+    reads: &[Read],
+    read: impl Fn(&Read) -> Result<Response, Error>,
+) -> Result<Response, Error> {
+    let (mut results, mut bytes) = (Vec::with_capacity(reads.len()), 0);
+    for result in reads.iter().map(read) {
+        bytes += result.as_ref().map_or(0, content_bytes);
+        if MULTI_READ_BYTES < bytes {
+            return Err(Error::QuotaExceeded);
+        }
+        results.push(result);
+    }
+    Ok(Response::Multi(results))
 }
 
 /// The bytes of a reply's data or names, the latter with their lengths.

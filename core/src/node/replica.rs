@@ -10,7 +10,7 @@ use super::lag::Lag;
 use super::planted;
 use crate::base::id::{ConnId, Index, LogId, NodeId, SessionId, Term};
 use crate::base::time::Time;
-use crate::config::{Config, Flaw, LEASE_LEVEL};
+use crate::config::{Config, Flaw, LEASE_LEVEL, SHORT_REQUEST_BYTES};
 use crate::raft::Raft;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Payload, SnapshotMeta};
@@ -74,6 +74,16 @@ impl Replica {
     /// Whether this node needs a lease to send anything to a session (docs/design-rules.md#session-leases).
     pub(super) fn has_leases(&self) -> bool {
         LEASE_LEVEL <= self.machine.features() && !self.raft.has_flaw(Flaw::ServesWithoutLease)
+    }
+
+    /// The limit on a client's request.
+    pub(super) fn request_bytes(&self) -> u32 {
+        self.config.request_bytes_at(self.machine.features())
+    }
+
+    /// The limit on what this node assembles itself: the leader's own commands, and a page of a list.
+    pub(super) fn own_bytes(&self) -> usize {
+        self.config.request_bytes.min(SHORT_REQUEST_BYTES) as usize
     }
 
     /// Whether `Config::apply_later_from` entries can be applied. The first of a term never waits, because the duties of a

@@ -18,7 +18,7 @@ use super::planted;
 use super::replica::Replica;
 use crate::base::id::{Index, LogId, NodeId, SaveId};
 use crate::base::time::{Span, Time};
-use crate::config::Config;
+use crate::config::{Config, Flaw};
 use crate::raft::Effect;
 use crate::raft::message::{Message as RaftMessage, SnapshotMeta};
 use crate::service::machine::{Machine, Retired};
@@ -214,7 +214,8 @@ impl Snapshots {
     /// The entry after which the log is kept for peers that catch up from a snapshot.
     fn needed_after(&self, replica: &Replica) -> Option<Index> {
         let limit = replica.config.compact_bytes.saturating_mul(CATCH_UP_LOGS);
-        replica.raft.catching_up_after(limit.max(self.bytes))
+        let needed = replica.raft.catching_up_after(limit.max(self.bytes));
+        needed.filter(|_| !replica.raft.has_flaw(Flaw::SnapshotPartPerRoundTrip))
     }
 
     /// Cuts the log behind a snapshot. Some entries stay, for peers that are a little behind or are catching up.
@@ -366,8 +367,8 @@ impl Snapshots {
         let mut kept = [&self.newest, &self.previous].into_iter().flatten();
         if let Some(frozen) = kept.find(|frozen| frozen.meta.last == last) {
             let sending = self.sending.entry(from).or_default();
-            sending.pulled(last, cursor);
-            while let Some(part) = sending.next_part(frozen, term, &replica.config) {
+            sending.pulled(last, cursor, replica);
+            while let Some(part) = sending.next_part(frozen, replica) {
                 replica.send(from, Message::Raft(part));
             }
         } else if let Some(newest) = &self.newest {
@@ -378,6 +379,11 @@ impl Snapshots {
                 Message::Raft(RaftMessage::SnapshotOffer { term, meta }),
             );
         }
+    }
+
+    /// The parts on their way to a peer may be lost.
+    pub(super) fn peer_lost(&mut self, peer: NodeId) {
+        self.sending.remove(&peer);
     }
 
     /// A part of the leader's snapshot has come. It waits for a step of its own, because a whole window takes too long.
@@ -514,8 +520,10 @@ impl Snapshots {
         if let Some(previous) = self.previous.take_if(is_unused) {
             self.retired.push(previous.machine.retire());
         }
+        // Under overload steps are rare, and snapshots would retire faster than they are freed.
+        let pages = DROP_PAGES * self.retired.len();
         if let Some(old) = self.retired.last_mut()
-            && !old.drop_pages(DROP_PAGES)
+            && !old.drop_pages(pages)
         {
             self.retired.pop();
         }

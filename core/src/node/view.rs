@@ -297,6 +297,12 @@ impl<'a> View<'a> {
         self.node.clients.held_outputs()
     }
 
+    /// Until when anything may be sent on a client connection; `None` if the node does not know the connection.
+    #[must_use]
+    pub fn session_lease(&self, conn: ConnId) -> Option<Time> {
+        self.node.clients.lease_of(conn)
+    }
+
     /// The client connections, in ascending order.
     #[must_use]
     pub fn connections(&self) -> Vec<ConnView> {

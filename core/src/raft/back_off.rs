@@ -1,4 +1,5 @@
-//! Election timeouts and stall limits that back off while disks are slow (docs/design-rules.md#back-off).
+//! Election timeouts and stall limits that back off while disks are slow or entries very long
+//! (docs/design-rules.md#back-off).
 
 use super::{Raft, State};
 use crate::base::time::{Span, Time};
@@ -10,6 +11,8 @@ const LONGEST: Span = Span::from_ms(4_500);
 const FREE_TERMS: u32 = 2;
 /// How long a disk counts as slow after a slow write.
 const SLOW_FOR: Span = Span::from_ms(20_000);
+/// How much longer members wait for each other while they copy, hash and snapshot a very long entry.
+const PATIENCE: Span = Span::from_ms(1_000);
 
 #[derive(Clone)]
 pub(super) struct BackOff {
@@ -19,6 +22,8 @@ pub(super) struct BackOff {
     slow_until: Time,
     /// Since when entries have been committed that the disk lacks, without a report from it.
     outrun_since: Time,
+    /// Until when members may be busy with a very long entry.
+    busy_until: Time,
 }
 
 impl BackOff {
@@ -27,6 +32,7 @@ impl BackOff {
             terms: 0,
             slow_until: Time(0),
             outrun_since: Time::NEVER,
+            busy_until: Time(0),
         }
     }
 }
@@ -64,6 +70,19 @@ impl Raft {
         let extra = measured.max(doubled).min(LONGEST);
         if extra != Span(0) {
             self.timer.due = self.timer.due.max(self.now + extra + self.timer.timeout);
+        }
+    }
+
+    /// A very long entry of this size has come into the log.
+    pub(super) fn expect_stalls(&mut self, bytes: u64) {
+        self.back_off.busy_until = self.now + self.config.transfer_time(bytes);
+    }
+
+    /// What is added to the time for which a peer may be silent, if it was last heard at `heard`.
+    pub(super) fn patience(&self, heard: Time) -> Span {
+        match heard < self.back_off.busy_until {
+            true => PATIENCE,
+            false => Span(0),
         }
     }
 

@@ -292,10 +292,15 @@ impl Raft {
             State::Follower {
                 leader: Some(leader),
                 heard,
-            } if leader != candidate && self.now < heard + self.config.election_min => leader,
+            } if leader != candidate && self.now < self.loyal_until(heard) => leader,
             _ => return None,
         };
         Some(VoteRefusal::LeaderAlive { leader })
+    }
+
+    /// Until when a follower refuses other candidates, if it last heard its leader at `heard`.
+    pub(super) fn loyal_until(&self, heard: Time) -> Time {
+        heard + self.config.election_min + self.patience(heard)
     }
 
     /// The refusal of a candidate whose log is behind this node's. A majority holds each committed entry, so
@@ -318,7 +323,7 @@ impl Raft {
     /// When a member without an election timer, such as a learner, gives up on a silent leader.
     pub(super) fn forget_due(&self) -> Time {
         match self.timer.due == Time::NEVER && self.leader().is_some() && self.forgets_leader() {
-            true => self.timer.armed + self.config.election_max(),
+            true => self.timer.armed + self.config.election_max() + self.patience(self.timer.armed),
             false => Time::NEVER,
         }
     }
@@ -362,7 +367,7 @@ impl Raft {
     pub(super) fn rearm(&mut self) {
         self.timer.armed = self.now;
         self.timer.due = match self.may_vote() {
-            true => self.now + self.timer.timeout,
+            true => self.now + self.timer.timeout + self.patience(self.now),
             false => Time::NEVER,
         };
     }

@@ -95,7 +95,7 @@ impl Raft {
             State::Follower {
                 leader: Some(_),
                 heard,
-            } => self.now < heard + self.config.election_min,
+            } => self.now < self.loyal_until(heard),
             _ => false,
         }
     }

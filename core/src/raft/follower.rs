@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::message::{Entry, Message, Payload};
 use super::note::Note;
 use super::planted::Junction;
-use super::{Effect, Raft};
+use super::{Effect, Raft, is_long};
 use crate::base::id::{Index, LogId, NodeId, Term};
 use crate::raft::halt::Halt;
 
@@ -59,6 +59,11 @@ impl Raft {
             }
             let configuration = match &entry.payload {
                 Payload::Membership(configuration) => Some(configuration.clone()),
+                Payload::Command(command) if is_long(command.len() as u64) => {
+                    self.expect_stalls(command.len() as u64);
+                    self.rearm();
+                    None
+                }
                 Payload::Noop | Payload::Command(_) => None,
             };
             self.log.push(entry);

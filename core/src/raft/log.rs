@@ -15,7 +15,7 @@ use crate::raft::configuration::Configuration;
 
 /// Entries in a chunk, and so the most that are copied when a clone and its original diverge.
 const CHUNK: u64 = 32;
-/// Chunks that are freed in one step, so that no step stalls after a large cut.
+/// Chunks that are freed in one step beside those that make up for new entries, so that no step stalls after a large cut.
 const FREED_AT_ONCE: usize = 64;
 
 #[derive(Clone)]
@@ -75,6 +75,8 @@ pub(super) struct Log {
     chunks: CowDeque<Chunk>,
     /// Dropped chunks that are not freed yet.
     stale: Vec<Arc<Chunk>>,
+    /// The last entry when some were freed.
+    freed_at: Index,
     last: LogId,
     last_stamp: Time,
     last_sum: Sum,
@@ -147,6 +149,7 @@ impl Log {
             base_sum: sum,
             chunks: CowDeque::new(),
             stale: Vec::new(),
+            freed_at: base.index,
             last: base,
             last_stamp: stamp,
             last_sum: sum,
@@ -347,9 +350,14 @@ impl Log {
         !self.stale.is_empty()
     }
 
-    /// Frees some of the dropped chunks.
+    /// Frees some of the dropped chunks: more than have been added since, or overload would pile them up.
     pub(super) fn free_some(&mut self) {
-        let keep = self.stale.len().saturating_sub(FREED_AT_ONCE);
+        let added = self.last.index.0.saturating_sub(self.freed_at.0) / CHUNK;
+        self.freed_at = self.last.index;
+        let keep = self
+            .stale
+            .len()
+            .saturating_sub(FREED_AT_ONCE + added as usize);
         self.stale.truncate(keep);
     }
 
@@ -454,6 +462,18 @@ mod tests {
             },
             stamp: Time(index),
             payload: Payload::Command(alloc::vec![0; index as usize % 7].into()),
+        }
+    }
+
+    #[test]
+    fn cut_entries_are_freed_as_fast_as_large_steps_add_them() {
+        let mut log = Log::after(None, false);
+        for step in 0..20 {
+            let next = log.last().index.0 + 1;
+            (next..next + 8_192).for_each(|index| log.push(entry(1, index)));
+            log.cut(Index(next));
+            log.free_some();
+            assert!(!log.is_freeing(), "step {step}");
         }
     }
 

@@ -26,6 +26,8 @@ pub(super) struct Progress {
     pub(super) id: NodeId,
     /// The last entry that is known to be durable at the peer and equal to the leader's. It never falls.
     pub(super) matched: Index,
+    /// When `matched` last grew.
+    pub(super) advanced: Time,
     /// The next entry to send; above `matched`.
     pub(super) next: Index,
     pub(super) stream: Stream,
@@ -69,7 +71,7 @@ struct CatchUp {
 #[derive(Clone, Debug)]
 pub(super) enum Stream {
     /// One append at a time, to find the last entry that both logs share. `sent` is when the unanswered one
-    /// left.
+    /// has left completely.
     Probe { sent: Option<Time> },
     /// Appends follow each other without waiting for answers.
     Replicate(Window),
@@ -119,6 +121,7 @@ impl Progress {
         Self {
             id,
             matched: Index(0),
+            advanced: now,
             next,
             stream: Stream::Probe { sent: None },
             sent_commit: Index(0),
@@ -224,7 +227,9 @@ impl Progress {
         if matched < self.matched {
             return false; // An ack that was overtaken.
         }
-        self.matched = matched;
+        if self.matched < matched {
+            (self.matched, self.advanced) = (matched, now);
+        }
         match &mut self.stream {
             Stream::Replicate(window) => {
                 window.acknowledged(matched, now);

@@ -52,7 +52,8 @@ impl Raft {
     /// When the latest round that a quorum has answered will be an election timeout old.
     pub(super) fn silent_from(&self, leadership: &Leadership) -> Time {
         let of = leadership.reached((self.config.id, Time::NEVER), |peer| peer.answered);
-        self.quorum().reached(of) + self.config.election_max()
+        let answered = self.quorum().reached(of);
+        answered + self.config.election_max() + self.patience(answered)
     }
 
     /// Requests a round if a heartbeat is due.
@@ -219,7 +220,10 @@ impl Raft {
         let end = Index(prev.index.0 + entries.len() as u64);
         peer.sent_commit = peer.sent_commit.max(commit.min(end));
         match &mut peer.stream {
-            Stream::Probe { sent } => *sent = Some(self.now),
+            Stream::Probe { sent } => {
+                let bytes = entries.iter().map(Entry::encoded_bytes).sum();
+                *sent = Some(self.now + self.config.transfer_time(bytes));
+            }
             Stream::Replicate(window) if prev.index < end => {
                 let bytes = self.log.bytes_after(prev.index) - self.log.bytes_after(end);
                 window.sent(end, bytes, self.now);

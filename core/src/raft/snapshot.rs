@@ -56,7 +56,14 @@ impl Raft {
             return None;
         };
         let needs = |peer: &Progress| {
-            let after = peer.resumes_after?.max(peer.matched);
+            // A server also keeps it for a peer that is merely slow, because a snapshot would disconnect its clients.
+            let is_streaming = self.config.lean
+                && matches!(peer.stream, Stream::Replicate(_))
+                && self.now < peer.advanced + self.config.election_max();
+            let after = peer
+                .resumes_after
+                .or(is_streaming.then_some(peer.matched))?;
+            let after = after.max(peer.matched);
             let is_there = self.now < peer.answered + self.config.stall_limit_max();
             let is_in_log = (self.log.base().index..=self.log.last().index).contains(&after);
             (is_there && is_in_log && self.log.bytes_after(after) <= limit_bytes).then_some(after)

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use crate::base::hash;
 use crate::base::id::SessionId;
 use crate::base::map::{Item, Key, Map, Place, Retired};
+use crate::config::Flaw;
 use crate::request::{Acl, CreateMode, Stat};
 use crate::service::acl;
 use crate::service::path;
@@ -41,6 +42,9 @@ pub struct Tree {
     content_bytes: u64,
     /// The sum of the records' hashes.
     digest: u64,
+    /// The bytes that were hashed for all changes so far.
+    hashed_bytes: u64,
+    pub(crate) flaw: Option<Flaw>,
 }
 
 /// A znode, borrowed from the tree.
@@ -107,6 +111,8 @@ impl Tree {
             expirables: Map::new(),
             content_bytes: 0,
             digest: 0,
+            hashed_bytes: 0,
+            flaw: None,
         }
     }
 
@@ -199,6 +205,12 @@ impl Tree {
     #[must_use]
     pub const fn data_bytes(&self) -> u64 {
         self.content_bytes
+    }
+
+    /// A measure of the work that changes have caused. The simulator charges time for it.
+    #[cfg(feature = "sim")]
+    pub(crate) const fn hashed_bytes(&self) -> u64 {
+        self.hashed_bytes
     }
 
     /// Whether any subtree has a quota.
@@ -374,6 +386,7 @@ impl Tree {
         let before = hash::of_bytes(record.bytes());
         change(record);
         let after = hash::of_bytes(record.bytes());
+        self.hashed_bytes += 2 * record.bytes().len() as u64;
         self.digest = self.digest.wrapping_sub(before).wrapping_add(after);
         self.content_bytes = self.content_bytes.wrapping_add_signed(grown);
     }
@@ -440,6 +453,7 @@ impl Tree {
     fn count_in(&mut self, new: &Record) {
         let (facts, data) = new.open();
         self.acls.count_in(facts.acl);
+        self.hashed_bytes += new.bytes().len() as u64;
         self.quotas += u64::from(holds_limits(new));
         self.content_bytes += content_bytes(new, data);
         self.digest = self.digest.wrapping_add(hash::of_bytes(new.bytes()));
@@ -448,6 +462,7 @@ impl Tree {
     fn count_out(&mut self, old: &Record) {
         let (facts, data) = old.open();
         self.acls.count_out(facts.acl);
+        self.hashed_bytes += old.bytes().len() as u64;
         self.quotas -= u64::from(holds_limits(old));
         self.content_bytes -= content_bytes(old, data);
         self.digest = self.digest.wrapping_sub(hash::of_bytes(old.bytes()));

@@ -29,6 +29,12 @@ pub enum Guarantee {
     FeatureLevelSupported,
     /// A member whose log ends before its mark does not start.
     ShortLogStopsStart,
+    /// Under any load, every queue, buffer and entry stays within its limit.
+    MemoryWithinLimits,
+    /// Load alone causes no election, expires no live session, and disconnects no client that reads.
+    LoadHarmsNoOne,
+    /// A follower whose link is fast enough catches up, even under load.
+    FollowerCatchesUp,
 }
 
 /// The first violation of a [`Guarantee`] that is no [`Invariant`].
@@ -59,6 +65,9 @@ impl Guarantee {
             Self::NoEventTwice,
             Self::FeatureLevelSupported,
             Self::ShortLogStopsStart,
+            Self::MemoryWithinLimits,
+            Self::LoadHarmsNoOne,
+            Self::FollowerCatchesUp,
         ])
     }
 
@@ -76,6 +85,9 @@ impl Guarantee {
             Self::NoEventTwice => "no-event-twice",
             Self::FeatureLevelSupported => "feature-level-supported",
             Self::ShortLogStopsStart => "short-log-stops-start",
+            Self::MemoryWithinLimits => "memory-within-limits",
+            Self::LoadHarmsNoOne => "load-harms-no-one",
+            Self::FollowerCatchesUp => "follower-catches-up",
         }
     }
 
@@ -87,7 +99,7 @@ impl Guarantee {
     }
 
     /// Whether only the swarm can put this guarantee to the test, because it needs a restore, a ZooKeeper client, a
-    /// member of an earlier version or a damaged log.
+    /// member of an earlier version, a damaged log or heavy load.
     #[must_use]
     pub const fn needs_swarm(self) -> bool {
         matches!(
@@ -96,6 +108,9 @@ impl Guarantee {
                 | Self::NoEventTwice
                 | Self::FeatureLevelSupported
                 | Self::ShortLogStopsStart
+                | Self::MemoryWithinLimits
+                | Self::LoadHarmsNoOne
+                | Self::FollowerCatchesUp
         )
     }
 }

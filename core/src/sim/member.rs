@@ -74,6 +74,15 @@ impl Member {
         self.node.as_ref().map(Node::view)
     }
 
+    pub(super) const fn node_mut(&mut self) -> Option<&mut Node> {
+        self.node.as_mut()
+    }
+
+    /// Whether a paused node would have anything to do.
+    pub(super) fn has_work(&self, now: Time) -> bool {
+        self.node.is_some() && (self.due <= now || !self.waiting.is_empty())
+    }
+
     /// Tells the node something in its next step.
     pub(super) fn tell(&mut self, notice: Notice) {
         self.notices.push(notice.into());
@@ -583,6 +592,26 @@ impl Sim {
         let now = self.now;
         let place = id.0 as usize - 1;
         let client = |sim: &Self, conn: ConnId| sim.members[place].conns.get(&conn).copied();
+        if self.config.checks {
+            let disk = &self.members[place].disk;
+            match &output {
+                Output::Send { to, message } => {
+                    self.checker.durable_before_sent(id, *to, message, disk);
+                }
+                Output::Reply { reply, .. } => {
+                    self.checker.durable_before_shown(id, reply.zxid, disk);
+                }
+                Output::Notify { event, .. } => {
+                    self.checker.durable_before_shown(id, event.zxid, disk);
+                }
+                _ => {}
+            }
+        }
+        if let Some(diverted) = &mut self.diverted
+            && !matches!(output, Output::Save { .. } | Output::Halt(_))
+        {
+            return diverted.push(output);
+        }
         match output {
             Output::Write { .. } | Output::Done { .. } | Output::ReadyReply { .. } => {}
             Output::Identify {
@@ -601,17 +630,9 @@ impl Sim {
                     .save(now, save, part, &mut self.disk_rng);
             }
             Output::Send { to, message } => {
-                if self.config.checks {
-                    let disk = &self.members[place].disk;
-                    self.checker.durable_before_sent(id, to, &message, disk);
-                }
                 self.send(id, to, Cargo::Peer(Arc::new(message)));
             }
             Output::Reply { conn, tag, reply } => {
-                if self.config.checks {
-                    self.checker
-                        .durable_before_shown(id, reply.zxid, &self.members[place].disk);
-                }
                 if let Some(client) = client(self, conn) {
                     let cargo = Cargo::Reply { conn, tag, reply };
                     self.net
@@ -619,10 +640,6 @@ impl Sim {
                 }
             }
             Output::Notify { conn, event } => {
-                if self.config.checks {
-                    self.checker
-                        .durable_before_shown(id, event.zxid, &self.members[place].disk);
-                }
                 if let Some(client) = client(self, conn) {
                     let cargo = Cargo::Watch { conn, event };
                     self.net

@@ -1,8 +1,10 @@
 //! Runs one seed from beginning to end. The seed draws a cluster and its faults (`plan`), and the safety
 //! phase runs them under load. Then everything is healed, and the cluster must work again (`heal`). Half of
-//! the seeds end with a fault that is never repaired (`ordeal`). `reached` counts the situations that came up.
+//! the seeds end with a fault that is never repaired (`ordeal`). A quarter go on to overload a second cluster (`load`).
+//! `reached` counts the situations that came up.
 
 mod heal;
+mod load;
 mod ordeal;
 mod plan;
 mod reached;
@@ -174,6 +176,12 @@ fn run(seed: u64, options: &Options, flaw: Option<Flaw>) -> Outcome {
     let forgotten = sim.forgotten();
     if failure.is_none() && options.profile != Profile::Calm && rng.chance(500) {
         failure = Ordeal::run(&mut sim, &mut gathered, rng, &mut plan);
+    }
+    let is_usual = options.profile == Profile::Mixed && options.planted.is_none();
+    if failure.is_none() && is_usual && options.checks && Rng::stream(seed, 17).chance(250) {
+        // The events so far are of another cluster.
+        gathered.last.clear();
+        failure = load::run(seed, flaw, &mut plan);
     }
     Outcome {
         seed,

@@ -36,12 +36,13 @@ enum Payload<'a> {
     Membership(Configuration),
 }
 
-/// Reads a message with commands. `None` for all others, and for bytes that are no message.
-pub(super) fn read(bytes: &[u8]) -> Option<Message> {
+/// Reads a message with commands, which `keep` gives their memory. `None` for all others, and for bytes that are no
+/// message.
+pub(super) fn read(bytes: &[u8], keep: impl Fn(&[u8]) -> Bytes) -> Option<Message> {
     let rest = body(format::MESSAGE, bytes).ok()?;
     match rest {
-        [RAFT, APPEND, rest @ ..] => append(&Bytes::copy_from_slice(rest)),
-        [FORWARD, rest @ ..] => forward(&Bytes::copy_from_slice(rest)),
+        [RAFT, APPEND, rest @ ..] => append(&keep(rest)),
+        [FORWARD, rest @ ..] => forward(&keep(rest)),
         _ => None,
     }
 }
@@ -166,6 +167,10 @@ mod tests {
     use super::*;
     use crate::base::id::NodeId;
     use crate::wire::{decoded, encode_message, encoded};
+
+    fn read(bytes: &[u8]) -> Option<Message> {
+        super::read(bytes, Bytes::copy_from_slice)
+    }
 
     fn payloads() -> impl Strategy<Value = raft::Payload> {
         let bytes = proptest::collection::vec(any::<u8>(), 0..200);

@@ -25,7 +25,16 @@ pub fn encode_message(message: &Message) -> Bytes {
 /// # Errors
 /// If the bytes hold no message.
 pub fn decode_message(bytes: &[u8]) -> Result<Message, WireError> {
-    bulk::read(bytes).map_or_else(|| decoded(format::MESSAGE, bytes), Ok)
+    bulk::read(bytes, Bytes::copy_from_slice).map_or_else(|| decoded(format::MESSAGE, bytes), Ok)
+}
+
+/// As [`decode_message`], but commands share the memory of `bytes`, and keep all of it alive.
+///
+/// # Errors
+/// If the bytes are no message of a known version.
+pub fn decode_message_shared(bytes: &Bytes) -> Result<Message, WireError> {
+    let shared = bulk::read(bytes, |rest| bytes.slice_ref(rest));
+    shared.map_or_else(|| decoded(format::MESSAGE, bytes), Ok)
 }
 
 /// A command, as the payload of a log entry.

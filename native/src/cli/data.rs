@@ -8,12 +8,13 @@ use std::path::{Path, PathBuf};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
+use otterkeeper_core::config::MAX_REQUEST_BYTES;
 use serde_json::{Value, json};
 
 use super::failure::Failure;
 
 /// No server takes a longer request, whatever its settings are.
-const LIMIT: u64 = 8 << 20;
+const LIMIT: u64 = MAX_REQUEST_BYTES as u64;
 
 /// Where data comes from if it is not given as a text, and how it is encoded.
 #[derive(clap::Args, Default)]

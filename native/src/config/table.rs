@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;
-use otterkeeper_core::config::Config;
+use otterkeeper_core::config::{Config, MAX_REQUEST_BYTES};
 use tracing::Level;
 
 use crate::address::{host_port, host_port_of, is_any};
@@ -104,8 +104,6 @@ pub struct Server {
 
 /// A day, the longest time that a setting can have.
 const DAY_MS: u64 = 86_400_000;
-/// The largest entry that fits into a segment of the log and into a message between members.
-const MAX_REQUEST_BYTES: u64 = 8 << 20;
 const MAX_U32: u64 = u32::MAX as u64;
 
 /// All settings, in the order of `--help`.
@@ -598,7 +596,8 @@ pub const SETTINGS: &[Setting] = &[
         placeholder: "BYTES",
         default: Preset::Is("67108864"),
         purpose: "Limit on the bytes of replies and events that one client has not taken yet.",
-        caution: "A client that falls further behind loses its connection.",
+        caution: "A client that falls further behind loses its connection, but not its session. Its \
+                  longest reply does not count.",
         value: Value::Number(0..=MAX_U32, |server, bytes| {
             server.limits.unsent_bytes = bytes as usize
         }),
@@ -653,9 +652,10 @@ pub const SETTINGS: &[Setting] = &[
         placeholder: "BYTES",
         default: Preset::Is("1048575"),
         purpose: "Limit on the size of one request in bytes, like ZooKeeper's jute.maxbuffer.",
-        caution: "Larger requests are refused. ZooKeeper's clients cannot read a reply above \
-                  their own jute.maxbuffer.",
-        value: Value::Number(0..=MAX_REQUEST_BYTES, |server, bytes| {
+        caution: "Larger requests are refused. A limit above 8 MiB needs feature level 3, and applies \
+                  only to znode data. ZooKeeper's clients cannot read a reply above their own \
+                  jute.maxbuffer.",
+        value: Value::Number(0..=MAX_REQUEST_BYTES as u64, |server, bytes| {
             server.node.request_bytes = bytes as u32;
         }),
     },

@@ -10,7 +10,10 @@ use std::time::Instant;
 use bytes::Bytes;
 use otterkeeper_core::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::node::{Admin, CloseReason, DataNow, Input, Node, Notice, ReadNow, View};
+use otterkeeper_core::flow::{Limits, Turn, WriteLine};
+use otterkeeper_core::node::{
+    Admin, CloseReason, DataNow, Input, Node, Notice, Output, ReadNow, View,
+};
 use otterkeeper_core::raft::configuration::Reader;
 use otterkeeper_core::raft::message::Entry;
 use otterkeeper_core::request::{Identity, Read, Reply, Request};
@@ -24,12 +27,10 @@ use super::config_znode;
 use super::disk_status::DiskStatus;
 use super::limits::{Addresses, ClientLimits, Place};
 use super::traits::{ClientSink, PeerProbe};
-use super::write_line::{Room, Turn, WriteLine};
 use crate::audit::Audited;
 use crate::durations::Operation;
 use crate::flight::FlightRecorder;
 use crate::turns::Turns;
-use crate::window;
 
 /// There are `Config::connections` client connections already.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,12 +41,6 @@ pub(super) const TOUCH_EVERY: Span = Span::from_ms(200);
 
 /// Reads that are answered beside a step for each one that is timed.
 const READS_PER_LOOK: u64 = 64;
-
-/// The bytes of large replies, and of long runs of requests, that all connections may handle between two steps.
-const BYTES_PER_STEP: usize = 1 << 20;
-
-/// More bytes than a command usually has beside the request of a client.
-const BESIDE_REQUEST: usize = 256;
 
 /// Counters since the start of the process, for `/metrics` and `mntr`.
 #[derive(Clone, Copy, Default, Debug)]
@@ -64,6 +59,13 @@ pub struct Counters {
     pub dropped: u64,
     /// Writes handed to the disk.
     pub writes: u64,
+}
+
+/// The outcome of a read without a session.
+pub(crate) enum Reading {
+    Done(Reply),
+    /// The work of building a long reply from a frozen state.
+    Long(Box<dyn FnOnce() -> Reply + Send>),
 }
 
 /// A handle to the node of this process. It is cheap to clone and stays on the thread of the driver.
@@ -86,8 +88,9 @@ pub(super) struct Shared {
     peer_probe: OnceCell<Box<dyn PeerProbe>>,
     /// What one client may take.
     limits: Cell<ClientLimits>,
+    pub(super) flow: Cell<Limits>,
     addresses: Addresses,
-    turns: Rc<Turns>,
+    pub(super) turns: Rc<Turns>,
     pub(super) changes: RefCell<RoleChanges>,
     /// How many connections to clients are not over yet.
     pub(super) served: Cell<usize>,
@@ -109,10 +112,10 @@ pub(super) struct Queues {
     /// have read.
     since: Option<Instant>,
     /// Estimated bytes of the writes in `clients` that have asked for room.
-    write_bytes: u64,
-    line: WriteLine,
-    /// When the connections in the line were last counted as alive.
-    line_touched_at: Time,
+    pub(super) write_bytes: u64,
+    pub(super) line: WriteLine,
+    /// The connections whose backlog waits for the renewal of a lease, with the end of that lease.
+    pub(super) unleased: BTreeMap<ConnId, Time>,
     last_conn: ConnId,
     last_admin: u64,
     /// Operators that wait for `Done`, by the tag of their request.
@@ -122,7 +125,7 @@ pub(super) struct Queues {
 pub(super) struct Client {
     pub(super) sink: Box<dyn ClientSink>,
     _place: Place,
-    turn: Turn,
+    pub(super) turn: Turn,
     /// The last input of this connection, counted as `Queues::stepped` counts. Until it has been stepped, the node does
     /// not know of all earlier requests, so nothing may be read beside `step`.
     last_input: u64,
@@ -132,6 +135,8 @@ pub(super) struct Client {
     pub(super) unflushed: bool,
     /// The requests that wait for a step, in order.
     pub(super) waiting: VecDeque<Waiting>,
+    /// A reply that is being built, and the outputs after it.
+    pub(super) behind: VecDeque<Output>,
 }
 
 /// A request that waits for its reply.
@@ -143,9 +148,14 @@ pub(super) struct Waiting {
 }
 
 impl Client {
+    /// Whether a reply may be sent beside `step`, if so many inputs have been stepped.
+    fn is_in_step(&self, stepped: u64) -> bool {
+        self.last_input <= stepped && self.behind.is_empty()
+    }
+
     /// Whether all requests that were passed on have their replies, if so many inputs have been stepped.
     pub(super) fn waits_for_nothing(&self, stepped: u64) -> bool {
-        self.waiting.is_empty() && self.last_input <= stepped
+        self.waiting.is_empty() && self.is_in_step(stepped)
     }
 }
 
@@ -173,7 +183,7 @@ impl Queues {
         count
     }
 
-    fn touch(&mut self, conn: ConnId, client: &mut Client) {
+    pub(super) fn touch(&mut self, conn: ConnId, client: &mut Client) {
         if !core::mem::replace(&mut client.touched, true) {
             self.touched.push(conn);
         }
@@ -188,11 +198,16 @@ impl Queues {
 
 impl NodeHandle {
     pub(super) fn new(node: Node, clock: Clock, limit: usize, disk: Arc<DiskStatus>) -> Self {
+        let flow = Limits::new(node.view().config(), ClientLimits::default().unsent_bytes);
+        let queues = Queues {
+            line: WriteLine::new(flow),
+            ..Queues::default()
+        };
         Self(Rc::new(Shared {
             node: RefCell::new(node),
             clock: Cell::new(clock),
             clients: RefCell::default(),
-            queues: RefCell::default(),
+            queues: RefCell::new(queues),
             counters: Cell::default(),
             entry_bytes: Cell::default(),
             disk,
@@ -200,7 +215,8 @@ impl NodeHandle {
             peer_probe: OnceCell::new(),
             limits: Cell::default(),
             addresses: Addresses::default(),
-            turns: Turns::new(BYTES_PER_STEP),
+            flow: Cell::new(flow),
+            turns: Turns::new(flow.step),
             changes: RefCell::default(),
             served: Cell::new(0),
             is_leaving: Cell::new(false),
@@ -238,6 +254,7 @@ impl NodeHandle {
             touched: false,
             unflushed: false,
             waiting: VecDeque::new(),
+            behind: VecDeque::new(),
         };
         queues.push(&mut client, Input::ClientOpened { conn, address });
         clients.insert(conn, client);
@@ -252,6 +269,8 @@ impl NodeHandle {
 
     pub(crate) fn set_limits(&self, limits: ClientLimits) {
         self.0.limits.set(limits);
+        let flow = self.with_view(|view| Limits::new(view.config(), limits.unsent_bytes));
+        self.0.flow.set(flow);
     }
 
     /// Whether the address in `IP:PORT` has as many connections as it may have.
@@ -277,7 +296,7 @@ impl NodeHandle {
         let may_be_now = operation == Operation::Read || operation == Operation::Other;
         let since = may_be_now.then(|| self.begin_read()).flatten();
         if may_be_now
-            && client.last_input <= queues.stepped
+            && client.is_in_step(queues.stepped)
             && let ReadNow::Now(reply) = self.0.node.borrow().read_at(self.now(), conn, &request)
         {
             let reader = client.sink.reader(tag);
@@ -295,23 +314,6 @@ impl NodeHandle {
         self.0.disk.bell.notify_one();
     }
 
-    /// About how many bytes the reply to a read would have now; `None` for other requests.
-    pub(crate) fn reply_bytes(&self, request: &Request) -> Option<usize> {
-        self.with_view(|view| window::reply_bytes(request, view.machine().tree()))
-    }
-
-    /// The turns that connections take for large pieces of work, weighed in bytes.
-    pub(crate) fn turns(&self) -> &Rc<Turns> {
-        &self.0.turns
-    }
-
-    /// Counts a client as alive although none of its requests was passed on.
-    pub(crate) fn touch(&self, conn: ConnId) {
-        if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
-            self.0.queues.borrow_mut().touch(conn, client);
-        }
-    }
-
     /// Passes the data of a znode to `answer`, if the node can answer at once. If it cannot, or `answer` declines, the read
     /// must go through `request`. Reads that arrived together share one `now`.
     pub(crate) fn read_data(
@@ -326,7 +328,7 @@ impl NodeHandle {
             return false;
         };
         let mut queues = self.0.queues.borrow_mut();
-        if queues.stepped < client.last_input {
+        if !client.is_in_step(queues.stepped) {
             return false;
         }
         let since = self.begin_read();
@@ -361,58 +363,20 @@ impl NodeHandle {
     }
 
     /// Answers a read from the present state, for a client with these identities that has no session.
-    pub(crate) fn read(&self, read: &Read, ids: &[Identity]) -> Reply {
-        let reply = self.with_view(|view| Reply {
-            zxid: view.applied(),
-            result: view.machine().read(SessionId(0), read, ids),
-        });
-        config_znode::shown(reply, Reader::Otterkeeper, &self.0.node)
-    }
-
-    /// Whether a write of this length may be passed on now, so that the node will not refuse it as too much. If not, the
-    /// sink's `resume` is called when it is the connection's turn.
-    pub(crate) fn takes_write(&self, conn: ConnId, length: usize) -> bool {
-        let bytes = (length + BESIDE_REQUEST) as u64;
-        let (mut clients, mut queues) = (self.0.clients.borrow_mut(), self.0.queues.borrow_mut());
-        let Some(client) = clients.get_mut(&conn) else {
-            return true;
+    pub(crate) fn read(&self, read: Read, ids: Vec<Identity>) -> Reading {
+        let bytes = self.reply_bytes(&Request::Read(read.clone()));
+        let (zxid, machine) = self.with_view(|view| (view.applied(), view.machine().clone()));
+        let build = move || Reply {
+            zxid,
+            result: machine.read(SessionId(0), &read, &ids),
         };
-        let (asker, room) = ((conn, &mut client.turn), self.room(&queues));
-        let is_taken = queues.line.takes(asker, bytes, room, || self.now());
-        if is_taken {
-            queues.write_bytes += bytes;
-        }
-        is_taken
-    }
-
-    fn room(&self, queues: &Queues) -> Room {
-        self.with_view(|view| Room {
-            used: view.pending_bytes() + queues.write_bytes,
-            limit: view.config().pending_bytes,
-        })
-    }
-
-    /// Calls the connections for whose writes there is room now. Those that are still waiting count as alive, because their
-    /// pings cannot get through.
-    pub(super) fn resume_writes(&self, now: Time) {
-        let mut queues = self.0.queues.borrow_mut();
-        if queues.line.waiting().len() == 0 {
-            return;
-        }
-        let (mut clients, mut room) = (self.0.clients.borrow_mut(), self.room(&queues));
-        while let Some(conn) = queues.line.call(&mut room, now) {
-            if let Some(client) = clients.get_mut(&conn) {
-                client.turn = Turn::Called;
-                client.sink.resume();
-            }
-        }
-        if queues.line_touched_at + TOUCH_EVERY <= now {
-            queues.line_touched_at = now;
-            for conn in queues.line.waiting().collect::<Vec<_>>() {
-                if let Some(client) = clients.get_mut(&conn) {
-                    queues.touch(conn, client);
-                }
-            }
+        match bytes < Some(self.flow().step) {
+            true => Reading::Done(config_znode::shown(
+                build(),
+                Reader::Otterkeeper,
+                &self.0.node,
+            )),
+            false => Reading::Long(Box::new(build)),
         }
     }
 

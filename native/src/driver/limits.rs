@@ -6,6 +6,8 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use otterkeeper_core::flow::UNSENT_BYTES;
+
 /// What one client may take. [`Config`](otterkeeper_core::config::Config) has what the node itself limits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClientLimits {
@@ -22,7 +24,7 @@ impl Default for ClientLimits {
         Self {
             connections_per_address: 10_000,
             login: Duration::from_secs(10),
-            unsent_bytes: 64 << 20,
+            unsent_bytes: UNSENT_BYTES,
         }
     }
 }

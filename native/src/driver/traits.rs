@@ -5,11 +5,14 @@ use core::future::Future;
 use core::pin::Pin;
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{NodeId, ReplicaId, SaveId, WriteId};
+use otterkeeper_core::base::id::{Index, NodeId, ReplicaId, SaveId, WriteId};
 use otterkeeper_core::node::{CloseReason, Records, SavePart};
 use otterkeeper_core::raft::configuration::{Configuration, Reader};
 use otterkeeper_core::request::{Reply, WatchEvent};
 use otterkeeper_core::wire::message::Message;
+
+/// Turns a reply into the bytes of a protocol.
+pub(crate) type Encoder = Box<dyn FnOnce(Reply) -> Vec<u8> + Send>;
 
 /// The way from the node to one client connection. Its methods encode into the connection's out-buffer and wake
 /// the connection's task; they never block and never call the [`NodeHandle`](super::NodeHandle).
@@ -23,6 +26,14 @@ pub trait ClientSink {
     /// Sends a reply that the connection gave to [`NodeHandle::ready_reply`](super::NodeHandle::ready_reply): it is
     /// its turn.
     fn ready_reply(&mut self, _tag: u64, _reply: Bytes) {}
+    /// How another thread can encode a long reply to the request with this tag. Without an encoder, it comes to `reply`.
+    #[doc(hidden)]
+    fn encoder(&self, _tag: u64) -> Option<Encoder> {
+        None
+    }
+    /// Sends a reply that the encoder has made, from the state at this zxid.
+    #[doc(hidden)]
+    fn encoded_reply(&mut self, _tag: u64, _zxid: Index, _reply: Vec<u8>) {}
     /// Sends the event of a watch that fired.
     fn event(&mut self, event: WatchEvent);
     /// Closes the connection after everything that was sent before. This is the last call: the driver has
@@ -32,7 +43,7 @@ pub trait ClientSink {
     fn send_away(&mut self) {
         self.hangup(CloseReason::Leaderless);
     }
-    /// Tells a connection that holds a write back to try again.
+    /// Tells a connection that holds back a write or a backlog to try again.
     fn resume(&mut self) {}
     /// Marks the end of the replies and events of one step, so that a sink that gathers them can write.
     fn flush(&mut self) {}

@@ -5,16 +5,15 @@ use axum::extract::{DefaultBodyLimit, Request};
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::{MethodRouter, any, delete, get, post, put};
+use otterkeeper_core::config::SHORT_REQUEST_BYTES;
 
 use super::refusal::Refusal;
 use super::site::SiteHandle;
 use super::{backup, clients, cluster, export, figures, flight, leader, members, status, znodes};
 
-/// No server takes a longer request, whatever its settings are.
-const BODY_LIMIT: usize = 8 << 20;
 const DESCRIPTION: &str = include_str!("openapi.json");
 
-pub(super) fn router() -> Router<SiteHandle> {
+pub(super) fn router(request_bytes: u32) -> Router<SiteHandle> {
     let router = Router::new()
         .route("/api", get(describe))
         .route("/api/", get(describe))
@@ -22,12 +21,14 @@ pub(super) fn router() -> Router<SiteHandle> {
         .route("/api/{*path}", any(no_route))
         .route("/api/v1/znodes", znodes_routes())
         .route("/api/v1/znodes/", znodes_routes());
+    // Within this limit the node refuses a long request, and names the setting.
+    let body_limit = request_bytes.max(SHORT_REQUEST_BYTES) as usize;
     let documented = documented().into_iter();
     documented
         .fold(router, |router, (path, methods)| {
             router.route(path, methods)
         })
-        .layer(DefaultBodyLimit::max(BODY_LIMIT))
+        .layer(DefaultBodyLimit::max(body_limit))
 }
 
 /// The routes that the description has, by their paths there.
@@ -130,7 +131,7 @@ mod tests {
         };
         // Each call to the node fails, because nothing runs them.
         let (site, _) = SiteHandle::new(Arc::default());
-        let router = router()
+        let router = router(0)
             .method_not_allowed_fallback(wrong_method)
             .layer(Extension(arrival))
             .with_state(site);

@@ -13,12 +13,19 @@ use otterkeeper_core::service::path;
 use otterkeeper_core::wire::json;
 use serde::Deserialize;
 use serde_json::Value;
+use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
 
 use super::input::{Caller, Params, flag};
 use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, may_read, on_node, running};
 use super::visit::Visit;
+use crate::driver::Reading;
+
+/// Limits on the data and the children that the node's thread turns into JSON.
+const SHORT_BYTES: i32 = 256 << 10;
+const SHORT_LIST: i32 = 4_096;
 
 /// The query of a `GET`.
 #[derive(Deserialize)]
@@ -93,10 +100,11 @@ pub(super) async fn get(
                 .identities(&caller.address, &caller.verified, &caller.proofs)
                 .map_err(|error| Refusal::of(error, "the header Authorization")),
         })?;
-        Ok(Some(hub.read(&local, &ids)))
+        Ok(Some(hub.read(local, ids)))
     });
     let reply = match checked.await?? {
-        Some(reply) => reply,
+        Some(Reading::Done(reply)) => reply,
+        Some(Reading::Long(build)) => elsewhere(build).await?,
         None => {
             let work = async move |visit: &mut Visit| visit.call(Request::Latest(read)).await;
             in_session(&site, &arrival, &headers, work).await?
@@ -112,8 +120,28 @@ pub(super) async fn get(
             ];
             Ok((headers, data.clone().unwrap_or_default()).into_response())
         }
+        Ok(Answer::Data { stat, .. }) if SHORT_BYTES < stat.data_length => {
+            elsewhere(move || shown_in_json(&path, &reply)).await
+        }
+        Ok(Answer::Children { stat, .. }) if SHORT_LIST < stat.num_children => {
+            elsewhere(move || shown_in_json(&path, &reply)).await
+        }
         Ok(_) => Ok(shown_in_json(&path, &reply)),
     }
+}
+
+/// Does long work on another thread than the node's, one piece at a time.
+async fn elsewhere<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Refusal> {
+    static TURN: Mutex<()> = Mutex::const_new(());
+    let turn = TURN.lock().await;
+    let done = spawn_blocking(move || {
+        let _turn = turn;
+        work()
+    })
+    .await;
+    done.map_err(|_| Refusal::unavailable("the server is stopping"))
 }
 
 /// `PUT /api/v1/znodes/app` stores the body as the data of a znode, which is created if it does not exist.
@@ -129,7 +157,13 @@ pub(super) async fn put(
     let condition = condition(&headers)?;
     let data = body.map_err(|rejection| {
         let error = Error::MarshallingError.name();
-        Refusal::new(rejection.status(), error, rejection.body_text())
+        let why = match rejection.status() {
+            StatusCode::PAYLOAD_TOO_LARGE => {
+                "the body is longer than --request-bytes permits".into()
+            }
+            _ => rejection.body_text(),
+        };
+        Refusal::new(rejection.status(), error, why)
     })?;
     let at = path.clone();
     let (reply, is_new) = in_session(&site, &arrival, &headers, async move |visit: &mut Visit| {

@@ -2,22 +2,27 @@
 
 use core::cell::{Cell, RefCell};
 use core::time::Duration;
-use std::collections::VecDeque;
 
 use bytes::Bytes;
 use futures_util::SinkExt;
 use futures_util::stream::SplitSink;
+use otterkeeper_core::flow::LinkQueue;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;
-use tokio::time::interval;
+use tokio::task::yield_now;
+use tokio::time::{MissedTickBehavior, interval};
 use tokio_tungstenite::WebSocketStream;
-use tokio_tungstenite::tungstenite::Message as Frame;
+use tokio_tungstenite::tungstenite::protocol::frame::Frame as Fragment;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
+use tokio_tungstenite::tungstenite::{Error, Message as Frame};
 
 use super::traffic::Traffic;
 
 /// Time between two pings. A connection that receives nothing for three pings is closed.
 const PING_EVERY: Duration = Duration::from_secs(1);
+/// A longer message is sent in fragments of this size.
+const FRAGMENT_BYTES: usize = 2 << 20;
 
 /// The two connections between a pair of members.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -28,9 +33,7 @@ pub(super) enum LaneKind {
 }
 
 pub(super) struct Lane {
-    queue: RefCell<VecDeque<Frame>>,
-    queued_bytes: Cell<usize>,
-    limit_bytes: usize,
+    queue: RefCell<LinkQueue<Frame>>,
     /// Number of the current connection. Each new one replaces the one before.
     pub(super) link: Cell<u64>,
     /// Whether there is a connection.
@@ -41,9 +44,7 @@ pub(super) struct Lane {
 impl Lane {
     pub(super) fn new(limit_bytes: usize) -> Self {
         Self {
-            queue: RefCell::default(),
-            queued_bytes: Cell::new(0),
-            limit_bytes,
+            queue: RefCell::new(LinkQueue::new(limit_bytes)),
             link: Cell::new(0),
             up: Cell::new(false),
             wake: Notify::new(),
@@ -61,25 +62,19 @@ impl Lane {
 
     /// Queues a frame. Returns false if the queue is full.
     pub(super) fn push(&self, frame: Frame) -> bool {
-        let bytes = self.queued_bytes.get();
-        let fits = bytes < self.limit_bytes;
-        if fits {
-            self.queued_bytes.set(bytes + frame.len());
-            self.queue.borrow_mut().push_back(frame);
-        }
-        fits
+        let length = frame.len();
+        self.queue.borrow_mut().push(frame, length)
     }
 
     /// Wakes the writer. Called once a step has queued all its frames.
     pub(super) fn flush(&self) {
-        if self.queued_bytes.get() != 0 {
+        if !self.queue.borrow().is_empty() {
             self.wake.notify_one();
         }
     }
 
     pub(super) fn clear(&self) {
         self.queue.borrow_mut().clear();
-        self.queued_bytes.set(0);
     }
 
     /// Writes queued frames until the connection ends, with one flush for all frames of a step. `ping` gives what each ping
@@ -94,6 +89,8 @@ impl Lane {
         S: AsyncRead + AsyncWrite + Unpin,
     {
         let mut pings = interval(PING_EVERY);
+        // After a long write, a burst of ticks would look like seconds of silence.
+        pings.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut silent = 0;
         while self.link.get() == link {
             tokio::select! {
@@ -107,11 +104,16 @@ impl Lane {
                 }
             }
             loop {
-                let frame = self.queue.borrow_mut().pop_front();
-                let Some(frame) = frame else { break };
-                self.queued_bytes.set(self.queued_bytes.get() - frame.len());
-                traffic.count_sent(frame.len());
-                if sink.feed(frame).await.is_err() || self.link.get() != link {
+                let frame = self.queue.borrow_mut().pop();
+                let Some((frame, length)) = frame else { break };
+                traffic.count_sent(length);
+                let sent = match frame {
+                    Frame::Binary(bytes) if FRAGMENT_BYTES < length => {
+                        send_in_fragments(&mut sink, bytes).await
+                    }
+                    frame => sink.feed(frame).await,
+                };
+                if sent.is_err() || self.link.get() != link {
                     return;
                 }
             }
@@ -120,4 +122,24 @@ impl Lane {
             }
         }
     }
+}
+
+/// Sends a long message without holding up the node. A ping after each fragment shows the peer that the connection lives.
+async fn send_in_fragments<S>(
+    sink: &mut SplitSink<WebSocketStream<S>, Frame>,
+    mut bytes: Bytes,
+) -> Result<(), Error>
+where
+    S: AsyncRead + AsyncWrite + Unpin,
+{
+    let mut kind = Data::Binary;
+    while !bytes.is_empty() {
+        let piece = bytes.split_to(FRAGMENT_BYTES.min(bytes.len()));
+        let fragment = Fragment::message(piece, OpCode::Data(kind), bytes.is_empty());
+        kind = Data::Continue;
+        sink.feed(Frame::Frame(fragment)).await?;
+        sink.send(Frame::Ping(Bytes::new())).await?;
+        yield_now().await;
+    }
+    Ok(())
 }

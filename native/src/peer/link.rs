@@ -9,7 +9,9 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::SplitStream;
 use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::wire;
+use otterkeeper_core::flow::MAX_MESSAGE_BYTES;
+use otterkeeper_core::wire::message::Message;
+use otterkeeper_core::wire::{self, WireError};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::task::spawn_local;
@@ -28,8 +30,8 @@ use super::pulse::Pulse;
 use super::{Peer, Peers};
 use crate::stream::Stream;
 
-/// Limit on the size of one frame.
-const FRAME_BYTES: usize = 32 << 20;
+/// Commands are copied out of a shorter message, because it shares the read buffer with others.
+const SHARED_BYTES: usize = 256 << 10;
 
 /// Size of the read buffer. The library fills the buffer with zeroes before each read, so a larger one costs
 /// more than it saves.
@@ -335,7 +337,7 @@ impl Peers {
                 peer.traffic.count_received(frame.len());
             }
             match frame {
-                Frame::Binary(bytes) => match wire::decode_message(&bytes) {
+                Frame::Binary(bytes) => match decode(&bytes) {
                     Ok(message) => {
                         if let Some(hub) = &*self.0.hub.borrow() {
                             hub.received(from, message);
@@ -358,12 +360,19 @@ impl Peers {
     }
 }
 
+fn decode(bytes: &Bytes) -> Result<Message, WireError> {
+    match bytes.len() {
+        ..SHARED_BYTES => wire::decode_message(bytes),
+        _ => wire::decode_message_shared(bytes),
+    }
+}
+
 /// Limits of the WebSocket connections between members.
 #[must_use]
 pub fn frame_limits() -> WebSocketConfig {
     WebSocketConfig::default()
-        .max_message_size(Some(FRAME_BYTES))
-        .max_frame_size(Some(FRAME_BYTES))
+        .max_message_size(Some(MAX_MESSAGE_BYTES))
+        .max_frame_size(Some(MAX_MESSAGE_BYTES))
         .read_buffer_size(READ_BYTES)
 }
 

@@ -8,7 +8,7 @@ use futures_util::StreamExt;
 use otterkeeper_core::base::id::{Index, LogId, Term};
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::raft::configuration::{Member as Configured, MemberRole};
-use otterkeeper_core::raft::message::{Entry, Payload};
+use otterkeeper_core::raft::message::{Entry, Message as RaftMessage, Payload};
 use otterkeeper_core::wire;
 use tokio::net::TcpListener;
 use tokio::runtime::LocalRuntime;
@@ -301,7 +301,7 @@ fn heartbeats_pass_the_data_that_a_slow_peer_does_not_take() {
             leader.flush();
             sleep(Duration::from_millis(if refused == 0 { 1 } else { 20 })).await;
         }
-        let queued = BULK_QUEUE_BYTES as u64 >> 20;
+        let queued = Limits::default().bulk_queue as u64 >> 20;
         assert!(queued <= sent, "{sent} MB filled it");
         for round in 1..=50 {
             assert!(leader.send(NodeId(2), &heartbeat(round)), "round {round}");

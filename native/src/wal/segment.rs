@@ -73,11 +73,16 @@ impl<F: Files> Preparation<F> {
         })
     }
 
+    fn has_grown(&self, generation: u64) -> io::Result<bool> {
+        let length = self.files.open(&segment_name(generation))?.length()?;
+        Ok(self.segment_bytes < length)
+    }
+
     fn go_on(&mut self) -> io::Result<F::File> {
         let name = segment_name(self.generation);
         while !self.has_name {
             match self.free.front() {
-                Some(surplus) if FREE_SEGMENTS < self.free.len() => {
+                Some(surplus) if FREE_SEGMENTS < self.free.len() || self.has_grown(*surplus)? => {
                     self.files.remove(&segment_name(*surplus))?;
                 }
                 Some(reused) => {

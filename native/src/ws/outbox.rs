@@ -6,14 +6,14 @@ use std::rc::Rc;
 use axum::extract::ws::Message;
 use bytes::Bytes;
 use otterkeeper_core::base::id::Index;
+use otterkeeper_core::flow::{Limits, Window};
 use otterkeeper_core::request::{CloseReason, Error, Reply, Response, WatchEvent};
 use otterkeeper_core::wire::client::{ServerFrame, encode_server};
 use otterkeeper_core::wire::json;
 use tokio::sync::Notify;
 
 use super::PONG;
-use crate::driver::ClientSink;
-use crate::window::Window;
+use crate::driver::{ClientSink, Encoder};
 
 /// Encoding of the frames on one connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,12 +28,14 @@ pub(super) struct Outbox {
     pub(super) frames: Vec<Message>,
     pub(super) bytes: usize,
     pub(super) window: Window,
+    /// Whether a frame has waited for the thread that built it, so that the lease is checked again.
+    pub(super) has_waited: bool,
     /// Whether `connect` has no reply yet. Nothing is read until then, because the node takes no other request.
     pub(super) connecting: bool,
     /// Timeout of the session in milliseconds, once it is open.
     pub(super) session_ms: Option<u32>,
-    /// Limit on the size of a write in bytes.
-    request_bytes: u32,
+    /// The limit on a write, in words, as of the last long request.
+    pub(super) too_long: String,
     /// The highest zxid that the client has been sent.
     zxid: Index,
     /// Why the connection is to be closed once all frames are sent.
@@ -43,13 +45,14 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    pub(super) fn new(request_bytes: u32) -> Self {
+    pub(super) fn new(limits: Limits) -> Self {
         Self {
-            request_bytes,
+            too_long: String::new(),
             encoding: Encoding::Json,
             frames: Vec::new(),
             bytes: 0,
-            window: Window::default(),
+            window: Window::new(limits),
+            has_waited: false,
             connecting: false,
             session_ms: None,
             zxid: Index(0),
@@ -58,21 +61,33 @@ impl Outbox {
         }
     }
 
-    fn push_frame(&mut self, json: impl FnOnce() -> String, binary: impl FnOnce() -> ServerFrame) {
-        let message = match self.encoding {
+    /// Queues a frame, and returns its length.
+    fn push_frame(
+        &mut self,
+        json: impl FnOnce() -> String,
+        binary: impl FnOnce() -> ServerFrame,
+    ) -> usize {
+        self.push(match self.encoding {
             Encoding::Json => Message::Text(json().into()),
             Encoding::Binary => Message::Binary(encode_server(&binary())),
-        };
-        self.push(message);
+        })
     }
 
-    pub(super) fn push(&mut self, message: Message) {
-        self.bytes += match &message {
-            Message::Text(text) => text.len(),
-            Message::Binary(bytes) => bytes.len(),
-            _ => 0,
-        };
+    /// Queues a message, and returns its length.
+    pub(super) fn push(&mut self, message: Message) -> usize {
+        let length = length_of(&message);
+        self.bytes += length;
         self.frames.push(message);
+        length
+    }
+}
+
+/// The bytes of a request, reply or event.
+pub(super) fn length_of(message: &Message) -> usize {
+    match message {
+        Message::Text(text) => text.len(),
+        Message::Binary(bytes) => bytes.len(),
+        _ => 0,
     }
 }
 
@@ -88,40 +103,58 @@ impl ClientSink for Sink {
         if tag == PONG {
             return;
         }
-        out.window.answer();
         out.connecting = false;
         out.zxid = out.zxid.max(reply.zxid);
         if let Ok(Response::Connected { timeout_ms, .. }) = &reply.result {
             out.session_ms = Some(*timeout_ms);
         }
-        let limit = out.request_bytes;
-        let json = || match reply.result {
-            Err(error @ Error::MarshallingError) => {
-                let why =
-                    format!("the request is longer than {limit} bytes, as --request-bytes permits");
-                json::encode_error(tag, error, &why)
-            }
-            _ => json::encode_reply(tag, &reply),
+        let refusal = (reply.result == Err(Error::MarshallingError))
+            .then(|| format!("the request is {}", out.too_long));
+        let json = || match &refusal {
+            Some(why) => json::encode_error(tag, Error::MarshallingError, why),
+            None => json::encode_reply(tag, &reply),
         };
-        out.push_frame(json, || ServerFrame::Reply {
+        let length = out.push_frame(json, || ServerFrame::Reply {
             id: tag,
             reply: reply.clone(),
         });
+        out.window.answer(length);
+    }
+
+    fn encoder(&self, id: u64) -> Option<Encoder> {
+        let encoding = self.out.borrow().encoding;
+        Some(Box::new(move |reply| match encoding {
+            Encoding::Json => json::encode_reply(id, &reply).into(),
+            Encoding::Binary => encode_server(&ServerFrame::Reply { id, reply }).into(),
+        }))
+    }
+
+    fn encoded_reply(&mut self, _: u64, zxid: Index, reply: Vec<u8>) {
+        let mut out = self.out.borrow_mut();
+        let message = match out.encoding {
+            // The encoder has made these bytes from a string.
+            Encoding::Json => Message::Text(reply.try_into().unwrap_or_default()),
+            Encoding::Binary => Message::Binary(reply.into()),
+        };
+        out.zxid = out.zxid.max(zxid);
+        out.has_waited = true;
+        let length = out.push(message);
+        out.window.answer(length);
     }
 
     /// The only such replies are refusals of invalid paths, and their bytes are the sentence for people.
     fn ready_reply(&mut self, tag: u64, sentence: Bytes) {
         let mut out = self.out.borrow_mut();
-        out.window.answer();
         let (zxid, result) = (out.zxid, Err(Error::BadArguments));
         let message = String::from_utf8_lossy(&sentence);
-        out.push_frame(
+        let length = out.push_frame(
             || json::encode_error(tag, Error::BadArguments, &message),
             || ServerFrame::Reply {
                 id: tag,
                 reply: Reply { zxid, result },
             },
         );
+        out.window.answer(length);
     }
 
     fn event(&mut self, event: WatchEvent) {

@@ -3,6 +3,7 @@
 //! to stop reading and when to close, but not what requests mean.
 
 mod outbox;
+mod writing;
 
 use core::cell::RefCell;
 use core::future::{Future, poll_fn};
@@ -11,17 +12,19 @@ use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 use std::collections::VecDeque;
 use std::io;
+use std::os::fd::AsRawFd;
 use std::rc::Rc;
-use std::time::{Instant, SystemTime};
+use std::time::Instant;
 
 use bytes::{Buf, Bytes, BytesMut};
 use otterkeeper_core::base::id::{ConnId, Index};
 use otterkeeper_core::node::{CloseReason, Notice};
 use otterkeeper_core::request::{Identity, Request};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::AsyncReadExt;
 use tokio::time::Sleep;
 
 pub(super) use self::outbox::Outbox;
+pub(super) use self::writing::linger;
 
 use self::outbox::{Phase, Sink};
 use super::decode::{self, op};
@@ -31,19 +34,13 @@ use super::{Server, four_letter_words};
 use crate::accept::turned_away;
 use crate::incidents::{Incident, client_is_ahead, note};
 use crate::open_files::{Purpose, has_room};
+use crate::socket::Socket;
 use crate::stream::Stream;
-use crate::window::LARGE;
 
 /// A connection to a server without a cluster is closed after this time.
 pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
-/// A client that does not take the last bytes of a closed connection is cut off after this time.
-const CLOSING_LIMIT: Duration = Duration::from_secs(2);
 /// Bytes that one read can bring. One buffer of this size serves all connections.
 const READ_BYTES: usize = 64 << 10;
-/// An out-buffer that grew beyond this leaves its connection once it is empty.
-const KEPT_BYTES: usize = 16 << 10;
-/// The server keeps one such buffer of at most this size, and lends it to the connection that reads next.
-const LENT_BYTES: usize = 256 << 10;
 
 /// The buffer that a server's connections read into, one at a time.
 pub(super) type Scratch = RefCell<BytesMut>;
@@ -60,6 +57,8 @@ enum End {
     Done,
     /// The client closed the connection, or the socket failed.
     Gone,
+    /// The server closes the connection, and drops what the client has not taken.
+    Late,
     /// The client broke the protocol or a limit, as this sentence about it says.
     CutOff(Incident, String),
 }
@@ -80,13 +79,15 @@ impl From<super::jute::Malformed> for End {
 pub(super) async fn run(server: Rc<Server>, stream: Stream, address: String, ids: Vec<Identity>) {
     let _served = server.hub.serving();
     let login = server.hub.limits().login;
+    let out = Rc::new(RefCell::new(Outbox::new(server.hub.flow())));
+    Socket(stream.as_raw_fd()).buffer_little(0);
     let mut conn = Connection {
         server,
         stream,
         address,
         ids,
         rest: BytesMut::new(),
-        out: Rc::new(RefCell::new(Outbox::new())),
+        out,
         stage: Stage::Fresh,
         sasl: sasl::Conversation::default(),
         limit: Some(Box::pin(tokio::time::sleep(login))),
@@ -94,7 +95,6 @@ pub(super) async fn run(server: Rc<Server>, stream: Stream, address: String, ids
         seen: Index(0),
         held: None,
         last_read: 0,
-        is_blocked: false,
     };
     let end = poll_fn(|cx| conn.poll(cx)).await;
     if let Stage::Open(id) = conn.stage {
@@ -106,28 +106,19 @@ pub(super) async fn run(server: Rc<Server>, stream: Stream, address: String, ids
         client_is_ahead(address, conn.seen, applied);
     }
     match end {
-        End::Done => linger(conn.stream).await,
+        End::Done => conn.end_in_order().await,
         End::Gone => {}
+        End::Late => conn.socket().reset_on_close(),
         End::CutOff(Incident::TooManyFiles, _) => turned_away(address),
         End::CutOff(incident, why) => {
+            if matches!(incident, Incident::SlowReader) {
+                conn.socket().reset_on_close();
+            }
             note(incident, || {
                 format!("closed the connection of {address}: {why}")
             });
         }
     }
-}
-
-/// Closes our direction and waits for the client to close its own: closing both while the client's
-/// bytes lie unread would reset the connection, and the last reply could be lost.
-pub(super) async fn linger(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
-    let drain = async {
-        stream.shutdown().await?;
-        let mut unread = [0; 1_024];
-        while 0 < stream.read(&mut unread).await? {}
-        Ok::<_, io::Error>(())
-    };
-    // An error means that the connection has ended already.
-    let _ = tokio::time::timeout(CLOSING_LIMIT, drain).await;
 }
 
 struct Connection {
@@ -152,8 +143,6 @@ struct Connection {
     held: Option<Box<Ask>>,
     /// The bytes that the last read brought.
     last_read: usize,
-    /// Whether the socket took nothing at the last attempt.
-    is_blocked: bool,
 }
 
 /// A request on its way to the node.
@@ -251,84 +240,6 @@ impl Connection {
         }
     }
 
-    /// Writes the out-buffer, as far as the socket takes it.
-    fn write(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
-        let out = &mut *self.out.borrow_mut();
-        while out.taken < out.bytes.len() {
-            let written = pin!(self.stream.write(&out.bytes[out.taken..])).poll(cx);
-            match written? {
-                Poll::Ready(0) => return Err(End::Gone),
-                Poll::Ready(len) => {
-                    out.taken += len;
-                    // Only a client that reads makes room in a full socket.
-                    if core::mem::take(&mut self.is_blocked) {
-                        self.touch();
-                    }
-                }
-                Poll::Pending if self.server.hub.limits().unsent_bytes < out.unsent() => {
-                    let why = format!("it left {} bytes of replies unread", out.unsent());
-                    return Err(End::CutOff(Incident::SlowReader, why));
-                }
-                Poll::Pending => {
-                    self.is_blocked = true;
-                    out.drop_taken();
-                    return Ok(());
-                }
-            }
-        }
-        // With TLS, the last bytes may still wait for the socket.
-        if pin!(self.stream.flush()).poll(cx)?.is_pending() {
-            return Ok(());
-        }
-        if 0 < out.taken {
-            out.written = Some(SystemTime::now());
-            let server = &self.server.latency;
-            server.measure(&out.latency, &mut self.marks, out.window.answered());
-        }
-        out.taken = 0;
-        out.bytes.clear();
-        if KEPT_BYTES < out.bytes.capacity() {
-            let large = core::mem::take(&mut out.bytes);
-            if large.capacity() <= LENT_BYTES {
-                let own = self.server.lent.replace(large);
-                if own.capacity() <= KEPT_BYTES {
-                    out.bytes = own;
-                }
-            }
-        }
-        match out.phase {
-            Phase::Closing => Err(End::Done),
-            _ => Ok(()),
-        }
-    }
-
-    fn watch_limit(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
-        let phase = self.out.borrow().phase;
-        match (phase, self.stage) {
-            (Phase::Handshake, _) | (_, Stage::Ending) => {}
-            (Phase::Open | Phase::Parting, _) => self.limit = None,
-            (Phase::Closing, stage) => {
-                self.limit = Some(Box::pin(tokio::time::sleep(CLOSING_LIMIT)));
-                if let Stage::Open(id) = stage {
-                    self.server.forget(id);
-                }
-                self.stage = Stage::Ending;
-            }
-        }
-        let Some(limit) = &mut self.limit else {
-            return Ok(());
-        };
-        match limit.as_mut().poll(cx) {
-            Poll::Ready(()) if self.stage == Stage::Ending => Err(End::Gone),
-            Poll::Ready(()) => {
-                let login = self.server.hub.limits().login;
-                let why = format!("no session was opened on it within {login:?}");
-                Err(End::CutOff(Incident::NoSession, why))
-            }
-            Poll::Pending => Ok(()),
-        }
-    }
-
     /// Reads once, and passes on the complete frames that this brings.
     fn read(&mut self, cx: &mut Context<'_>) -> Result<Poll<()>, End> {
         if self.rest.is_empty() {
@@ -358,15 +269,6 @@ impl Connection {
             self.rest = rest;
         }
         read
-    }
-
-    /// Exchanges an empty out-buffer for the server's large one until the next write, so that long replies need no new
-    /// memory.
-    fn borrow_buffer(&self) {
-        let (mut out, mut lent) = (self.out.borrow_mut(), self.server.lent.borrow_mut());
-        if out.bytes.is_empty() && KEPT_BYTES < lent.capacity() {
-            core::mem::swap(&mut out.bytes, &mut lent);
-        }
     }
 
     fn fill(&mut self, cx: &mut Context<'_>, buffer: &mut BytesMut) -> Result<Poll<()>, End> {
@@ -456,7 +358,7 @@ impl Connection {
         let text =
             four_letter_words::answer_whole(word, &self.server.words, || self.server.facts(word));
         let mut out = self.out.borrow_mut();
-        out.bytes.extend_from_slice(text.as_bytes());
+        out.buffer.bytes.extend_from_slice(text.as_bytes());
         out.phase = Phase::Closing;
     }
 
@@ -522,7 +424,8 @@ impl Connection {
 
     /// Whether a reply of this size may be made now. If not, the task is woken for its turn.
     fn has_turn(&self, reply_bytes: usize, waker: &Waker) -> bool {
-        reply_bytes < LARGE || self.server.hub.turns().take(reply_bytes, waker)
+        reply_bytes < self.server.hub.flow().large
+            || self.server.hub.turns().take(reply_bytes, waker)
     }
 
     /// Passes a request to the node, or holds it. Returns whether it was passed on.

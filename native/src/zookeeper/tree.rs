@@ -8,7 +8,7 @@ use std::sync::Arc;
 use anyhow::bail;
 use otterkeeper_core::base::id::{Index, LogId, Term};
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::config::Config;
+use otterkeeper_core::config::{Config, MAX_REQUEST_BYTES};
 use otterkeeper_core::request::Acl;
 use otterkeeper_core::service::machine::{Machine, StoredStat, StoredZnode};
 use otterkeeper_core::service::path::{self, depth};
@@ -293,7 +293,7 @@ impl Tree {
         self.count_quotas();
         let stored = self.znodes.iter().map(|(path, znode)| znode.stored(path));
         let mut all = stored.collect::<anyhow::Result<Vec<_>>>()?;
-        all.iter().try_for_each(|it| check_size(it, COPIED_MIB))?;
+        all.iter().try_for_each(check_size)?;
         // The new tree has them in this order, and is made faster so.
         all.sort_by_key(|znode| depth(znode.path));
         let max_depth = Config::new(Default::default(), Vec::new()).max_depth;
@@ -368,11 +368,9 @@ impl Znode {
     }
 }
 
-/// Limit on a copied znode in MiB. Its part of a snapshot must fit into one message between members.
-const COPIED_MIB: usize = 31;
-
-/// Refuses a znode whose path and data exceed a limit.
-fn check_size(znode: &StoredZnode<'_>, limit_mib: usize) -> anyhow::Result<()> {
+/// Refuses a znode whose part of a snapshot would not fit into one message between members.
+fn check_size(znode: &StoredZnode<'_>) -> anyhow::Result<()> {
+    let limit_mib = MAX_REQUEST_BYTES as usize >> 20;
     let bytes = znode.path.len() + znode.data.map_or(0, <[u8]>::len);
     if limit_mib << 20 < bytes {
         bail!(

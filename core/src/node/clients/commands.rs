@@ -15,7 +15,7 @@ use bytes::Bytes;
 use crate::base::batch::{Batch, Load};
 use crate::base::id::{ConnId, NodeId, Term};
 use crate::base::time::{Span, Time};
-use crate::config::GAP_LEVEL;
+use crate::config::{Flaw, GAP_LEVEL};
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
 use crate::wire::message::Message;
@@ -288,5 +288,8 @@ impl Commands {
 fn window(replica: &Replica) -> u64 {
     let members = replica.raft.configuration().members().len().max(1) as u64;
     let share = replica.config.uncommitted_bytes / members;
-    share.min(replica.config.inflight_bytes)
+    match replica.raft.has_flaw(Flaw::NoWriteWindow) {
+        false => share.min(replica.config.inflight_bytes),
+        true => u64::MAX,
+    }
 }

@@ -56,8 +56,16 @@ const fn receiver(output: &Output) -> Option<ConnId> {
 }
 
 impl Clients {
-    pub(in crate::node) const fn begin_step(&mut self, replica: &Replica) {
+    pub(in crate::node) fn begin_step(&mut self, replica: &Replica) {
         self.checked = replica.out.len();
+        // Not when a connection is closed, because the driver may still get replies for it from that step.
+        let conns = &self.conns;
+        self.deferred.retain(|(conn, _)| conns.contains_key(conn));
+    }
+
+    /// Until when a connection may send.
+    pub(in crate::node) fn lease_of(&self, conn: ConnId) -> Option<Time> {
+        Some(self.conns.get(&conn)?.lease.until)
     }
 
     /// Moves the new outputs for connections without a lease out of the step, to be sent after the next renewal.

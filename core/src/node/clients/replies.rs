@@ -1,5 +1,7 @@
 //! Methods of [`Clients`] that answer requests, each in its turn or beside the steps.
 
+use core::slice;
+
 use super::Clients;
 use super::conn::{Conn, ConnState};
 use super::reply_queue::PendingReply;
@@ -29,9 +31,10 @@ impl Clients {
     ) -> ReadNow {
         // The request is looked at first, so that a write costs no search for its connection.
         let can_be_now = match request {
-            Request::Read(read) => !read.watch,
+            Request::Read(read) => !read.watch && !self.is_long(slice::from_ref(read), replica),
+            Request::MultiRead(reads) => !self.is_long(reads, replica),
             Request::List(list) => !list.latest,
-            Request::MultiRead(_) | Request::Explain(_) | Request::Ping => true,
+            Request::Explain(_) | Request::Ping => true,
             _ => false,
         };
         if !can_be_now {
@@ -61,6 +64,11 @@ impl Clients {
     ) -> Option<DataNow<'a>> {
         let (_, ids) = self.reader(now, conn, replica)?;
         let znode = replica.machine.open_znode(path, Acl::READ, ids);
+        if let (Ok((_, Some(data))), Some(from)) = (&znode, self.defers_from)
+            && from <= data.len()
+        {
+            return None;
+        }
         Some(DataNow {
             zxid: replica.zxid(),
             result: znode.map(|(facts, data)| (data, facts.stat(data))),
@@ -152,6 +160,9 @@ impl Clients {
                 Due::Reply(session, tag, pending) => (session, tag, pending),
                 Due::Close(reason) => return self.close(conn, reason, replica),
             };
+            if self.defer((conn, session), tag, &pending, replica) {
+                continue;
+            }
             let result = match pending {
                 PendingReply::Answered(reply) => {
                     replica.out.push(Output::Reply { conn, tag, reply });

@@ -10,11 +10,18 @@ use crate::node::planted;
 use crate::node::reads::check_path;
 use crate::node::replica::Replica;
 use crate::request::{
-    Error, EventKind, Identity, Read, ReadKind, Request, Response, SetWatches, WatchEvent,
+    Acl, Error, EventKind, Identity, Read, ReadKind, Request, Response, SetWatches, WatchEvent,
     WatchKind, WatchMode,
 };
 use crate::service::command::Change;
 use crate::service::watch::Watches;
+
+const fn watch_kind(read: &Read) -> WatchKind {
+    match read.kind {
+        ReadKind::Children => WatchKind::Children,
+        _ => WatchKind::Data,
+    }
+}
 
 impl Clients {
     /// Answers a read, and registers its watch if it has one.
@@ -27,11 +34,7 @@ impl Clients {
         replica: &Replica,
     ) -> Result<Response, Error> {
         if read.watch {
-            let kind = match read.kind {
-                ReadKind::Children => WatchKind::Children,
-                _ => WatchKind::Data,
-            };
-            self.check_watches(conn, kind, &read.path, replica)?;
+            self.check_watches(conn, watch_kind(read), &read.path, replica)?;
         }
         let result = replica.read(session, read, ids);
         let found =
@@ -40,6 +43,26 @@ impl Clients {
             self.watches.add(conn, read.kind, &read.path);
         }
         result
+    }
+
+    /// Registers the watch of a read without doing the read. Returns false if the read would be refused.
+    pub(super) fn watch_unread(
+        &mut self,
+        conn: ConnId,
+        read: &Read,
+        ids: &[Identity],
+        replica: &Replica,
+    ) -> bool {
+        if !read.watch {
+            return true;
+        }
+        let has_room = self.check_watches(conn, watch_kind(read), &read.path, replica);
+        let found = replica.machine.open_znode(&read.path, Acl::READ, ids);
+        let is_taken = has_room.is_ok() && found.is_ok();
+        if is_taken {
+            self.watches.add(conn, read.kind, &read.path);
+        }
+        is_taken
     }
 
     /// Turns off the replay of missed events for a connection that cannot say which events it has received.

@@ -3,6 +3,7 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::slice;
 
 use bytes::Bytes;
 
@@ -11,6 +12,7 @@ use super::commands::CommandOrigin;
 use super::conn::ConnState;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, NodeId, ReplicaId, SessionId};
+use crate::config::SHORT_REQUEST_BYTES;
 use crate::node::io::Output;
 use crate::node::replica::Replica;
 use crate::request::{Change, CloseReason, CreateMode, Error, Op, Reconfig, Reply, Response};
@@ -37,17 +39,28 @@ fn creates_ephemeral(op: &Op) -> bool {
     )
 }
 
-/// Whether this holds for an operation of the request.
-fn any(request: &WriteRequest, holds: impl Fn(&Op) -> bool) -> bool {
+fn operations(request: &WriteRequest) -> &[Op] {
     match request {
-        WriteRequest::Op(op) => holds(op),
-        WriteRequest::Multi(ops) => ops.iter().any(holds),
+        WriteRequest::Op(op) => slice::from_ref(op),
+        WriteRequest::Multi(ops) => ops,
         WriteRequest::Once(once) => match &once.change {
-            Change::One(op) => holds(op),
-            Change::All(ops) => ops.iter().any(holds),
+            Change::One(op) => slice::from_ref(op),
+            Change::All(ops) => ops,
         },
-        WriteRequest::Close | WriteRequest::Reconfig(_) => false,
+        WriteRequest::Close | WriteRequest::Reconfig(_) => &[],
     }
+}
+
+/// Whether a request of this length exceeds a limit. Only data may make it long: a million operations would hold up every
+/// member for a second, and snapshot parts repeat paths.
+fn is_too_long(request: &WriteRequest, length: usize, replica: &Replica) -> bool {
+    let data = |op: &Op| match op {
+        Op::Create { data, .. } | Op::SetData { data, .. } => data.as_ref().map_or(0, Bytes::len),
+        _ => 0,
+    };
+    let beside_data = || length.saturating_sub(operations(request).iter().map(data).sum());
+    let short = SHORT_REQUEST_BYTES as usize;
+    (replica.request_bytes() as usize) < length || short < length && short < beside_data()
 }
 
 impl Clients {
@@ -166,12 +179,12 @@ impl Clients {
         request: WriteRequest,
         replica: &Replica,
     ) -> Result<(u64, Bytes), Error> {
-        if self.only_deletes && any(&request, stores_data) {
+        if self.only_deletes && operations(&request).iter().any(stores_data) {
             return Err(Error::QuotaExceeded);
         }
         let limit = replica.config.ephemerals_per_session as usize;
         if limit != 0
-            && any(&request, creates_ephemeral)
+            && operations(&request).iter().any(creates_ephemeral)
             && limit <= replica.machine.tree().ephemeral_count_of(session)
         {
             return Err(Error::QuotaExceeded);
@@ -185,7 +198,7 @@ impl Clients {
         let attachment = (session, epoch, number);
         let command = wire::encode_write(attachment, ids, &request, &mut self.room);
         // ZooKeeper's clients could not read what they cannot write.
-        if replica.config.request_bytes as usize + beside < command.len() {
+        if is_too_long(&request, command.len().saturating_sub(beside), replica) {
             return Err(Error::MarshallingError);
         }
         // The end of a session frees memory, so it is always taken.

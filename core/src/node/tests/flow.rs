@@ -3,7 +3,10 @@
 use alloc::collections::VecDeque;
 
 use super::*;
+use crate::config::MAX_REQUEST_BYTES;
 use crate::raft::message::Message as RaftMessage;
+use crate::request::Op;
+use crate::service::command::{Mirror, MirroredChange};
 
 const CONN: ConnId = ConnId(1);
 const LEADER: usize = 0;
@@ -24,6 +27,8 @@ struct Trio {
     /// How many of the next messages with forwarded commands are lost.
     lose_forwards: usize,
     forwarded_bytes: usize,
+    /// The bytes of the long messages for the far member.
+    far_bytes: u64,
     /// The snapshots of which a first part was sent.
     snapshots_sent: Vec<LogId>,
     replies: usize,
@@ -46,6 +51,7 @@ impl Trio {
             unsynced: Default::default(),
             lose_forwards: 0,
             forwarded_bytes: 0,
+            far_bytes: 0,
             snapshots_sent: Vec::new(),
             replies: 0,
         };
@@ -124,10 +130,19 @@ impl Trio {
             }
             _ => {}
         }
-        if let Some(delay) = self.delay_ms[to] {
+        if let Some(mut delay) = self.delay_ms[to] {
+            if let Message::Raft(message) = &message
+                && to == FAR
+                && 1 << 20 < message.encoded_bytes()
+            {
+                // 10 MB a second, while heartbeats pass.
+                self.far_bytes += message.encoded_bytes();
+                delay += message.encoded_bytes() / 10_000;
+            }
             let from = NodeId(from as u64 + 1);
             let arrives = self.now + Span::from_ms(delay);
-            self.inputs[to].push_back((arrives, Input::Peer { from, message }));
+            let place = self.inputs[to].partition_point(|(at, _)| *at <= arrives);
+            self.inputs[to].insert(place, (arrives, Input::Peer { from, message }));
         }
     }
 
@@ -202,6 +217,19 @@ fn one_snapshot_is_enough_although_the_log_grows_meanwhile() {
 }
 
 #[test]
+fn a_slow_follower_of_a_server_needs_no_snapshot() {
+    let mut trio = Trio::new(|config| {
+        (config.compact_bytes, config.keep_bytes) = (40_000, 0);
+        (config.inflight_bytes, config.lean) = (5_000, true);
+    });
+    trio.delay_ms[FAR] = Some(50);
+    (0..200).for_each(|_| trio.set(1_000));
+    trio.pass(3_000);
+    assert_eq!(trio.last(FAR), trio.last(LEADER));
+    assert_eq!(trio.snapshots_sent, []);
+}
+
+#[test]
 fn many_sessions_expire_in_entries_that_fit() {
     let mut alone = Alone::with(|config| config.request_bytes = 300);
     for _ in 0..200 {
@@ -225,4 +253,130 @@ fn a_multi_read_for_more_than_64_mib_is_refused() {
     let mut ask = |count| alone.ask(conn, Request::MultiRead(vec![get.clone(); count]));
     assert!(ask(67).is_ok());
     assert_eq!(ask(68).err(), Some(Error::QuotaExceeded));
+}
+
+fn set_of(path: &str, bytes: usize) -> Request {
+    Request::Write(Op::SetData {
+        path: path.into(),
+        data: Some(vec![7; bytes].into()),
+        version: -1,
+    })
+}
+
+#[test]
+fn a_request_above_8_mib_needs_feature_level_3_and_must_be_data() {
+    let mut alone = Alone::with(|config| config.request_bytes = MAX_REQUEST_BYTES);
+    let (conn, ..) = alone.open();
+    alone.ask(conn, write("create /a")).unwrap();
+    let too_long = Some(Error::MarshallingError);
+    assert!(alone.ask(conn, set_of("/a", 8 << 20)).is_ok());
+    assert_eq!(alone.ask(conn, set_of("/a", 9 << 20)).err(), too_long);
+    let (tag, level) = (0, FEATURE_LEVEL);
+    alone.step(vec![Notice::RaiseLevel { tag, level }.into()]);
+    assert!(alone.ask(conn, set_of("/a", 64 << 20)).is_ok());
+    assert_eq!(alone.ask(conn, set_of("/a", 65 << 20)).err(), too_long);
+    let long_path = set_of(&"/a".repeat(9 << 19), 0);
+    assert_eq!(alone.ask(conn, long_path).err(), too_long);
+}
+
+#[test]
+fn a_mirrored_change_must_fit_the_feature_level() {
+    let refusal = |mib: usize, level| {
+        let (path, znode) = ("/a".repeat(mib << 19), None);
+        let changes = vec![MirroredChange { path, znode }];
+        let why = admin::too_large(
+            &Mirror {
+                version: 0,
+                changes,
+            },
+            level,
+        );
+        why.map(|why| String::from(why.split_once("limit is ").unwrap().1))
+    };
+    assert_eq!((refusal(15, 2), refusal(16, 3)), (None, None));
+    assert_eq!(refusal(16, 2).unwrap(), "15 MiB: raise the feature level");
+    assert_eq!(refusal(65, 3).unwrap(), "64 MiB: shrink it in ZooKeeper");
+}
+
+#[test]
+fn a_very_long_entry_neither_waits_for_others_nor_shuts_them_out() {
+    let mut trio = Trio::new(|config| {
+        (config.request_bytes, config.uncommitted_bytes) = (MAX_REQUEST_BYTES, 1 << 20);
+    });
+    let before = trio.last(LEADER);
+    trio.syncs = false;
+    let (conn, address, tag) = (CONN, String::new(), 0);
+    trio.tell(LEADER, Input::ClientOpened { conn, address });
+    let request = Request::Connect(hello());
+    trio.tell(LEADER, Input::Client { conn, tag, request });
+    trio.pass(5);
+    trio.ask(set_of("/a", 9 << 20));
+    trio.pass(5);
+    let (conn, address) = (ConnId(2), String::new());
+    trio.tell(LEADER, Input::ClientOpened { conn, address });
+    let request = Request::Connect(hello());
+    trio.tell(LEADER, Input::Client { conn, tag, request });
+    trio.pass(5);
+    assert_eq!(trio.last(LEADER) - before, 3);
+}
+
+#[test]
+fn a_very_long_message_is_not_repeated_while_it_is_on_the_wire() {
+    for as_snapshot in [false, true] {
+        let mut trio = Trio::new(|config| {
+            config.request_bytes = MAX_REQUEST_BYTES;
+            if as_snapshot {
+                (config.compact_bytes, config.keep_bytes) = (40_000, 0);
+            }
+        });
+        trio.delay_ms[FAR] = None;
+        trio.tell(LEADER, Input::PeerLost { peer: NodeId(3) });
+        trio.ask(set_of("/a", 9 << 20));
+        trio.pass(50);
+        trio.delay_ms[FAR] = Some(1);
+        trio.pass(2_000);
+        assert_eq!(trio.last(FAR), trio.last(LEADER));
+        assert_eq!(trio.snapshots_sent.is_empty(), !as_snapshot);
+        assert_eq!(trio.far_bytes >> 20, 9, "as a snapshot: {as_snapshot}");
+    }
+}
+
+#[test]
+fn a_leader_that_stalls_over_a_very_long_entry_stays() {
+    for (bytes, stays) in [(9 << 20, true), (1 << 19, false)] {
+        let mut trio = Trio::new(|config| config.request_bytes = MAX_REQUEST_BYTES);
+        let term = trio.nodes[FOLLOWER].view().term();
+        trio.ask(set_of("/a", bytes));
+        trio.pass(20);
+        for _ in 0..700 {
+            trio.now += Span::from_ms(1);
+            trio.step(FOLLOWER);
+            trio.step(FAR);
+        }
+        trio.pass(500);
+        assert_eq!(trio.nodes[FOLLOWER].view().term() == term, stays);
+    }
+}
+
+#[test]
+fn a_deferred_reply_shows_the_state_at_its_turn() {
+    let mut alone = Alone::new();
+    let (conn, ..) = alone.open();
+    for line in ["create /a", "create /a/1", "create /a/2"] {
+        alone.ask(conn, write(line)).unwrap();
+    }
+    let list = read(ReadKind::Children, "/a", true);
+    let expected = alone.ask(conn, read(ReadKind::Children, "/a", false));
+    let (tag, request, mut out) = (1, list, Vec::new());
+    let inputs = [
+        Notice::DeferRepliesFrom(100).into(),
+        Input::Client { conn, tag, request },
+    ];
+    alone.node.step(alone.now, inputs, &mut out);
+    let reply = Bytes::new();
+    assert!(out.contains(&Output::ReadyReply { conn, tag, reply }));
+    let deferred = alone.node.take_deferred(conn).unwrap();
+    alone.ask(conn, write("create /a/3")).unwrap();
+    assert_eq!(alone.events(), ["1 NodeChildrenChanged /a"]);
+    assert_eq!(deferred.reply().result, expected);
 }

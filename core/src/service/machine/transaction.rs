@@ -11,6 +11,7 @@ use bytes::Bytes;
 
 use crate::base::id::{Index, SessionId};
 use crate::base::map::Place;
+use crate::config::Flaw;
 use crate::request::{Acl, CreateMode, Error, EventKind, Identity, MAX_TTL_MS, Op, Response, Stat};
 use crate::service::acl;
 use crate::service::command::{Change, ExpiredZnode};
@@ -358,7 +359,8 @@ impl<'a> Transaction<'a> {
 
     /// Changes the metadata of a znode, but not its access control list.
     fn set_facts(&mut self, path: &str, place: Place, facts: Facts) {
-        match &mut self.deferred {
+        let is_flawed = Flaw::ParentCopiedPerChild.is(self.tree.flaw);
+        match self.deferred.as_mut().filter(|_| !is_flawed) {
             Some(deferred) => drop(deferred.insert(path.into(), facts)),
             None => self.change(place, 0, |record| record.set_facts(&facts)),
         }

@@ -8,24 +8,20 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 use otterkeeper_core::base::id::Index;
+use otterkeeper_core::flow::{Limits, SendBuffer, Window};
 use otterkeeper_core::node::{CloseReason, DataNow};
 use otterkeeper_core::raft::configuration::Reader;
 use otterkeeper_core::request::{Reply, Response, WatchEvent};
 
-use crate::driver::ClientSink;
-use crate::window::Window;
+use crate::driver::{ClientSink, Encoder};
 use crate::zk::decode::{self, op};
 use crate::zk::encode::{self, Tag};
 use crate::zk::{Latency, four_letter_words};
 
-/// Bytes that the socket has taken stay in the buffer until there are this many, and more than those that wait.
-const STALE_BYTES: usize = 64 << 10;
-
 /// Packets on their way to a client, and counters of its connection.
 pub(in crate::zk) struct Outbox {
-    /// Encoded packets. The socket has taken those before `taken`.
-    pub(super) bytes: Vec<u8>,
-    pub(super) taken: usize,
+    /// Encoded packets.
+    pub(super) buffer: SendBuffer,
     pub(super) phase: Phase,
     /// Why the node has closed the connection.
     pub(super) closed: Option<CloseReason>,
@@ -62,13 +58,12 @@ pub(super) enum Phase {
 }
 
 impl Outbox {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(limits: Limits) -> Self {
         Self {
-            bytes: Vec::new(),
-            taken: 0,
+            buffer: SendBuffer::default(),
             phase: Phase::Handshake,
             closed: None,
-            window: Window::default(),
+            window: Window::new(limits),
             sent: 0,
             zxid: Index(0),
             session: (0, 0),
@@ -83,20 +78,7 @@ impl Outbox {
 
     /// Whether the client has fallen too far behind for more of its requests to be read.
     pub(super) fn is_full(&self) -> bool {
-        self.window.is_full(self.unsent())
-    }
-
-    /// Frees what the socket has taken, for a client that never catches up completely.
-    pub(super) fn drop_taken(&mut self) {
-        if STALE_BYTES.max(self.unsent()) <= self.taken {
-            self.bytes.drain(..self.taken);
-            self.taken = 0;
-        }
-    }
-
-    /// Bytes that the socket has not taken.
-    pub(super) fn unsent(&self) -> usize {
-        self.bytes.len() - self.taken
+        self.window.is_full(self.buffer.unsent().len())
     }
 
     /// The connection as the words `stat` and `cons` list it.
@@ -128,16 +110,17 @@ impl Outbox {
 
     /// Answers a `getData` that the connection has just received.
     pub(super) fn answer_data(&mut self, xid: i32, reply: &DataNow<'_>) {
-        encode::data(&mut self.bytes, xid, reply);
+        let before = self.buffer.bytes.len();
+        encode::data(&mut self.buffer.bytes, xid, reply);
         self.window.ask(0, None);
         self.last = Some((xid, op::GET_DATA));
         self.zxid = self.zxid.max(reply.zxid);
-        self.answered();
+        self.answered(before);
     }
 
-    /// Counts a reply that is in `bytes`, and wakes the connection's task to write it.
-    fn answered(&mut self) {
-        self.window.answer();
+    /// Counts the reply that begins at this place in the buffer, and wakes the connection's task to write it.
+    fn answered(&mut self, from: usize) {
+        self.window.answer(self.buffer.bytes.len() - from);
         self.sent += 1;
         self.wake();
     }
@@ -157,14 +140,14 @@ impl Outbox {
                 timeout_ms,
                 read_only,
             }) => {
-                let out = &mut self.bytes;
+                let out = &mut self.buffer.bytes;
                 encode::connected(out, session.0, &password, timeout_ms, read_only, long);
                 self.phase = Phase::Open;
                 self.session = (session.0, timeout_ms);
             }
             // A client that asked for a new session would take the zeroes for one.
             Ok(Response::Expired) if resumes => {
-                encode::expired(&mut self.bytes, long);
+                encode::expired(&mut self.buffer.bytes, long);
                 self.phase = Phase::Closing;
             }
             _ => self.phase = Phase::Closing,
@@ -190,16 +173,16 @@ impl ClientSink for Sink {
         if out.phase == Phase::Closing {
             return;
         }
-        let zxid = reply.zxid;
+        let (zxid, before) = (reply.zxid, out.buffer.bytes.len());
         match Tag::from(tag) {
             Tag::Handshake { long, resumes } => out.shake_hands(long, resumes, reply),
             Tag::Packet { xid, op } => {
-                encode::reply(&mut out.bytes, xid, op, &reply);
+                encode::reply(&mut out.buffer.bytes, xid, op, &reply);
                 out.last = Some((xid, op));
             }
         }
         out.zxid = out.zxid.max(zxid);
-        out.answered();
+        out.answered(before);
     }
 
     fn ready_reply(&mut self, tag: u64, reply: Bytes) {
@@ -213,8 +196,37 @@ impl ClientSink for Sink {
             op::ERROR => Index(u64::MAX),
             _ => out.zxid,
         };
-        encode::ready(&mut out.bytes, xid, zxid, &reply);
-        out.answered();
+        let before = out.buffer.bytes.len();
+        encode::ready(&mut out.buffer.bytes, xid, zxid, &reply);
+        out.answered(before);
+    }
+
+    fn encoder(&self, tag: u64) -> Option<Encoder> {
+        let Tag::Packet { xid, op } = Tag::from(tag) else {
+            return None;
+        };
+        Some(Box::new(move |reply| {
+            let mut bytes = Vec::new();
+            encode::reply(&mut bytes, xid, op, &reply);
+            bytes
+        }))
+    }
+
+    fn encoded_reply(&mut self, tag: u64, zxid: Index, mut reply: Vec<u8>) {
+        let mut out = self.0.borrow_mut();
+        let before = out.buffer.bytes.len();
+        match before {
+            0 => out.buffer.bytes = reply,
+            _ => out.buffer.bytes.append(&mut reply),
+        }
+        // The reply has waited for its thread, so the lease is checked again.
+        let limits = *out.window.limits();
+        out.buffer.block(&limits);
+        if let Tag::Packet { xid, op } = Tag::from(tag) {
+            out.last = Some((xid, op));
+        }
+        out.zxid = out.zxid.max(zxid);
+        out.answered(before);
     }
 
     fn event(&mut self, event: WatchEvent) {
@@ -222,7 +234,7 @@ impl ClientSink for Sink {
         if out.phase == Phase::Closing {
             return;
         }
-        encode::event(&mut out.bytes, &event);
+        encode::event(&mut out.buffer.bytes, &event);
         out.zxid = out.zxid.max(event.zxid);
         out.sent += 1;
         out.wake();
@@ -239,28 +251,15 @@ impl ClientSink for Sink {
         out.closed = Some(reason);
         out.wake();
     }
+
+    fn send_away(&mut self) {
+        let mut out = self.0.borrow_mut();
+        out.phase = Phase::Closing;
+        out.wake();
+    }
 }
 
 fn since_1970(time: SystemTime) -> u64 {
     let since = time.duration_since(UNIX_EPOCH);
     since.map_or(0, |since| since.as_millis() as u64)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_reader_that_stays_behind_needs_no_more_than_twice_its_backlog() {
-        const BACKLOG: usize = 1 << 20;
-        let mut out = Outbox::new();
-        out.bytes.resize(BACKLOG, 0);
-        for _ in 0..1_000 {
-            out.bytes.extend([1; 10_000]);
-            out.taken += 10_000;
-            out.drop_taken();
-            assert_eq!(out.unsent(), BACKLOG);
-            assert!(out.bytes.len() <= 2 * BACKLOG);
-        }
-    }
 }

@@ -7,12 +7,10 @@ use otterkeeper_core::service::command::{Mirror, MirroredChange, MirroredZnode};
 use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::service::path;
 
-use super::{Tree, check_size};
+use super::Tree;
 
 /// About how many bytes one request has, so that it holds up no others.
 const REQUEST_BYTES: usize = 256 << 10;
-/// Limit on a changed znode in MiB. Its request must fit into one segment of the log.
-const CHANGED_MIB: usize = 15;
 /// Estimated bytes of a change beside its path and data.
 const BESIDE_DATA: usize = 64;
 
@@ -85,7 +83,6 @@ impl Tree {
             None => None,
             Some(znode) => {
                 let stored = znode.stored(&path)?;
-                check_size(&stored, CHANGED_MIB)?;
                 Some(MirroredZnode {
                     data: stored.data.map(Bytes::copy_from_slice),
                     acl: stored.acl.map(<[_]>::to_vec),
@@ -149,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_znode_too_large_to_log_or_relay_is_refused_by_name() {
+    fn a_znode_too_large_to_relay_is_refused_by_name() {
         let with_znode = |mib: usize| {
             let (mut tree, mut transaction) = (Tree::new(), create("/large", 1));
             if let Change::Create(create) = &mut transaction.change {
@@ -159,21 +156,11 @@ mod tests {
             tree.apply(transaction);
             tree
         };
-        let mut tree = with_znode(15);
-        assert!(tree.build_machine([1; 32]).is_ok());
-        let changed = &mut BTreeSet::from(["/large".into()]);
-        let why = tree.next_request(changed, 0).unwrap_err().to_string();
+        assert!(with_znode(63).build_machine([1; 32]).is_ok());
+        let refusal = with_znode(64).build_machine([1; 32]).err();
+        let why = refusal.unwrap().to_string();
         assert!(
-            why.starts_with("/large has") && why.contains("15 MiB"),
-            "{why}"
-        );
-        let why = with_znode(31)
-            .build_machine([1; 32])
-            .err()
-            .unwrap()
-            .to_string();
-        assert!(
-            why.starts_with("/large has") && why.contains("31 MiB"),
+            why.starts_with("/large has") && why.contains("64 MiB"),
             "{why}"
         );
     }

@@ -1,22 +1,26 @@
-//! The line of connections whose next write waits for room at the node (docs/design-rules.md#flow-control).
+//! The line of connections whose next write waits for room at the node.
 
-use std::collections::VecDeque;
+use alloc::collections::VecDeque;
 
-use otterkeeper_core::base::id::ConnId;
-use otterkeeper_core::base::time::{Span, Time};
-
-use crate::window::LARGE;
+use super::Limits;
+use crate::base::id::ConnId;
+use crate::base::time::{Span, Time};
+use crate::config::Flaw;
 
 /// Large writes may fill only this fraction of the room, so that a small write waits behind little.
 const LARGE_SHARE: u64 = 4;
 /// Small writes pass the line, unless it has not moved for this long.
 const STANDSTILL: Span = Span::from_ms(1_000);
+/// How often the connections in the line count as alive.
+const ALIVE_EVERY: Span = Span::from_ms(200);
 
 /// The bytes of writes that a node has taken and not applied, and their limit.
 #[derive(Clone, Copy)]
-pub(super) struct Room {
-    pub(super) used: u64,
-    pub(super) limit: u64,
+pub struct Room {
+    /// Those at the node, and those on their way there.
+    pub used: u64,
+    /// `Config::pending_bytes`.
+    pub limit: u64,
 }
 
 impl Room {
@@ -24,33 +28,45 @@ impl Room {
         self.used == 0 || self.used + bytes <= self.limit
     }
 
-    const fn admits(self, bytes: u64) -> bool {
-        self.fits(bytes) && (is_small(bytes) || self.used <= self.limit / LARGE_SHARE)
+    fn admits(self, bytes: u64, limits: &Limits) -> bool {
+        let has_share = self.used <= self.limit / LARGE_SHARE || limits.has(Flaw::NoWriteWindow);
+        self.fits(bytes) && (bytes < limits.large as u64 || has_share)
     }
-}
-
-const fn is_small(bytes: u64) -> bool {
-    bytes < LARGE as u64
 }
 
 /// Where a connection stands.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Turn {
+pub enum Turn {
+    /// It does not wait.
     Outside,
+    /// It waits.
     InLine,
+    /// It has waited, and may go next.
     Called,
 }
 
+/// The connections that wait.
 #[derive(Default)]
-pub(super) struct WriteLine {
+pub struct WriteLine {
+    limits: Limits,
     /// The connections and the bytes of their writes, in order of arrival.
     waiting: VecDeque<(ConnId, u64)>,
     moved_at: Time,
+    alive_at: Time,
 }
 
 impl WriteLine {
+    /// An empty line.
+    #[must_use]
+    pub fn new(limits: Limits) -> Self {
+        Self {
+            limits,
+            ..Self::default()
+        }
+    }
+
     /// Whether a connection may pass a write on now. If not, it joins the line.
-    pub(super) fn takes(
+    pub fn takes(
         &mut self,
         (conn, turn): (ConnId, &mut Turn),
         bytes: u64,
@@ -60,9 +76,10 @@ impl WriteLine {
         let is_taken = match *turn {
             Turn::InLine => return false,
             Turn::Called => room.fits(bytes),
-            Turn::Outside if self.waiting.is_empty() => room.admits(bytes),
+            Turn::Outside if self.waiting.is_empty() => room.admits(bytes, &self.limits),
             Turn::Outside => {
-                is_small(bytes) && room.fits(bytes) && now() < self.moved_at + STANDSTILL
+                let is_small = bytes < self.limits.large as u64;
+                is_small && room.fits(bytes) && now() < self.moved_at + STANDSTILL
             }
         };
         *turn = if is_taken {
@@ -80,17 +97,29 @@ impl WriteLine {
     }
 
     /// The first connection, if there is room for its write. The room is then counted as used.
-    pub(super) fn call(&mut self, room: &mut Room, now: Time) -> Option<ConnId> {
+    pub fn call(&mut self, room: &mut Room, now: Time) -> Option<ConnId> {
         let (conn, bytes) = self
             .waiting
-            .pop_front_if(|(_, bytes)| room.admits(*bytes))?;
+            .pop_front_if(|(_, bytes)| room.admits(*bytes, &self.limits))?;
         room.used += bytes;
         self.moved_at = now;
         Some(conn)
     }
 
-    pub(super) fn waiting(&self) -> impl ExactSizeIterator<Item = ConnId> {
-        self.waiting.iter().map(|(conn, _)| *conn)
+    /// Whether no connection waits.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
+    /// The connections that are due to count as alive. Their pings cannot get past the write that waits.
+    pub fn alive(&mut self, now: Time) -> impl Iterator<Item = ConnId> {
+        let is_due = self.alive_at + ALIVE_EVERY <= now;
+        if is_due {
+            self.alive_at = now;
+        }
+        let due = if is_due { self.waiting.len() } else { 0 };
+        self.waiting.iter().take(due).map(|(conn, _)| *conn)
     }
 }
 

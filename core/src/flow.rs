@@ -1,0 +1,119 @@
+//! Flow control around a node, without sockets or clocks (docs/design-rules.md#flow-control). The server and the
+//! simulator drive the same code. It is public only for the server, and may change in any version.
+
+mod link_queue;
+mod send_buffer;
+mod turns;
+mod window;
+mod write_line;
+
+use alloc::vec::Vec;
+
+pub use self::link_queue::{LinkQueue, is_bulk};
+pub use self::send_buffer::SendBuffer;
+pub use self::turns::Turns;
+pub(crate) use self::window::read_bytes;
+pub use self::window::{NAME_BYTES, Window, reply_bytes};
+pub use self::write_line::{Room, Turn, WriteLine};
+use crate::base::id::NodeId;
+use crate::config::{Config, Flaw, MAX_REQUEST_BYTES};
+
+/// Limit on a message between members. Beside the largest znode, a snapshot part has two paths as cursors.
+pub const MAX_MESSAGE_BYTES: usize = 2 * MAX_REQUEST_BYTES as usize;
+
+/// The default of the setting `unsent-bytes`.
+pub const UNSENT_BYTES: usize = 64 << 20;
+
+/// The limits around a node in bytes, all derived from its settings.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Limits {
+    /// Large requests and replies that all connections may handle between two steps. A longer reply is deferred.
+    pub step: usize,
+    /// Requests and replies count as large from this size on. The limit on their number covers smaller ones.
+    pub large: usize,
+    /// Requests of one connection without a reply, and their expected replies.
+    pub unanswered: usize,
+    /// Output that a client has not taken, from which its requests wait.
+    pub backlog: usize,
+    /// Output that a client has not taken, from which its connection is closed.
+    pub unsent: usize,
+    /// Output that a client has taken, and that may stay in its buffer.
+    pub stale: usize,
+    /// Heartbeats, votes and signals that wait for one peer.
+    pub control_queue: usize,
+    /// Entries, forwarded commands and snapshot parts that wait for one peer.
+    pub bulk_queue: usize,
+    flaw: Option<Flaw>,
+}
+
+impl Limits {
+    /// The limits of a node with these settings, and this value of `unsent-bytes`.
+    #[must_use]
+    pub fn new(config: &Config, unsent: usize) -> Self {
+        let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX).max(1 << 10);
+        let (append, inflight) = (size(config.append_bytes), size(config.inflight_bytes));
+        Self {
+            step: append,
+            large: append / 256,
+            // Both together stay below `unsent`, so that asking for much gets no client cut off.
+            unanswered: (inflight / 2).min(unsent / 2).max(1),
+            backlog: append.min(unsent / 4).max(1),
+            unsent,
+            stale: append / 16,
+            control_queue: append,
+            // Several windows, so that only the queue of a peer that takes nothing fills up.
+            bulk_queue: inflight.saturating_mul(4),
+            flaw: None,
+        }
+    }
+
+    /// These limits with a planted flaw. It has no effect without the feature `planted`.
+    #[must_use]
+    pub fn with_flaw(mut self, flaw: Option<Flaw>) -> Self {
+        self.flaw = flaw;
+        if self.has(Flaw::RepliesNotCounted) {
+            self.unanswered = usize::MAX;
+        }
+        self
+    }
+
+    fn has(&self, flaw: Flaw) -> bool {
+        flaw.is(self.flaw)
+    }
+
+    /// The turns that connections take for large requests and replies.
+    #[must_use]
+    pub fn turns<K: Ord + Copy, T>(&self) -> Turns<K, T> {
+        Turns::new(match self.has(Flaw::NoTurns) {
+            false => self.step,
+            true => usize::MAX,
+        })
+    }
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Self::new(&Config::new(NodeId(1), Vec::new()), UNSENT_BYTES)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_limits_fit_each_other_for_all_settings() {
+        for request_bytes in [0, 0xF_FFFF, 8 << 20, MAX_REQUEST_BYTES] {
+            let mut config = Config::new(NodeId(1), Vec::new());
+            config.request_bytes = request_bytes;
+            let config = config.for_server();
+            // The longest request fits beside the large writes that are under way.
+            assert!(config.pending_bytes / 4 + u64::from(request_bytes) < config.pending_bytes);
+            for unsent in [100, 100_000, UNSENT_BYTES, u32::MAX as usize] {
+                let limits = Limits::new(&config, unsent);
+                assert!(limits.unanswered + limits.backlog < limits.unsent);
+                assert!(2 * config.inflight_bytes < limits.bulk_queue as u64);
+            }
+        }
+    }
+}

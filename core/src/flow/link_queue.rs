@@ -1,0 +1,88 @@
+//! The messages that wait for one connection to a peer.
+
+use alloc::collections::VecDeque;
+
+use crate::raft::message::Message as RaftMessage;
+use crate::wire::message::Message;
+
+/// Whether a message travels on the connection for data. The other one carries what must never wait for data.
+#[must_use]
+pub const fn is_bulk(message: &Message) -> bool {
+    match message {
+        Message::Forward { .. } => !message.is_signal(),
+        Message::Raft(message) => matches!(
+            message,
+            RaftMessage::Append { .. }
+                | RaftMessage::Appended { .. }
+                | RaftMessage::Rejected { .. }
+                | RaftMessage::SnapshotPart { .. }
+        ),
+        Message::Touch { .. } | Message::Digest { .. } => false,
+    }
+}
+
+/// Messages with their lengths, oldest first.
+pub struct LinkQueue<T> {
+    messages: VecDeque<(T, usize)>,
+    weight: usize,
+    limit: usize,
+}
+
+impl<T> LinkQueue<T> {
+    /// An empty queue for this many bytes.
+    #[must_use]
+    pub const fn new(limit: usize) -> Self {
+        Self {
+            messages: VecDeque::new(),
+            weight: 0,
+            limit,
+        }
+    }
+
+    /// Queues a message. Returns false if the queue is full.
+    pub fn push(&mut self, message: T, length: usize) -> bool {
+        let fits = self.weight < self.limit;
+        if fits {
+            self.weight += self.weight_of(length);
+            self.messages.push_back((message, length));
+        }
+        fits
+    }
+
+    /// Takes the oldest message and its length.
+    pub fn pop(&mut self) -> Option<(T, usize)> {
+        let (message, length) = self.messages.pop_front()?;
+        self.weight -= self.weight_of(length);
+        Some((message, length))
+    }
+
+    /// Whether no message waits.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.messages.is_empty()
+    }
+
+    /// Drops all messages.
+    pub fn clear(&mut self) {
+        *self = Self::new(self.limit);
+    }
+
+    /// A single message counts as one window at most, as it does for its sender.
+    fn weight_of(&self, length: usize) -> usize {
+        length.min(self.limit / 4)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_above_the_limit_leaves_room_for_others() {
+        let mut queue = LinkQueue::new(1_000);
+        assert!(queue.push('a', 5_000));
+        assert_eq!((0..20).filter(|_| queue.push('b', 100)).count(), 8);
+        assert_eq!(queue.pop(), Some(('a', 5_000)));
+        assert!(queue.push('c', 100));
+    }
+}

@@ -1,0 +1,76 @@
+//! Encoded output on its way to one client's socket.
+
+use alloc::vec::Vec;
+use core::mem;
+
+use super::Limits;
+use crate::config::Flaw;
+
+/// The bytes for one socket, and how far the socket has taken them.
+#[derive(Default)]
+pub struct SendBuffer {
+    /// New output is appended here.
+    pub bytes: Vec<u8>,
+    taken: usize,
+    /// Whether the socket took nothing at the last attempt.
+    is_blocked: bool,
+    /// Whether it has done so since the buffer was last empty.
+    is_backlog: bool,
+}
+
+impl SendBuffer {
+    /// The bytes that the socket has not taken.
+    #[must_use]
+    pub fn unsent(&self) -> &[u8] {
+        &self.bytes[self.taken..]
+    }
+
+    /// Whether these bytes have had to wait. The node checked the session's lease when it made them, which is then too
+    /// long ago.
+    #[must_use]
+    pub const fn is_backlog(&self) -> bool {
+        self.is_backlog
+    }
+
+    /// The socket has taken some bytes. Returns whether that shows a live client: only one that reads makes room in a
+    /// full socket.
+    pub fn took(&mut self, length: usize, limits: &Limits) -> bool {
+        self.taken += length;
+        mem::take(&mut self.is_blocked) && !limits.has(Flaw::BusyReaderExpires)
+    }
+
+    /// The socket is full. What it has taken is freed, because the client may never catch up completely.
+    pub fn block(&mut self, limits: &Limits) {
+        (self.is_blocked, self.is_backlog) = (true, true);
+        let is_worth_it = limits.stale.max(self.unsent().len()) <= self.taken;
+        if is_worth_it && !limits.has(Flaw::SentBytesKept) {
+            self.bytes.drain(..self.taken);
+            self.taken = 0;
+        }
+    }
+
+    /// Empties the buffer, and keeps its memory.
+    pub fn clear(&mut self) {
+        self.bytes.clear();
+        (self.taken, self.is_backlog) = (0, false);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reader_that_stays_behind_needs_no_more_than_twice_its_backlog() {
+        const BACKLOG: usize = 1 << 20;
+        let (mut buffer, limits) = (SendBuffer::default(), Limits::default());
+        buffer.bytes.resize(BACKLOG, 0);
+        for round in 0..1_000 {
+            buffer.bytes.extend([1; 10_000]);
+            assert_eq!(buffer.took(10_000, &limits), 0 < round);
+            buffer.block(&limits);
+            assert_eq!(buffer.unsent().len(), BACKLOG);
+            assert!(buffer.bytes.len() <= 2 * BACKLOG);
+        }
+    }
+}

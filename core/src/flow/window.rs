@@ -1,0 +1,192 @@
+//! How much one client connection may have under way. While its window is full, the server takes no more of its
+//! requests, which slows that client and no other.
+
+use alloc::collections::VecDeque;
+
+use super::Limits;
+use crate::request::{Read, ReadKind, Request};
+use crate::service::tree::Tree;
+
+/// Limit on requests without a reply.
+const UNANSWERED: u64 = 1_000;
+/// What one name in a list costs, as the bytes of data that take as long to send.
+pub const NAME_BYTES: usize = 64;
+
+/// The requests of one connection, and their replies.
+pub struct Window {
+    limits: Limits,
+    asked: u64,
+    answered: u64,
+    /// The number and the bytes of each large request without a reply.
+    large: VecDeque<(u64, usize)>,
+    bytes: usize,
+    /// The number of the last long request, and the greatest length among those without a reply.
+    longest: (u64, usize),
+    /// The length of the longest reply that the client may not have taken.
+    longest_reply: usize,
+}
+
+impl Window {
+    /// The window of a new connection.
+    #[must_use]
+    pub const fn new(limits: Limits) -> Self {
+        Self {
+            limits,
+            asked: 0,
+            answered: 0,
+            large: VecDeque::new(),
+            bytes: 0,
+            longest: (0, 0),
+            longest_reply: 0,
+        }
+    }
+
+    /// The limits that the window was made with.
+    #[must_use]
+    pub const fn limits(&self) -> &Limits {
+        &self.limits
+    }
+
+    /// Counts a request of this length, whose reply is expected to have `reply_bytes`.
+    pub fn ask(&mut self, length: usize, reply_bytes: Option<usize>) {
+        self.asked += 1;
+        let written = match self.answered < self.longest.0 {
+            true => self.longest.1,
+            false => 0,
+        };
+        if self.limits.large <= length {
+            self.longest = (self.asked, written.max(length));
+        }
+        // A read may return what an earlier request is about to write.
+        let bytes = length + reply_bytes.map_or(0, |bytes| bytes.max(written));
+        if self.limits.large <= bytes {
+            self.large.push_back((self.asked, bytes));
+            self.bytes += bytes;
+        }
+    }
+
+    /// Counts the reply to the oldest request, which has this length.
+    pub fn answer(&mut self, length: usize) {
+        self.longest_reply = self.longest_reply.max(length);
+        self.answered = self.asked.min(self.answered + 1);
+        if let Some((_, bytes)) = self.large.pop_front_if(|(at, _)| *at <= self.answered) {
+            self.bytes -= bytes;
+        }
+    }
+
+    /// The client has taken all output.
+    pub const fn drained(&mut self) {
+        self.longest_reply = 0;
+    }
+
+    /// How many requests there were.
+    #[must_use]
+    pub const fn asked(&self) -> u64 {
+        self.asked
+    }
+
+    /// How many replies there were.
+    #[must_use]
+    pub const fn answered(&self) -> u64 {
+        self.answered
+    }
+
+    /// How many requests have no reply yet.
+    #[must_use]
+    pub const fn unanswered(&self) -> u64 {
+        self.asked - self.answered
+    }
+
+    /// Whether the next request must wait, if the client has yet to take `unsent` bytes.
+    #[must_use]
+    pub const fn is_full(&self, unsent: usize) -> bool {
+        UNANSWERED <= self.unanswered()
+            || self.limits.unanswered <= self.bytes
+            || self.limits.backlog <= unsent
+    }
+
+    /// Whether the client is so far behind that it loses its connection. One reply does not count, so that every znode can
+    /// be read at every member.
+    #[must_use]
+    pub const fn is_overrun(&self, unsent: usize) -> bool {
+        self.limits.unsent < unsent.saturating_sub(self.longest_reply)
+    }
+}
+
+/// About how many bytes the reply to a request would have now; `None` unless it is a read.
+#[must_use]
+pub fn reply_bytes(request: &Request, tree: &Tree, limits: &Limits) -> Option<usize> {
+    Some(match request {
+        Request::Read(read) | Request::Latest(read) => read_bytes(read, tree),
+        Request::MultiRead(reads) => reads.iter().map(|read| read_bytes(read, tree)).sum(),
+        Request::List(list) => {
+            let each = if list.data { limits.large } else { NAME_BYTES };
+            let listed = children(&list.path, tree).min(list.limit as usize);
+            each.saturating_mul(listed).min(limits.step)
+        }
+        _ => return None,
+    })
+}
+
+/// About how many bytes the result of one read would have now.
+pub(crate) fn read_bytes(read: &Read, tree: &Tree) -> usize {
+    match read.kind {
+        ReadKind::Data => {
+            let data = tree.get(&read.path).and_then(|znode| znode.data());
+            data.map_or(0, <[u8]>::len)
+        }
+        ReadKind::Children => NAME_BYTES * children(&read.path, tree),
+        ReadKind::Ephemerals => NAME_BYTES * tree.ephemeral_count() as usize,
+        ReadKind::Exists | ReadKind::Acl | ReadKind::Descendants => 0,
+    }
+}
+
+fn children(path: &str, tree: &Tree) -> usize {
+    let stat = tree.get(path).map(|znode| znode.stat());
+    stat.map_or(0, |stat| stat.num_children.max(0) as usize)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Asks until the window is full, and returns how many requests it took.
+    fn fill(window: &mut Window, length: usize, reply_bytes: Option<usize>) -> u64 {
+        let before = window.asked();
+        while !window.is_full(0) {
+            window.ask(length, reply_bytes);
+        }
+        window.asked() - before
+    }
+
+    #[test]
+    fn small_requests_are_limited_by_count_and_large_ones_by_bytes() {
+        assert_eq!(
+            fill(&mut Window::new(Limits::default()), 100, Some(100)),
+            1_000
+        );
+        assert_eq!(fill(&mut Window::new(Limits::default()), 900_000, None), 5);
+        let mut window = Window::new(Limits::default());
+        assert_eq!(fill(&mut window, 20, Some(1 << 20)), 4);
+        window.answer(0);
+        assert_eq!(fill(&mut window, 20, Some(1 << 20)), 1);
+    }
+
+    #[test]
+    fn reads_count_as_large_until_a_large_write_before_them_is_answered() {
+        let mut window = Window::new(Limits::default());
+        window.ask(1 << 20, None);
+        assert_eq!(fill(&mut window, 20, Some(0)), 3);
+        window.answer(0);
+        assert_eq!(fill(&mut window, 20, Some(0)), 997);
+    }
+
+    #[test]
+    fn only_output_beside_the_longest_reply_overruns_a_client() {
+        let mut window = Window::new(Limits::default());
+        window.answer(90 << 20);
+        assert!(!window.is_overrun(100 << 20) && window.is_overrun(160 << 20));
+        window.drained();
+        assert!(window.is_overrun(100 << 20));
+    }
+}

@@ -1,0 +1,324 @@
+//! A healthy cluster under uneven load (docs/design-rules.md#flow-control). Around each node runs the server's own flow
+//! control (`port`), links have a bandwidth and finite queues (`link`), and a step takes time by the bytes that it handles.
+//!
+//! To keep a run short, one byte here stands for [`SCALE`] bytes of a server: in limits, values, rates and costs alike.
+
+mod client;
+mod link;
+mod port;
+mod workload;
+
+use alloc::format;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::mem;
+
+use self::client::Client;
+use self::link::{Link, length_of};
+use self::port::Port;
+use self::workload::Workload;
+use super::{Failure, first_violation};
+use crate::base::id::{Index, NodeId, Term};
+use crate::base::rng::Rng;
+use crate::base::time::Span;
+use crate::config::Flaw;
+use crate::flow::Limits;
+use crate::node::{Input, Note, Notice, Output, View};
+use crate::sim::{Cargo, Guarantee, LinkProfile, Sim, SimConfig};
+
+/// How many bytes of a server one byte stands for.
+const SCALE: usize = 32;
+/// Sockets and members are looked at this often.
+const TICK: Span = Span::from_ms(2);
+/// The bytes that a member's thread can copy or hash in one tick: 1 GB a second.
+const WORK_PER_TICK: usize = per_tick(1_000_000_000);
+/// What any step costs, in such bytes: 20 microseconds.
+const STEP_WORK: usize = WORK_PER_TICK / 100;
+/// The bytes that an entry may have beside a request.
+const BESIDE_REQUEST: u64 = 512;
+
+/// A server's bytes as those of this simulation.
+const fn scaled(bytes: u64) -> usize {
+    bytes as usize / SCALE
+}
+
+/// A server's bytes a second as bytes of this simulation in one tick.
+const fn per_tick(bytes_per_second: u64) -> usize {
+    scaled(bytes_per_second / (1_000_000 / TICK.0))
+}
+
+/// A guarantee is broken.
+struct Over;
+
+type Flow = Result<(), Over>;
+
+/// A member's thread, and what it serves.
+struct Host {
+    id: NodeId,
+    port: Port,
+    /// The links to all members, by their places.
+    links: Vec<Link>,
+    /// The work that the thread has yet to finish before its next step.
+    owed: usize,
+    /// The last entry whose size has been checked.
+    checked: Index,
+}
+
+struct Load {
+    sim: Sim,
+    rng: Rng,
+    limits: Limits,
+    hosts: Vec<Host>,
+    clients: Vec<Client>,
+    /// The term that must last, once there is a leader.
+    term: Option<Term>,
+}
+
+/// Draws and runs a workload, and adds its name to `plan`.
+pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Failure> {
+    let mut rng = Rng::stream(seed, 18);
+    let workload = Workload::ALL[rng.below(Workload::ALL.len() as u64) as usize];
+    *plan += &format!(", then a cluster under load: {workload:?}");
+    let mut load = Load::new(seed, flaw, rng);
+    let (Ok(()) | Err(Over)) = load.elect().and_then(|()| load.run(workload));
+    first_violation(&load.sim)
+}
+
+/// Three or five members with a server's settings in a data center.
+fn cluster(rng: &mut Rng) -> SimConfig {
+    let mut config = SimConfig::new(if rng.chance(800) { 3 } else { 5 });
+    config.node = config.node.for_server();
+    config.log = false;
+    config.link = LinkProfile::new(0, 1);
+    let node = &mut config.node;
+    for limit in [
+        &mut node.inflight_bytes,
+        &mut node.append_bytes,
+        &mut node.uncommitted_bytes,
+        &mut node.unapplied_bytes,
+        &mut node.pending_bytes,
+        &mut node.snapshot_part_bytes,
+        &mut node.compact_bytes,
+        &mut node.keep_bytes,
+        &mut node.watch_history_bytes,
+        &mut node.explain_bytes,
+    ] {
+        *limit /= SCALE as u64;
+    }
+    node.request_bytes /= SCALE as u32;
+    node.container_check = Span::from_ms(1_000);
+    config
+}
+
+impl Load {
+    fn new(seed: u64, flaw: Option<Flaw>, mut rng: Rng) -> Self {
+        let mut sim = Sim::new(cluster(&mut rng), seed);
+        sim.diverted = Some(Vec::new());
+        if let Some(flaw) = flaw {
+            sim.plant(flaw);
+        }
+        let unsent = scaled(rng.between(12, 20) << 20);
+        let limits = Limits::new(&sim.config().node, unsent).with_flaw(flaw);
+        let bandwidth = per_tick(rng.between(60, 1_000) * 1_000_000);
+        let host = |id| Host {
+            id,
+            port: Port::new(limits),
+            links: sim.nodes().map(|_| Link::new(bandwidth, &limits)).collect(),
+            owed: 0,
+            checked: Index(0),
+        };
+        let hosts = sim.nodes().map(host).collect();
+        let mut load = Self {
+            sim,
+            rng,
+            limits,
+            hosts,
+            clients: Vec::new(),
+            term: None,
+        };
+        load.sim.nodes().for_each(|id| load.take_over(id));
+        load
+    }
+
+    /// From now on a member takes a step only when its thread is free.
+    fn take_over(&mut self, id: NodeId) {
+        self.sim.pause(id);
+        let long = self.limits.step as u32;
+        self.sim.notify(id, Notice::DeferRepliesFrom(long));
+    }
+
+    fn elect(&mut self) -> Flow {
+        let is_ready = |view: View<'_>| view.outage().is_none() && view.machine().initialised();
+        let are_ready = |load: &Self| load.views().all(is_ready);
+        self.demand(Span::from_ms(10_000), "a leader is elected", are_ready)?;
+        self.term = self.views().map(|view| view.term()).max();
+        Ok(())
+    }
+
+    fn views(&self) -> impl Iterator<Item = View<'_>> {
+        self.sim.nodes().filter_map(|id| self.sim.node(id))
+    }
+
+    /// Lets time pass until a condition holds. Returns false if it does not hold within `limit`.
+    fn wait(&mut self, limit: Span, holds: impl Fn(&Self) -> bool) -> Result<bool, Over> {
+        let until = self.sim.now() + limit;
+        while !holds(self) {
+            if until <= self.sim.now() {
+                return Ok(false);
+            }
+            self.tick();
+            if self.sim.has_failed() {
+                return Err(Over);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Breaks `Guarantee::LoadHarmsNoOne` unless a condition holds within `limit`.
+    fn demand(&mut self, limit: Span, what: &str, holds: impl Fn(&Self) -> bool) -> Flow {
+        if self.wait(limit, holds)? {
+            return Ok(());
+        }
+        self.harm(format!("not within {} ms: {what}", limit.as_ms()));
+        Err(Over)
+    }
+
+    fn harm(&mut self, text: String) {
+        self.sim.breach(Guarantee::LoadHarmsNoOne, text);
+    }
+
+    fn tick(&mut self) {
+        self.sim.run_until(self.sim.now() + TICK, u64::MAX);
+        let now = self.sim.now();
+        for place in 0..self.clients.len() {
+            if let Err(text) = self.clients[place].tick(now) {
+                self.harm(format!("client {place} {text}"));
+            }
+        }
+        for place in 0..self.hosts.len() {
+            self.work(place);
+            self.transmit(place);
+        }
+    }
+
+    /// Lets a member's thread work for one tick.
+    fn work(&mut self, place: usize) {
+        let (id, now) = (self.hosts[place].id, self.sim.now());
+        self.hosts[place].owed = self.hosts[place].owed.saturating_sub(WORK_PER_TICK);
+        while self.hosts[place].owed < WORK_PER_TICK
+            && let Some(view) = self.sim.node(id)
+        {
+            let hashed = view.machine().tree().hashed_bytes();
+            let (inputs, work) = self.hosts[place].port.serve(now, view, &mut self.clients);
+            self.hosts[place].owed += work;
+            self.sim.input(id, inputs);
+            if !self.sim.members[place].has_work(now) {
+                return;
+            }
+            self.sim.resume(id);
+            self.sim.pause(id);
+            let tree = self.sim.node(id).map(|view| view.machine().tree());
+            let hashed = tree.map_or(0, |tree| tree.hashed_bytes().saturating_sub(hashed));
+            self.hosts[place].owed += STEP_WORK + hashed as usize;
+            for output in self
+                .sim
+                .diverted
+                .as_mut()
+                .map(mem::take)
+                .unwrap_or_default()
+            {
+                self.carry_out(place, output);
+            }
+            self.check(place);
+        }
+    }
+
+    fn carry_out(&mut self, place: usize, output: Output) {
+        let (host, now) = (&mut self.hosts[place], self.sim.now());
+        match output {
+            Output::Send { to, message } => {
+                host.owed += length_of(&message);
+                if !host.links[to.0 as usize - 1].push(message) {
+                    let lost = Input::PeerLost { peer: to };
+                    self.sim.input(host.id, Vec::from([lost]));
+                }
+            }
+            Output::Note(Note::SessionClosed {
+                session,
+                expired: true,
+            }) if self.clients.iter().any(|it| it.lives_in(session)) => {
+                self.harm(format!(
+                    "session {session} expired although its client was alive"
+                ));
+            }
+            output => {
+                if let Some(node) = self.sim.members[place].node_mut() {
+                    host.owed += host.port.take(now, output, node, &mut self.clients);
+                }
+            }
+        }
+    }
+
+    /// Puts the messages on the wire for which a member's links have bandwidth in this tick.
+    fn transmit(&mut self, place: usize) {
+        let from = self.hosts[place].id;
+        for (peer, to) in self.sim.nodes().enumerate() {
+            for (message, length) in self.hosts[place].links[peer].tick() {
+                self.hosts[peer].owed += length;
+                self.sim.send(from, to, Cargo::Peer(Arc::new(message)));
+            }
+        }
+    }
+
+    /// Checks a member after its step.
+    fn check(&mut self, place: usize) {
+        let host = &mut self.hosts[place];
+        let Some(view) = self.sim.node(host.id) else {
+            return;
+        };
+        let (id, term, config) = (host.id, view.term(), view.config());
+        let new = (host.checked.0 + 1..=view.last().index.0).filter_map(|it| view.entry(Index(it)));
+        let entry = new.map(|entry| entry.encoded_bytes()).max().unwrap_or(0);
+        host.checked = view.last().index;
+        // The log grows to the size of the snapshot, and is kept for a while longer for a follower that catches up.
+        let compacted = config.compact_bytes.max(view.machine().tree().data_bytes());
+        let log = 9 * compacted + config.uncommitted_bytes + config.unapplied_bytes;
+        let queued = host.links.iter().map(Link::queued).max().unwrap_or(0);
+        let limits = &self.limits;
+        let held = [
+            (
+                "one entry",
+                entry,
+                u64::from(config.request_bytes) + BESIDE_REQUEST,
+            ),
+            ("the log", view.log_bytes(), log),
+            ("pending writes", view.pending_bytes(), config.pending_bytes),
+            (
+                "uncommitted entries",
+                view.uncommitted_bytes(),
+                config.uncommitted_bytes,
+            ),
+            (
+                "a link",
+                queued as u64,
+                (limits.bulk_queue + limits.control_queue) as u64,
+            ),
+            (
+                "a client's output",
+                host.port.largest_buffer() as u64,
+                (2 * limits.unsent + limits.step) as u64,
+            ),
+        ];
+        if let Some((what, bytes, limit)) = held.into_iter().find(|(_, it, limit)| limit < it) {
+            let text =
+                format!("member {id} holds {bytes} bytes for {what}, and the limit is {limit}");
+            self.sim.breach(Guarantee::MemoryWithinLimits, text);
+        }
+        if self.term.is_some_and(|lasting| lasting < term) {
+            self.harm(format!(
+                "load has caused an election: member {id} is in term {term}"
+            ));
+        }
+    }
+}

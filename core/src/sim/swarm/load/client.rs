@@ -1,0 +1,138 @@
+//! A client that pipelines its requests and reads at a given speed, with the timeouts of ZooKeeper's Java client.
+
+use alloc::collections::VecDeque;
+use alloc::format;
+use alloc::string::String;
+
+use super::scaled;
+use crate::base::id::{Index, SessionId};
+use crate::base::time::{Span, Time};
+use crate::request::{CloseReason, Connect, Error, Request, Response};
+
+/// The shortest session timeout of a server.
+const TIMEOUT: Span = Span::from_ms(4_000);
+/// The bytes that the buffers of both ends of a socket hold.
+const SOCKET_BYTES: usize = scaled(256 << 10);
+
+pub(super) struct Client {
+    /// The requests that the server has not read yet.
+    pub(super) requests: VecDeque<Request>,
+    /// The bytes that it reads in one tick. A client that reads nothing is promised nothing.
+    pub(super) speed: usize,
+    /// A request that it sends at intervals, the interval, and when it is due next.
+    pub(super) repeats: Option<(Request, Span, Time)>,
+    /// The bytes that the server has written and the client has not read.
+    in_socket: usize,
+    session: Option<SessionId>,
+    unanswered: usize,
+    pub(super) events: usize,
+    heard: Time,
+    sent: Time,
+    pub(super) is_connected: bool,
+    complaint: Option<String>,
+}
+
+impl Client {
+    pub(super) fn new(now: Time) -> Self {
+        let connect = Connect {
+            session: SessionId(0),
+            password: [0; 16],
+            timeout_ms: TIMEOUT.as_ms() as u32,
+            last_zxid: Index(0),
+            read_only: false,
+            replaces: None,
+        };
+        Self {
+            requests: VecDeque::from([Request::Connect(connect)]),
+            speed: usize::MAX,
+            repeats: None,
+            in_socket: 0,
+            session: None,
+            unanswered: 1,
+            events: 0,
+            heard: now,
+            sent: now,
+            is_connected: true,
+            complaint: None,
+        }
+    }
+
+    pub(super) fn send(&mut self, requests: impl IntoIterator<Item = Request>) {
+        let before = self.requests.len();
+        self.requests.extend(requests);
+        self.unanswered += self.requests.len() - before;
+    }
+
+    pub(super) const fn is_done(&self) -> bool {
+        self.unanswered == 0 && self.in_socket == 0
+    }
+
+    pub(super) const fn has_session(&self) -> bool {
+        self.session.is_some()
+    }
+
+    pub(super) fn lives_in(&self, session: SessionId) -> bool {
+        self.session == Some(session) && 0 < self.speed
+    }
+
+    /// The bytes that the socket would take.
+    pub(super) const fn room(&self) -> usize {
+        SOCKET_BYTES - self.in_socket
+    }
+
+    /// The server writes to the socket.
+    pub(super) const fn receive(&mut self, bytes: usize) {
+        self.in_socket += bytes;
+    }
+
+    /// The server has made the reply to the oldest request.
+    pub(super) fn answered(&mut self, result: &Result<Response, Error>) {
+        self.unanswered -= 1;
+        match result {
+            Ok(Response::Connected { session, .. }) => self.session = Some(*session),
+            Ok(Response::Multi(results)) if results.iter().any(Result::is_err) => {
+                self.complaint = Some("had a multi refused".into());
+            }
+            Ok(_) => {}
+            Err(error) => self.complaint = Some(format!("got the error {}", error.name())),
+        }
+    }
+
+    /// The server closes the connection, for a reason of the node or because too much output waits.
+    pub(super) fn cut_off(&mut self, reason: Option<CloseReason>) {
+        self.is_connected = false;
+        self.complaint = match reason {
+            Some(CloseReason::Closed) => None,
+            _ if self.speed == 0 => None,
+            None => Some("was cut off as a slow reader although it reads".into()),
+            Some(reason) => Some(format!("was disconnected: {reason:?}")),
+        };
+    }
+
+    /// Reads and sends what is due. Returns what this client has suffered, if anything.
+    pub(super) fn tick(&mut self, now: Time) -> Result<(), String> {
+        if let Some(complaint) = self.complaint.take() {
+            return Err(complaint);
+        }
+        if 0 < self.in_socket || self.speed == 0 {
+            self.in_socket = self.in_socket.saturating_sub(self.speed);
+            self.heard = now;
+        }
+        if !self.is_connected {
+            return Ok(());
+        }
+        if self.heard + Span(TIMEOUT.0 / 3 * 2) < now {
+            return Err("has heard nothing for two thirds of its timeout".into());
+        }
+        if let Some((request, every, due)) = self.repeats.as_mut().filter(|it| it.2 <= now) {
+            *due = now + *every;
+            let request = request.clone();
+            self.send([request]);
+            self.sent = now;
+        } else if self.sent + Span(TIMEOUT.0 / 3) <= now && self.has_session() {
+            self.send([Request::Ping]);
+            self.sent = now;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,94 @@
+//! One direction between two members: the server's two queues, which share a bandwidth.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+
+use crate::flow::{Limits, LinkQueue, is_bulk};
+use crate::wire::message::Message;
+
+pub(super) struct Link {
+    /// Bytes in one tick.
+    bandwidth: usize,
+    control: Lane,
+    bulk: Lane,
+}
+
+struct Lane {
+    queue: LinkQueue<Message>,
+    /// The message that is being written, with its length and the bytes that are left of it.
+    writing: Option<(Message, usize, usize)>,
+    queued: usize,
+}
+
+/// About the encoded length of a message.
+pub(super) fn length_of(message: &Message) -> usize {
+    match message {
+        Message::Raft(message) => message.encoded_bytes() as usize,
+        Message::Forward { commands, .. } => 8 + commands.iter().map(Bytes::len).sum::<usize>(),
+        Message::Touch { .. } | Message::Digest { .. } => 16,
+    }
+}
+
+impl Link {
+    pub(super) const fn new(bandwidth: usize, limits: &Limits) -> Self {
+        Self {
+            bandwidth,
+            control: Lane::new(limits.control_queue),
+            bulk: Lane::new(limits.bulk_queue),
+        }
+    }
+
+    /// Queues a message. Returns false if its queue is full.
+    pub(super) fn push(&mut self, message: Message) -> bool {
+        let lane = match is_bulk(&message) {
+            true => &mut self.bulk,
+            false => &mut self.control,
+        };
+        let length = length_of(&message);
+        let fits = lane.queue.push(message, length);
+        lane.queued += if fits { length } else { 0 };
+        fits
+    }
+
+    /// The bytes that wait.
+    pub(super) const fn queued(&self) -> usize {
+        self.control.queued + self.bulk.queued
+    }
+
+    /// The messages that are written completely in this tick, with their lengths.
+    pub(super) fn tick(&mut self) -> Vec<(Message, usize)> {
+        let (mut sent, mut left) = (Vec::new(), self.bandwidth);
+        self.control.write(&mut left, &mut sent);
+        self.bulk.write(&mut left, &mut sent);
+        sent
+    }
+}
+
+impl Lane {
+    const fn new(limit: usize) -> Self {
+        Self {
+            queue: LinkQueue::new(limit),
+            writing: None,
+            queued: 0,
+        }
+    }
+
+    fn write(&mut self, bandwidth: &mut usize, sent: &mut Vec<(Message, usize)>) {
+        while let Some((message, length, left)) = self.writing.take().or_else(|| self.next()) {
+            if *bandwidth < left {
+                self.writing = Some((message, length, left - *bandwidth));
+                *bandwidth = 0;
+                return;
+            }
+            *bandwidth -= left;
+            sent.push((message, length));
+        }
+    }
+
+    fn next(&mut self) -> Option<(Message, usize, usize)> {
+        let (message, length) = self.queue.pop()?;
+        self.queued -= length;
+        Some((message, length, length))
+    }
+}

@@ -1,0 +1,282 @@
+//! The client connections of one member. They drive the windows, turns and buffers of `flow` as the server's do.
+
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::{mem, slice};
+
+use bytes::Bytes;
+
+use super::client::Client;
+use super::{TICK, WORK_PER_TICK};
+use crate::base::id::ConnId;
+use crate::base::time::{Span, Time};
+use crate::flow::{self, Limits, NAME_BYTES, Room, SendBuffer, Turn, Turns, Window, WriteLine};
+use crate::node::{Input, Node, Output, View};
+use crate::request::{Op, Request, Response};
+
+/// The bytes of a request, reply or event beside its paths and data.
+const HEADER: usize = 32;
+
+pub(super) struct Port {
+    limits: Limits,
+    /// The number of a connection is the place of its client.
+    conns: BTreeMap<ConnId, Conn>,
+    turns: Turns<ConnId, ConnId>,
+    line: WriteLine,
+    /// The inputs of the next step, the bytes of the writes among them, and the connections that have shown life.
+    inputs: Vec<Input>,
+    write_bytes: u64,
+    touched: Vec<ConnId>,
+    /// When the thread for long replies has finished those that it has.
+    built_at: Time,
+}
+
+struct Conn {
+    window: Window,
+    buffer: SendBuffer,
+    turn: Turn,
+    waits_for_turn: bool,
+    /// Outputs that are not in the buffer yet, each with the time from which it can be.
+    outputs: VecDeque<(Time, Output)>,
+}
+
+impl Port {
+    pub(super) fn new(limits: Limits) -> Self {
+        Self {
+            limits,
+            conns: BTreeMap::new(),
+            turns: limits.turns(),
+            line: WriteLine::new(limits),
+            inputs: Vec::new(),
+            write_bytes: 0,
+            touched: Vec::new(),
+            built_at: Time(0),
+        }
+    }
+
+    pub(super) fn open(&mut self, conn: ConnId) {
+        let opened = Conn {
+            window: Window::new(self.limits),
+            buffer: SendBuffer::default(),
+            turn: Turn::Outside,
+            waits_for_turn: false,
+            outputs: VecDeque::new(),
+        };
+        self.conns.insert(conn, opened);
+        let address = String::new();
+        self.inputs.push(Input::ClientOpened { conn, address });
+    }
+
+    pub(super) fn largest_buffer(&self) -> usize {
+        let buffers = self.conns.values().map(|it| it.buffer.bytes.len());
+        buffers.max().unwrap_or(0)
+    }
+
+    /// Does what the connections do between two steps. Returns the inputs of the next one, and the bytes handled.
+    pub(super) fn serve(
+        &mut self,
+        now: Time,
+        view: View<'_>,
+        clients: &mut [Client],
+    ) -> (Vec<Input>, usize) {
+        let mut first = Vec::new();
+        self.turns.renew(|conn| first.push(conn));
+        for id in &first {
+            self.conns
+                .entry(*id)
+                .and_modify(|it| it.waits_for_turn = false);
+        }
+        let mut room = self.room(view);
+        while let Some(id) = self.line.call(&mut room, now) {
+            self.conns.entry(id).and_modify(|it| it.turn = Turn::Called);
+        }
+        self.touched.extend(self.line.alive(now));
+        let mut work = 0;
+        for id in first
+            .into_iter()
+            .chain(self.conns.keys().copied().collect::<Vec<_>>())
+        {
+            let client = &mut clients[id.0 as usize];
+            work += self.write(id, now, view, client) + self.read(id, now, view, client);
+        }
+        if !self.touched.is_empty() {
+            let conns = mem::take(&mut self.touched);
+            self.inputs.push(Input::Touched { conns });
+        }
+        self.write_bytes = 0;
+        (mem::take(&mut self.inputs), work)
+    }
+
+    fn room(&self, view: View<'_>) -> Room {
+        Room {
+            used: view.pending_bytes() + self.write_bytes,
+            limit: view.config().pending_bytes,
+        }
+    }
+
+    /// Passes on the requests of a connection until one must wait. Returns their bytes.
+    fn read(&mut self, id: ConnId, now: Time, view: View<'_>, client: &mut Client) -> usize {
+        let mut work = 0;
+        while let Some(request) = client.requests.front() {
+            let room = self.room(view);
+            let Some(conn) = self.conns.get_mut(&id) else {
+                break;
+            };
+            let is_connecting = !client.has_session() && 0 < conn.window.asked();
+            if is_connecting
+                || conn.waits_for_turn
+                || conn.window.is_full(conn.buffer.unsent().len())
+            {
+                break;
+            }
+            let reply_bytes = flow::reply_bytes(request, view.machine().tree(), &self.limits);
+            let written = write_bytes(request);
+            let length = written.unwrap_or(HEADER);
+            let weight = length.max(reply_bytes.unwrap_or(0));
+            if conn.turn == Turn::Outside && self.limits.large <= weight {
+                conn.waits_for_turn = !self.turns.take(weight, id, || id);
+            }
+            let asker = (id, &mut conn.turn);
+            if conn.waits_for_turn
+                || written.is_some() && !self.line.takes(asker, length as u64, room, || now)
+            {
+                break;
+            }
+            conn.window.ask(length, reply_bytes);
+            self.write_bytes += written.unwrap_or(0) as u64;
+            work += length;
+            let (conn, tag) = (id, 0);
+            let input = |request| Input::Client { conn, tag, request };
+            self.inputs.extend(client.requests.pop_front().map(input));
+        }
+        work
+    }
+
+    /// Encodes the outputs of a connection that are ready, and writes what its socket takes. Returns the bytes written.
+    fn write(&mut self, id: ConnId, now: Time, view: View<'_>, client: &mut Client) -> usize {
+        let Some(conn) = self.conns.get_mut(&id) else {
+            return 0;
+        };
+        conn.encode(now, client);
+        let unsent = conn.buffer.unsent().len();
+        let is_leased = view.session_lease(id).is_none_or(|until| now < until);
+        let length = unsent.min(client.room());
+        let written = if is_leased || !conn.buffer.is_backlog() {
+            if 0 < length && conn.buffer.took(length, &self.limits) {
+                self.touched.push(id);
+            }
+            length
+        } else {
+            self.touched
+                .extend((0 < length && conn.buffer.took(0, &self.limits)).then_some(id));
+            0
+        };
+        client.receive(written);
+        if written == unsent {
+            conn.buffer.clear();
+            conn.window.drained();
+        } else {
+            conn.buffer.block(&self.limits);
+        }
+        if client.is_connected && conn.window.is_overrun(unsent - written) {
+            client.cut_off(None);
+            self.inputs.push(Input::ClientGone { conn: id });
+        }
+        if !client.is_connected {
+            self.conns.remove(&id);
+        }
+        written
+    }
+
+    /// Takes an output of the node. Returns the work that it has cost the node's thread.
+    pub(super) fn take(
+        &mut self,
+        now: Time,
+        output: Output,
+        node: &mut Node,
+        clients: &mut [Client],
+    ) -> usize {
+        let (id, due, output, work) = match output {
+            Output::ReadyReply { conn, tag, .. } => {
+                let Some(reply) = node.take_deferred(conn).map(|it| it.reply()) else {
+                    return 0;
+                };
+                let work = reply.result.as_ref().map_or(0, |it| sizes_of(it).1);
+                self.built_at =
+                    self.built_at.max(now) + Span(TICK.0 * work as u64 / WORK_PER_TICK as u64);
+                (conn, self.built_at, Output::Reply { conn, tag, reply }, 0)
+            }
+            Output::Reply {
+                conn, ref reply, ..
+            } => {
+                let work = reply.result.as_ref().map_or(0, |it| sizes_of(it).1);
+                (conn, now, output, work)
+            }
+            Output::Notify { conn, .. } | Output::Hangup { conn, .. } => (conn, now, output, 0),
+            _ => return 0,
+        };
+        if let Some(conn) = self.conns.get_mut(&id) {
+            conn.outputs.push_back((due, output));
+            conn.encode(now, &mut clients[id.0 as usize]);
+        }
+        work
+    }
+}
+
+impl Conn {
+    fn encode(&mut self, now: Time, client: &mut Client) {
+        while let Some((_, output)) = self.outputs.pop_front_if(|(due, _)| *due <= now) {
+            let length = match output {
+                Output::Reply { reply, .. } => {
+                    let length = HEADER + reply.result.as_ref().map_or(0, |it| sizes_of(it).0);
+                    self.window.answer(length);
+                    client.answered(&reply.result);
+                    length
+                }
+                Output::Notify { event, .. } => {
+                    client.events += 1;
+                    HEADER + event.path.len()
+                }
+                Output::Hangup { reason, .. } => return client.cut_off(Some(reason)),
+                _ => 0,
+            };
+            self.buffer
+                .bytes
+                .resize(self.buffer.bytes.len() + length, 0);
+        }
+    }
+}
+
+/// The length of a request; `None` unless it is a write.
+fn write_bytes(request: &Request) -> Option<usize> {
+    let ops = match request {
+        Request::Write(op) => slice::from_ref(op),
+        Request::Multi(ops) => ops,
+        _ => return None,
+    };
+    let data = |op: &Op| match op {
+        Op::Create { data, .. } | Op::SetData { data, .. } => data.as_ref().map_or(0, Bytes::len),
+        _ => 0,
+    };
+    Some(
+        ops.iter()
+            .map(|op| HEADER + op.path().len() + data(op))
+            .sum(),
+    )
+}
+
+/// The bytes of a response, and the work of building it.
+fn sizes_of(response: &Response) -> (usize, usize) {
+    match response {
+        Response::Data { data, .. } => {
+            let length = data.as_ref().map_or(0, Bytes::len);
+            (length, length)
+        }
+        Response::Children { names, .. } => {
+            let length = names.iter().map(|name| 4 + name.len()).sum();
+            (length, NAME_BYTES * names.len())
+        }
+        _ => (0, 0),
+    }
+}

@@ -1,0 +1,263 @@
+//! The uneven loads. Sizes are given in a server's bytes. Meanwhile a light reader at each member must notice nothing.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::iter::repeat_n;
+
+use bytes::Bytes;
+
+use super::client::Client;
+use super::{Flow, Load, Over, per_tick, scaled};
+use crate::base::id::{ConnId, NodeId};
+use crate::base::time::Span;
+use crate::request::{Acl, CreateMode, Op, Read, ReadKind, Request, WatchMode};
+use crate::sim::{Guarantee, Intervention};
+
+/// The time in which every job is done.
+const PATIENCE: Span = Span::from_ms(30_000);
+/// The speed at which a follower 80 ms away must catch up, in bytes a second beyond the writes that go on.
+const CATCH_UP_SPEED: u64 = 16_000_000;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Workload {
+    /// Many clients pipeline values of up to 900 kB through one member.
+    LargeWrites,
+    /// A session creates thousands of ephemerals below a large parent, and closes, while another lists them.
+    WideParent,
+    /// Many containers with long paths become empty at once.
+    CleanUp,
+    /// A herd lists the same children.
+    Herd,
+    /// A cache asks for more than may be unsent, and reads at full speed or slowly.
+    Cache,
+    /// One watcher stays far behind its events, and another reads nothing.
+    Watchers,
+    /// A follower 80 ms away has missed more than the log holds, and writes go on.
+    CatchUp,
+}
+
+impl Workload {
+    pub(super) const ALL: [Self; 7] = [
+        Self::LargeWrites,
+        Self::WideParent,
+        Self::CleanUp,
+        Self::Herd,
+        Self::Cache,
+        Self::Watchers,
+        Self::CatchUp,
+    ];
+}
+
+fn value(bytes: u64) -> Option<Bytes> {
+    Some(vec![7; scaled(bytes)].into())
+}
+
+fn create(path: String, bytes: u64, mode: CreateMode) -> Op {
+    Op::Create {
+        path,
+        data: value(bytes),
+        acl: vec![Acl::open()],
+        mode,
+        stat: false,
+    }
+}
+
+fn persistent(path: &str, bytes: u64) -> Request {
+    Request::Write(create(path.into(), bytes, CreateMode::Persistent))
+}
+
+fn set(path: &str, bytes: u64) -> Request {
+    let (path, data, version) = (path.into(), value(bytes), -1);
+    Request::Write(Op::SetData {
+        path,
+        data,
+        version,
+    })
+}
+
+fn read(kind: ReadKind, path: &str, watch: bool) -> Request {
+    let path = path.into();
+    Request::Read(Read { kind, path, watch })
+}
+
+/// One multi that creates these children of `/a`.
+fn children(numbers: core::ops::Range<u64>, mode: CreateMode) -> Request {
+    let child = |number| create(format!("/a/{number}"), 0, mode);
+    Request::Multi(numbers.map(child).collect())
+}
+
+fn long_path(number: u64, bytes: u64) -> String {
+    format!("/{number:x<width$}", width = scaled(bytes))
+}
+
+impl Load {
+    pub(super) fn run(&mut self, workload: Workload) -> Flow {
+        let leader = self.sim.leader().ok_or(Over)?;
+        let members = u64::from(self.sim.config().nodes);
+        let far = matches!(workload, Workload::CatchUp).then(|| NodeId(leader.0 % members + 1));
+        let near: Vec<NodeId> = self.sim.nodes().filter(|id| Some(*id) != far).collect();
+        for id in &near {
+            let reader = self.open(*id);
+            self.repeat(
+                reader,
+                read(ReadKind::Exists, "/", false),
+                Span::from_ms(100),
+            );
+        }
+        let at = near[self.rng.below(near.len() as u64) as usize];
+        let main = self.open(at);
+        match workload {
+            Workload::LargeWrites => self.large_writes(main, at),
+            Workload::WideParent => self.wide_parent(main, at),
+            Workload::CleanUp => self.clean_up(main),
+            Workload::Herd => self.herd(main, at),
+            Workload::Cache => self.cache(main),
+            Workload::Watchers => self.watchers(main, at),
+            Workload::CatchUp => self.catch_up(main, far.ok_or(Over)?),
+        }?;
+        // Some harm shows late.
+        self.pass(Span::from_ms(600))
+    }
+
+    /// Connects a client, and returns its place.
+    fn open(&mut self, at: NodeId) -> usize {
+        let place = self.clients.len();
+        self.clients.push(Client::new(self.sim.now()));
+        self.hosts[at.0 as usize - 1]
+            .port
+            .open(ConnId(place as u64));
+        place
+    }
+
+    fn repeat(&mut self, client: usize, request: Request, every: Span) {
+        self.clients[client].repeats = Some((request, every, self.sim.now()));
+    }
+
+    fn pass(&mut self, span: Span) -> Flow {
+        self.wait(span, |_| false).map(|_| ())
+    }
+
+    /// Pipelines requests, and waits until the client has read all replies.
+    fn ask(&mut self, client: usize, requests: impl IntoIterator<Item = Request>) -> Flow {
+        self.clients[client].send(requests);
+        let is_done = |load: &Self| load.clients[client].is_done();
+        self.demand(PATIENCE, "a client has all its replies", is_done)
+    }
+
+    /// Has this many new clients pipeline the same requests at the same moment.
+    fn ask_together(&mut self, clients: u64, at: NodeId, requests: &[Request]) -> Flow {
+        let crowd: Vec<usize> = (0..clients).map(|_| self.open(at)).collect();
+        crowd.iter().try_for_each(|it| self.ask(*it, []))?;
+        for client in &crowd {
+            self.clients[*client].send(requests.iter().cloned());
+        }
+        crowd.iter().try_for_each(|it| self.ask(*it, []))
+    }
+
+    fn large_writes(&mut self, main: usize, at: NodeId) -> Flow {
+        self.ask(main, [persistent("/a", 0)])?;
+        let write = set("/a", self.rng.between(500_000, 900_000));
+        let writers = [1, 4, 15, 20][self.rng.below(4) as usize];
+        self.ask_together(writers, at, &vec![write; (120 / writers) as usize])
+    }
+
+    fn wide_parent(&mut self, main: usize, at: NodeId) -> Flow {
+        let parent = persistent("/a", self.rng.between(500_000, 1_000_000));
+        let multis = (0..3).map(|it| children(it * 700..(it + 1) * 700, CreateMode::Ephemeral));
+        self.ask(main, [parent].into_iter().chain(multis))?;
+        let lister = self.open(at);
+        self.ask(lister, repeat_n(read(ReadKind::Children, "/a", true), 10))?;
+        self.ask(main, [Request::Close])?;
+        let is_told = |load: &Self| load.clients[lister].events == 1;
+        self.demand(PATIENCE, "the watch of a long list fires", is_told)
+    }
+
+    fn clean_up(&mut self, main: usize) -> Flow {
+        let paths: Vec<String> = (0..120).map(|it| long_path(it, 20_000)).collect();
+        let fill = |path: &String| {
+            let child = create(format!("{path}/x"), 0, CreateMode::Ephemeral);
+            Request::Multi(vec![create(path.clone(), 0, CreateMode::Container), child])
+        };
+        self.ask(main, paths.iter().map(fill).chain([Request::Close]))?;
+        let are_gone = |load: &Self| {
+            let mut trees = load.views().map(|view| view.machine().tree());
+            trees.all(|tree| tree.expirable_count() == 0)
+        };
+        self.demand(PATIENCE, "empty containers are removed", are_gone)
+    }
+
+    fn herd(&mut self, main: usize, at: NodeId) -> Flow {
+        // The longest list that the node builds itself.
+        let count = (self.limits.step / crate::flow::NAME_BYTES) as u64 - 1;
+        let fill = children(0..count, CreateMode::Persistent);
+        self.ask(main, [persistent("/a", 0), fill])?;
+        let lists = vec![read(ReadKind::Children, "/a", self.rng.chance(500)); 5];
+        let clients = self.rng.between(80, 120);
+        self.ask_together(clients, at, &lists)
+    }
+
+    fn cache(&mut self, main: usize) -> Flow {
+        self.ask(main, [persistent("/a", 100_000)])?;
+        let mut reads = 1_000;
+        if self.rng.chance(500) {
+            (self.clients[main].speed, reads) = (per_tick(3_000_000), 200);
+        }
+        // The reads wait for the write, and are then all due at once.
+        let reads = repeat_n(read(ReadKind::Data, "/a", true), reads);
+        self.ask(main, [persistent("/b", 0)].into_iter().chain(reads))
+    }
+
+    fn watchers(&mut self, main: usize, at: NodeId) -> Flow {
+        const EVENT_BYTES: u64 = 64_000;
+        let path = long_path(0, EVENT_BYTES);
+        self.ask(main, [persistent(&path, 0)])?;
+        let (steady, deaf) = (self.open(at), self.open(at));
+        for watcher in [steady, deaf] {
+            let (path, mode, since) = (path.clone(), WatchMode::Persistent, None);
+            self.ask(watcher, [Request::AddWatch { path, mode, since }])?;
+        }
+        self.clients[steady].speed = per_tick(100 * EVENT_BYTES);
+        self.clients[deaf].speed = 0;
+        self.ask(main, repeat_n(set(&path, 0), 80))?;
+        self.repeat(main, set(&path, 0), Span::from_ms(10));
+        let is_cut_off = |load: &Self| !load.clients[deaf].is_connected;
+        self.demand(
+            PATIENCE,
+            "a watcher that reads nothing is cut off",
+            is_cut_off,
+        )?;
+        self.pass(Span::from_ms(6_000))
+    }
+
+    fn catch_up(&mut self, main: usize, far: NodeId) -> Flow {
+        const ZNODE_BYTES: u64 = 100_000;
+        let znodes = self.rng.between(600, 900);
+        self.sim.kill(far, 0);
+        let fill = (0..znodes).map(|it| persistent(&format!("/{it}"), ZNODE_BYTES));
+        self.ask(main, fill)?;
+        let (min, max) = (Span::from_ms(40), Span::from_ms(41));
+        for near in self.sim.nodes().filter(|id| *id != far) {
+            for link in [Some((near, far)), Some((far, near))] {
+                self.sim.apply(&Intervention::Delay { link, min, max });
+            }
+        }
+        // 4 MB a second.
+        self.repeat(main, set("/0", ZNODE_BYTES), Span::from_ms(25));
+        self.sim.boot(far);
+        self.take_over(far);
+        let limit = Span::from_ms(2_000 + 1_000 * znodes * ZNODE_BYTES / CATCH_UP_SPEED);
+        let behind = |load: &Self| {
+            let applied = load.sim.node(far).map_or(0, |view| view.applied().0);
+            load.sim.committed().0 - applied
+        };
+        if self.wait(limit, |load| behind(load) < 20)? {
+            return Ok(());
+        }
+        let (entries, ms) = (behind(self), limit.as_ms());
+        let text = format!("member {far} is {entries} entries behind after {ms} ms");
+        self.sim.breach(Guarantee::FollowerCatchesUp, text);
+        Err(Over)
+    }
+}

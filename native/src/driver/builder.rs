@@ -1,0 +1,58 @@
+//! The thread that builds long replies, one at a time, so that other clients do not wait for them.
+
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::thread;
+
+use otterkeeper_core::base::id::{ConnId, Index};
+use otterkeeper_core::node::Deferred;
+use otterkeeper_core::request::Reply;
+
+use super::disk_status::DiskStatus;
+use super::traits::Encoder;
+
+type Job = (ConnId, Deferred, Option<Encoder>);
+
+pub(super) enum Built {
+    Plain(Reply),
+    /// The reply's zxid and bytes.
+    Encoded(Index, Vec<u8>),
+}
+
+/// The windows of the connections bound both queues. The thread ends when this is dropped.
+pub(super) struct Builder {
+    jobs: Sender<Job>,
+    built: Receiver<(ConnId, Built)>,
+}
+
+impl Builder {
+    /// Starts the thread, which rings the driver's bell for each reply.
+    pub(super) fn start(status: Arc<DiskStatus>) -> std::io::Result<Self> {
+        let ((jobs, queue), (done, built)) = (channel::<Job>(), channel());
+        let work = move || {
+            for (conn, deferred, encoder) in queue {
+                let reply = deferred.reply();
+                let built = match encoder {
+                    Some(encode) => Built::Encoded(reply.zxid, encode(reply)),
+                    None => Built::Plain(reply),
+                };
+                if done.send((conn, built)).is_err() {
+                    return;
+                }
+                status.bell.notify_one();
+            }
+        };
+        thread::Builder::new().name("replies".into()).spawn(work)?;
+        Ok(Self { jobs, built })
+    }
+
+    /// Queues a reply. Returns false if the thread has died.
+    pub(super) fn build(&self, job: Job) -> bool {
+        self.jobs.send(job).is_ok()
+    }
+
+    /// The next finished reply, in the order of `build`.
+    pub(super) fn next(&self) -> Option<(ConnId, Built)> {
+        self.built.try_recv().ok()
+    }
+}

@@ -1,0 +1,43 @@
+//! What a client's text or binary frame says.
+
+use axum::extract::ws::Message;
+use otterkeeper_core::request::Request;
+use otterkeeper_core::wire::client::{ClientFrame, decode_client};
+use otterkeeper_core::wire::json::{self, JsonError};
+
+use super::PONG;
+
+pub(super) enum Decoded {
+    /// A request with its id and its length.
+    Request(u64, Request, usize),
+    /// Invalid text, which gets an error reply.
+    Refused(JsonError),
+    /// Invalid bytes, which close the connection.
+    Malformed,
+}
+
+impl Decoded {
+    pub(super) fn of(message: &Message) -> Self {
+        match message {
+            Message::Text(text) => match json::decode_request(text) {
+                Ok((PONG, _)) => Self::Refused(JsonError {
+                    id: Some(PONG),
+                    message: "this id is reserved".into(),
+                }),
+                Ok((id, request)) => Self::Request(id, request, text.len()),
+                Err(error) => Self::Refused(error),
+            },
+            Message::Binary(bytes) => match decode_client(bytes) {
+                Ok(ClientFrame { id, mut request }) if id != PONG => {
+                    // A client cannot vouch for the identity of new members: the node has them identified.
+                    if let Request::Reconfig(change) = &mut request {
+                        change.met.clear();
+                    }
+                    Self::Request(id, request, bytes.len())
+                }
+                _ => Self::Malformed,
+            },
+            _ => Self::Malformed,
+        }
+    }
+}
