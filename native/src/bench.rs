@@ -11,6 +11,8 @@ mod histogram;
 mod link;
 mod load;
 mod probe;
+#[cfg(feature = "tls")]
+mod reconnect;
 pub(crate) mod usage;
 mod wire;
 
@@ -51,7 +53,7 @@ pub(crate) struct Args {
     )]
     servers: Vec<String>,
     /// Number of connections, each with a session of its own.
-    #[arg(long, short, default_value_t = 16, value_parser = within(1..=20_000))]
+    #[arg(long, short, default_value_t = 16, value_parser = within(1..=100_000))]
     connections: u32,
     /// Number of outstanding requests on each connection.
     #[arg(long, short, default_value_t = 1, value_parser = within(1..=10_000))]
@@ -59,6 +61,12 @@ pub(crate) struct Args {
     /// Percentage of reads (getData). All other requests are writes (setData).
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = within(0..=100))]
     reads: u32,
+    /// Make a tenth of all requests creates, and another tenth deletes. --reads applies to the rest.
+    #[arg(long, conflicts_with_all = ["floor", "failover"])]
+    churn: bool,
+    /// Send this many requests a second in all, whether or not earlier ones are answered.
+    #[arg(long, value_parser = within(1..=100_000_000), conflicts_with_all = ["window", "failover"])]
+    rate: Option<u32>,
     /// Size of each value in bytes.
     #[arg(long, default_value_t = 100, value_parser = within(0..=1_000_000))]
     value_bytes: u32,
@@ -102,6 +110,11 @@ pub(crate) struct Args {
     /// copy and answer.
     #[arg(long, value_name = "DIRECTORY", conflicts_with_all = ["servers", "server_pid", "failover", "fsync_probe"])]
     floor: Option<PathBuf>,
+    /// Measure how long all connections take to resume their sessions at once over TLS. The file has the authority of the
+    /// servers' certificates.
+    #[cfg(feature = "tls")]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["floor", "failover", "fsync_probe", "reads", "window", "churn", "rate"])]
+    tls_reconnect: Option<PathBuf>,
     /// Print the results as one line of JSON.
     #[arg(long)]
     json: bool,
@@ -135,6 +148,10 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 }
 
 fn measure_load(args: &Args) -> anyhow::Result<Value> {
+    #[cfg(feature = "tls")]
+    if let Some(authority) = &args.tls_reconnect {
+        return reconnect::run(&addresses(&args.servers)?, args.connections, authority);
+    }
     let value = value(args.value_bytes);
     let floor = match &args.floor {
         Some(directory) => Some(Floor::start(directory, &value).with_context(|| {
@@ -152,11 +169,19 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
     let plan = load::Plan {
         servers: &servers,
         connections: args.connections as usize,
-        window: args.window as usize,
+        window: args.rate.map_or(args.window as usize, |_| 0),
         reads_percent: args.reads,
         keys: args.keys,
         read: Template::get_data(&args.root),
         write: Template::set_data(&args.root, &value),
+        churn: args.churn.then(|| {
+            let root = churn_root(args);
+            [
+                Template::create_key(&root, &value),
+                Template::delete_key(&root),
+            ]
+        }),
+        interval: (args.rate).map(|rate| Duration::from_secs(args.connections.into()) / rate),
         warm_up: args.warm_up,
         span: args.seconds,
         pids: &args.server_pid,
@@ -168,11 +193,22 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
     bar.finish_and_clear();
     if floor.is_none() {
         eprintln!(
-            "{} znodes stay below {}: `otterkeeper deleteall {}` deletes them",
-            args.keys, args.root, args.root
+            "{}{} znodes stay below {}: `otterkeeper deleteall {}` deletes them",
+            if args.churn { "more than " } else { "" },
+            args.keys,
+            args.root,
+            args.root
         );
     }
+    Ok(report(args, &figures, servers.len(), floor.is_some()))
+}
 
+/// The parent of the znodes that come and go. It is new for each run, because a run can leave some behind.
+fn churn_root(args: &Args) -> String {
+    format!("{}/churn-{}", args.root, std::process::id())
+}
+
+fn report(args: &Args, figures: &load::Figures, servers: usize, is_floor: bool) -> Value {
     let operations = figures.reads.len() + figures.writes.len();
     let per_100k = |seconds: f64| round(seconds * 100_000.0 / operations.max(1) as f64);
     let refused: Vec<_> = figures
@@ -181,8 +217,8 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
         .map(|(code, count)| json!([code, count]))
         .collect();
     let mut report = json!({
-        "kind": if floor.is_some() { "floor" } else { "load" },
-        "servers": servers.len(),
+        "kind": if is_floor { "floor" } else { "load" },
+        "servers": servers,
         "connections": args.connections,
         "window": args.window,
         "reads_percent": args.reads,
@@ -202,11 +238,11 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
     if !figures.writes.is_empty() {
         report["write"] = percentiles(&figures.writes);
     }
-    if floor.is_some() || !args.server_pid.is_empty() {
+    if is_floor || !args.server_pid.is_empty() {
         report["server_cpu_s"] = round(figures.server_cpu);
         report["server_cpu_s_per_100k"] = per_100k(figures.server_cpu);
     }
-    Ok(report)
+    report
 }
 
 fn measure_failover(args: &Args) -> anyhow::Result<Value> {
@@ -253,6 +289,10 @@ fn set_up(args: &Args, servers: &[SocketAddr], value: &[u8]) -> anyhow::Result<(
         &args.root,
         link.call(&Template::create(&args.root, b""), 0, 0)?,
     )?;
+    if args.churn {
+        let root = churn_root(args);
+        refused(&root, link.call(&Template::create(&root, b""), 0, 0)?)?;
+    }
     let write = Template::set_data(&args.root, value);
     for first in (0..args.keys).step_by(SETUP_WINDOW as usize) {
         let keys = first..args.keys.min(first + SETUP_WINDOW);

@@ -383,6 +383,8 @@ mod tests {
             keys: 10,
             read: Template::get_data("/bench"),
             write: Template::set_data("/bench", &value),
+            churn: None,
+            interval: None,
             warm_up: Duration::ZERO,
             span: Duration::from_millis(200),
             pids: &[],

@@ -23,6 +23,8 @@ const REOPEN: Duration = Duration::from_millis(20);
 const OPEN_LIMIT: Duration = Duration::from_secs(30);
 /// Time limit for the last replies and for closing the sessions.
 const CLOSE_LIMIT: Duration = Duration::from_secs(3);
+/// Longest pause in an open loop.
+const OFFER_EVERY: Duration = Duration::from_millis(1);
 /// Time between two reports of progress.
 const REPORT_EVERY: Duration = Duration::from_millis(100);
 
@@ -36,6 +38,10 @@ pub(super) struct Plan<'a> {
     pub(super) keys: u32,
     pub(super) read: Template,
     pub(super) write: Template,
+    /// A create and a delete, which each connection sends in turn for a fifth of its requests.
+    pub(super) churn: Option<[Template; 2]>,
+    /// In an open loop, the time between two requests of one connection.
+    pub(super) interval: Option<Duration>,
     pub(super) warm_up: Duration,
     pub(super) span: Duration,
     /// Process ids of servers whose CPU time is measured.
@@ -175,10 +181,8 @@ impl<'a> Load<'a> {
 
     /// Waits for events and handles them.
     fn turn(&mut self) -> io::Result<()> {
-        match self
-            .poll
-            .poll(&mut self.events, Some(REPORT_EVERY.min(REOPEN)))
-        {
+        let pause = self.plan.interval.map_or(REOPEN, |_| OFFER_EVERY);
+        match self.poll.poll(&mut self.events, Some(pause)) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(()),
             result => result?,
         }
@@ -186,6 +190,9 @@ impl<'a> Load<'a> {
             self.conns[event.token().0].proceed(&mut self.shared);
         }
         for (at, conn) in self.conns.iter_mut().enumerate() {
+            if let Some(interval) = self.plan.interval.filter(|_| self.shared.refill) {
+                conn.offer(interval, &mut self.shared);
+            }
             if conn.reopen_at.is_some_and(|due| due <= Instant::now()) && self.shared.refill {
                 // Use the next server, as clients do.
                 conn.hops += 1;
@@ -208,7 +215,7 @@ impl<'a> Load<'a> {
         }
         let close = Template::close();
         for conn in self.conns.iter_mut().filter(|conn| conn.is_open()) {
-            conn.request(&close, false, Instant::now(), &mut self.shared);
+            conn.request(&close, 0, false, Instant::now(), &mut self.shared);
             conn.proceed(&mut self.shared);
         }
         while !self.conns.iter().all(Conn::is_idle) && Instant::now() < limit {
@@ -270,6 +277,10 @@ struct Conn {
     reopen_at: Option<Instant>,
     /// Number of changes to another server.
     hops: usize,
+    /// The key that this connection creates and deletes, and whether it exists.
+    own: (u32, bool),
+    /// When the next request is due in an open loop.
+    due: Instant,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -305,6 +316,8 @@ impl Conn {
             xid: 1,
             reopen_at: None,
             hops: 0,
+            own: (at as u32, false),
+            due: Instant::now(),
         })
     }
 
@@ -377,6 +390,7 @@ impl Conn {
                     return Err(io::Error::other("the server did not open a session"));
                 }
                 self.state = State::Open;
+                self.due = now;
                 for _ in 0..shared.plan.window {
                     self.request_any(now, shared);
                 }
@@ -390,7 +404,7 @@ impl Conn {
                     return Err(io::Error::other("a reply is out of order"));
                 };
                 shared.record(&request, error, now);
-                if shared.refill {
+                if shared.refill && shared.plan.interval.is_none() {
                     self.request_any(now, shared);
                 }
             }
@@ -401,26 +415,43 @@ impl Conn {
         Ok(())
     }
 
-    /// Queues a random read or write.
+    /// Sends the requests that are due in an open loop. Those that the socket does not take yet are made later, and count
+    /// from when they were due.
+    fn offer(&mut self, interval: Duration, shared: &mut Shared<'_>) {
+        if !self.is_open() || !self.output.is_empty() {
+            return;
+        }
+        let now = Instant::now();
+        while self.due <= now && self.output.len() < READ_BYTES {
+            self.request_any(self.due, shared);
+            self.due += interval;
+        }
+        if !self.output.is_empty() {
+            self.proceed(shared);
+        }
+    }
+
+    /// Queues a random request.
     fn request_any(&mut self, now: Instant, shared: &mut Shared<'_>) {
         let plan = shared.plan;
+        if let Some(churn) = plan.churn.as_ref().filter(|_| shared.below(5) == 0) {
+            let (key, exists) = self.own;
+            self.own.1 = !exists;
+            return self.request(&churn[usize::from(exists)], key, false, now, shared);
+        }
         let is_read = shared.below(100) < plan.reads_percent;
-        self.request(
-            if is_read { &plan.read } else { &plan.write },
-            is_read,
-            now,
-            shared,
-        );
+        let request = if is_read { &plan.read } else { &plan.write };
+        self.request(request, shared.below(plan.keys), is_read, now, shared);
     }
 
     fn request(
         &mut self,
         request: &Template,
+        key: u32,
         is_read: bool,
         now: Instant,
         shared: &mut Shared<'_>,
     ) {
-        let key = shared.below(shared.plan.keys);
         shared.count += 1;
         request.put(self.xid, key, shared.count, &mut self.output);
         self.outstanding.push_back(Outstanding {

@@ -5,6 +5,7 @@ use std::io;
 
 /// The operations in use.
 const CREATE: i32 = 1;
+const DELETE: i32 = 2;
 const GET_DATA: i32 = 4;
 const SET_DATA: i32 = 5;
 const SYNC: i32 = 9;
@@ -91,6 +92,31 @@ impl Template {
             key_at: None,
             value_at: None,
         }
+    }
+
+    /// Creates a key below `root`.
+    pub(super) fn create_key(root: &str, value: &[u8]) -> Self {
+        Self::create(&key(root, 0), value).keyed(root)
+    }
+
+    /// Deletes a key below `root` in any version.
+    pub(super) fn delete_key(root: &str) -> Self {
+        let mut out = header(DELETE);
+        put_bytes(&mut out, key(root, 0).as_bytes());
+        out.extend((-1_i32).to_be_bytes());
+        let (bytes, key_at, value_at) = (sealed(out), None, None);
+        let delete = Self {
+            bytes,
+            key_at,
+            value_at,
+        };
+        delete.keyed(root)
+    }
+
+    /// Marks the key in a request that begins with a path below `root`.
+    fn keyed(self, root: &str) -> Self {
+        let key_at = Some(header(0).len() + 4 + root.len() + 1);
+        Self { key_at, ..self }
     }
 
     /// Overwrites a key below `root` in any version. The first 8 bytes of the value hold a counter.
