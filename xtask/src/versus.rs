@@ -6,6 +6,7 @@ mod client;
 mod deployed;
 mod ensemble;
 mod etcd;
+mod line;
 mod memory;
 mod zookeeper;
 
@@ -61,12 +62,26 @@ pub(crate) struct Args {
     /// Instead: memory for sessions, watches and znodes, and the times of a start, of new sessions and of one change to many
     #[arg(long)]
     memory: bool,
-    /// Instead: large writes, long lists and a large session's end beside a light reader, on disks whose sync takes 1 ms (Linux)
+    /// Instead: uneven load and overload beside a light reader, on disks whose sync takes 1 ms (Linux)
     #[arg(long, conflicts_with = "memory")]
     deployed: bool,
     /// Measures this server, such as an earlier release, instead of building one
     #[arg(long, value_name = "FILE", conflicts_with = "packed")]
     program: Option<PathBuf>,
+    /// With --deployed: measures this server too, such as an earlier release
+    #[arg(long, value_name = "FILE", requires = "deployed")]
+    baseline: Option<PathBuf>,
+    /// With --deployed: multiplies the size of each load, to see how memory grows
+    #[arg(long, default_value_t = 1, requires = "deployed")]
+    scale: usize,
+    /// With --deployed: runs only the loads whose names contain one of these strings
+    #[arg(
+        long,
+        value_name = "TEXT,...",
+        value_delimiter = ',',
+        requires = "deployed"
+    )]
+    load: Vec<String>,
 }
 
 /// One row of the table: a kind of load.
@@ -81,7 +96,7 @@ struct Cell {
     floor: Vec<Value>,
 }
 
-/// Measures both servers and prints the table, the goals, and one line of JSON last. `packed` is the server in the packages.
+/// Measures both servers and prints the table, and one line of JSON last. `packed` is the server in the packages.
 pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
     let program = match args.packed {
         true if !packed.is_file() => bail!("nothing is packed yet: run `cargo xtask dist` first"),
@@ -93,16 +108,12 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
     if kinds.contains(&Kind::ZooKeeper) {
         zookeeper::install()?;
     }
-    if args.deployed {
-        return deployed::measure(&kinds, args).map(|()| ExitCode::SUCCESS);
-    }
-    if args.memory {
-        let held = memory::measure(&kinds)?;
-        return Ok(if held {
-            ExitCode::SUCCESS
-        } else {
-            ExitCode::FAILURE
-        });
+    if args.deployed || args.memory {
+        let held = match args.deployed {
+            true => deployed::measure(&kinds, args)?,
+            false => memory::measure(&kinds)?,
+        };
+        return Ok(ExitCode::from(u8::from(!held)));
     }
     let has_etcd = args.only.is_none() && !args.at_leader && install::has("etcd");
     if has_etcd {
@@ -146,9 +157,7 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
     let result = result(&cells, &syncs, &gaps);
     fs::write(folder().join("result.json"), format!("{result}\n"))?;
     println!("\n{}\n", table(&cells));
-    if args.only.is_none() {
-        print_goals(&cells, &syncs, &gaps);
-    }
+    print_disk_and_gaps(&syncs, &gaps);
     println!("{result}");
     Ok(ExitCode::SUCCESS)
 }
@@ -470,52 +479,12 @@ fn table(cells: &[Cell]) -> Table {
     table
 }
 
-/// Prints the goals, each with the figure that was measured.
-fn print_goals(cells: &[Cell], syncs: &[f64], gaps: &[Vec<f64>; 2]) {
-    const GAP_MS: f64 = 60.0;
-    const WRITE_CPU_S: f64 = 0.6;
-    let [zk, otter] = Kind::ALL;
-    println!(
-        "the disk syncs 512 bytes {:.0} times a second",
-        median(syncs.to_vec())
-    );
-    let tell = |what: &str, figure: f64, met: bool| {
-        println!(
-            "{} {what}: {figure:.3}",
-            if met { "met   " } else { "MISSED" }
-        );
-    };
-    for cell in cells.iter().filter(|cell| cell.reads_percent != 90) {
-        let (of_floor, times) = match (cell.reads_percent, cell.connections) {
-            (0, 64) => (0.45, 9.0),
-            (0, connections) => (0.8, if connections == 1 { 1.5 } else { 2.0 }),
-            (_, connections) => (0.85, if connections == 1 { 1.5 } else { 2.0 }),
-        };
-        let ratio = cell.rate(otter) / cell.rate(zk);
-        let what = format!("{} at least {times} times as many", cell.name());
-        tell(&what, ratio, times <= ratio);
-        let share = cell.of_floor(otter);
-        let what = format!("{} at least {of_floor} of the floor", cell.name());
-        tell(&what, share, of_floor <= share);
-        if (cell.reads_percent, cell.connections) == (0, 64) {
-            let cpu = cell.cpu(otter);
-            let what = format!("{} at most {WRITE_CPU_S} s of CPU for 100,000", cell.name());
-            tell(&what, cpu, cpu <= WRITE_CPU_S);
-        }
-    }
-    for (kind, gaps) in Kind::ALL
-        .iter()
-        .zip(gaps)
-        .filter(|(_, gaps)| !gaps.is_empty())
-    {
-        println!(
-            "{} gaps over the leader's death, ms: {gaps:.0?}",
-            kind.name()
-        );
-    }
-    if !gaps[otter as usize].is_empty() {
-        let gap = median(gaps[otter as usize].clone());
-        tell("median gap in ms below 60", gap, gap < GAP_MS);
+fn print_disk_and_gaps(syncs: &[f64], gaps: &[Vec<f64>; 2]) {
+    let rate = median(syncs.to_vec());
+    println!("the disk syncs 512 bytes {rate:.0} times a second");
+    for (kind, gaps) in Kind::ALL.iter().zip(gaps).filter(|it| !it.1.is_empty()) {
+        let name = kind.name();
+        println!("{name} gaps over the leader's death, ms: {gaps:.0?}");
     }
 }
 

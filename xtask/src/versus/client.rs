@@ -40,18 +40,7 @@ impl Client {
         while clients.len() < count {
             let from = clients.len();
             for at in from..count.min(from + ABREAST) {
-                let stream = TcpStream::connect(&addresses[at % addresses.len()])?;
-                stream.set_nodelay(true)?;
-                stream.set_read_timeout(Some(PATIENCE))?;
-                let mut client = Self(stream);
-                let mut hello = vec![0; 12];
-                hello.extend(TIMEOUT_MS.to_be_bytes());
-                hello.extend([0; 8]);
-                put(&mut hello, &[0; 16]);
-                let mut framed = Vec::new();
-                put(&mut framed, &hello);
-                client.0.write_all(&framed)?;
-                clients.push(client);
+                clients.push(Self::greet(&addresses[at % addresses.len()], TIMEOUT_MS)?);
             }
             for client in &mut clients[from..] {
                 client.frame().context("no session is opened")?;
@@ -60,14 +49,47 @@ impl Client {
         Ok(clients)
     }
 
-    pub(super) fn send(&mut self, op: i32, body: &[u8]) -> Result<()> {
-        let xid = if op == PING { PING_XID } else { 1 };
-        let mut packet = xid.to_be_bytes().to_vec();
-        packet.extend(op.to_be_bytes());
-        packet.extend(body);
+    pub(super) fn open(address: &str) -> Result<Self> {
+        Self::with_timeout(address, TIMEOUT_MS)
+    }
+
+    pub(super) fn with_timeout(address: &str, timeout_ms: u32) -> Result<Self> {
+        let mut client = Self::greet(address, timeout_ms)?;
+        client.frame().context("no session is opened")?;
+        Ok(client)
+    }
+
+    /// Connects, and asks for a session.
+    fn greet(address: &str, timeout_ms: u32) -> Result<Self> {
+        let mut stream = TcpStream::connect(address)?;
+        stream.set_nodelay(true)?;
+        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_write_timeout(Some(PATIENCE))?;
+        let mut hello = vec![0; 12];
+        hello.extend(timeout_ms.to_be_bytes());
+        hello.extend([0; 8]);
+        put(&mut hello, &[0; 16]);
         let mut framed = Vec::new();
-        put(&mut framed, &packet);
-        Ok(self.0.write_all(&framed)?)
+        put(&mut framed, &hello);
+        stream.write_all(&framed)?;
+        Ok(Self(stream))
+    }
+
+    /// Sends a request many times without waiting, and then reads all replies.
+    pub(super) fn pipeline(&mut self, op: i32, body: &[u8], count: usize) -> Result<()> {
+        let framed = framed(op, body);
+        (0..count).try_for_each(|_| self.0.write_all(&framed))?;
+        (0..count).try_for_each(|_| self.answer())
+    }
+
+    /// Whether the server has this znode.
+    pub(super) fn finds(&mut self, path: &str) -> Result<bool> {
+        self.send(EXISTS, &read(path, false))?;
+        Ok(self.frame()?.get(12..16) == Some(&[0; 4]))
+    }
+
+    pub(super) fn send(&mut self, op: i32, body: &[u8]) -> Result<()> {
+        Ok(self.0.write_all(&framed(op, body))?)
     }
 
     pub(super) fn ask(&mut self, op: i32, body: &[u8]) -> Result<()> {
@@ -98,6 +120,16 @@ impl Client {
         self.0.read_exact(&mut frame)?;
         Ok(frame)
     }
+}
+
+fn framed(op: i32, body: &[u8]) -> Vec<u8> {
+    let xid = if op == PING { PING_XID } else { 1 };
+    let mut framed = Vec::new();
+    put(
+        &mut framed,
+        &[&xid.to_be_bytes(), &op.to_be_bytes(), body].concat(),
+    );
+    framed
 }
 
 /// Appends a length and the bytes.

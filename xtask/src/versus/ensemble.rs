@@ -13,6 +13,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 
+use super::line::Line;
 use super::zookeeper::{self, Ports};
 
 const MEMBERS: usize = 3;
@@ -38,37 +39,62 @@ impl Kind {
     }
 }
 
-/// Where the members keep their data.
+/// How the members run.
 #[derive(Clone)]
-pub(super) struct Disks {
+pub(super) struct Setup {
+    /// Where they keep their data.
     pub(super) folder: PathBuf,
     /// A library to preload, which changes how the disk behaves.
     pub(super) library: Option<PathBuf>,
+    /// Otterkeeper's server, and more flags for it.
+    pub(super) program: PathBuf,
+    pub(super) flags: Vec<String>,
+    /// A folder with `server.pem` and `server-key.pem`, if clients may use TLS.
+    pub(super) certificates: Option<PathBuf>,
+    /// The time of a round trip between two members, if they are far apart.
+    pub(super) distance: Option<Duration>,
+}
+
+impl Default for Setup {
+    fn default() -> Self {
+        Self {
+            folder: super::folder(),
+            library: None,
+            program: super::server(),
+            flags: Vec::new(),
+            certificates: None,
+            distance: None,
+        }
+    }
 }
 
 pub(super) struct Ensemble {
     kind: Kind,
-    disks: Disks,
+    setup: Setup,
     ports: Vec<Ports>,
+    /// A slow line to each member, if they are far apart.
+    lines: Vec<Line>,
     members: Vec<Child>,
 }
 
 impl Ensemble {
     /// Starts all members with empty data.
     pub(super) fn start(kind: Kind) -> Result<Self> {
-        let (folder, library) = (super::folder(), None);
-        Self::start_on(kind, Disks { folder, library })
+        Self::start_with(kind, Setup::default())
     }
 
-    pub(super) fn start_on(kind: Kind, disks: Disks) -> Result<Self> {
-        let folder = disks.folder.join(kind.name());
+    pub(super) fn start_with(kind: Kind, setup: Setup) -> Result<Self> {
+        let folder = setup.folder.join(kind.name());
         if folder.exists() {
             fs::remove_dir_all(&folder)?;
         }
+        let ports = free_ports()?;
+        let line = |own: &Ports| Some(Line::to(own.peer, setup.distance? / 2));
         let mut ensemble = Self {
             kind,
-            disks,
-            ports: free_ports()?,
+            lines: ports.iter().filter_map(line).collect::<Result<_>>()?,
+            setup,
+            ports,
             members: Vec::new(),
         };
         for at in 0..MEMBERS {
@@ -86,6 +112,16 @@ impl Ensemble {
     pub(super) fn addresses(&self) -> Vec<String> {
         let address = |own: &Ports| format!("127.0.0.1:{}", own.client);
         self.ports.iter().map(address).collect()
+    }
+
+    /// The ports for clients with TLS. ZooKeeper has separate ones.
+    pub(super) fn secure_servers(&self) -> String {
+        let port = |own: &Ports| match self.kind {
+            Kind::ZooKeeper => own.secure,
+            Kind::Otterkeeper => own.client,
+        };
+        let address = |own| format!("127.0.0.1:{}", port(own));
+        self.ports.iter().map(address).collect::<Vec<_>>().join(",")
     }
 
     /// The clients' ports in the form that `otterkeeper bench` takes.
@@ -106,7 +142,7 @@ impl Ensemble {
     }
 
     fn folder(&self) -> PathBuf {
-        self.disks.folder.join(self.kind.name())
+        self.setup.folder.join(self.kind.name())
     }
 
     /// The term or epoch of the present leader, which counts the elections.
@@ -137,10 +173,16 @@ impl Ensemble {
             .context("no member says that it leads")
     }
 
-    /// Kills a member, unless it is dead already, and starts it again.
-    pub(super) fn restart(&mut self, at: usize) -> Result<()> {
+    /// Kills a member, unless it is dead already.
+    pub(super) fn kill(&mut self, at: usize) -> Result<()> {
         self.members[at].kill()?;
         self.members[at].wait()?;
+        Ok(())
+    }
+
+    /// Kills a member, and starts it again.
+    pub(super) fn restart(&mut self, at: usize) -> Result<()> {
+        self.kill(at)?;
         self.members[at] = self.spawn(at)?;
         Ok(())
     }
@@ -168,11 +210,19 @@ impl Ensemble {
     fn spawn(&self, at: usize) -> Result<Child> {
         let folder = self.folder().join((at + 1).to_string());
         fs::create_dir_all(&folder)?;
+        let (own, mut dialled) = (self.ports[at], self.ports.clone());
+        for (ports, line) in dialled.iter_mut().zip(&self.lines) {
+            ports.peer = line.port();
+        }
         let mut command = match self.kind {
-            Kind::ZooKeeper => zookeeper::command(&folder, at, &self.ports)?,
-            Kind::Otterkeeper => otterkeeper(folder.join("data"), at, &self.ports),
+            Kind::ZooKeeper => {
+                // ZooKeeper listens at its own entry.
+                dialled[at] = own;
+                zookeeper::command(&folder, at, &dialled, self.setup.certificates.as_deref())?
+            }
+            Kind::Otterkeeper => otterkeeper(&self.setup, &folder, (at, own), &dialled),
         };
-        command.envs(self.disks.library.iter().map(|it| ("LD_PRELOAD", it)));
+        command.envs(self.setup.library.iter().map(|it| ("LD_PRELOAD", it)));
         launch(&mut command, &folder)
     }
 }
@@ -210,15 +260,31 @@ impl Drop for Ensemble {
     }
 }
 
-fn otterkeeper(data: PathBuf, at: usize, members: &[Ports]) -> Command {
-    let mut command = Command::new(super::server());
+fn otterkeeper(
+    setup: &Setup,
+    folder: &Path,
+    (at, own): (usize, Ports),
+    members: &[Ports],
+) -> Command {
+    let mut command = Command::new(&setup.program);
     command
         .args(["serve", "--id", &(at + 1).to_string(), "--data"])
-        .arg(data)
+        .arg(folder.join("data"))
         // All clients have one address.
         .args(["--connections-per-address", "20000"])
-        .args(["--listen", &format!("127.0.0.1:{}", members[at].peer)])
-        .args(["--zk-listen", &format!("127.0.0.1:{}", members[at].client)]);
+        .args(["--listen", &format!("127.0.0.1:{}", own.peer)])
+        .args(["--zk-listen", &format!("127.0.0.1:{}", own.client)])
+        .args(&setup.flags);
+    if let Some(certificates) = &setup.certificates {
+        for (flag, file) in [
+            ("--tls-cert", "server.pem"),
+            ("--tls-key", "server-key.pem"),
+            ("--tls-ca", "server.pem"),
+        ] {
+            command.arg(flag).arg(certificates.join(file));
+        }
+        command.args(["--allow-plain=clients,members", "--tls-client-auth=none"]);
+    }
     for (at, member) in members.iter().enumerate() {
         command.args([
             "--peer",
@@ -248,14 +314,15 @@ fn ask(port: u16, question: &[u8]) -> Result<String> {
 /// Free ports, below the range that the system gives to outgoing connections.
 pub(super) fn free_ports() -> Result<Vec<Ports>> {
     let is_free = |port: &u16| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok();
-    let ports: Vec<_> = (21_000..32_000).filter(is_free).take(MEMBERS * 3).collect();
-    if ports.len() < MEMBERS * 3 {
+    let ports: Vec<_> = (21_000..32_000).filter(is_free).take(MEMBERS * 4).collect();
+    if ports.len() < MEMBERS * 4 {
         bail!("too few free ports between 21000 and 32000");
     }
     let own = |ports: &[u16]| Ports {
         client: ports[0],
         peer: ports[1],
         election: ports[2],
+        secure: ports[3],
     };
-    Ok(ports.chunks_exact(3).map(own).collect())
+    Ok(ports.chunks_exact(4).map(own).collect())
 }

@@ -94,11 +94,17 @@ pub(super) struct Ports {
     pub(super) client: u16,
     pub(super) peer: u16,
     pub(super) election: u16,
+    pub(super) secure: u16,
 }
 
 /// The command that runs member `at` of these members. Settings are ZooKeeper's defaults, except for the
 /// limit on connections and the admin server, which has no part in the measurement.
-pub(super) fn command(folder: &Path, at: usize, members: &[Ports]) -> Result<Command> {
+pub(super) fn command(
+    folder: &Path,
+    at: usize,
+    members: &[Ports],
+    certificates: Option<&Path>,
+) -> Result<Command> {
     let Some(own) = members.get(at) else {
         bail!("there is no member {at}");
     };
@@ -114,6 +120,17 @@ pub(super) fn command(folder: &Path, at: usize, members: &[Ports]) -> Result<Com
     for (at, member) in members.iter().enumerate() {
         let Ports { peer, election, .. } = member;
         config += &format!("server.{}=127.0.0.1:{peer}:{election}\n", at + 1);
+    }
+    if let Some(certificates) = certificates {
+        let read = |name| fs::read_to_string(certificates.join(name));
+        let store = folder.join("store.pem");
+        fs::write(&store, read("server-key.pem")? + &read("server.pem")?)?;
+        config += &format!(
+            "secureClientPort={}\nsecureClientPortAddress=127.0.0.1\nssl.keyStore.location={}\nssl.clientAuth=none\n\
+             serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n",
+            own.secure,
+            store.display()
+        );
     }
     let file = folder.join("zoo.cfg");
     fs::write(&file, config)?;
