@@ -26,8 +26,6 @@ pub(super) struct Progress {
     pub(super) id: NodeId,
     /// The last entry that is known to be durable at the peer and equal to the leader's. It never falls.
     pub(super) matched: Index,
-    /// When `matched` last grew.
-    pub(super) advanced: Time,
     /// The next entry to send; above `matched`.
     pub(super) next: Index,
     pub(super) stream: Stream,
@@ -121,7 +119,6 @@ impl Progress {
         Self {
             id,
             matched: Index(0),
-            advanced: now,
             next,
             stream: Stream::Probe { sent: None },
             sent_commit: Index(0),
@@ -227,9 +224,7 @@ impl Progress {
         if matched < self.matched {
             return false; // An ack that was overtaken.
         }
-        if self.matched < matched {
-            (self.matched, self.advanced) = (matched, now);
-        }
+        self.matched = matched;
         match &mut self.stream {
             Stream::Replicate(window) => {
                 window.acknowledged(matched, now);

@@ -57,9 +57,7 @@ impl Raft {
         };
         let needs = |peer: &Progress| {
             // A server also keeps it for a peer that is merely slow, because a snapshot would disconnect its clients.
-            let is_streaming = self.config.lean
-                && matches!(peer.stream, Stream::Replicate(_))
-                && self.now < peer.advanced + self.config.election_max();
+            let is_streaming = self.config.lean && matches!(peer.stream, Stream::Replicate(_));
             let after = peer
                 .resumes_after
                 .or(is_streaming.then_some(peer.matched))?;

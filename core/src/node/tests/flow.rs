@@ -223,6 +223,8 @@ fn a_slow_follower_of_a_server_needs_no_snapshot() {
         (config.inflight_bytes, config.lean) = (5_000, true);
     });
     trio.delay_ms[FAR] = Some(50);
+    // After a pause, the log is cut before the far member has acknowledged any of the burst.
+    trio.pass(1_000);
     (0..200).for_each(|_| trio.set(1_000));
     trio.pass(3_000);
     assert_eq!(trio.last(FAR), trio.last(LEADER));
