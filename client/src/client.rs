@@ -29,11 +29,7 @@ fn why_silent(request: &Request) -> &'static str {
         Request::Multi(ops) => ops,
         _ => &[],
     };
-    let data = |op: &Op| match op {
-        Op::Create { data, .. } | Op::SetData { data, .. } => data.as_ref().map_or(0, Bytes::len),
-        _ => 0,
-    };
-    match ops.iter().map(data).sum() {
+    match ops.iter().map(Op::data_len).sum() {
         ..LONG_DATA_BYTES => "the servers are silent",
         _ => "the request may be far longer than the servers' --request-bytes, or they are silent",
     }

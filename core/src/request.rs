@@ -225,6 +225,17 @@ impl Op {
             | Self::Check { path, .. } => path,
         }
     }
+
+    /// The length of the data that the operation stores.
+    #[must_use]
+    pub fn data_len(&self) -> usize {
+        match self {
+            Self::Create { data, .. } | Self::SetData { data, .. } => {
+                data.as_ref().map_or(0, Bytes::len)
+            }
+            _ => 0,
+        }
+    }
 }
 
 /// The two kinds of persistent watches, with ZooKeeper's numbers.

@@ -382,6 +382,7 @@ impl Client {
             return Err(End::CutOff(Incident::Malformed, why.into()));
         }
         if self.hub.flow().step < length_of(&message) {
+            self.hub.receiving(length_of(&message));
             self.undecoded = Some(message);
             return Ok(());
         }

@@ -7,7 +7,7 @@ use super::io::{Admin, Input, Output};
 use super::notice::{self, Notice};
 use super::{Node, expiry, planted};
 use crate::base::id::NodeId;
-use crate::config::FEATURE_LEVEL;
+use crate::config::{FEATURE_LEVEL, SHORT_REQUEST_BYTES};
 use crate::raft::Effect;
 use crate::raft::message::Message as RaftMessage;
 use crate::service::command::{Command, Origin};
@@ -74,6 +74,14 @@ impl Node {
                 replica.machine.tree.flaw = Some(flaw);
             }
             Notice::DeferRepliesFrom(bytes) => self.clients.defer_from(bytes),
+            // Members below the feature level of long requests may not know the signal.
+            Notice::LongRequest if replica.request_bytes() <= SHORT_REQUEST_BYTES => {}
+            Notice::LongRequest => {
+                let members = replica.raft.audience().into_iter();
+                for member in members.chain([replica.config.id]) {
+                    self.signal(member, Signal::LongRequest);
+                }
+            }
         }
     }
 
@@ -93,6 +101,7 @@ impl Node {
                 replica.send(from, Signal::Level { number, level }.into());
             }
             Signal::Level { number, level } => self.levels.answered(from, number, level),
+            Signal::LongRequest => replica.raft.expect_long_entry(replica.now),
             Signal::Gap { stream, taken } => self.clients.fill_gap(stream, taken),
             Signal::Renew { number, sessions } => {
                 self.renewals.take(from, number, sessions, replica);

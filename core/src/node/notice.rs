@@ -38,6 +38,9 @@ pub enum Notice {
     /// The driver builds the replies to reads of about this many bytes or more itself: see
     /// [`Node::take_deferred`](super::Node::take_deferred).
     DeferRepliesFrom(u32),
+    /// A request of more than `SHORT_REQUEST_BYTES` is arriving. The node warns its peers, so the driver must let it send
+    /// before passing the request on.
+    LongRequest,
 }
 
 impl From<Notice> for Input {

@@ -3,7 +3,7 @@
 
 use super::{Raft, State};
 use crate::base::time::{Span, Time};
-use crate::config::{Bug, Flaw};
+use crate::config::{Bug, Flaw, MAX_REQUEST_BYTES};
 
 /// Upper bound of what is added to an election timeout: a voter may finish one sync of 2 s, and then sync its vote.
 const LONGEST: Span = Span::from_ms(4_500);
@@ -73,9 +73,21 @@ impl Raft {
         }
     }
 
-    /// A very long entry of this size has come into the log.
+    /// A member is taking a very long request, and may stall before any other sees the entry.
+    pub(crate) fn expect_long_entry(&mut self, now: Time) {
+        self.now = self.now.max(now);
+        self.expect_stalls(MAX_REQUEST_BYTES.into());
+    }
+
+    /// Members will be busy with an entry of this size. That also extends the election timeout that is running.
     pub(super) fn expect_stalls(&mut self, bytes: u64) {
-        self.back_off.busy_until = self.now + self.config.transfer_time(bytes);
+        let until = self.now + self.config.transfer_time(bytes);
+        self.back_off.busy_until = self.back_off.busy_until.max(until);
+        // Not twice, and not a timeout that was cut short because the leader's link broke.
+        let is_whole = self.timer.due == self.timer.armed + self.timer.timeout;
+        if is_whole && self.leader().is_some() {
+            self.timer.due += PATIENCE;
+        }
     }
 
     /// What is added to the time for which a peer may be silent, if it was last heard at `heard`.

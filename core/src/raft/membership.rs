@@ -254,7 +254,7 @@ impl Raft {
     }
 
     /// The peers that this node sends to: the other members of all configurations that may be in force.
-    pub(super) fn audience(&self) -> Vec<NodeId> {
+    pub(crate) fn audience(&self) -> Vec<NodeId> {
         let possible = self.membership.possible(self.commit).iter();
         let members = possible.flat_map(|placed| placed.configuration.members());
         let mut ids: Vec<NodeId> = members.map(|member| member.id).collect();

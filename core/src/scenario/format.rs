@@ -357,6 +357,7 @@ pub fn cargo(cargo: &Cargo) -> String {
             Some(Signal::Renewed { .. }) => "touch-reply".into(),
             Some(Signal::AskLevel { .. }) => "ask-level".into(),
             Some(Signal::Level { level, .. }) => format!("level {level}"),
+            Some(Signal::LongRequest) => "long-request".into(),
             Some(Signal::Gap { taken, .. }) => format!("gap after {taken} commands"),
             None => "signal".into(),
         },

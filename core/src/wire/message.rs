@@ -84,6 +84,8 @@ pub enum Signal {
         /// How many of its commands the leader has taken.
         taken: u64,
     },
+    /// The sender is taking a very long request from a client, and may be silent for a moment while it copies that.
+    LongRequest,
 }
 
 /// The position in a stream that marks a `Message::Forward` as an envelope.

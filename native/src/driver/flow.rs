@@ -4,8 +4,10 @@
 use std::rc::Rc;
 
 use otterkeeper_core::base::id::ConnId;
-use otterkeeper_core::base::time::Time;
+use otterkeeper_core::base::time::{Span, Time};
+use otterkeeper_core::config::SHORT_REQUEST_BYTES;
 use otterkeeper_core::flow::{self, Limits, Room, Turn};
+use otterkeeper_core::node::Notice;
 use otterkeeper_core::request::Request;
 
 use super::delivery::too_long;
@@ -15,11 +17,26 @@ use crate::turns::Turns;
 
 /// More bytes than a command usually has beside the request of a client.
 const BESIDE_REQUEST: usize = 256;
+/// Time between two warnings of very long requests. Each lasts several times as long.
+const WARN_EVERY: Span = Span::from_ms(1_000);
 
 impl NodeHandle {
     /// The limits of this server's windows and queues.
     pub(crate) fn flow(&self) -> Limits {
         self.0.flow.get()
+    }
+
+    /// Takes the bytes that have come of a request, before it is passed on. Copying a very long one stalls this member, so
+    /// its peers are warned while it arrives.
+    pub(crate) fn receiving(&self, bytes: usize) {
+        if bytes <= SHORT_REQUEST_BYTES as usize {
+            return;
+        }
+        let now = self.now();
+        if self.0.next_warning.get() <= now {
+            self.0.next_warning.set(now + WARN_EVERY);
+            self.notify(Notice::LongRequest);
+        }
     }
 
     /// Describes the limit on a write, as in "the request is ...".

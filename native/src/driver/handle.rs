@@ -89,6 +89,8 @@ pub(super) struct Shared {
     /// What one client may take.
     limits: Cell<ClientLimits>,
     pub(super) flow: Cell<Limits>,
+    /// When the peers may be warned of a very long request again.
+    pub(super) next_warning: Cell<Time>,
     addresses: Addresses,
     pub(super) turns: Rc<Turns>,
     pub(super) changes: RefCell<RoleChanges>,
@@ -219,6 +221,7 @@ impl NodeHandle {
             turns: Turns::new(flow.step),
             changes: RefCell::default(),
             served: Cell::new(0),
+            next_warning: Cell::new(Time(0)),
             is_leaving: Cell::new(false),
             flight: FlightRecorder::default(),
         }))

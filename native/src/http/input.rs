@@ -1,11 +1,15 @@
 //! What a request says: its query, its JSON and its credentials. What is unknown or invalid is refused.
 
-use axum::extract::{FromRequestParts, Query};
+use axum::body::Body;
+use axum::extract::rejection::BytesRejection;
+use axum::extract::{FromRequest, FromRequestParts, Query, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
+use futures_util::StreamExt;
+use otterkeeper_core::config::SHORT_REQUEST_BYTES;
 use otterkeeper_core::request::{Error, Identity};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer};
@@ -44,6 +48,34 @@ pub(super) fn from_json<T: DeserializeOwned>(body: &Bytes) -> Result<T, Refusal>
     let text: &[u8] = if body.is_empty() { b"{}" } else { body };
     serde_json::from_slice(text)
         .map_err(|error| Refusal::bad_request(format!("the body is not the JSON of this: {error}")))
+}
+
+/// A body that may be very long. The node is told of it while it arrives.
+pub(super) struct LongBody(pub(super) Bytes);
+
+impl FromRequest<SiteHandle> for LongBody {
+    type Rejection = BytesRejection;
+
+    async fn from_request(request: Request, site: &SiteHandle) -> Result<Self, BytesRejection> {
+        let (handle, mut bytes) = (site.clone(), 0);
+        let report = move |piece: Result<Bytes, axum::Error>| {
+            bytes += piece.as_ref().map_or(0, Bytes::len);
+            let (handle, bytes) = (handle.clone(), bytes);
+            async move {
+                if (SHORT_REQUEST_BYTES as usize) < bytes {
+                    let report = handle.run(move |site| {
+                        if let Some(node) = site.hub.get() {
+                            node.receiving(bytes);
+                        }
+                    });
+                    report.await;
+                }
+                piece
+            }
+        };
+        let request = request.map(|body| Body::from_stream(body.into_data_stream().then(report)));
+        Bytes::from_request(request, site).await.map(Self)
+    }
 }
 
 /// The client that sends a request, as the node knows clients.

@@ -16,7 +16,7 @@ use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 
-use super::input::{Caller, Params, flag};
+use super::input::{Caller, LongBody, Params, flag};
 use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, may_read, on_node, running};
@@ -151,11 +151,11 @@ pub(super) async fn put(
     path: Option<Path<String>>,
     Params(stored): Params<Stored>,
     headers: HeaderMap,
-    body: Result<Bytes, BytesRejection>,
+    body: Result<LongBody, BytesRejection>,
 ) -> Result<Response, Refusal> {
     let path = znode(path)?;
     let condition = condition(&headers)?;
-    let data = body.map_err(|rejection| {
+    let LongBody(data) = body.map_err(|rejection| {
         let error = Error::MarshallingError.name();
         let why = match rejection.status() {
             StatusCode::PAYLOAD_TOO_LARGE => {

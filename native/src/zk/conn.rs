@@ -260,6 +260,7 @@ impl Connection {
         // Part of a frame is here already. Memory grows with the bytes that have come, never with the length that the
         // frame claims.
         let mut rest = core::mem::take(&mut self.rest);
+        self.server.hub.receiving(rest.len());
         rest.reserve(rest.len().clamp(4 << 10, READ_BYTES));
         let read = self.fill(cx, &mut rest);
         if matches!(read, Ok(Poll::Ready(()))) {

@@ -54,11 +54,7 @@ fn operations(request: &WriteRequest) -> &[Op] {
 /// Whether a request of this length exceeds a limit. Only data may make it long: a million operations would hold up every
 /// member for a second, and snapshot parts repeat paths.
 fn is_too_long(request: &WriteRequest, length: usize, replica: &Replica) -> bool {
-    let data = |op: &Op| match op {
-        Op::Create { data, .. } | Op::SetData { data, .. } => data.as_ref().map_or(0, Bytes::len),
-        _ => 0,
-    };
-    let beside_data = || length.saturating_sub(operations(request).iter().map(data).sum());
+    let beside_data = || length.saturating_sub(operations(request).iter().map(Op::data_len).sum());
     let short = SHORT_REQUEST_BYTES as usize;
     (replica.request_bytes() as usize) < length || short < length && short < beside_data()
 }

@@ -97,6 +97,17 @@ impl Trio {
         }
     }
 
+    fn leader_survives_stall(&mut self, ms: u64) -> bool {
+        let term = self.nodes[FOLLOWER].view().term();
+        for _ in 0..ms {
+            self.now += Span::from_ms(1);
+            self.step(FOLLOWER);
+            self.step(FAR);
+        }
+        self.pass(500);
+        self.nodes[FOLLOWER].view().term() == term
+    }
+
     fn step(&mut self, member: usize) {
         let (mut inputs, mut out) = (Vec::new(), Vec::new());
         inputs.extend(self.unsynced[member].take_if(|_| self.syncs));
@@ -347,16 +358,26 @@ fn a_very_long_message_is_not_repeated_while_it_is_on_the_wire() {
 fn a_leader_that_stalls_over_a_very_long_entry_stays() {
     for (bytes, stays) in [(9 << 20, true), (1 << 19, false)] {
         let mut trio = Trio::new(|config| config.request_bytes = MAX_REQUEST_BYTES);
-        let term = trio.nodes[FOLLOWER].view().term();
         trio.ask(set_of("/a", bytes));
         trio.pass(20);
-        for _ in 0..700 {
-            trio.now += Span::from_ms(1);
-            trio.step(FOLLOWER);
-            trio.step(FAR);
-        }
-        trio.pass(500);
-        assert_eq!(trio.nodes[FOLLOWER].view().term() == term, stays);
+        assert_eq!(trio.leader_survives_stall(700), stays);
+    }
+}
+
+#[test]
+fn a_leader_that_stalls_before_it_sends_a_very_long_entry_stays() {
+    // The limit, the time from the notice to the stall, and the length of the stall.
+    for (limit, quiet_ms, stall_ms, stays) in [
+        (MAX_REQUEST_BYTES, 1, 900, true),
+        (MAX_REQUEST_BYTES, 1, 2_000, false),
+        (MAX_REQUEST_BYTES, 14_000, 900, false),
+        (1 << 20, 1, 900, false),
+    ] {
+        let mut trio = Trio::new(|config| config.request_bytes = limit);
+        trio.tell(LEADER, Notice::LongRequest.into());
+        trio.pass(quiet_ms);
+        let survives = trio.leader_survives_stall(stall_ms);
+        assert_eq!(survives, stays, "{limit} {quiet_ms} {stall_ms}");
     }
 }
 

@@ -13,7 +13,7 @@ use crate::base::id::ConnId;
 use crate::base::time::{Span, Time};
 use crate::flow::{self, Limits, NAME_BYTES, Room, SendBuffer, Turn, Turns, Window, WriteLine};
 use crate::node::{Input, Node, Output, View};
-use crate::request::{Op, Request, Response};
+use crate::request::{Request, Response};
 
 /// The bytes of a request, reply or event beside its paths and data.
 const HEADER: usize = 32;
@@ -255,13 +255,9 @@ fn write_bytes(request: &Request) -> Option<usize> {
         Request::Multi(ops) => ops,
         _ => return None,
     };
-    let data = |op: &Op| match op {
-        Op::Create { data, .. } | Op::SetData { data, .. } => data.as_ref().map_or(0, Bytes::len),
-        _ => 0,
-    };
     Some(
         ops.iter()
-            .map(|op| HEADER + op.path().len() + data(op))
+            .map(|op| HEADER + op.path().len() + op.data_len())
             .sum(),
     )
 }
