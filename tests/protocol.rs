@@ -3,6 +3,7 @@
 
 mod addresses;
 mod api;
+mod dev;
 mod exports;
 mod jobs;
 mod mistakes;

@@ -1,6 +1,7 @@
 //! What every connection passes first, to this server and to other members: TLS, if the server has a certificate. A port
 //! takes connections with TLS and without; the settings say which of the latter may stay.
 
+use core::net::SocketAddr;
 use core::time::Duration;
 use std::io::{self, ErrorKind};
 use std::rc::Rc;
@@ -11,6 +12,7 @@ use tokio::time::timeout;
 
 use crate::address::host_of;
 use crate::incidents::{Incident, note};
+use crate::peer_proxy;
 use crate::security::{ClientCertificates, Security};
 use crate::stream::{Binding, Proof, Stream};
 use crate::tls::Tls;
@@ -31,6 +33,8 @@ pub(crate) struct Gate {
     security: Arc<Security>,
     tls: Option<Tls>,
     turns: Rc<Turns>,
+    /// The proxy for all connections to other members, with which `otterkeeper dev` splits its cluster.
+    proxy: Option<SocketAddr>,
 }
 
 impl Gate {
@@ -38,11 +42,12 @@ impl Gate {
     ///
     /// # Errors
     /// If the files of the certificates cannot be used.
-    pub(crate) fn new(security: Security) -> io::Result<Rc<Self>> {
+    pub(crate) fn new(security: Security, proxy: Option<SocketAddr>) -> io::Result<Rc<Self>> {
         Ok(Rc::new(Self {
             tls: Tls::load(&security)?,
             security: Arc::new(security),
             turns: Turns::new(HANDSHAKE_STEPS),
+            proxy,
         }))
     }
 
@@ -52,6 +57,7 @@ impl Gate {
             security: Arc::default(),
             tls: None,
             turns: Turns::new(HANDSHAKE_STEPS),
+            proxy: None,
         })
     }
 
@@ -111,7 +117,10 @@ impl Gate {
     /// If there is no connection, or the certificate of the other end is not that of a member.
     pub(crate) async fn dial(&self, address: &str) -> io::Result<(Stream, Option<Binding>)> {
         let open = async || {
-            let stream = TcpStream::connect(address).await?;
+            let stream = match self.proxy {
+                Some(proxy) => peer_proxy::connect(proxy, address).await?,
+                None => TcpStream::connect(address).await?,
+            };
             stream.set_nodelay(true)?;
             Ok::<_, io::Error>(stream)
         };

@@ -48,7 +48,11 @@ use crate::peer::{self, Channel, NONCE};
 use crate::ws;
 use crate::zk::Monitor;
 
+pub(crate) use self::api::{no_route, wrong_method};
+pub(crate) use self::input::from_json;
+pub(crate) use self::page::file as page_file;
 use self::port::{Arrival, SILENCE_LIMIT};
+pub(crate) use self::refusal::Refusal;
 pub use self::site::Site;
 use self::site::{SiteHandle, may_enter, running, text_of};
 
@@ -97,7 +101,7 @@ pub(crate) async fn serve_behind(
             "/{*path}",
             get(async |Path(path): Path<String>, headers: HeaderMap| page::file(&path, &headers)),
         )
-        .method_not_allowed_fallback(api::wrong_method)
+        .method_not_allowed_fallback(wrong_method)
         .layer(Extension(stage))
         .layer(from_fn_with_state(handle.clone(), guard::check))
         .with_state(handle);

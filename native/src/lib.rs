@@ -30,6 +30,7 @@ mod memory;
 mod new_cluster;
 mod open_files;
 pub mod peer;
+mod peer_proxy;
 mod platform;
 mod security;
 mod service_manager;

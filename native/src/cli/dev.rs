@@ -1,28 +1,54 @@
-//! `otterkeeper dev`: a temporary cluster of real node processes on loopback addresses, for experiments.
+//! `otterkeeper dev`: a temporary cluster of real node processes on loopback addresses, for experiments. This process
+//! is their supervisor: it serves the page on a port of its own, and injects the faults that are requested there.
 
-use core::cell::Cell;
-use core::net::{IpAddr, SocketAddr};
-use core::time::Duration;
+mod api;
+mod cluster;
+mod control;
+mod demo;
+mod guard;
+mod ledger;
+mod network;
+mod probe;
+mod processes;
+mod relay;
+mod request;
+mod routes;
+mod znodes;
+
+use core::net::{Ipv4Addr, SocketAddr};
 use std::env;
 use std::fs::{self, DirBuilder};
-use std::io::{ErrorKind, Write};
+use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::Arc;
 
-use anyhow::{Context, bail};
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::net::TcpStream;
-use tokio::process::{Child, Command};
-use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use anyhow::{Context, anyhow, bail};
+use axum::serve::ListenerExt;
+use tokio::net::TcpListener;
 
+use self::cluster::{Cluster, Node, Phase, Shared, reachable, until, update, wait_for};
+use self::control::Control;
+use self::demo::Demo;
+use self::processes::Processes;
+use self::routes::Supervisor;
+use super::remote::print_error;
 use super::signals::Signals;
-use crate::platform::end_with_parent;
+use crate::open_files;
 
-/// Run a temporary cluster of node processes on loopback addresses.
+/// The page's port for a cluster on the default ports, where the commands that control it look first.
+const PAGE_PORT: u16 = 8079;
+
+/// Run a temporary cluster on this machine, and kill, pause or split its nodes.
+///
+/// Without a command, this starts the cluster and prints the address of its page. The commands act on a cluster that is
+/// already running.
 #[derive(clap::Args)]
+#[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct Args {
+    #[command(subcommand)]
+    control: Option<Control>,
     /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: u8,
@@ -36,18 +62,22 @@ pub(crate) struct Args {
     /// cluster stops.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
+    /// Port of the page and its controls, always on 127.0.0.1. The default is 8079 if that is free and --http has port
+    /// 8080, and any free port otherwise.
+    #[arg(long, value_name = "PORT")]
+    page_port: Option<u16>,
 }
-
-/// Time that a node has to stop before it is killed.
-const STOP_TIME: Duration = Duration::from_secs(5);
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let runtime = tokio::runtime::LocalRuntime::new()?;
+    if let Some(control) = args.control {
+        return runtime.block_on(control::run(control));
+    }
     let data = match &args.data {
         Some(data) => data.clone(),
         None => temporary_directory()?,
     };
-    let outcome = runtime.block_on(cluster(&args, &data));
+    let outcome = runtime.block_on(supervise(&args, &data));
     if args.data.is_none() {
         fs::remove_dir_all(&data)
             .with_context(|| format!("{} could not be deleted", data.display()))?;
@@ -75,8 +105,38 @@ fn temporary_directory() -> anyhow::Result<PathBuf> {
     )
 }
 
-async fn cluster(args: &Args, data: &Path) -> anyhow::Result<()> {
+async fn supervise(args: &Args, data: &Path) -> anyhow::Result<()> {
     let mut signals = Signals::listen();
+    // The links between nine nodes take about 300 sockets.
+    open_files::raise_limit();
+    let shared = Shared::new(Cluster::new(addresses(args)?));
+    let listener = listen(args).await?;
+    let page = listener.local_addr()?;
+    let supervisor = Arc::new(Supervisor {
+        processes: Processes::new(shared.clone(), data).await?,
+        demo: Demo::new(shared.clone()),
+        shared,
+    });
+    let listener = listener.tap_io(|stream| drop(stream.set_nodelay(true)));
+    let server = axum::serve(listener, routes::router(Arc::clone(&supervisor)));
+    tokio::spawn(server.into_future());
+
+    let outcome = tokio::select! {
+        _ = signals.next() => Ok(()),
+        outcome = run_nodes(&supervisor, page) => outcome,
+    };
+    update(&supervisor.shared, |cluster| {
+        cluster.phase = Phase::Stopping
+    });
+    // Temporary data is deleted as a whole.
+    if args.data.is_some() {
+        remove_demo(&supervisor, &mut signals).await;
+    }
+    supervisor.processes.stop().await.and(outcome)
+}
+
+/// The HTTP and ZooKeeper address of each node.
+fn addresses(args: &Args) -> anyhow::Result<Vec<(SocketAddr, SocketAddr)>> {
     let above = |base: SocketAddr, i: u8| {
         let port = base
             .port()
@@ -84,169 +144,72 @@ async fn cluster(args: &Args, data: &Path) -> anyhow::Result<()> {
             .context("not enough ports: the last one would be above 65535")?;
         anyhow::Ok(SocketAddr::new(base.ip(), port))
     };
-    let addresses: Vec<_> = (0..args.nodes)
+    (0..args.nodes)
         .map(|i| Ok((above(args.http, i)?, above(args.zk, i)?)))
-        .collect::<anyhow::Result<_>>()?;
-    let binary = env::current_exe().context("the path of this program cannot be determined")?;
-
-    let mut nodes = JoinSet::new();
-    let (mut processes, mut commands) = (Vec::new(), Vec::new());
-    for id in 1..=addresses.len() {
-        let mut command = node_command(&binary, data, id, &addresses);
-        let mut child = command.spawn().context("cannot start a node")?;
-        if let Some(stderr) = child.stderr.take() {
-            tokio::task::spawn_local(async move {
-                let mut lines = BufReader::new(stderr).lines();
-                while let Ok(Some(line)) = lines.next_line().await {
-                    // A line that cannot be shown is no reason to stop reading.
-                    let _ = writeln!(std::io::stderr(), "{id} | {line}");
-                }
-            });
-        }
-        processes.extend(child.id());
-        commands.push(words(&command));
-        nodes.spawn_local(wait(id, child));
-    }
-
-    let is_ready = Cell::new(false);
-    let announce = async {
-        while !ready(reachable(addresses[0].0)).await {
-            sleep(Duration::from_millis(50)).await;
-        }
-        is_ready.set(true);
-        println!("The cluster is ready. Ctrl-C stops it.");
-        for (i, (http, zk)) in addresses.iter().enumerate() {
-            println!(
-                "  node {}   http://{}   ZooKeeper clients: {}",
-                i + 1,
-                reachable(*http),
-                reachable(*zk)
-            );
-        }
-        let servers: Vec<String> = addresses
-            .iter()
-            .map(|(http, _)| reachable(*http).to_string())
-            .collect();
-        println!(
-            "For other commands in this shell: export OTTERKEEPER_SERVER={}",
-            servers.join(",")
-        );
-        core::future::pending::<()>().await;
-    };
-    let outcome = tokio::select! {
-        _ = signals.next() => Ok(()),
-        () = announce => Ok(()),
-        outcome = watch(&mut nodes, &commands, &is_ready) => outcome,
-    };
-    for process in processes {
-        // SAFETY: a signal to a child that this process started and has not waited for, or that is gone.
-        unsafe { libc::kill(process.cast_signed(), libc::SIGTERM) };
-    }
-    let all = async { while nodes.join_next().await.is_some() {} };
-    if timeout(STOP_TIME, all).await.is_err() {
-        bail!(
-            "a node did not stop in {} s and was killed",
-            STOP_TIME.as_secs()
-        );
-    }
-    outcome
+        .collect()
 }
 
-/// The command that runs node `id`. `addresses` holds the HTTP address of each node and that for ZooKeeper's
-/// clients.
-fn node_command(
-    binary: &Path,
-    data: &Path,
-    id: usize,
-    addresses: &[(SocketAddr, SocketAddr)],
-) -> Command {
-    let (http, zk) = addresses[id - 1];
-    let mut command = Command::new(binary);
-    command.arg("serve").args(["--id", &id.to_string()]);
-    command.arg("--data").arg(data.join(format!("node-{id}")));
-    command.args([
-        "--listen",
-        &http.to_string(),
-        "--zk-listen",
-        &zk.to_string(),
-    ]);
-    for (j, (peer, _)) in addresses.iter().enumerate() {
-        command.args(["--peer", &format!("{}=ws://{}", j + 1, reachable(*peer))]);
+/// Opens the page's port. A port derived from `--http` could be one that another cluster is about to use.
+async fn listen(args: &Args) -> anyhow::Result<TcpListener> {
+    let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
+    if args.page_port.is_none()
+        && args.http.port() == PAGE_PORT + 1
+        && let Ok(listener) = bind(PAGE_PORT).await
+    {
+        return Ok(listener);
     }
-    // A process group of its own, so that only this process receives Ctrl-C from the terminal.
-    command
-        .process_group(0)
-        .kill_on_drop(true)
-        .stderr(std::process::Stdio::piped());
-    // The node ends with this process, even if this process is killed.
-    end_with_parent(command.as_std_mut(), libc::SIGTERM);
-    command
+    let port = args.page_port.unwrap_or(0);
+    let unusable = || format!("cannot serve the page on port {port}; choose another --page-port");
+    bind(port).await.with_context(unusable)
 }
 
-/// Waits until the last node has stopped. The cluster runs on without single nodes, so that a failure can be
-/// tried out.
-async fn watch(
-    nodes: &mut JoinSet<usize>,
-    commands: &[String],
-    is_ready: &Cell<bool>,
-) -> anyhow::Result<()> {
-    while let Some(ended) = nodes.join_next().await {
-        let id = ended.unwrap_or(0);
-        if !is_ready.get() {
-            bail!("node {id} could not start; its last lines above give the reason");
-        }
-        eprintln!(
-            "node {id} has stopped; its last lines above may give the reason. To start it again, run:"
-        );
-        eprintln!(
-            "  {}",
-            commands.get(id.wrapping_sub(1)).map_or("", String::as_str)
-        );
+/// Starts the nodes, and fails when all of them have exited. Nodes that were killed on request do not count.
+async fn run_nodes(supervisor: &Supervisor, page: SocketAddr) -> anyhow::Result<()> {
+    let shared = &supervisor.shared;
+    let started = supervisor.processes.heal();
+    started.map_err(|refusal| anyhow!(refusal.message))?;
+    for id in shared.borrow().ids() {
+        tokio::spawn(probe::poll(shared.clone(), id));
     }
+    let exited = |cluster: &Cluster| cluster.ids().find(|id| cluster.node(*id).has_exited());
+    tokio::select! {
+        id = wait_for(shared, exited) => bail!("node {id} could not start; its last lines above give the reason"),
+        () = probe::ready(shared) => update(shared, |cluster| cluster.phase = Phase::Ready),
+    }
+    announce(&shared.borrow(), page);
+    until(shared, |cluster| cluster.nodes.iter().all(Node::has_exited)).await;
     bail!("all nodes have stopped")
 }
 
-/// The command as a line for the shell.
-fn words(command: &Command) -> String {
-    let command = command.as_std();
-    let words = core::iter::once(command.get_program()).chain(command.get_args());
-    words
-        .map(|word| word.to_string_lossy())
-        .collect::<Vec<_>>()
-        .join(" ")
-}
-
-async fn wait(id: usize, mut child: Child) -> usize {
-    // It does not matter how the process ended.
-    let _ = child.wait().await;
-    id
-}
-
-/// The address at which this machine reaches a listening socket.
-fn reachable(address: SocketAddr) -> SocketAddr {
-    match address.ip() {
-        IpAddr::V4(ip) if ip.is_unspecified() => {
-            SocketAddr::new([127, 0, 0, 1].into(), address.port())
-        }
-        IpAddr::V6(ip) if ip.is_unspecified() => {
-            SocketAddr::new(core::net::Ipv6Addr::LOCALHOST.into(), address.port())
-        }
-        _ => address,
+fn announce(cluster: &Cluster, page: SocketAddr) {
+    println!("The cluster is ready. Ctrl-C stops it.");
+    println!("  page     http://{page}");
+    for node in &cluster.nodes {
+        let (id, http, zk) = (node.status.id, node.address(), reachable(node.zk));
+        println!("  node {id}   http://{http}   ZooKeeper clients: {zk}");
     }
+    let servers = cluster.nodes.iter().map(|node| node.address().to_string());
+    let servers = Vec::from_iter(servers).join(",");
+    println!("For other commands in this shell: export OTTERKEEPER_SERVER={servers}");
+    println!(
+        "For `otterkeeper dev kill leader` and the like: export OTTERKEEPER_SUPERVISOR={page}"
+    );
 }
 
-/// Whether the node knows a leader.
-async fn ready(address: SocketAddr) -> bool {
-    let ask = async {
-        let mut stream = TcpStream::connect(address).await?;
-        let request =
-            format!("GET /readyz HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
-        stream.write_all(request.as_bytes()).await?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await?;
-        std::io::Result::Ok(answer.starts_with("HTTP/1.1 200"))
+/// Removes the demo's znodes before the cluster stops, which takes a majority. Another signal skips it.
+async fn remove_demo(supervisor: &Supervisor, signals: &mut Signals) {
+    let Some(demo) = supervisor.shared.borrow().status().demo else {
+        return;
     };
-    matches!(timeout(Duration::from_secs(1), ask).await, Ok(Ok(true)))
+    let removal = async {
+        // The nodes that do run may be enough, and the removal fails if they are not.
+        let _ = supervisor.processes.heal();
+        supervisor.demo.remove().await
+    };
+    tokio::select! {
+        removed = removal => removed.unwrap_or_else(|refusal| print_error(&refusal.message)),
+        _ = signals.next() => print_error(&format!("{} was not removed", demo.path)),
+    }
 }
 
 #[cfg(test)]

@@ -166,7 +166,17 @@ pub(super) const EXAMPLES: &[(&str, [&str; 2])] = &[
         ["import app.jsonl", "import --to /copy app.jsonl"],
     ),
     ("diff", ["diff /app /copy", "diff /app app.jsonl"]),
-    ("dev", ["dev", "dev --nodes 3"]),
+    ("dev", ["dev --nodes 5", "dev kill leader"]),
+    ("dev status", ["dev status", "dev status --json"]),
+    ("dev kill", ["dev kill 2", "dev kill leader"]),
+    ("dev restart", ["dev restart 2", "dev restart leader"]),
+    ("dev pause", ["dev pause 2", "dev pause leader"]),
+    ("dev resume", ["dev resume 2", "dev resume 2 --json"]),
+    ("dev split", ["dev split", "dev split 1 2,3"]),
+    (
+        "dev heal",
+        ["dev heal", "dev heal --supervisor 127.0.0.1:9000"],
+    ),
     (
         "serve",
         [

@@ -27,7 +27,7 @@ use crate::address::host_port;
 use crate::client::{Client, ClientError, ConnectOptions, Events, SessionEvent, culprit, why};
 
 /// Exit code if an operation failed or the connection was lost.
-const FAILED: u8 = 1;
+pub(crate) const FAILED: u8 = 1;
 /// Exit code for invalid arguments.
 pub(crate) const MISUSED: u8 = 2;
 /// Exit code if no server can be reached, or if the cluster has no leader.

@@ -4,6 +4,7 @@ mod ports;
 mod stop;
 
 use core::cell::OnceCell;
+use core::net::SocketAddr;
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -52,6 +53,9 @@ pub(crate) struct Args {
     /// Only check the settings, and print them as a TOML file without secrets.
     #[arg(long)]
     check: bool,
+    /// Set by `otterkeeper dev`: the proxy for all connections to other members.
+    #[arg(long, hide = true, value_name = "ADDRESS")]
+    peer_proxy: Option<SocketAddr>,
     #[command(flatten)]
     settings: Settings,
 }
@@ -66,12 +70,12 @@ pub(super) fn run_as_mirror(args: Args, follower: Follower) -> anyhow::Result<Ex
 }
 
 fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitCode> {
-    let is_check = args.check;
+    let (is_check, peer_proxy) = (args.check, args.peer_proxy);
     let checked = settings(args).and_then(|(settings, notes)| {
         let text = settings.to_toml();
         Ok((settings.validate()?, notes, text))
     });
-    let (server, notes, text) = match checked {
+    let (mut server, notes, text) = match checked {
         Ok(checked) => checked,
         Err(error) => {
             print_error(&format!("{error:#}; see `otterkeeper serve --help`"));
@@ -86,9 +90,13 @@ fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitC
     let _last_lines = logging::start(server.log_level, server.log_json, colours())?;
     warn_of_variables();
     notes.iter().for_each(|note| tracing::warn!("{note}"));
+    if server.node.read_only_mode || follower.is_some() {
+        // ZooKeeper's clients look for a server with a leader by this word.
+        server.words.add("isro");
+    }
     // One thread owns the node and every connection, so that they need no locks.
     let runtime = tokio::runtime::LocalRuntime::new()?;
-    match runtime.block_on(serve(server, follower)) {
+    match runtime.block_on(serve(server, follower, peer_proxy)) {
         Ok(()) => Ok(ExitCode::SUCCESS),
         Err(error) => {
             tracing::error!("{error:#}");
@@ -112,18 +120,15 @@ fn settings(args: Args) -> anyhow::Result<(Settings, Vec<String>)> {
     Ok((settings.over_zoo_cfg(&cfg), cfg.notes))
 }
 
-async fn serve(mut server: Server, follower: Option<Follower>) -> anyhow::Result<()> {
+async fn serve(
+    server: Server,
+    follower: Option<Follower>,
+    peer_proxy: Option<SocketAddr>,
+) -> anyhow::Result<()> {
     let mut stop = StopSignals::listen()?;
     make_room_for_clients(server.node.connections);
-    if server.node.read_only_mode || follower.is_some() {
-        // ZooKeeper's clients look for a server with a leader by this word.
-        server.words.add("isro");
-    }
-    if let Some(file) = &server.audit_log {
-        let unusable = || format!("--audit-log {} cannot be written", file.display());
-        audit::start(file).with_context(unusable)?;
-    }
-    let ports = Ports::open(&server, follower.is_some()).await?;
+    start_audit_log(&server)?;
+    let ports = Ports::open(&server, follower.is_some(), peer_proxy).await?;
     let id = server.node.id;
     let path = server.data.clone();
     let unusable = || format!("the data directory {} cannot be used", path.display());
@@ -194,6 +199,14 @@ async fn serve(mut server: Server, follower: Option<Follower>) -> anyhow::Result
     }
 
     drive(driver, &peers, &patience, (hub, stop)).await
+}
+
+fn start_audit_log(server: &Server) -> anyhow::Result<()> {
+    let Some(file) = &server.audit_log else {
+        return Ok(());
+    };
+    let unusable = || format!("--audit-log {} cannot be written", file.display());
+    audit::start(file).with_context(unusable)
 }
 
 /// Starts the node of a member that belongs to a cluster, and its disk.

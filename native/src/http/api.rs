@@ -73,7 +73,7 @@ async fn describe() -> impl IntoResponse {
     ([(header::CONTENT_TYPE, "application/json")], DESCRIPTION)
 }
 
-async fn no_route(request: Request) -> Refusal {
+pub(crate) async fn no_route(request: Request) -> Refusal {
     let why = format!(
         "there is no {}: GET /api/v1 describes what there is",
         request.uri().path()
@@ -82,7 +82,7 @@ async fn no_route(request: Request) -> Refusal {
 }
 
 /// The answer to a method that a path does not have. The header `Allow` names those that it has.
-pub(super) async fn wrong_method(request: Request) -> Refusal {
+pub(crate) async fn wrong_method(request: Request) -> Refusal {
     let why = format!(
         "{} does not take {}: see the header Allow",
         request.uri().path(),

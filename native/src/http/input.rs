@@ -44,7 +44,7 @@ pub(super) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error>
 }
 
 /// The JSON of a request. No body is the same as an empty object.
-pub(super) fn from_json<T: DeserializeOwned>(body: &Bytes) -> Result<T, Refusal> {
+pub(crate) fn from_json<T: DeserializeOwned>(body: &Bytes) -> Result<T, Refusal> {
     let text: &[u8] = if body.is_empty() { b"{}" } else { body };
     serde_json::from_slice(text)
         .map_err(|error| Refusal::bad_request(format!("the body is not the JSON of this: {error}")))

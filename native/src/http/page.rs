@@ -17,7 +17,7 @@ struct Files;
 
 /// Responds with a file of the page.
 #[cfg(any(feature = "page", feature = "draft"))]
-pub(super) fn file(path: &str, headers: &HeaderMap) -> Response {
+pub(crate) fn file(path: &str, headers: &HeaderMap) -> Response {
     use axum::http::{HeaderValue, StatusCode};
     use axum::response::IntoResponse;
 
@@ -58,7 +58,7 @@ pub(super) fn file(path: &str, headers: &HeaderMap) -> Response {
 
 /// Says how to get the page, which this binary does not contain.
 #[cfg(not(any(feature = "page", feature = "draft")))]
-pub(super) fn file(path: &str, _: &HeaderMap) -> Response {
+pub(crate) fn file(path: &str, _: &HeaderMap) -> Response {
     use axum::http::StatusCode;
     use axum::response::IntoResponse;
 

@@ -7,14 +7,14 @@ use otterkeeper_core::request::Error;
 
 /// Why a request is not carried out.
 #[derive(Debug)]
-pub(super) struct Refusal {
+pub(crate) struct Refusal {
     pub(super) code: StatusCode,
     error: &'static str,
-    pub(super) message: String,
+    pub(crate) message: String,
 }
 
 impl Refusal {
-    pub(super) fn new(code: StatusCode, error: &'static str, message: impl Into<String>) -> Self {
+    pub(crate) fn new(code: StatusCode, error: &'static str, message: impl Into<String>) -> Self {
         let message = message.into();
         Self {
             code,
@@ -50,15 +50,15 @@ impl Refusal {
         Self::new(code, error.name(), message)
     }
 
-    pub(super) fn bad_request(why: impl Into<String>) -> Self {
+    pub(crate) fn bad_request(why: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, "BAD_REQUEST", why)
     }
 
-    pub(super) fn conflict(why: impl Into<String>) -> Self {
+    pub(crate) fn conflict(why: impl Into<String>) -> Self {
         Self::new(StatusCode::CONFLICT, "CONFLICT", why)
     }
 
-    pub(super) fn unavailable(why: impl Into<String>) -> Self {
+    pub(crate) fn unavailable(why: impl Into<String>) -> Self {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", why)
     }
 }

@@ -1,5 +1,6 @@
 //! The ports of a server, and what protects them.
 
+use core::net::SocketAddr;
 use std::io;
 use std::rc::Rc;
 
@@ -24,8 +25,12 @@ pub(super) struct Ports {
 
 impl Ports {
     /// Opens the ports that the settings name. A mirror opens that for ZooKeeper's clients later, because ZooKeeper may have it.
-    pub(super) async fn open(server: &Server, is_mirror: bool) -> anyhow::Result<Self> {
-        let gate = Gate::new(server.security.clone())
+    pub(super) async fn open(
+        server: &Server,
+        is_mirror: bool,
+        peer_proxy: Option<SocketAddr>,
+    ) -> anyhow::Result<Self> {
+        let gate = Gate::new(server.security.clone(), peer_proxy)
             .map_err(|error| anyhow!("the certificates cannot be used: {error}"))?;
         keep_files_fresh(Rc::clone(&gate))?;
         for unprotected in &server.security.unprotected {
