@@ -19,6 +19,9 @@ use crate::{install, page, server};
 
 /// How many nodes `otterkeeper dev` starts by itself.
 const NODES: u16 = 3;
+/// The default port of the first node, and that of the page beside it.
+const HTTP_PORT: u16 = 8080;
+const PAGE_PORT: u16 = 8079;
 /// How long the cluster may take to elect its first leader.
 const START_LIMIT: Duration = Duration::from_secs(60);
 /// How long the servers may take to stop by themselves.
@@ -38,12 +41,15 @@ pub(crate) struct Options {
     /// Opens no browser
     #[arg(long)]
     no_open: bool,
-    /// Where the first node serves the page and WebSocket clients; the others follow on the next ports
-    #[arg(long, value_name = "ADDR", default_value_t = loopback(8080))]
+    /// Where the first node serves HTTP and WebSocket clients; the others follow on the next ports
+    #[arg(long, value_name = "ADDR", default_value_t = loopback(HTTP_PORT))]
     http: SocketAddr,
     /// Where the first node serves ZooKeeper clients; the others follow on the next ports
     #[arg(long, value_name = "ADDR", default_value_t = loopback(2181))]
     zk: SocketAddr,
+    /// The port of the page; 8079 if that is free and --http has port 8080, and any free port otherwise
+    #[arg(long, value_name = "PORT")]
+    page_port: Option<u16>,
     /// Writes through each node, reads it back, fetches the page, then stops
     #[arg(long)]
     check: bool,
@@ -72,24 +78,38 @@ pub(crate) fn check_all(server: &Path, release: bool) -> Result<()> {
         no_open: true,
         http: loopback(first),
         zk: loopback(first + NODES),
+        page_port: Some(first + 2 * NODES),
         check: true,
     };
     run(&options, server)
 }
 
-/// Leases a block of ports as `tests/process/ports.rs` does, and returns the first of two free ports per node.
+/// Leases a block of ports as `tests/process/ports.rs` does, and returns the first of two free ports per node and
+/// one for the page.
 fn lease_ports() -> Result<(TcpListener, u16)> {
     let listen = |port| TcpListener::bind(loopback(port)).ok();
     let lease = |block: u16| {
         let lease = listen(block)?;
-        let is_free = (1..=2 * NODES).all(|offset| listen(block + offset).is_some());
+        let is_free = (1..=2 * NODES + 1).all(|offset| listen(block + offset).is_some());
         is_free.then_some((lease, block + 1))
     };
     let leased = (10_000..28_000).step_by(100).find_map(lease);
     leased.context("no block of ports is free")
 }
 
+/// Chooses the address of the page as `otterkeeper dev` would, so that it need not be read from its output.
+fn page_address(options: &Options) -> Result<SocketAddr> {
+    if let Some(port @ 1..) = options.page_port {
+        return Ok(loopback(port));
+    }
+    let free = |port| TcpListener::bind(loopback(port)).ok()?.local_addr().ok();
+    let is_default = options.page_port.is_none() && options.http.port() == HTTP_PORT;
+    let usual = is_default.then_some(PAGE_PORT).and_then(free);
+    usual.or_else(|| free(0)).context("no port is free")
+}
+
 fn run(options: &Options, server: &Path) -> Result<()> {
+    let page = page_address(options)?;
     let mut command = Command::new(server);
     command.arg("dev").stdin(Stdio::null());
     command.args([
@@ -97,6 +117,8 @@ fn run(options: &Options, server: &Path) -> Result<()> {
         &options.http.to_string(),
         "--zk",
         &options.zk.to_string(),
+        "--page-port",
+        &page.port().to_string(),
     ]);
     let log = crate::target("xtask/three-nodes.log");
     if options.check {
@@ -106,9 +128,9 @@ fn run(options: &Options, server: &Path) -> Result<()> {
     let mut cluster = step::spawn(&mut command)?;
     let outcome = wait_for_leader(options, &mut cluster).and_then(|()| {
         if options.check {
-            check(options, server)
+            check(options, server, page)
         } else {
-            show(options, server, &mut cluster)
+            show(options, server, page, &mut cluster)
         }
     });
     let end = end(&mut cluster);
@@ -129,12 +151,13 @@ fn run(options: &Options, server: &Path) -> Result<()> {
 }
 
 /// Prints the addresses, opens the page, and waits until the cluster is stopped.
-fn show(options: &Options, server: &Path, cluster: &mut Child) -> Result<()> {
-    let page = format!("http://{}/", options.http);
-    say(&format!("\nThe playground and the first node:  {page}"));
-    for node in 1..NODES {
+fn show(options: &Options, server: &Path, page: SocketAddr, cluster: &mut Child) -> Result<()> {
+    let page = format!("http://{page}/");
+    say(&format!("\nThe page:                           {page}"));
+    for node in 0..NODES {
         say(&format!(
-            "Another node:                       http://{}/",
+            "Node {}:                             http://{}/",
+            node + 1,
             after(options.http, node)
         ));
     }
@@ -171,7 +194,7 @@ fn show(options: &Options, server: &Path, cluster: &mut Child) -> Result<()> {
     Ok(())
 }
 
-/// Keeps the draft page up to date until the cluster stops. The nodes read it from disk, so they keep running.
+/// Keeps the draft page up to date until the cluster stops. The servers read it from disk, so they keep running.
 fn rebuild_on_edits(cluster: &mut Child) -> Result<()> {
     let sources = || {
         let folders = ["www", "web"].map(|name| files(&crate::root().join(name)));
@@ -193,7 +216,7 @@ fn rebuild_on_edits(cluster: &mut Child) -> Result<()> {
 }
 
 /// Writes through each node, reads back through the next one, and fetches the page.
-fn check(options: &Options, server: &Path) -> Result<()> {
+fn check(options: &Options, server: &Path, page: SocketAddr) -> Result<()> {
     for node in 0..NODES {
         let (writer, reader) = (
             after(options.http, node),
@@ -217,8 +240,15 @@ fn check(options: &Options, server: &Path) -> Result<()> {
             "{path} written at {writer} is not at {reader}"
         );
     }
-    for node in 0..NODES {
-        let address = after(options.http, node);
+    let state = fetch(page, "/api/v1/dev").with_context(|| format!("no controls at {page}"))?;
+    ensure!(
+        state.matches(r#""state":"running""#).count() == usize::from(NODES),
+        "the supervisor does not report {NODES} running nodes:\n{state}"
+    );
+    for address in (0..NODES)
+        .map(|node| after(options.http, node))
+        .chain([page])
+    {
         let page = fetch(address, "/").with_context(|| format!("no page at {address}"))?;
         ensure!(
             page.contains("<html"),
@@ -226,12 +256,12 @@ fn check(options: &Options, server: &Path) -> Result<()> {
         );
     }
     const WASM: &str = "/otterkeeper_bg.wasm";
-    let (_, whole) = get(options.http, WASM, "").context("the page has no wasm")?;
+    let (_, whole) = get(page, WASM, "").context("the page has no wasm")?;
     ensure!(whole.starts_with(b"\0asm"), "{WASM} is not a wasm module");
     // The draft is not compressed.
     for packing in ["gzip", "br"].into_iter().filter(|_| options.release) {
         let accept = format!("Accept-Encoding: {packing}\r\n");
-        let (head, packed) = get(options.http, WASM, &accept)?;
+        let (head, packed) = get(page, WASM, &accept)?;
         ensure!(
             head.contains(&format!("content-encoding: {packing}"))
                 && packed.len() < whole.len() / 2,
@@ -239,18 +269,16 @@ fn check(options: &Options, server: &Path) -> Result<()> {
         );
         let tag = head.lines().find_map(|line| line.strip_prefix("etag: "));
         let tag = tag.context("the wasm has no tag")?;
-        let again = get(
-            options.http,
-            WASM,
-            &format!("{accept}If-None-Match: {tag}\r\n"),
-        )?;
+        let again = get(page, WASM, &format!("{accept}If-None-Match: {tag}\r\n"))?;
         ensure!(
             again.0.contains(" 304") && again.1.is_empty(),
             "what a browser has is sent again:\n{}",
             again.0
         );
     }
-    say("ok   every node took a write that another one read back, and serves the page");
+    say(
+        "ok   every node took a write that another one read back; the nodes and their supervisor serve the page",
+    );
     Ok(())
 }
 
