@@ -12,9 +12,11 @@ import { after, before, describe } from "node:test";
 import { pathToFileURL } from "node:url";
 
 import { access } from "./browser/access.mjs";
+import { dev } from "./browser/dev.mjs";
 import { faults } from "./browser/faults.mjs";
 import { first } from "./browser/first.mjs";
 import { flight } from "./browser/flight.mjs";
+import { front } from "./browser/front.mjs";
 import { history } from "./browser/history.mjs";
 import { inspect } from "./browser/inspect.mjs";
 import { keys } from "./browser/keys.mjs";
@@ -110,7 +112,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     const page = await open();
     const old = await leader(page);
     await page.getByTestId(`node-${old.id}`).click();
-    await page.getByTestId("kill").click();
+    await page.getByTestId("menu-kill").click();
     await page.waitForSelector(`[data-testid="node-${old.id}"][data-role="down"]`);
     const fresh = await leader(page, (one) => one.term > old.term);
     assert.notEqual(fresh.id, old.id);
@@ -181,7 +183,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await command(page, 1, "create /shared 1");
     await press(page, "Escape");
     await page.getByTestId("node-2").click();
-    await page.getByTestId("kill").click();
+    await page.getByTestId("menu-kill").click();
     await ahead(page, 3 * SECOND);
     const here = await moment(page);
     await page.getByTestId("share").click();
@@ -504,7 +506,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await command(page, 1, "create /saved 1");
     await press(page, "Escape");
     await page.getByTestId("node-2").click();
-    await page.getByTestId("kill").click();
+    await page.getByTestId("menu-kill").click();
     await ahead(page, 3 * SECOND);
     const here = await moment(page);
 
@@ -693,7 +695,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await ahead(page, 2 * SECOND);
     await page.evaluate((us) => window.otterkeeper.seek(us), begun.us);
     await page.getByTestId(`node-${old.id}`).click();
-    await page.getByTestId("kill").click();
+    await page.getByTestId("menu-kill").click();
     await ahead(page, 2 * SECOND);
     const here = await moment(page);
     await page.getByTestId("tab-runs").click();
@@ -783,7 +785,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   });
 
   const stage = { open, settled, home: () => home, browser: () => browser };
-  for (const stories of [first, faults, history, inspect, time, tree, keys, links, access, flight, live]) stories(stage);
+  for (const stories of [front, dev, first, faults, history, inspect, time, tree, keys, links, access, flight, live]) stories(stage);
 
   mainTest("the console has nothing to complain of", () => {
     assert.deepEqual(complaints, []);

@@ -4,7 +4,7 @@ import { flights, roles } from "./first-run.js";
 const SVG = "http://www.w3.org/2000/svg";
 /** As slow as the page plays an election. */
 const SLOWER = 32;
-const CROWN = "M-14-43-15.5-57-7-50.5 0-61 7-50.5 15.5-57 14-43Z";
+const CROWN = "M-13-70l-4-19 10 8 7-13 7 13 10-8-4 19q-13-3-26 0z";
 
 const make = (name, within, attributes) => {
   const element = document.createElementNS(SVG, name);
@@ -18,7 +18,7 @@ export function play() {
   const layer = document.getElementById("first");
   if (matchMedia("(prefers-reduced-motion: reduce)").matches) return;
   const nodes = [...document.querySelectorAll(".node")];
-  const places = nodes.map((node) => node.getAttribute("transform").match(/[0-9.]+/g).map(Number));
+  const places = nodes.map((node) => node.getAttribute("transform").match(/-?[0-9.]+/g).map(Number));
   const crowns = nodes.map((node) => make("path", node, { class: "crown gone", d: CROWN }));
   const shown = flights.map(([, , , , kind, d]) => make("path", layer, { class: `msg ${kind}`, d, visibility: "hidden" }));
   const end = Math.max(...flights.map(([, , , arrives]) => arrives));
@@ -34,10 +34,10 @@ export function play() {
       shown[number].setAttribute("visibility", flies ? "visible" : "hidden");
       if (flies) shown[number].setAttribute("transform", `translate(${ax + (bx - ax) * part} ${ay + (by - ay) * part})`);
     });
-    for (const [since, node, leads] of roles) {
+    for (const [since, node, leads, term] of roles) {
       if (since <= at) {
         crowns[node - 1].setAttribute("class", leads ? "crown" : "crown gone");
-        nodes[node - 1].setAttribute("class", leads ? "node is-leader" : "node is-follower");
+        nodes[node - 1].setAttribute("class", `node t${term}`);
       }
     }
     requestAnimationFrame(move);

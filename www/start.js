@@ -27,7 +27,8 @@ async function start() {
   if (!answer.ok) throw new Error(`otterkeeper_bg.wasm: ${answer.status}`);
   const headers = { "content-type": "application/wasm" };
   // A server answers with another text than a folder of files, and then the page begins with the server's cluster.
-  document.documentElement.toggleAttribute("data-served", (await place.text()).trim() === "server");
+  const server = (await place.text()).trim();
+  if (["server", "dev"].includes(server)) document.documentElement.dataset.served = server;
   await init({ module_or_path: new Response(answer.body.pipeThrough(counted()), { headers }) });
 }
 

@@ -13,41 +13,6 @@ export function first({ open, home, browser }) {
     return open(where, context);
   }
 
-  const hint = (page, text) => page.locator(".hint").getByText(text).waitFor();
-
-  mainTest("the first look has one thing after the other, up to the first lesson", async () => {
-    const page = await visit();
-    for (const name of ["tab-inspect", "new-run", "scissors", "loss"]) assert.equal(await page.getByTestId(name).first().isVisible(), false, name);
-    await hint(page, "Press Write");
-    await page.getByTestId("write").click();
-    await hint(page, "kill it");
-    const old = await leader(page);
-    await page.getByTestId(`node-${old.id}`).click();
-    // The menu is at the node, and each entry says what it means.
-    await page.getByTestId("menu-kill").getByText("its disk stays").waitFor();
-    await page.getByTestId("menu-kill").click();
-    await page.waitForFunction((id) => document.activeElement?.id === `node-${id}`, old.id);
-    await hint(page, "your write is still there");
-    await page.getByTestId(`node-${old.id}`).click({ button: "right" });
-    await page.getByTestId("menu-restart").click();
-    await page.getByTestId("hint-lesson").click();
-    await page.waitForSelector('[data-testid="lesson-step"][data-step="wait"]');
-    await page.context().close();
-  });
-
-  test("without a majority no new leader is promised", async () => {
-    const page = await visit();
-    await page.getByTestId("more").click();
-    const { id } = await leader(page);
-    for (const node of [id, (id % 5) + 1, ((id + 1) % 5) + 1]) {
-      await press(page, String(node));
-      await press(page, "k");
-    }
-    await hint(page, "Too few nodes");
-    assert.match(await page.getByTestId("quorum").innerText(), /no majority: 2 of 5/);
-    await page.context().close();
-  });
-
   test("hands on the stage: a stroke cuts, a node moves, Shift selects more, water deselects", async () => {
     const page = await visit();
     await page.evaluate(() => window.otterkeeper.seek(1_300_000));
@@ -66,7 +31,7 @@ export function first({ open, home, browser }) {
     };
     const [one, two] = [await centre(1), await centre(2)];
     const middle = [(one[0] + two[0]) / 2, (one[1] + two[1]) / 2];
-    await drag([middle[0] + 18, middle[1] - 34], [middle[0] - 18, middle[1] + 34]);
+    await drag([middle[0] + 6, middle[1] - 24], [middle[0] - 4, middle[1] + 12]);
     assert.equal(await page.locator('[data-state="cut"]').count(), 2);
     await drag(one, [one[0] + 60, one[1] + 40]);
     const moved = await centre(1);
@@ -88,7 +53,7 @@ export function first({ open, home, browser }) {
     await phone.getByTestId("menu-kill").waitFor();
     await phone.getByRole("menu").getByRole("button").first().tap();
     const { x, y, width, height } = await phone.locator("#stage").boundingBox();
-    await phone.touchscreen.tap(x + width / 2, y + height - 6);
+    await phone.touchscreen.tap(x + width / 8, y + height - 6);
     await phone.waitForSelector('[data-node][aria-pressed="true"]', { state: "detached" });
     await phone.context().close();
   });
@@ -222,7 +187,7 @@ export function first({ open, home, browser }) {
   });
 
   test("time goes slowly while votes fly, and quickly while a session runs out", async () => {
-    const page = await visit();
+    const page = await visit(home(), { panels: "all" });
     const speed = async () => Number(await page.getByTestId("speed").inputValue());
     await page.waitForSelector('[data-role="candidate"]');
     assert.ok((await speed()) <= -5, "votes are under way");

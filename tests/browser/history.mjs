@@ -15,7 +15,7 @@ export function history({ open, settled, home }) {
     await command(page, lonely, "stat /");
     await ahead(page, SECOND);
     await page.getByTestId(`node-${lonely}`).click();
-    await page.getByTestId("isolate").click();
+    await page.getByTestId("menu-isolate").click();
     await command(page, id, "set /age 2");
     await ahead(page, 0.2 * SECOND);
     await command(page, lonely, "get /age");
@@ -42,7 +42,7 @@ export function history({ open, settled, home }) {
     await command(page, id, "create /kept 1");
     await ahead(page, SECOND);
     await page.getByTestId(`node-${id}`).click();
-    await page.getByTestId("isolate").click();
+    await page.getByTestId("menu-isolate").click();
     await command(page, id, "create /unsaved 1");
     await ahead(page, 8 * SECOND);
     await page.getByTestId("tab-history").click();
@@ -69,7 +69,7 @@ export function history({ open, settled, home }) {
     await page.getByTestId("client-b").getByText("asks again").waitFor();
     await ahead(page, SECOND);
     await page.getByTestId(`node-${id}`).click();
-    await page.getByTestId("isolate").click();
+    await page.getByTestId("menu-isolate").click();
     await command(page, id, "create -s /jobs/once- 1");
     await page.getByTestId("repeat").uncheck();
     await command(page, id, "create -s /jobs/never- 1");
@@ -228,7 +228,7 @@ export function history({ open, settled, home }) {
     await drawn(page);
     const names = [1, 2, 3, 4, 5, 6, 7, 8, 9].map((id) => `node-${id}`);
     const boxes = await Promise.all(names.map((name) => page.getByTestId(name).boundingBox()));
-    const tools = await page.getByTestId("kill").boundingBox();
+    const tools = await page.getByTestId("kill-leader").boundingBox();
     for (const [place, box] of boxes.entries()) {
       assert.ok(32 < box.width && box.y + box.height <= tools.y, `${names[place]}: ${JSON.stringify(box)}`);
     }

@@ -27,7 +27,7 @@ export function links({ open, settled, home, browser }) {
   async function good() {
     const page = await settled();
     await page.getByTestId("node-2").click();
-    await page.getByTestId("kill").click();
+    await page.getByTestId("menu-kill").click();
     await ahead(page, SECOND);
     await page.getByTestId("share").click();
     await page.waitForFunction(() => location.hash.includes("&h="));
@@ -106,7 +106,7 @@ export function links({ open, settled, home, browser }) {
   test("when the page breaks itself, it says so, and the run can be loaded again", async () => {
     const page = await settled();
     await page.getByTestId("node-2").click();
-    await page.getByTestId("kill").click();
+    await page.getByTestId("menu-kill").click();
     assert.ok(await page.locator("#broken").isHidden());
     // No action of a visitor breaks the page, so the test raises the browser's own event.
     await page.evaluate(() => {
@@ -257,7 +257,7 @@ export function links({ open, settled, home, browser }) {
     const source = await open();
     await ahead(source, SECOND);
     await press(source, "3");
-    await source.getByTestId("kill").click();
+    await source.getByTestId("menu-kill").click();
     await ahead(source, SECOND);
     const { digest } = await moment(source);
     const trace = await source.evaluate(() => Array.from(window.otterkeeper.export()));

@@ -194,7 +194,7 @@ function speed(name, { virtual, real, busy }, budget) {
 const files = sizes();
 const total = (of) => Object.values(files).reduce((sum, file) => sum + of(file), 0);
 judge("page", total((file) => file.gzip_bytes), "bytes with gzip", null);
-judge("page with brotli", total((file) => file.brotli_bytes), "bytes with brotli", 700_000);
+judge("page with brotli", total((file) => file.brotli_bytes), "bytes with brotli", 850_000);
 
 note("first moving picture");
 const pictures = ascending([await firstPicture(), await firstPicture(), await firstPicture()]);

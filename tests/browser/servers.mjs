@@ -12,7 +12,7 @@ const program = process.env.OTTERKEEPER_BIN;
 export const HEARTBEAT_MS = 40;
 
 /** Leases a block of 100 ports by listening on its first, as `tests/process/ports.rs` does. */
-async function lease(count) {
+export async function lease(count) {
   const listen = (port) => new Promise((done) => {
     const server = createServer().once("error", () => done(undefined)).listen(port, "127.0.0.1", () => done(server));
   });

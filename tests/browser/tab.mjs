@@ -57,6 +57,25 @@ export async function drawn(page) {
   await Promise.race([shown, late]).finally(() => clearTimeout(timer));
 }
 
+/** Waits until the headline has these words. */
+export async function says(page, words) {
+  await page.getByTestId("headline").getByText(words).waitFor();
+}
+
+/** Waits until each of these parts lies within the window, with nothing on top of it. */
+export async function inSight(page, names) {
+  const hidden = (names) => names.filter((name) => {
+    const part = document.querySelector(`[data-testid="${name}"]`);
+    if (!part) return true;
+    const { left, top, right, bottom } = part.getBoundingClientRect();
+    const within = 0 <= left && right <= innerWidth + 1 && 0 <= top && bottom <= innerHeight + 1 && left < right;
+    // Text and messages let the pointer through, so the stage as a whole counts as being on top.
+    const front = document.elementFromPoint((left + right) / 2, (top + bottom) / 2);
+    return !within || !(part.closest(".stage-frame, .act") ?? part).contains(front);
+  });
+  await until(() => page.evaluate(hidden, names), (left) => left.length === 0, "all to be in sight");
+}
+
 /** Has time run at this power of two of real time, whatever happens. */
 export async function quick(page, speed = 1) {
   await page.getByTestId("speed").fill(String(speed));

@@ -82,7 +82,7 @@ export function time({ settled }) {
     const cut = async (us) => {
       await page.evaluate((us) => window.otterkeeper.seek(us), us);
       await page.getByTestId("node-1").click();
-      await page.getByTestId("isolate").click();
+      await page.getByTestId("menu-isolate").click();
     };
     await page.evaluate((us) => window.otterkeeper.seek(us), begun.us + 3_000_000);
     await cut(begun.us);

@@ -12,6 +12,10 @@ const NOTE: usize = 400;
 /// The address of the real cluster, and that of the playground beside it.
 pub(crate) const CLUSTER: &str = "#/cluster";
 pub(crate) const PLAYGROUND: &str = "#/playground";
+/// The address of the stage with the nodes of `otterkeeper dev`.
+pub(crate) const REAL: &str = "#/real";
+/// The address of the sandbox with the ZooKeeper stage.
+pub(crate) const TREE: &str = "#/tree";
 
 /// The fragment of the page's address.
 pub(crate) fn fragment() -> String {
@@ -24,6 +28,9 @@ pub(crate) fn fragment() -> String {
 pub(crate) fn place(model: &Model) -> String {
     if model.shows_live() {
         return CLUSTER.to_owned();
+    }
+    if model.shown_dev().is_some() {
+        return REAL.to_owned();
     }
     match &model.lesson {
         Some(progress) => {
@@ -40,8 +47,12 @@ pub(crate) fn place(model: &Model) -> String {
         None if model.recorded.is_some()
             || model.run.interventions().is_empty() && model.is_first_run =>
         {
-            let place = model.live.as_ref().map(|_| PLAYGROUND);
-            place.unwrap_or_default().to_owned()
+            let place = match model.live {
+                _ if model.shows_tree() => TREE,
+                Some(_) if model.dev.is_none() => PLAYGROUND,
+                _ => "",
+            };
+            place.to_owned()
         }
         None => model.shared_run().fragment(),
     }

@@ -1,8 +1,5 @@
 //! The root component: the layout of the page, and which part is drawn when.
 
-use core::cell::RefCell;
-use std::rc::Rc;
-
 use gloo_timers::callback::Interval;
 use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
@@ -12,6 +9,8 @@ use crate::i18n::Lang;
 use crate::model_handle::{ModelHandle, PanelProps, Part};
 use crate::state::{Model, Ui};
 use crate::view::clients::Clients;
+use crate::view::dock::Dock;
+use crate::view::front::front;
 use crate::view::header::Header;
 use crate::view::help::Help;
 use crate::view::history::History;
@@ -29,11 +28,10 @@ use crate::view::stage::Stage;
 use crate::view::story::{Story, spoken};
 use crate::view::tabs::{TabName, tabs};
 use crate::view::time::Time;
-use crate::view::tools::Tools;
 use crate::view::verdicts::Verdicts;
 use crate::view::znodes::Znodes;
 use crate::view_state::{Selection, Tab};
-use crate::{address, broken, export, frame, hooks, kept, keys, live, sentence, share};
+use crate::{address, broken, dev, export, frame, hooks, kept, keys, live, sentence, share};
 
 /// The first cluster that a visitor sees.
 pub(crate) const NODES: u8 = 5;
@@ -55,7 +53,6 @@ pub(crate) enum Msg {
 
 pub(crate) struct App {
     handle: ModelHandle,
-    narrow: Rc<RefCell<bool>>,
     /// The version of the model that each part shows.
     drawn: [u64; Part::ALL.len()],
     spoken: Option<(u64, String)>,
@@ -78,11 +75,11 @@ impl Component for App {
         let handle = ModelHandle::new(model, redraw, save);
         if live::is_served() {
             live::start(&handle);
+            dev::start(&handle);
         }
         share::open_address(&handle);
         broken::prepare(&handle.read());
-        let narrow = Rc::new(RefCell::new(is_narrow()));
-        frame::start(handle.clone(), narrow.clone(), link.callback(Msg::Turn));
+        frame::start(handle.clone(), link.callback(Msg::Turn));
         listen("resize", link.callback(|_| Msg::Resized));
         listen("hashchange", link.callback(|_| Msg::Hash));
         keys::listen(&handle);
@@ -91,7 +88,6 @@ impl Component for App {
         let speech = link.callback(|()| Msg::Speech);
         Self {
             handle,
-            narrow,
             drawn: [0; Part::ALL.len()],
             spoken: None,
             _timer: Interval::new(SPEECH_MS, move || speech.emit(())),
@@ -106,6 +102,7 @@ impl Component for App {
                 true
             }
             Msg::Acted => {
+                dev::send_orders(&self.handle);
                 kept::keep(&self.handle);
                 broken::prepare(&self.handle.read());
                 self.drawn.fill(version);
@@ -117,13 +114,12 @@ impl Component for App {
             }
             Msg::Resized => {
                 let narrow = is_narrow();
-                let changed = self.narrow.replace(narrow) != narrow;
-                self.handle.write().narrow = narrow;
+                let changed = core::mem::replace(&mut self.handle.write().narrow, narrow) != narrow;
                 if changed {
                     // A wide screen shows the contents of some tabs all the time and has no tab for them.
                     let tab = self.handle.read().tab;
                     if !narrow && tab.is_narrow() {
-                        self.handle.write().update(Ui::Tab(Tab::Inspect));
+                        self.handle.write().tab = Tab::Inspect;
                     }
                 }
                 changed
@@ -141,7 +137,7 @@ impl Component for App {
     }
 
     fn view(&self, _ctx: &Context<Self>) -> Html {
-        let narrow = *self.narrow.borrow();
+        let narrow = self.handle.read().narrow;
         let of = |part: Part| PanelProps {
             handle: self.handle.clone(),
             version: self.drawn[part as usize],
@@ -149,18 +145,6 @@ impl Component for App {
         };
         let model = self.handle.read();
         let tab = model.tab;
-        let right = if tab.is_narrow() {
-            model.right_tab()
-        } else {
-            tab
-        };
-        let right = match right {
-            Tab::Znodes => html! { <Znodes ..of(Part::Right) /> },
-            Tab::Clients => html! { <Clients ..of(Part::Right) /> },
-            Tab::History => html! { <History ..of(Part::Right) /> },
-            Tab::Runs => html! { <Runs ..of(Part::Right) /> },
-            _ => html! { <Inspect ..of(Part::Right) /> },
-        };
         if let Some(sheet) = &model.sheet {
             return sheets::sheet(&model, sheet);
         }
@@ -181,22 +165,23 @@ impl Component for App {
         let near = (is_covered && has_card).then(|| html! {
             <div class="near" data-testid="near"><button class="btn icon quiet" aria-label={model.words.get("close")} onclick={self.handle.on(Ui::Select(None))}>{ icon(icon::CROSS) }</button><Inspect ..of(Part::Right) /></div>
         });
+        let floating = html! { <>{ for near }{ menu(&self.handle, &model) }</> };
+        let is_real = model.shown_dev().is_some();
+        let is_front = is_real || !model.more && !model.learning && model.recorded.is_none();
+        let times = (!is_front || model.diagram.open && !is_real).then(|| {
+            html! {
+                <div class="times"><SpaceTime ..of(Part::Diagram) /><Time ..of(Part::Time) /></div>
+            }
+        });
+        let main = match is_front {
+            true => front(&model, of, floating),
+            false => self.workbench(&model, of, floating),
+        };
         html! {
-            // Different keys keep the two layouts from sharing elements.
+            // Different keys keep the layouts from sharing elements.
             <div key="page" class="page" lang={model.words.lang.tag()}>
                 <Header ..of(Part::Frame) />
-                <main class="work" data-tab={tab.name()} data-mode={if model.learning { "learn" } else { "sandbox" }} data-more={model.shows_panels().then_some("")} data-all={model.more.then_some("")} data-fast={(model.playing && frame::is_fast(&model)).then_some("")}>
-                    <div class="left">
-                        { if model.learning { html! { <Lesson ..of(Part::Story) /> } } else { html! {} } }
-                        <Story ..of(Part::Story) /><Network ..of(Part::Frame) />
-                    </div>
-                    <div class="centre"><Stage ..of(Part::Stage) /><Tools ..of(Part::Frame) />{ for near }{ menu(&self.handle, &model) }</div>
-                    <Logs ..of(Part::Logs) />
-                    { self.tabs(&model, narrow) }
-                    <div class="slot">{ right }</div>
-                </main>
-                <div class="times"><SpaceTime ..of(Part::Diagram) /><Time ..of(Part::Time) /></div>
-                <Verdicts ..of(Part::Story) />
+                { main }{ for times }{ for (!is_front).then(|| html! { <Verdicts ..of(Part::Story) /> }) }
                 <Help ..of(Part::Frame) />
                 <p class="sr" aria-live="polite" data-testid="chosen">{ chosen(&model) }</p>
                 <p class="sr" aria-live="polite">{ self.spoken.as_ref().map(|(_, text)| text.clone()).unwrap_or_default() }</p>
@@ -206,6 +191,35 @@ impl Component for App {
 }
 
 impl App {
+    /// The stage among the panels. `floating` is what opens over it.
+    fn workbench(&self, model: &Model, of: impl Fn(Part) -> PanelProps, floating: Html) -> Html {
+        let tab = model.tab;
+        let right = if tab.is_narrow() {
+            model.right_tab()
+        } else {
+            tab
+        };
+        let right = match right {
+            Tab::Znodes => html! { <Znodes ..of(Part::Right) /> },
+            Tab::Clients => html! { <Clients ..of(Part::Right) /> },
+            Tab::History => html! { <History ..of(Part::Right) /> },
+            Tab::Runs => html! { <Runs ..of(Part::Right) /> },
+            _ => html! { <Inspect ..of(Part::Right) /> },
+        };
+        html! {
+            <main key="work" class="work" data-tab={tab.name()} data-mode={if model.learning { "learn" } else { "sandbox" }} data-more={model.shows_panels().then_some("")} data-all={model.more.then_some("")} data-fast={(model.playing && frame::is_fast(model)).then_some("")}>
+                <div class="left">
+                    { if model.learning { html! { <Lesson ..of(Part::Story) /> } } else { html! {} } }
+                    <Story ..of(Part::Story) /><Network ..of(Part::Frame) />
+                </div>
+                <div class="centre"><Stage ..of(Part::Stage) /><Dock ..of(Part::Story) />{ floating }</div>
+                <Logs ..of(Part::Logs) />
+                { self.tabs(model, model.narrow) }
+                <div class="slot">{ right }</div>
+            </main>
+        }
+    }
+
     /// The layout inside another page: the stage and the play bar.
     fn embedded(&self, model: &Model, of: impl Fn(Part) -> PanelProps) -> Html {
         let whole = match &model.lesson {

@@ -55,6 +55,15 @@ pub(crate) fn take_input(event: &Event) -> Option<String> {
     Some(text)
 }
 
+/// The text of the input field with an id, which is empty afterwards.
+pub(crate) fn take_value(id: &str) -> String {
+    let text = value(id);
+    if let Some(input) = element(id).and_then(|it| it.dyn_into::<HtmlInputElement>().ok()) {
+        input.set_value("");
+    }
+    text
+}
+
 /// The choice of the list that an event comes from: its place, and its value.
 pub(crate) fn choice(event: &Event) -> Option<(usize, String)> {
     let select = target::<HtmlSelectElement>(event)?;

@@ -202,7 +202,7 @@ pub(crate) fn picture() -> Option<String> {
     let ground = window
         .get_computed_style(&stage.parent_element()?)
         .ok()??
-        .get_property_value("--stage-in")
+        .get_property_value("--sea")
         .unwrap_or_default();
     let _ = copy.set_attribute("xmlns", "http://www.w3.org/2000/svg");
     let _ = copy.set_attribute("style", &format!("background:{}", colour(ground.trim())));

@@ -5,22 +5,22 @@ use core::cell::RefCell;
 use std::rc::Rc;
 
 use litemap::LiteMap;
-use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::cluster_view::ClusterView;
-use otterkeeper_core::sim::{ClientView, End, FlightId, SimEventKind};
+use otterkeeper_core::request::Request;
+use otterkeeper_core::sim::{Cargo, End, FlightId, SimEventKind};
 use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::Element;
 use yew::Callback;
 
 use crate::dom::element;
-use crate::geometry::{Point, Ring, between};
+use crate::geometry::{Point, between};
 use crate::i18n::seconds;
+use crate::layout::Aspect;
 use crate::model_handle::{ModelHandle, Part, Turns};
 use crate::sentence;
 use crate::shape;
-use crate::state::{Model, is_heartbeat};
+use crate::state::{Model, Ui, is_heartbeat, is_up};
 use crate::view_state::Selection;
 
 const SVG: &str = "http://www.w3.org/2000/svg";
@@ -36,7 +36,7 @@ const FAST: i32 = -1;
 type Next = Rc<RefCell<Option<Closure<dyn FnMut(f64)>>>>;
 
 /// Starts the loop. `draw` is called when a part of the page has to be drawn again.
-pub(crate) fn start(handle: ModelHandle, narrow: Rc<RefCell<bool>>, draw: Callback<Part>) {
+pub(crate) fn start(handle: ModelHandle, draw: Callback<Part>) {
     let mut painter = Painter::default();
     let mut turns = Turns::default();
     let mut last = None;
@@ -46,8 +46,13 @@ pub(crate) fn start(handle: ModelHandle, narrow: Rc<RefCell<bool>>, draw: Callba
     *next.borrow_mut() = Some(Closure::new(move |now: f64| {
         let ms = last.map_or(0.0, |last| now - last);
         last = Some(now);
+        // Measured first, while the layout of the last frame is still valid.
+        if let Some(aspect) = aspect().filter(|aspect| *aspect != handle.read().aspect) {
+            handle.write().aspect = aspect;
+            handle.act(Ui::Refresh);
+        }
         handle.frame(ms);
-        painter.paint(&mut handle.write(), *narrow.borrow(), now);
+        painter.paint(&mut handle.write(), now);
         let (version, rare) = (handle.read().version, rare(&handle.read()));
         let part = turns.next(version, now, rare);
         if let Some(part) = part {
@@ -77,51 +82,57 @@ fn request(closure: &Next) {
     }
 }
 
-/// Where the clients stand on the stage.
-pub(crate) struct StageClients {
-    /// The clients that have room, in ascending order.
-    pub(crate) seated: Vec<(ClientView, Point)>,
-    /// Where clients have no room: the position of the text that says so, and how many they are.
-    pub(crate) more: Vec<(Point, usize)>,
+/// The shape of the stage's frame, if the page has one.
+fn aspect() -> Option<Aspect> {
+    let frame = element("stage-frame")?;
+    Some(Aspect::of(
+        frame.client_width().into(),
+        frame.client_height().into(),
+    ))
 }
 
-pub(crate) fn stage_clients(cluster: &dyn ClusterView, ring: Ring) -> StageClients {
-    let mut places: LiteMap<Option<NodeId>, usize> = LiteMap::new();
-    let mut found = Vec::new();
-    let seats = |node: Option<NodeId>| match node {
-        Some(node) => ring.seats(node.0),
-        None => ((ring.width - 24.0) / 32.0) as usize,
-    };
-    let seat = |node: Option<NodeId>, place: usize| match node {
-        Some(node) => ring.client_seat(node.0, place),
-        None => Point {
-            x: 24.0 + place as f64 * 32.0,
-            y: 24.0,
-        },
-    };
-    for client in cluster.clients() {
-        // Clients of the workload are shown only while they are connected.
-        if client.id.0 >= 1_000 && client.node.is_none() {
-            continue;
-        }
-        let place = places.entry(client.node).or_default();
-        if *place < seats(client.node) {
-            found.push((client, seat(client.node, *place)));
-        }
-        *place += 1;
+/// Gives the two ends of a message's way on the stage, unless the stage does not show it.
+type Ways = Box<dyn Fn(End, End, &Cargo) -> Option<(Point, Point)>>;
+
+fn ways(model: &Model) -> Ways {
+    if model.shows_tree() {
+        let (layout, guests) = model.tree_layout();
+        return Box::new(move |from, to, cargo| {
+            let card = |id| Some(layout.cards[guests.iter().position(|it| it.id == id)?]);
+            match (from, to, cargo) {
+                (_, End::Client(id), Cargo::Watch { event, .. }) => {
+                    Some((layout.znode(&event.path), card(id)?))
+                }
+                (
+                    End::Client(id),
+                    _,
+                    Cargo::Request {
+                        request: Request::Write(op),
+                        ..
+                    },
+                ) => Some((card(id)?, layout.znode(op.path()))),
+                _ => None,
+            }
+        });
     }
-    let more = places.into_iter().filter_map(|(node, count)| {
-        let seats = seats(node);
-        // The text stands above the last column, or below the row of clients without a node.
-        let top = if node.is_some() { -20.0 } else { 30.0 };
-        let Point { x, .. } = seat(node, seats - 1);
-        let y = seat(node, 0).y + top;
-        (seats < count).then_some((Point { x, y }, count - seats))
-    });
-    StageClients {
-        seated: found,
-        more: more.collect(),
-    }
+    let layout = model.layout();
+    let seated = model.seating(&layout).seated;
+    Box::new(move |from, to, _| {
+        let thread = |client, node| {
+            let (_, seat, has_card) = seated.iter().find(|(it, ..)| it.id == client)?;
+            let (node, edge) = (layout.node(node), layout.aspect.pick([100.0, 0.0, 20.0]));
+            Some((
+                seat.towards(node, f64::from(*has_card) * edge),
+                node.towards(*seat, 50.0),
+            ))
+        };
+        match (from, to) {
+            (End::Node(from), End::Node(to)) => Some(layout.link(from, to)),
+            (End::Client(client), End::Node(node)) => thread(client, node),
+            (End::Node(node), End::Client(client)) => thread(client, node).map(|(a, b)| (b, a)),
+            (End::Client(_), End::Client(_)) => None,
+        }
+    })
 }
 
 #[derive(Default)]
@@ -132,7 +143,7 @@ struct Painter {
     free: Vec<Slot>,
     bursts: Vec<(Element, f64)>,
     clock: i64,
-    painted: (u64, u64, bool),
+    painted: (u64, u64),
 }
 
 struct Slot {
@@ -145,59 +156,46 @@ struct Slot {
 }
 
 impl Painter {
-    fn paint(&mut self, model: &mut Model, narrow: bool, now: f64) {
+    fn paint(&mut self, model: &mut Model, now: f64) {
         let layer = element("messages");
         if self.layer != layer {
             self.shown.clear();
             self.free.clear();
             self.bursts.clear();
-            self.layer = layer;
+            (self.layer, self.painted) = (layer, Default::default());
         }
         let lost = model.run.take_lost();
-        let picture = (model.version, model.run.now().0, narrow);
+        let picture = (model.version, model.run.now().0);
         self.fade(now);
         if picture == self.painted && lost.is_empty() {
             return;
         }
         self.painted = picture;
-        let ring = model.ring(narrow);
-        let clients: LiteMap<_, _> = stage_clients(model.cluster(), ring)
-            .seated
-            .into_iter()
-            .map(|(client, at)| (client.id, at))
-            .collect();
-        let place = |end: End| match end {
-            End::Node(id) => Some(ring.node(id.0)),
-            End::Client(id) => clients.get(&id).copied(),
-        };
-        let way = |from: End, to: End| -> Option<(Point, Point)> {
-            if let (End::Node(from), End::Node(to)) = (from, to) {
-                return Some(ring.link(from.0, to.0));
-            }
-            let (a, b) = (place(from)?, place(to)?);
-            Some(match from {
-                End::Client(_) => (a, between(a, b, 0.45)),
-                End::Node(_) => (between(b, a, 0.45), b),
-            })
-        };
+        let way = ways(model);
         self.messages(model, &way);
         for event in lost {
             if let SimEventKind::Lost {
                 from,
                 to,
                 at_per_mille,
+                ref cargo,
                 ..
             } = event.what
-                && let Some((a, b)) = way(from, to)
+                && let Some((a, b)) = way(from, to, cargo)
             {
-                self.burst(between(a, b, f64::from(at_per_mille) / 1_000.0), now);
+                // On a cut link the simulator drops a message at its sender, and the stage has it sink at the link's end.
+                let part = match (from, to) {
+                    (End::Node(from), End::Node(to)) if !is_up(model.cluster(), from, to) => 1.0,
+                    _ => f64::from(at_per_mille) / 1_000.0,
+                };
+                self.burst(between(a, b, part), now);
             }
         }
         timers(model);
         self.clock(model);
     }
 
-    fn messages(&mut self, model: &Model, way: &impl Fn(End, End) -> Option<(Point, Point)>) {
+    fn messages(&mut self, model: &Model, way: &Ways) {
         let Some(layer) = self.layer.clone() else {
             return;
         };
@@ -217,7 +215,7 @@ impl Painter {
             if model.heartbeats_hidden && is_heartbeat(&flight.cargo) {
                 continue;
             }
-            let Some((a, b)) = way(flight.from, flight.to) else {
+            let Some((a, b)) = way(flight.from, flight.to, &flight.cargo) else {
                 continue;
             };
             let mut shape = shape::of(&flight.cargo);
@@ -291,7 +289,7 @@ impl Painter {
         if let Some(clock) = element("clock") {
             let _ = clock.set_attribute("data-us", &us.to_string());
             let tenths = (us / 100) as i64;
-            if self.clock != tenths {
+            if self.clock != tenths || !clock.has_child_nodes() {
                 self.clock = tenths;
                 clock.set_text_content(Some(&seconds(us)));
             }

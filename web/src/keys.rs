@@ -117,7 +117,7 @@ fn meant(handle: &ModelHandle, event: &KeyboardEvent) -> Option<Action> {
         "ArrowLeft" | "ArrowUp" | "ArrowRight" | "ArrowDown" => neighbour(&model, &key),
         "1" | "2" | "3" | "4" | "5" | "6" | "7" | "8" | "9" => {
             let id: u8 = key.parse().ok()?;
-            if model.run.nodes < id {
+            if !model.cluster().members().contains(&NodeId(id.into())) {
                 return None;
             }
             Ui::Select(Some(Selection::Node(NodeId(u64::from(id)))))
@@ -179,7 +179,7 @@ fn by_letter(handle: &ModelHandle, letter: &str, shift: bool) -> Option<Action> 
         "j" => Ui::SelectMessage { forward: !shift }.into(),
         "m" => Ui::ToggleHeartbeats.into(),
         "v" => Lanes::Toggle.into(),
-        "r" => Client::Write.into(),
+        "r" => Client::Write(None).into(),
         "k" => Intervene::KillOrRestart.into(),
         "p" => Intervene::PauseOrResume.into(),
         "i" => Intervene::IsolateOrRejoin.into(),
@@ -208,13 +208,13 @@ fn on_messages(model: &Model) -> bool {
 
 /// Selects the closest node in the direction of an arrow key.
 fn neighbour(model: &Model, key: &str) -> Ui {
-    let ring = model.ring(false);
+    let layout = model.layout();
     let Some(from) = model.target() else {
         return Ui::Select(Some(Selection::Node(NodeId(1))));
     };
-    let here = ring.node(from.0);
+    let here = layout.node(from);
     let distance = |id: u64| {
-        let there = ring.node(id);
+        let there = layout.node(NodeId(id));
         let (dx, dy) = (there.x - here.x, there.y - here.y);
         let (along, aside) = match key {
             "ArrowLeft" => (-dx, dy),
@@ -224,7 +224,10 @@ fn neighbour(model: &Model, key: &str) -> Ui {
         };
         (along > 1.0).then_some(along + 2.0 * aside.abs())
     };
-    let ahead = (1..=u64::from(model.run.nodes)).filter_map(|id| Some((distance(id)?, id)));
+    let ahead = layout
+        .nodes
+        .iter()
+        .filter_map(|(id, _)| Some((distance(id.0)?, id.0)));
     let closest = ahead.min_by(|a, b| a.0.total_cmp(&b.0));
     Ui::Select(Some(Selection::Node(
         closest.map_or(from, |(_, id)| NodeId(id)),

@@ -144,7 +144,7 @@ mod tests {
         let mut model = Model::new(5, 42, Lang::En);
         model.seek(Span::from_ms(900));
         model.update(Lanes::ToggleLens);
-        model.update(Client::Write);
+        model.update(Client::Write(None));
         model.update(Intervene::Loss(200));
         model.seek(Span::from_ms(1_200));
         let traces: Vec<MessageTrace> = model.run.traces().to_vec();

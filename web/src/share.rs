@@ -102,7 +102,13 @@ fn open(model: &mut Model, fragment: &str) {
 fn open_place(model: &mut Model, place: &str) {
     if let Some(live) = &mut model.live {
         // A server's page begins with its cluster. All other addresses belong to the playground.
-        live.shown = matches!(place, "" | "#/" | address::CLUSTER);
+        live.shown = place == address::CLUSTER || matches!(place, "" | "#/") && model.dev.is_none();
+    }
+    if let Some(dev) = &mut model.dev {
+        dev.shown = place == address::REAL;
+    }
+    if matches!(place, "" | "#/" | address::PLAYGROUND | address::TREE) {
+        model.tree_stage = place == address::TREE;
     }
     if let "#/learn" | "#/rule" = place {
         let rules = place == "#/rule";
@@ -113,7 +119,6 @@ fn open_place(model: &mut Model, place: &str) {
     } else if let Some(lesson) = place.strip_prefix("#/rule/") {
         learn(model, lesson);
     } else if let Some(name) = place.strip_prefix("#/embed/") {
-        model.hint_closed = true;
         model.plays_on = !name.ends_with("/text");
         if name != "sandbox" {
             learn(model, name);

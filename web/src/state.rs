@@ -5,8 +5,10 @@ mod action;
 mod bookmark;
 mod branches;
 mod console;
+mod dev;
 mod diagram;
 mod gone;
+mod guests;
 mod intervene;
 mod job;
 mod judge;
@@ -15,6 +17,7 @@ pub(crate) mod live;
 mod majority;
 mod message_trace;
 mod mirror;
+mod news;
 mod pace;
 mod panels;
 mod recall;
@@ -44,22 +47,25 @@ pub(crate) use self::action::{
     Action, Client, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui, Work,
 };
 pub(crate) use self::bookmark::Bookmark;
+pub(crate) use self::dev::{Demo, Dev};
 pub(crate) use self::gone::GoneClient;
+pub(crate) use self::guests::{Guest, Outcome};
 pub(crate) use self::intervene::delays;
 pub(crate) use self::job::{Job, Jobs};
 pub(crate) use self::judge::Judged;
 pub(crate) use self::lesson::LessonProgress;
 use self::live::Live;
-pub(crate) use self::majority::together;
+pub(crate) use self::majority::{is_up, together, votes};
 pub(crate) use self::message_trace::MessageTrace;
+pub(crate) use self::news::{Deed, Election, Move};
 pub(crate) use self::panels::{HeldTree, Panels};
 pub(crate) use self::recorded::Recorded;
 pub(crate) use self::run::{Branch, Fork, Run};
 pub(crate) use self::until::Until;
 pub(crate) use self::weight::{is_heartbeat, is_in_journal, weight};
 use crate::command::Line;
-use crate::geometry::{Moved, Ring};
 use crate::i18n::{Lang, Words};
+use crate::layout::{Aspect, Layout, Moved};
 use crate::shared_run::SharedRun;
 use crate::view_state::{Selection, Tab};
 
@@ -127,6 +133,13 @@ pub(crate) struct Model {
     pub(crate) more: bool,
     /// Whether the page has its narrow layout.
     pub(crate) narrow: bool,
+    /// The shape of the stage's frame.
+    pub(crate) aspect: Aspect,
+    /// Whether the sandbox shows the ZooKeeper stage, and not the raft.
+    pub(crate) tree_stage: bool,
+    /// Whether time stops while there are two leaders, and whether it has stopped there.
+    stops_at_two_leaders: bool,
+    is_held: bool,
     /// The node whose menu is open.
     pub(crate) menu: Option<NodeId>,
     /// Whether all invariants are listed.
@@ -146,7 +159,6 @@ pub(crate) struct Model {
     pub(crate) heartbeats_hidden: bool,
     /// Whether the story shows small steps too.
     pub(crate) details: bool,
-    pub(crate) hint_closed: bool,
     pub(crate) notice: Option<Notice>,
     /// The shared run that is being executed.
     pub(crate) replay: Option<SharedRun>,
@@ -192,6 +204,8 @@ pub(crate) struct Model {
     pub(crate) matching_page: Option<String>,
     /// The real cluster, if a server gives this page.
     pub(crate) live: Option<Live>,
+    /// The nodes of `otterkeeper dev`, if that serves this page.
+    pub(crate) dev: Option<Dev>,
     mirror: BTreeMap<(NodeId, u64), (Term, String)>,
     /// Interventions that were undone, the last one last.
     undone: Vec<Intervention>,
@@ -228,6 +242,10 @@ impl Model {
             tab: Tab::Inspect,
             more: false,
             narrow: false,
+            aspect: Aspect::Wide,
+            tree_stage: false,
+            stops_at_two_leaders: false,
+            is_held: false,
             menu: None,
             promises: false,
             others: BTreeSet::new(),
@@ -240,7 +258,6 @@ impl Model {
             comparison: branches::Comparison::default(),
             heartbeats_hidden: false,
             details: false,
-            hint_closed: false,
             notice: None,
             replay: None,
             recorded: None,
@@ -266,6 +283,7 @@ impl Model {
             embedded: false,
             matching_page: None,
             live: None,
+            dev: None,
             mirror: BTreeMap::new(),
             undone: Vec::new(),
             rest: 0.0,
@@ -287,8 +305,9 @@ impl Model {
 
     /// The cluster at the present moment: all that components may see of it.
     pub(crate) fn cluster(&self) -> &dyn ClusterView {
-        match &self.live {
-            Some(live) if live.shown => &live.cluster,
+        match (&self.live, self.shown_dev()) {
+            (Some(live), _) if live.shown => &live.cluster,
+            (_, Some(dev)) => dev,
             _ => self.run.cluster(),
         }
     }
@@ -320,7 +339,7 @@ impl Model {
 
     /// Lets `ms` of wall time pass.
     pub(crate) fn frame(&mut self, ms: f64) {
-        if self.shows_live() {
+        if self.shows_live() || self.shown_dev().is_some() {
             return;
         }
         if self.replay.is_some() {
@@ -383,6 +402,9 @@ impl Model {
                 self.is_reached(&new);
             }
             self.check_lesson();
+            if self.stops_at_two_leaders && self.is_climax() {
+                (self.stops_at_two_leaders, self.is_held, self.playing) = (false, true, false);
+            }
         }
     }
 
@@ -394,8 +416,17 @@ impl Model {
         {
             return;
         }
+        let is_deed = matches!(
+            action,
+            Action::Intervene(_) | Action::Client(Client::Write(_))
+        );
+        if !matches!(action, Action::Ui(_)) && core::mem::take(&mut self.is_held) {
+            // The page stopped time by itself, so it also lets it go on.
+            self.playing = is_deed;
+        }
         match action {
             Action::Ui(action) => self.update_ui(action),
+            action if self.shown_dev().is_some() => self.order(action),
             Action::Lanes(action) => self.update_lanes(action),
             Action::Panel(action) => self.update_panel(action),
             Action::Travel(action) => self.update_travel(action),
@@ -414,7 +445,14 @@ impl Model {
                 (self.tab, self.more) = (tab, self.more || !tab.is_narrow() || tab == Tab::Network)
             }
             Ui::ToggleMore => self.more = !self.more,
-            Ui::Menu(_) if self.shows_live() => {}
+            Ui::Menu(node) if self.shows_live() || self.recorded.is_some() => {
+                self.select(node.map(Selection::Node));
+            }
+            Ui::Simulate { tree } => {
+                self.tree_stage = tree;
+                self.live.iter_mut().for_each(|live| live.shown = false);
+                self.dev.iter_mut().for_each(|dev| dev.shown = false);
+            }
             Ui::Menu(node) => {
                 self.select(node.map(Selection::Node).or(self.selection));
                 self.menu = node;
@@ -445,7 +483,6 @@ impl Model {
             Ui::Explain(guarantee) => self.notice = Some(Notice::Promise(guarantee)),
             Ui::CloseNotice => self.notice = None,
             Ui::Note(note) => self.note = note,
-            Ui::CloseHint => self.hint_closed = true,
             Ui::Refresh => {}
         }
     }
@@ -470,15 +507,27 @@ impl Model {
         self.more || self.lesson.as_ref().is_some_and(looks)
     }
 
-    /// The places on the stage.
-    pub(crate) fn ring(&self, narrow: bool) -> Ring {
-        if self.shows_live() || self.recorded.is_some() {
-            return Ring::of(&self.cluster().members(), narrow);
+    /// The groups of nodes that the stage draws as islands. Servers do not know enough about each other's links for that.
+    pub(crate) fn islands(&self) -> Vec<Vec<NodeId>> {
+        match self.shows_live() {
+            true => vec![self.cluster().members()],
+            false => majority::islands(self.cluster()),
         }
-        Ring {
-            moved: self.moved,
-            ..Ring::new(self.run.nodes, narrow)
-        }
+    }
+
+    /// The places on the Raft stage.
+    pub(crate) fn layout(&self) -> Layout {
+        Layout::new(&self.islands(), self.aspect, &self.moved)
+    }
+
+    /// Whether the stage shows the tree and its clients, and not the raft.
+    pub(crate) fn shows_tree(&self) -> bool {
+        let is_simulated =
+            !self.shows_live() && self.shown_dev().is_none() && self.recorded.is_none();
+        is_simulated
+            && self.lesson.as_ref().map_or(self.tree_stage, |progress| {
+                progress.lesson.look.as_deref() == Some("clients")
+            })
     }
 
     /// The running leader of the highest term.
@@ -495,6 +544,7 @@ impl Model {
         self.comparison = branches::Comparison::default();
         self.selection = None;
         (self.menu, self.moved) = (None, Moved::default());
+        (self.stops_at_two_leaders, self.is_held) = (false, false);
         self.others.clear();
         self.page_lines.clear();
         self.client = None;

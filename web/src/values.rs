@@ -110,7 +110,7 @@ mod tests {
         model.update(Ui::Select(Some(Selection::Node(lonely))));
         model.update(Intervene::IsolateOrRejoin);
         for _ in 0..3 {
-            model.update(Client::Write);
+            model.update(Client::Write(None));
             model.seek(Span(model.run.now().0 + 100_000));
         }
         let written = number(&model, leader, "value-last");

@@ -38,7 +38,11 @@ fn main() -> ExitCode {
     let result = step::listen_for_signals().and_then(|()| match arguments.command {
         Command::Play(options) => play::play(&options),
         Command::Test(options) => test::test(&options),
-        Command::Web { measure, publish } => web::web(measure, publish.as_deref()),
+        Command::Web {
+            measure,
+            picture,
+            publish,
+        } => web::web(measure, picture, publish.as_deref()),
         Command::Dist => dist::dist(),
         Command::Nemesis(args) => nemesis::nemesis(&args),
         Command::Versus(args) => versus::versus(&args, &dist::program()),
@@ -72,6 +76,9 @@ enum Command {
         /// each budget, and fails when one is not kept
         #[arg(long)]
         measure: bool,
+        /// Takes the README's picture, web/screenshot.png, from the page
+        #[arg(long, conflicts_with_all = ["measure", "publish"])]
+        picture: bool,
         /// Puts the page into this folder, the site's, and keeps it there under its core's name too, beside those of
         /// earlier builds, so that their links still open
         #[arg(long, value_name = "FOLDER", conflicts_with = "measure")]

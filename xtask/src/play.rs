@@ -175,7 +175,7 @@ fn show(options: &Options, server: &Path, page: SocketAddr, cluster: &mut Child)
     ));
     if !options.release {
         say(
-            "\nThis is a quick, unoptimised build, not for benchmarks: use `cargo xtask play --release` for those.",
+            "\nThis is a quick, unoptimised build, not for benchmarks: use `cargo xtask versus` for those.",
         );
         say("The page is rebuilt when a file in www/ or web/ changes.");
     }

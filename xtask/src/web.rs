@@ -1,4 +1,4 @@
-//! `cargo xtask web`: builds the optimised page, then prints its size, measures it or publishes it.
+//! `cargo xtask web`: builds the optimised page, then prints its size, measures it, photographs it or publishes it.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -16,7 +16,7 @@ const GZIP: &str = "gz";
 const BROTLI: &str = "br";
 
 /// `cargo xtask web`.
-pub(crate) fn web(measure: bool, publish: Option<&Path>) -> Result<ExitCode> {
+pub(crate) fn web(measure: bool, picture: bool, publish: Option<&Path>) -> Result<ExitCode> {
     if measure {
         screen::use_stderr();
     }
@@ -25,7 +25,10 @@ pub(crate) fn web(measure: bool, publish: Option<&Path>) -> Result<ExitCode> {
     }
     let page = page::optimised()?;
     if measure {
-        return budgets(&page);
+        return in_browser("tests/browser/measure.mjs", &page);
+    }
+    if picture {
+        return in_browser("tests/browser/picture.mjs", &page);
     }
     let total = |suffix: Option<&str>| -> Result<u64> {
         let mut sum = 0;
@@ -49,12 +52,12 @@ pub(crate) fn web(measure: bool, publish: Option<&Path>) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Measures the page against its budgets; the standard output is one JSON.
-fn budgets(page: &Path) -> Result<ExitCode> {
+/// Runs a script that drives the page in headless Chromium.
+fn in_browser(script: &str, page: &Path) -> Result<ExitCode> {
     let chromium = install::chromium()?;
     let mut command = Command::new("node");
     command
-        .arg("tests/browser/measure.mjs")
+        .arg(script)
         .current_dir(crate::root())
         .env("OTTERKEEPER_WWW", page)
         .env("OTTERKEEPER_CHROMIUM", chromium)

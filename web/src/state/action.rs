@@ -43,6 +43,10 @@ pub(crate) enum Ui {
     Tab(Tab),
     /// Shows all panels, or only stage, story, log and time.
     ToggleMore,
+    /// Shows the simulation: its raft, or its tree and clients.
+    Simulate {
+        tree: bool,
+    },
     /// Opens the menu of a node, or closes it.
     Menu(Option<NodeId>),
     /// Lists all promises, or only the broken ones.
@@ -76,7 +80,6 @@ pub(crate) enum Ui {
     CloseNotice,
     /// Sets the note that goes with the next link, or closes the one that came with this one.
     Note(Option<String>),
-    CloseHint,
     /// Draws the page after the model was changed by other means than an action.
     Refresh,
 }
@@ -203,6 +206,11 @@ pub(crate) enum Intervene {
     HealAll,
     /// Separates a minority, with the leader in it, from the other nodes.
     Split,
+    /// The same with a client that writes on each side, and time stops when there are two leaders.
+    SplitNetwork,
+    KillLeader,
+    /// Heals all links. If none is broken, restarts and wakes all nodes.
+    Recover,
     IsolateLeader,
     /// Sets the chance of loss on all links, per mille.
     Loss(u32),
@@ -221,8 +229,10 @@ pub(crate) enum Intervene {
 /// Clients and their command line.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Client {
-    /// Writes through the leader.
-    Write,
+    /// Writes this value, or else the next word: through the leader, or on each side of a partition.
+    Write(Option<String>),
+    /// Starts or stops the demo clients of real nodes.
+    Count(bool),
     Command(String),
     /// Shows the tree of a node and sends commands to it.
     At(NodeId),

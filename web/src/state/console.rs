@@ -6,7 +6,7 @@ use otterkeeper_core::scenario;
 use otterkeeper_core::service::tree::Tree;
 use otterkeeper_core::sim::{ClientId, ClientView, Intervention, SimEventKind};
 
-use super::{Client, Model};
+use super::{Client, Guest, Model};
 use crate::command::{self, Line};
 
 /// How many znodes one transaction of `deleteall` deletes, as in zkCli.
@@ -14,14 +14,27 @@ const DELETED_AT_ONCE: usize = 1_000;
 /// How many lines the console shows.
 const LINES: usize = 200;
 /// Clients from this number on belong to the workload.
-const WORKLOAD: u32 = 1_000;
+pub(super) const WORKLOAD: u32 = 1_000;
 /// The session timeout of a client that repeats calls.
 const TIMEOUT_MS: u32 = 10_000;
+/// The znode whose value the otters hold.
+pub(super) const OTTER: &str = "/otter";
+/// The limit of events while clients open their sessions.
+const OPENING_EVENTS: usize = 2_000;
+
+/// The value of the visitor's write with this number.
+pub(super) fn word(number: usize) -> String {
+    const WORDS: [&str; 8] = [
+        "kelp", "crab", "fish", "clam", "eel", "krill", "squid", "prawn",
+    ];
+    WORDS[number % WORDS.len()].to_owned()
+}
 
 impl Model {
     pub(super) fn update_client(&mut self, action: Client) {
         match action {
-            Client::Write => self.write(),
+            Client::Write(value) => self.write(value),
+            Client::Count(_) => {}
             Client::Command(text) => self.command(&text),
             Client::At(node) => {
                 self.at = node;
@@ -53,35 +66,116 @@ impl Model {
         self.sim().clients().find(|view| view.id == client)
     }
 
-    /// Has a client of the leader write `/otter`. Without a leader it asks another node, which cannot answer.
-    fn write(&mut self) {
+    /// The clients that were opened from the page, and not by a lesson or the workload.
+    fn own_clients(&self) -> impl Iterator<Item = Guest> + use<> {
+        let guests = self.guests().into_iter();
+        guests.filter(|guest| guest.id.0 <= 26 && !guest.is_gone)
+    }
+
+    /// What `Client::Write` writes next, unless the visitor types a value.
+    pub(crate) fn next_word(&self) -> String {
+        match self.shown_dev() {
+            Some(dev) => word(dev.writes),
+            None => word(self.otter_writers().count()),
+        }
+    }
+
+    /// The client of each write to `/otter` so far.
+    fn otter_writers(&self) -> impl Iterator<Item = ClientId> {
+        let done = self.run.interventions().iter();
+        done.filter_map(|one| match &one.intervention {
+            Intervention::Client {
+                client,
+                request: Request::Write(op),
+            } if op.path() == OTTER => Some(*client),
+            _ => None,
+        })
+    }
+
+    /// Writes `/otter` on each island that has a client, or else through the leader. Without a leader it asks another node.
+    pub(super) fn write(&mut self, mut value: Option<String>) {
+        let on = |island: Vec<NodeId>| self.own_clients().find(|it| island.contains(&it.home));
+        let sides: Vec<Guest> = self.islands().into_iter().filter_map(on).collect();
+        if 1 < sides.len() {
+            for guest in sides {
+                self.write_as(guest.id, guest.home, value.take());
+            }
+            return;
+        }
         let is_up = |id: &NodeId| self.sim().node(*id).is_some();
         let shown = Some(self.at).filter(is_up);
-        let Some(leader) = self
-            .leader()
-            .or(shown)
-            .or_else(|| self.sim().nodes().find(is_up))
-        else {
+        let any = || self.sim().nodes().find(is_up);
+        let Some(node) = self.leader().or(shown).or_else(any) else {
             return;
         };
-        self.at = leader;
-        let path = "/otter".to_owned();
-        let tree = self.sim().node(leader).map(|view| view.machine().tree());
-        let known = tree.and_then(|tree| Some(tree.get(&path)?.stat().version));
-        let op = match known {
-            Some(version) => Op::SetData {
+        self.at = node;
+        let (client, opening) = self.client_on(node);
+        self.act(opening);
+        self.write_as(client, node, value);
+    }
+
+    fn write_as(&mut self, client: ClientId, node: NodeId, value: Option<String>) {
+        let (path, value) = (OTTER.to_owned(), value.unwrap_or_else(|| self.next_word()));
+        let tree = self.cluster().tree(node).or_else(|| self.newest_tree());
+        let exists = tree.is_some_and(|tree| tree.get(OTTER).is_some());
+        let is_busy = self.client_view(client).is_some_and(|it| 0 < it.pending);
+        let is_creating = is_busy && self.otter_writers().any(|writer| writer == client);
+        let op = match exists || is_creating {
+            true => Op::SetData {
                 path,
-                data: Some(format!("{}", version + 2).into_bytes().into()),
+                data: Some(value.into_bytes().into()),
                 version: -1,
             },
-            None => command::create(path, "1", CreateMode::Persistent),
+            false => command::create(path, &value, CreateMode::Persistent),
         };
-        let (client, mut interventions) = self.client_on(leader);
-        interventions.push(Intervention::Client {
-            client,
-            request: Request::Write(op),
-        });
-        self.act(interventions);
+        let request = Request::Write(op);
+        self.act(vec![Intervention::Client { client, request }]);
+    }
+
+    /// Replaces the page's idle clients with one for each side, which knows only the nodes of that side. Opening a session
+    /// takes a majority, so time passes until both have one. False if they get none.
+    pub(super) fn open_clients(&mut self, sides: &[Vec<NodeId>; 2]) -> bool {
+        if self.leader().is_none() {
+            return false;
+        }
+        let idle = self.own_clients().filter(|guest| self.is_idle(guest.id));
+        let idle: Vec<ClientId> = idle.map(|guest| guest.id).collect();
+        self.act(
+            idle.iter()
+                .copied()
+                .map(Intervention::CloseClient)
+                .collect(),
+        );
+        let mut opened = Vec::new();
+        for side in sides {
+            let client = self.unused_client();
+            opened.push(client);
+            self.act(vec![Intervention::OpenClientWith {
+                client,
+                servers: side.clone(),
+                timeout_ms: TIMEOUT_MS,
+                read_only: false,
+                repeat: false,
+            }]);
+        }
+        for _ in 0..OPENING_EVENTS {
+            let is_attached = |id: &ClientId| self.client_view(*id).is_some_and(|it| it.attached);
+            let is_ready = opened.iter().all(is_attached) && !idle.iter().any(is_attached);
+            if is_ready || !self.run.step() {
+                return is_ready;
+            }
+        }
+        false
+    }
+
+    /// Whether closing a client's session would change nothing else.
+    fn is_idle(&self, id: ClientId) -> bool {
+        let (cluster, tree) = (self.cluster(), self.newest_tree());
+        self.client_view(id).is_some_and(|client| {
+            let owns = tree.is_some_and(|tree| tree.ephemerals(client.session).next().is_some());
+            let waits = 0 < client.pending || cluster.watches(id).next().is_some();
+            client.attached && !client.paused && !owns && !waits && cluster.recipes(id).is_empty()
+        })
     }
 
     fn command(&mut self, text: &str) {
@@ -175,13 +269,7 @@ impl Model {
             self.client = Some(client);
             return (client, Vec::new());
         }
-        // Each client of a run has a number of its own, also after its end.
-        let used = |id: u32| {
-            let mut done = self.run.interventions().iter();
-            done.any(|one| matches!(one.intervention, Intervention::OpenClient { client, .. } | Intervention::OpenClientWith { client, .. } if client.0 == id))
-        };
-        let free = (1..WORKLOAD).find(|id| !used(*id));
-        let client = ClientId(free.unwrap_or(WORKLOAD - 1));
+        let client = self.unused_client();
         self.client = Some(client);
         let open = match self.repeat {
             false => Intervention::OpenClient { client, node },
@@ -199,6 +287,16 @@ impl Model {
             }
         };
         (client, vec![open])
+    }
+
+    /// Each client of a run has a number of its own, also after its end.
+    fn unused_client(&self) -> ClientId {
+        let used = |id: u32| {
+            let mut done = self.run.interventions().iter();
+            done.any(|one| matches!(one.intervention, Intervention::OpenClient { client, .. } | Intervention::OpenClientWith { client, .. } if client.0 == id))
+        };
+        let free = (1..WORKLOAD).find(|id| !used(*id));
+        ClientId(free.unwrap_or(WORKLOAD - 1))
     }
 
     /// A client of the page that is connected to a node and repeats calls as the next one would.

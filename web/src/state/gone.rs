@@ -10,6 +10,7 @@ use super::Model;
 pub(crate) struct GoneClient {
     pub(crate) id: ClientId,
     pub(crate) node: NodeId,
+    pub(crate) session: SessionId,
     /// What is left of its session, as the leader counts it.
     pub(crate) left: Span,
 }
@@ -28,6 +29,7 @@ impl Model {
             Some(GoneClient {
                 id: self.client_of(session.id)?,
                 node: session.node,
+                session: session.id,
                 left: due.since(cluster.clock(leader)),
             })
         });

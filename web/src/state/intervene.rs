@@ -5,7 +5,8 @@ use otterkeeper_core::base::time::Span;
 use otterkeeper_core::scenario;
 use otterkeeper_core::sim::{FlightId, Intervention};
 
-use super::{Intervene, Model};
+use super::{Intervene, Model, votes};
+use crate::layout::Moved;
 use crate::view_state::Selection;
 
 /// By how much a message is delayed.
@@ -93,7 +94,20 @@ impl Model {
             },
             Intervene::Cut(links) => self.cut(links),
             Intervene::HealAll => vec![Intervention::HealAll],
-            Intervene::Split => self.cut(self.split(leader)),
+            Intervene::Split => self.cut(between(&self.sides(leader))),
+            Intervene::SplitNetwork => {
+                let sides = self.sides(leader);
+                let has_clients = self.open_clients(&sides);
+                (self.stops_at_two_leaders, self.moved) = (true, Moved::default());
+                self.act(self.cut(between(&sides)));
+                // The old leader steps down too soon for a visitor to get a write into its log.
+                if has_clients {
+                    self.write(None);
+                }
+                Vec::new()
+            }
+            Intervene::KillLeader => one(leader.map(Intervention::Kill)),
+            Intervene::Recover => self.repairs(),
             Intervene::IsolateLeader => one(leader.map(Intervention::Isolate)),
             Intervene::Loss(per_mille) => {
                 self.sliders.0 = per_mille;
@@ -149,22 +163,31 @@ impl Model {
             .collect()
     }
 
-    /// The directions between a minority and all other nodes. The leader is in the minority, where it has to
-    /// step down.
-    fn split(&self, leader: Option<NodeId>) -> Vec<(NodeId, NodeId)> {
-        let ids: Vec<NodeId> = self.sim().nodes().collect();
-        let first = leader.unwrap_or(ids[0]);
-        let others = ids.iter().copied().filter(|id| *id != first);
-        let size = (ids.len() - 1) / 2;
-        let minority: Vec<NodeId> = [first]
-            .into_iter()
-            .chain(others)
-            .take(size.max(1))
-            .collect();
-        let pairs = ids.iter().flat_map(|a| ids.iter().map(move |b| (*a, *b)));
-        pairs
-            .filter(|(a, b)| minority.contains(a) != minority.contains(b))
-            .collect()
+    /// A majority and a minority. The leader is in the minority, where it has to step down, and so are nodes that are down.
+    fn sides(&self, leader: Option<NodeId>) -> [Vec<NodeId>; 2] {
+        let mut minority: Vec<NodeId> = self.sim().nodes().collect();
+        minority.sort_by_key(|id| (Some(*id) != leader, votes(self.sim(), *id)));
+        let majority = minority.split_off(((minority.len() - 1) / 2).max(1));
+        [majority, minority]
+    }
+
+    /// What `Intervene::Recover` does now. Links come first, so that a lesson can heal them and leave a node dead.
+    pub(crate) fn repairs(&self) -> Vec<Intervention> {
+        let cluster = self.cluster();
+        let ids = cluster.members();
+        let is_broken = |(from, to): (NodeId, NodeId)| {
+            let link = cluster.link(from, to).filter(|_| from != to);
+            link.is_some_and(|link| !link.up || link.clogged)
+        };
+        let mut links = ids.iter().flat_map(|a| ids.iter().map(|b| (*a, *b)));
+        if links.any(is_broken) {
+            return vec![Intervention::HealAll];
+        }
+        let repair = |id: &NodeId| match cluster.member(*id) {
+            None => Some(Intervention::Restart(*id)),
+            Some(_) => cluster.is_paused(*id).then_some(Intervention::Resume(*id)),
+        };
+        ids.iter().filter_map(repair).collect()
     }
 
     /// What brings one direction back: the end of its own cut, and of the isolation of its ends.
@@ -175,6 +198,14 @@ impl Model {
         let heal = [Intervention::Heal { from, to }].into_iter();
         heal.chain(isolated.map(Intervention::Rejoin)).collect()
     }
+}
+
+/// Both directions of all links between two sides.
+fn between([these, those]: &[Vec<NodeId>; 2]) -> Vec<(NodeId, NodeId)> {
+    let pairs = these.iter().flat_map(|a| those.iter().map(|b| (*a, *b)));
+    let mut links: Vec<_> = pairs.flat_map(|(a, b)| [(a, b), (b, a)]).collect();
+    links.sort_unstable();
+    links
 }
 
 /// The shortest and the longest delay for the longest delay of the slider, in ms.

@@ -213,7 +213,6 @@ impl Model {
             run.schedule(record.deeds.clone());
             self.reset(run);
             self.playing = true;
-            self.hint_closed = true;
         }
         self.lesson = Some(lesson);
         self.jobs.shortest = shortest;

@@ -159,7 +159,6 @@ impl Model {
         let mut done = vec![false; lesson.steps.len()];
         done[..step].fill(true);
         (self.learning, self.rules_first) = (true, lesson.rule);
-        self.hint_closed = true;
         self.lesson = Some(LessonProgress {
             number,
             step,

@@ -88,7 +88,6 @@ impl Model {
             live.shown = false;
         }
         self.playing = false;
-        self.hint_closed = true;
         self.after_change();
         Ok(())
     }

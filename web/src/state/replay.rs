@@ -36,7 +36,6 @@ impl Model {
         self.reset(run);
         self.playing = false;
         self.replay = Some(shared);
-        self.hint_closed = true;
         self.changed();
     }
 

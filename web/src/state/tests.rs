@@ -44,7 +44,7 @@ fn killing_the_leader_gives_another_in_a_higher_term() {
 #[test]
 fn a_moment_is_the_same_however_it_is_reached() {
     let mut model = led();
-    model.update(Client::Write);
+    model.update(Client::Write(None));
     model.update(Intervene::Load(50));
     assert!(model.seek(Span::from_ms(3_000)));
     model.update(Ui::Select(Some(Selection::Node(NodeId(2)))));

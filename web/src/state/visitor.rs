@@ -145,7 +145,7 @@ fn act(model: &mut Model, act: Act, gap: f64) {
             model.update(action);
         }
         All(action) => model.update(action),
-        Write => model.update(Client::Write),
+        Write => model.update(Client::Write(None)),
         Types(line) => model.update(Client::Command(line.into())),
         Lines => {
             let lines = model.lesson.as_ref().map(|progress| {

@@ -59,6 +59,18 @@ pub(crate) fn Clients(props: &PanelProps) -> Html {
     }
 }
 
+/// The command line alone, below the ZooKeeper stage.
+#[component]
+pub(crate) fn Console(props: &PanelProps) -> Html {
+    let model = props.handle.read();
+    let words = &model.words;
+    html! {
+        <section class="console" aria-label={words.get("command")}>
+            { console(props, &model) }{ chooser(props, &model, &words.get("clients-at")) }
+        </section>
+    }
+}
+
 fn card(props: &PanelProps, model: &Model, client: &ClientView) -> Html {
     let words = &model.words;
     let on = model.client == Some(client.id);

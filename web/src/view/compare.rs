@@ -8,8 +8,8 @@ use otterkeeper_core::cluster_view::{ClusterView, MemberView};
 use otterkeeper_core::sim::Event;
 use yew::prelude::*;
 
-use crate::geometry::Ring;
 use crate::i18n::seconds;
+use crate::layout::Layout;
 use crate::model_handle::PanelProps;
 use crate::sentence;
 use crate::state::{Model, Timeline};
@@ -109,7 +109,7 @@ fn state(model: &Model, cluster: &dyn ClusterView, id: NodeId) -> String {
 }
 
 /// Marks the nodes that would be different without the last intervention.
-pub(crate) fn ghosts(model: &Model, ring: Ring) -> Html {
+pub(crate) fn ghosts(model: &Model, layout: &Layout) -> Html {
     let Some(ghost) = model.ghost() else {
         return html! {};
     };
@@ -121,14 +121,14 @@ pub(crate) fn ghosts(model: &Model, ring: Ring) -> Html {
     let ids = ghost.members().into_iter();
     let differ = ids.filter(|id| is(ghost, *id) != is(model.cluster(), *id));
     let marks = differ.map(|id| {
-        let at = ring.node(id.0);
+        let at = layout.node(id);
         let would = match is(ghost, id) {
             Some((role, term)) => format!("{} t{}", sentence::role(words, role), term.0),
             None => words.get("role-down"),
         };
         html! {
-            <g key={id.0} class="ghost" data-testid={format!("ghost-{id}")} transform={format!("translate({:.1} {:.1})", at.x, at.y)}>
-                <circle r="47" /><text y="66">{ would }</text>
+            <g key={id.0} class="ghost" data-testid={format!("ghost-{id}")} transform={at.translate()}>
+                <circle r="66" /><text y="82">{ would }</text>
             </g>
         }
     });

@@ -9,7 +9,8 @@ use web_sys::Element;
 use yew::prelude::*;
 
 use crate::dom::{self, element};
-use crate::geometry::{Point, Ring, cross};
+use crate::geometry::{Point, cross};
+use crate::layout::Layout;
 use crate::model_handle::ModelHandle;
 use crate::state::{Intervene, Ui};
 
@@ -31,12 +32,13 @@ pub(super) enum Grip {
 /// Listeners for the pointer on the stage: pressed, moved and released.
 pub(super) fn listeners(
     handle: &ModelHandle,
-    ring: Ring,
+    layout: &Layout,
     grip: &Rc<RefCell<Grip>>,
 ) -> [Callback<PointerEvent>; 3] {
+    let size = layout.size;
     let (held, note) = (handle.clone(), grip.clone());
     let pressed = move |event: PointerEvent| {
-        let Some(at) = point(ring, &event).filter(|_| event.button() == 0) else {
+        let Some(at) = point(size, &event).filter(|_| event.button() == 0) else {
             return;
         };
         let target = dom::target::<Element>(&event);
@@ -48,7 +50,7 @@ pub(super) fn listeners(
         let is_on_water = on("[role=button], [role=img]").is_none();
         let node = on("[data-node]").and_then(|node| node.get_attribute("data-node")?.parse().ok());
         *note.borrow_mut() = match node {
-            Some(id) if !has_scissors => Grip::Node(NodeId(id), at, ring.moved.of(id)),
+            Some(id) if !has_scissors => Grip::Node(NodeId(id), at, held.read().moved.of(id)),
             _ if has_scissors => Grip::Stroke(vec![at]),
             _ if !is_on_water => Grip::Nothing,
             _ if event.pointer_type() == "touch" => Grip::Tap(at),
@@ -57,7 +59,7 @@ pub(super) fn listeners(
     };
     let (held, note) = (handle.clone(), grip.clone());
     let moved = move |event: PointerEvent| {
-        let Some(at) = point(ring, &event).filter(|_| event.buttons() != 0) else {
+        let Some(at) = point(size, &event).filter(|_| event.buttons() != 0) else {
             return;
         };
         match &mut *note.borrow_mut() {
@@ -74,7 +76,7 @@ pub(super) fn listeners(
                 if DRAG < x.hypot(y) {
                     // The click that follows goes to the stage, and not to the node.
                     capture(&event);
-                    let to = (before.0 + x / ring.width, before.1 + y / ring.height);
+                    let to = (before.0 + x / size.x, before.1 + y / size.y);
                     held.act(Ui::Move(*id, to));
                 }
             }
@@ -88,14 +90,15 @@ pub(super) fn listeners(
             Grip::Tap(from) => (vec![from], true),
             Grip::Stroke(points) => (points, false),
         };
-        let (Some(from), Some(to)) = (points.first(), point(ring, &event)) else {
+        let (Some(from), Some(to)) = (points.first(), point(size, &event)) else {
             return;
         };
+        let layout = held.read().layout();
         match DRAG < (to.x - from.x).hypot(to.y - from.y) {
             false => held.act(Ui::Select(None)),
             true if is_tap => {}
-            true if event.shift_key() => held.act(Ui::SelectNodes(between(ring, *from, to))),
-            true => held.act(Intervene::Cut(crossed(ring, &points, event.alt_key()))),
+            true if event.shift_key() => held.act(Ui::SelectNodes(between(&layout, *from, to))),
+            true => held.act(Intervene::Cut(crossed(&layout, &points, event.alt_key()))),
         }
     };
     [
@@ -113,22 +116,21 @@ fn capture(event: &PointerEvent) {
 }
 
 /// The nodes in the rectangle between two corners.
-fn between(ring: Ring, a: Point, b: Point) -> Vec<NodeId> {
-    let ids = (1..=u64::from(ring.nodes)).filter(|id| {
-        let at = ring.node(*id);
+fn between(layout: &Layout, a: Point, b: Point) -> Vec<NodeId> {
+    let inside = layout.nodes.iter().filter(|(_, at)| {
         (a.x.min(b.x)..=a.x.max(b.x)).contains(&at.x)
             && (a.y.min(b.y)..=a.y.max(b.y)).contains(&at.y)
     });
-    ids.map(NodeId).collect()
+    inside.map(|(id, _)| *id).collect()
 }
 
 /// Where a pointer is, in the units of the stage.
-fn point(ring: Ring, event: &PointerEvent) -> Option<Point> {
+fn point(size: Point, event: &PointerEvent) -> Option<Point> {
     let area = element("stage")?.get_bounding_client_rect();
-    let scale = (area.width() / ring.width).min(area.height() / ring.height);
+    let scale = (area.width() / size.x).min(area.height() / size.y);
     let scale = scale.max(0.01);
-    let left = area.left() + (area.width() - ring.width * scale) / 2.0;
-    let top = area.top() + (area.height() - ring.height * scale) / 2.0;
+    let left = area.left() + area.width() / 2.0;
+    let top = area.top() + area.height() / 2.0;
     Some(Point {
         x: (f64::from(event.client_x()) - left) / scale,
         y: (f64::from(event.client_y()) - top) / scale,
@@ -151,13 +153,13 @@ fn draw(points: &[Point]) {
 
 /// The directions of links that a stroke crosses. With `one_way`, only those that go from the left of the
 /// stroke to its right.
-fn crossed(ring: Ring, points: &[Point], one_way: bool) -> Vec<(NodeId, NodeId)> {
-    let nodes = 1..=u64::from(ring.nodes);
+fn crossed(layout: &Layout, points: &[Point], one_way: bool) -> Vec<(NodeId, NodeId)> {
+    let nodes = layout.nodes.iter().map(|(id, _)| *id);
     let pairs = nodes
         .clone()
         .flat_map(|from| nodes.clone().map(move |to| (from, to)));
     let cut = pairs.filter(|(from, to)| {
-        let (a, b) = ring.link(*from, *to);
+        let (a, b) = layout.link(*from, *to);
         let mut parts = points.windows(2);
         let part = parts.find(|part| cross(part[0], part[1], a, b));
         from != to
@@ -166,23 +168,25 @@ fn crossed(ring: Ring, points: &[Point], one_way: bool) -> Vec<(NodeId, NodeId)>
                 !one_way || (q.x - p.x) * (b.y - a.y) - (q.y - p.y) * (b.x - a.x) > 0.0
             })
     });
-    cut.map(|(from, to)| (NodeId(from), NodeId(to))).collect()
+    cut.collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::geometry;
+    use crate::layout::{Aspect, Moved};
 
     #[test]
     fn a_stroke_cuts_both_directions_of_a_link_or_one() {
-        let ring = Ring::new(5, false);
-        let middle = geometry::between(ring.node(1), ring.node(2), 0.5);
+        let nodes = (1..=5).map(NodeId).collect();
+        let ring = &Layout::new(&[nodes], Aspect::Wide, &Moved::default());
+        let middle = geometry::between(ring.node(NodeId(1)), ring.node(NodeId(2)), 0.5);
         let at = |x: f64, y: f64| Point {
             x: middle.x + x,
             y: middle.y + y,
         };
-        let stroke = [at(20.0, -30.0), at(-20.0, 30.0)];
+        let stroke = [at(4.0, -12.0), at(-4.0, 12.0)];
         let (there, back) = ((NodeId(1), NodeId(2)), (NodeId(2), NodeId(1)));
         assert_eq!(crossed(ring, &stroke, false), [there, back]);
         let one = crossed(ring, &stroke, true);

@@ -1,75 +1,91 @@
-//! The header of the page: lessons, the run's size and seed, export, link and language.
+//! The header of the page: its places, the switch between real and simulated nodes, export, link and language.
 
 use yew::prelude::*;
 
 use crate::i18n::Lang;
-use crate::live;
 use crate::model_handle::PanelProps;
-use crate::share;
 use crate::state::{Learn, Model, Timeline, Ui};
 use crate::view::export::ExportMenu;
 use crate::view::field::Field;
 use crate::view::icon::{self, icon};
+use crate::{address, share};
 
 #[component]
 pub(crate) fn Header(props: &PanelProps) -> Html {
     let model = props.handle.read();
     let words = &model.words;
-    let (live, served) = (model.shows_live(), model.live.is_some());
-    let place = |key: &'static str, on: bool| {
-        let handle = props.handle.clone();
-        let show = Callback::from(move |_: MouseEvent| {
-            live::change(&handle, |live| live.shown = key == "live-cluster");
-        });
-        html! { <button class="btn" data-testid={key} aria-pressed={on.to_string()} onclick={show}>{ words.get(key) }</button> }
+    let is_real = model.shows_live() || model.shown_dev().is_some();
+    let home = if model.dev.is_some() {
+        address::REAL
+    } else {
+        address::CLUSTER
     };
-    let places = served.then(|| html! { <div class="seg places" role="group">{ place("live-cluster", live) }{ place("live-playground", !live) }</div> });
-    let language = |lang: Lang, name: &'static str| {
-        let on = words.lang == lang;
-        html! { <button class="btn" lang={lang.tag()} aria-pressed={on.to_string()} onclick={props.handle.on(Ui::Language(lang))} data-testid={format!("lang-{}", lang.tag())}>{ name }</button> }
+    // A recording is neither.
+    let is_simulated = !is_real && model.recorded.is_none();
+    let switch = model.live.is_some().then(|| html! {
+        <div class="switch" role="group">
+            <a href={home} data-testid="live-cluster" aria-current={is_real.then_some("true")}><i class="led"></i>{ words.get("header-real") }</a>
+            <button data-testid="live-playground" aria-current={is_simulated.then_some("true")} title={words.get("header-simulated-what")} onclick={props.handle.on(Ui::Simulate { tree: false })}><i class="led simulated"></i>{ words.get("header-simulated") }</button>
+        </div>
+    });
+    let (other, name) = match words.lang {
+        Lang::En => (Lang::Ko, "\u{d55c}\u{ad6d}\u{c5b4}"),
+        Lang::Ko => (Lang::En, "English"),
     };
     html! {
         <header class="top">
             <h1 class="brand">{ icon::mark() }<span>{ "Otterkeeper" }</span></h1>
-            { for places }
-            { if live { html! { <span class="grow"></span> } } else { of_playground(props, &model) } }
-            <div class="seg" role="group" aria-label={words.get("language")}>
-                { language(Lang::En, "EN") }{ language(Lang::Ko, "\u{d55c}") }
-            </div>
-            { if live { html! {} } else { html! { <button class="btn icon quiet" aria-label={words.get("help")} title={words.get("help")} data-testid="help" onclick={props.handle.on(Ui::Help(true))}>{ "?" }</button> } } }
+            <nav class="places">
+                { places(props, &model, is_real.then_some(home)) }
+                { for (!is_real).then(|| html! { <button class="panels" data-testid="more" aria-pressed={model.more.to_string()} title={words.get("more-what")} onclick={props.handle.on(Ui::ToggleMore)}>{ words.get("more") }</button> }) }
+            </nav>
+            <span class="grow"></span>
+            { for switch }
+            { for (!is_real).then(|| of_simulation(props, &model)) }
+            <button class="btn quiet" lang={other.tag()} data-testid={format!("lang-{}", other.tag())} title={words.get("language")} onclick={props.handle.on(Ui::Language(other))}>{ name }</button>
         </header>
     }
 }
 
-/// What the header has for the playground: lessons, the run, and the link to this moment.
-fn of_playground(props: &PanelProps, model: &Model) -> Html {
+/// `real` is the address of the real cluster while that is shown.
+fn places(props: &PanelProps, model: &Model, real: Option<&'static str>) -> Html {
     let words = &model.words;
-    let (nodes, seed) = (model.run.nodes, model.run.seed);
-    let share = {
-        let handle = props.handle.clone();
-        Callback::from(move |_: MouseEvent| share::share(&handle))
+    let current = |is_here: bool| is_here.then_some("page");
+    let place = |id: &'static str, key: &'static str, is_here: bool, action: Learn| {
+        let (handle, tree) = (props.handle.clone(), id == "nav-znodes");
+        let onclick = Callback::from(move |_: MouseEvent| {
+            handle.write().update(Ui::Simulate { tree });
+            handle.act(action.clone());
+        });
+        html! { <button data-testid={id} aria-current={current(is_here && real.is_none())} {onclick}>{ words.get(key) }</button> }
     };
-    let mode = |key: &'static str, on: bool, action: Learn| {
-        html! { <button class="btn" data-testid={key} aria-pressed={on.to_string()} onclick={props.handle.on(action)}>{ words.get(key) }</button> }
+    let (learns, breaks, tree) = (model.learning, model.rules_first, model.shows_tree());
+    let own = match real {
+        Some(href) => {
+            let browses = address::fragment().starts_with("#/znodes");
+            html! { <><a {href} data-testid="sandbox" aria-current={current(!browses)}>{ words.get("header-cluster") }</a><a href="#/znodes" data-testid="nav-znodes" aria-current={current(browses)}>{ words.get("header-znodes") }</a></> }
+        }
+        None => {
+            html! { <>{ place("sandbox", "header-cluster", !learns && !tree, Learn::Leave) }{ place("nav-znodes", "header-znodes", !learns && tree, Learn::Leave) }</> }
+        }
     };
-    let (learning, breaking) = (model.learning, model.rules_first);
+    html! {
+        <>{ own }{ place("learn", "learn", learns && !breaks, Learn::List { rules: false }) }{ place("rules", "rules", learns && breaks, Learn::List { rules: true }) }</>
+    }
+}
+
+fn of_simulation(props: &PanelProps, model: &Model) -> Html {
+    let (words, handle) = (&model.words, props.handle.clone());
     html! {
         <>
-            <div class="seg modes" role="group">
-                { mode("learn", learning && !breaking, Learn::List { rules: false }) }
-                { mode("sandbox", !learning, Learn::Leave) }
-                { mode("rules", learning && breaking, Learn::List { rules: true }) }
-            </div>
-            <div class="wide-only">{ run_controls(props, nodes, seed) }</div>
-            <span class="grow"></span>
-            <button class={classes!("btn", "wide-only", model.more.then_some("on"))} data-testid="more" aria-pressed={model.more.to_string()} title={words.get("more-what")} onclick={props.handle.on(Ui::ToggleMore)}>{ words.get("more") }</button>
-            { if props.narrow { html! {} } else { html! { <ExportMenu ..props.clone() /> } } }
-            <button class="btn primary" data-testid="share" disabled={model.recorded.is_some()} onclick={share}>{ words.get("share") }</button>
+            { for (!props.narrow).then(|| html! { <ExportMenu ..props.clone() /> }) }
+            <button class="btn share" data-testid="share" aria-label={words.get("share")} disabled={model.recorded.is_some()} onclick={move |_| share::share(&handle)}>{ icon(icon::LINK) }<span>{ words.get("share") }</span></button>
+            <button class="btn icon quiet wide-only" aria-label={words.get("help")} title={words.get("help")} data-testid="help" onclick={props.handle.on(Ui::Help(true))}>{ "?" }</button>
         </>
     }
 }
 
-/// The number of nodes, the seed, and a new run. A wide page has them in its header, a narrow one in a tab.
+/// The number of nodes, the seed, and a new run.
 pub(crate) fn run_controls(props: &PanelProps, nodes: u8, seed: u64) -> Html {
     let model = props.handle.read();
     let words = &model.words;

@@ -366,7 +366,7 @@ mod tests {
         let mut model = Model::new(5, 42, crate::i18n::Lang::En);
         for step in 1..=6 {
             model.seek(Span::from_ms(step * 700));
-            model.update(Client::Write);
+            model.update(Client::Write(None));
             model.update(Intervene::Load(40));
         }
         model.seek(Span::from_ms(5_000));

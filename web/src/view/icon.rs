@@ -22,7 +22,9 @@ pub(crate) const CLOCK: &str = "M8 4.5V8l2.5 1.5M8 2.5a5.5 5.5 0 1 0 .01 0Z";
 pub(crate) const FLAG: &str = "M4.5 14V2.5h7L9.8 5.5l1.7 3h-7";
 pub(crate) const LANES: &str = "M2 3.5h12M2 12.5h12M4 3.5l3.5 9M8.5 12.5l3.5-9";
 pub(crate) const BELL: &str = "M3.5 11.5C5 10 4.3 4 8 4s3 6 4.5 7.5ZM7 13.6h2";
-pub(crate) const CROWN: &str = "M-14-43-15.5-57-7-50.5 0-61 7-50.5 15.5-57 14-43Z";
+pub(crate) const LINK: &str = "M6.700 9.300a3 3 0 0 0 4.200 0l2.200-2.100a3 3 0 0 0-4.300-4.300L8 3.700M9.300 6.700a3 3 0 0 0-4.200 0L2.900 8.800a3 3 0 0 0 4.300 4.300l.8-.8";
+pub(crate) const SCISSORS: &str =
+    "M5.500 10.500 12 2M10.500 10.500 4 2M4 10a2 2 0 1 0 .01 0M12 10a2 2 0 1 0 .01 0";
 
 /// The logo: three otters that hold on to each other.
 pub(crate) fn mark() -> Html {

@@ -15,8 +15,8 @@ use crate::i18n::seconds;
 use crate::i18n::{Word, Words};
 use crate::model_handle::PanelProps;
 use crate::sentence;
+use crate::state::is_up;
 use crate::state::{Intervene, Model, Travel};
-use crate::view::network::is_up;
 use crate::view::values::values;
 use crate::view_state::Selection;
 

@@ -16,7 +16,7 @@ use crate::model_handle::{ModelHandle, PanelProps};
 use crate::sentence;
 use crate::state::Model;
 use crate::state::live::{Change, Live, Side};
-use crate::view::stage::{links, nodes, ripples};
+use crate::view::stage::RaftStage;
 use crate::view::tabs::{TabName, tabs};
 use crate::view::verdicts::majority;
 
@@ -30,7 +30,6 @@ pub(crate) fn Cluster(props: &PanelProps) -> Html {
         return html! {};
     };
     let words = &model.words;
-    let ring = model.ring(props.narrow);
     let side = match live.side {
         Side::Members | Side::Story | Side::Table => members::side(props, &model, live),
         Side::Znodes => znodes::side(props, &model, live),
@@ -42,12 +41,7 @@ pub(crate) fn Cluster(props: &PanelProps) -> Html {
             <main class="work" data-tab={live.side.sheet()} data-mode="live" data-more="" data-all="">
                 <div class="left"><section class="panel story" data-testid="live-story"><h2>{ words.get("live-story") }</h2>{ story(&model, live) }</section></div>
                 <div class="centre">
-                    <div class="stage-frame">
-                        <svg class="stage" id="stage" viewBox={format!("0 0 {} {}", ring.width, ring.height)} role="group" aria-label={words.get("live-members")}>
-                            { ripples(ring) }<g class="links">{ links(props, &model, ring) }</g><g class="nodes">{ nodes(props, &model, ring) }</g>
-                        </svg>
-                        <div class="over">{ state(&model, live) }</div>
-                    </div>
+                    <div class="stage-frame" id="stage-frame"><div class="over">{ state(&model, live) }</div><RaftStage ..props.clone() /></div>
                     <div class="tools">{ majority(words, model.cluster(), &live.cluster.voters()) }</div>
                 </div>
                 <section class="logs" aria-label={words.get("live-table")}>{ members::table(props, &model, live) }</section>

@@ -1,5 +1,6 @@
 //! The logs: a row for each node, and a box for each entry with its term as a number and a colour. The box of
-//! an entry that is not committed is dashed, and that of a truncated entry sinks.
+//! an entry that is not committed is dashed, and that of a truncated entry sinks. Without all panels only the writes of
+//! clients are shown.
 
 use otterkeeper_core::base::id::{Index, NodeId};
 use otterkeeper_core::cluster_view::MemberView;
@@ -10,16 +11,20 @@ use crate::model_handle::{ModelHandle, PanelProps};
 use crate::sentence;
 use crate::state::{Model, Ui};
 use crate::view::icon::{self, icon};
-use crate::view::node::form;
+use crate::view::stage::form;
 use crate::view_state::Selection;
 
 /// The number of columns.
 const COLUMNS: u64 = 8;
+/// How far back writes are looked for.
+const SEARCHED: u64 = 60;
 
 #[derive(Clone, PartialEq)]
 enum Cell {
     Empty,
     Snapshot,
+    /// An entry of a node that is down, which the page has not seen.
+    OnDisk,
     Entry {
         term: u64,
         label: String,
@@ -45,8 +50,8 @@ struct Row {
     role: AttrValue,
     selected: bool,
     boxes: Vec<Box>,
-    /// The states of a box in words: in the snapshot, not committed, waiting for the disk, committed.
-    states: [AttrValue; 4],
+    /// The states of a box in words: in the snapshot, not committed, waiting for the disk, committed, on disk.
+    states: [AttrValue; 5],
 }
 
 #[component]
@@ -60,17 +65,21 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
     let furthest = last.saturating_sub(COLUMNS);
     let back = model.log_back.min(furthest);
     let first = furthest - back + 1;
-    let columns = first..first + COLUMNS;
+    let columns: Vec<u64> = match model.more {
+        true => (first..first + COLUMNS).collect(),
+        false => writes(&model, last, if props.narrow { 3 } else { 6 }),
+    };
     let states = [
         words.get("log-snapshot"),
         words.get("log-open"),
         words.get("log-wet"),
         words.get("log-committed"),
+        words.get("log-on-disk"),
     ]
     .map(AttrValue::from);
     let rows = ids.into_iter().map(|id| {
         let member = cluster.member(id);
-        let boxes = columns.clone().map(|index| {
+        let boxes = columns.iter().map(|&index| {
             let lost = model
                 .lost_entries
                 .iter()
@@ -88,6 +97,7 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
             id,
             form: member.map_or("down", |member| form(member.role)),
             role: match member {
+                Some(_) if model.old_leader() == Some(id) => words.get("role-old-leader").into(),
                 Some(member) => sentence::role(words, member.role).into(),
                 None => words.get("role-down").into(),
             },
@@ -98,21 +108,55 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
         html! { <LogRow key={id.0} ..row /> }
     });
     let rows: Vec<Html> = rows.collect();
+    let pager = |by: i64, key: &str, path: &'static str, disabled: bool| {
+        html! { <button class="tiny" {disabled} aria-label={words.get(key)} title={words.get(key)} onclick={props.handle.on(Ui::ScrollLog(by))}>{ icon(path) }</button> }
+    };
+    let head = model.more.then(|| html! {
+        <thead><tr>
+            <th class="pager">{ pager(4, "log-older", icon::BACK, back >= furthest) }{ pager(-4, "log-newer", icon::NEXT, back == 0) }{ words.get("log") }</th>
+            { for columns.iter().map(|index| html! { <th key={*index} scope="col">{ index }</th> }) }
+        </tr></thead>
+    });
+    let title = (!model.more).then(|| html! {
+        <h2>{ words.get("logs") }<span>{ words.get(if columns.is_empty() { "logs-none" } else { "logs-writes" }) }</span>
+            { for model.lesson.is_none().then(|| html! { <button class="link" data-testid="all-entries" onclick={props.handle.on(Ui::ToggleMore)}>{ words.get("logs-all") }</button> }) }
+        </h2>
+    });
     html! {
-        <section class="logs" aria-label={words.get("logs")}>
-            <table>
-                <thead><tr>
-                    <th class="pager">
-                        <button class="tiny" disabled={back >= furthest} aria-label={words.get("log-older")} title={words.get("log-older")} onclick={props.handle.on(Ui::ScrollLog(4))}>{ icon(icon::BACK) }</button>
-                        <button class="tiny" disabled={back == 0} aria-label={words.get("log-newer")} title={words.get("log-newer")} onclick={props.handle.on(Ui::ScrollLog(-4))}>{ icon(icon::NEXT) }</button>
-                        { words.get("log") }
-                    </th>
-                    { for columns.map(|index| html! { <th key={index} scope="col">{ index }</th> }) }
-                </tr></thead>
-                <tbody>{ rows }</tbody>
-            </table>
+        <section class={classes!("logs", (!model.more).then_some("brief"))} aria-label={words.get("logs")}>
+            { for title }<table>{ for head }<tbody>{ rows }</tbody></table>
         </section>
     }
+}
+
+/// The last indexes at which some node has a client's write, or has just lost one.
+fn writes(model: &Model, last: u64, most: usize) -> Vec<u64> {
+    let (cluster, ids) = (model.cluster(), model.cluster().members());
+    let is_write = |label: &str| {
+        let verb = label.split(' ').next();
+        matches!(verb, Some("create" | "set" | "delete" | "multi" | "setAcl"))
+    };
+    let has_write = |index: &u64| {
+        let has = |id: &NodeId| match model.remembered(*id, *index) {
+            Some((_, label)) => is_write(label),
+            None => cluster
+                .entry(*id, Index(*index))
+                .is_some_and(|it| is_write(&command::label(it))),
+        };
+        let mut lost = model.lost_entries.iter();
+        ids.iter().any(has) || lost.any(|lost| lost.index == *index && is_write(&lost.label))
+    };
+    let newest = (last.saturating_sub(SEARCHED) + 1..=last).rev();
+    let mut found: Vec<u64> = newest.filter(has_write).take(most).collect();
+    found.reverse();
+    found
+}
+
+/// A write to the otters' znode is its value alone.
+fn short(label: &str) -> String {
+    let mut verbs = ["set /otter ", "create /otter "].into_iter();
+    let value = verbs.find_map(|verb| label.strip_prefix(verb));
+    value.map_or_else(|| command::short(label), str::to_owned)
 }
 
 /// What the log of a node has at an index.
@@ -130,7 +174,7 @@ fn cell(model: &Model, id: NodeId, member: Option<MemberView>, index: u64) -> Ce
                 committed: true,
                 durable: true,
             },
-            None => Cell::Snapshot,
+            None => Cell::OnDisk,
         };
     };
     match cluster.entry(id, Index(index)) {
@@ -150,7 +194,8 @@ fn LogRow(row: &Row) -> Html {
     let cells = row.boxes.iter().map(|cell| {
         let inside = match &cell.cell {
             Cell::Empty => html! {},
-            Cell::Snapshot => html! { <span class="snap" title={row.states[0].clone()}></span> },
+            Cell::Snapshot => html! { <span class="snap" title={row.states[0].clone()}>{ row.states[0].clone() }</span> },
+            Cell::OnDisk => html! { <span class="snap">{ row.states[4].clone() }</span> },
             Cell::Entry { term, label, committed, durable } => {
                 let class = classes!("entry", format!("t{}", term % 8), (!committed).then_some("open"), (!durable).then_some("wet"));
                 let state = match (committed, durable) {
@@ -158,12 +203,12 @@ fn LogRow(row: &Row) -> Html {
                     (false, true) => &row.states[1],
                     (false, false) => &row.states[2],
                 };
-                html! { <div {class} title={format!("{label}: {state}")}><b>{ term }</b><span>{ command::short(label) }</span></div> }
+                html! { <div {class} title={format!("{label}: {state}")}><b>{ term }</b><span>{ short(label) }</span></div> }
             }
         };
         let lost = match &cell.lost {
             None => html! {},
-            Some((term, label)) => html! { <div class="entry lost" title={label.clone()}><b>{ term }</b><span>{ label }</span></div> },
+            Some((term, label)) => html! { <div class="entry lost" title={label.clone()}><b>{ term }</b><span>{ short(label) }</span></div> },
         };
         html! { <td key={cell.index} class={classes!(cell.edge.then_some("edge"))}>{ inside }{ lost }</td> }
     });

@@ -10,7 +10,7 @@ use crate::state::{Action, Intervene, Model, Ui};
 
 /// The size of the menu in pixels, for its place beside the node.
 const WIDTH: f64 = 264.0;
-const HEIGHT: f64 = 372.0;
+const HEIGHT: f64 = 330.0;
 const GAP: f64 = 8.0;
 
 struct Entry {
@@ -30,7 +30,12 @@ pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
         Some(member) => sentence::role(words, member.role),
         None => words.get("role-down"),
     };
-    let (first, rest) = entries(model, id);
+    let (mut first, mut rest) = entries(model, id);
+    if model.shown_dev().is_some() {
+        // Only a simulation has timers and disks to tamper with.
+        first.retain(|entry| entry.id != "campaign");
+        rest.clear();
+    }
     let button = |entry: Entry| {
         let (handle, action) = (handle.clone(), entry.action);
         let onclick = Callback::from(move |_: MouseEvent| {
@@ -54,7 +59,7 @@ pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
         <div class="node-menu" id="menu" role="menu" aria-label={title.clone()} style={place(id)}>
             <h3>{ title }<button class="close" aria-label={words.get("close")} onclick={handle.on(Ui::Menu(None))}>{ "\u{d7}" }</button></h3>
             { for first.into_iter().map(button) }
-            <details><summary>{ words.get("menu-more") }</summary>{ for rest.into_iter().map(button) }</details>
+            { for (!rest.is_empty()).then(|| html! { <details><summary>{ words.get("menu-more") }</summary>{ for rest.into_iter().map(button) }</details> }) }
         </div>
     }
 }
@@ -115,14 +120,16 @@ fn entries(model: &Model, id: NodeId) -> (Vec<Entry>, Vec<Entry>) {
     (first, rest)
 }
 
-/// The place beside the node, on the side that has room.
+/// The place beside the node: on its outer side, where it covers no other node, if that has room.
 fn place(id: NodeId) -> Option<String> {
-    let stage = element("stage")?.get_bounding_client_rect();
+    let stage = element("stage-frame")?.get_bounding_client_rect();
     let node = element(&format!("node-{id}"))?.get_bounding_client_rect();
     let right = node.right() - stage.left() + GAP;
-    let left = match right + WIDTH <= stage.width() {
-        true => right,
-        false => (node.left() - stage.left() - GAP - WIDTH).max(GAP),
+    let left = node.left() - stage.left() - GAP - WIDTH;
+    let is_on_the_left = node.left() + node.right() + GAP < stage.left() + stage.right();
+    let left = match stage.width() < right + WIDTH || is_on_the_left && 0.0 <= left {
+        true => left.max(GAP),
+        false => right,
     };
     let top = (node.top() - stage.top())
         .min(stage.height() - HEIGHT)

@@ -2,12 +2,11 @@
 //! keyboard.
 
 use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::cluster_view::ClusterView;
 use yew::prelude::*;
 
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::sentence;
-use crate::state::{Intervene, delays};
+use crate::state::{Intervene, delays, is_up};
 use crate::view::field::Field;
 use crate::view::header;
 
@@ -39,12 +38,12 @@ pub(crate) fn Network(props: &PanelProps) -> Html {
     });
     if model.recorded.is_some() {
         // Nothing can be done to the links of the past.
-        return html! { <section class="narrow-only">{ header::run_controls(props, model.run.nodes, model.run.seed) }</section> };
+        return html! { <section class="panel network">{ header::run_controls(props, model.run.nodes, model.run.seed) }</section> };
     }
     html! {
         <section class="panel network" aria-label={words.get("network")}>
             <h2 class="wide-only">{ words.get("network") }</h2>
-            <div class="narrow-only">{ header::run_controls(props, model.run.nodes, model.run.seed) }</div>
+            { header::run_controls(props, model.run.nodes, model.run.seed) }
             <div class="sliders">
                 <label for="loss">{ words.get("loss") }</label>
                 <Field name="loss" kind="range" range={["0", "500", "10"]} value={loss.to_string()} enter={slid(&props.handle, Intervene::Loss)} />
@@ -68,16 +67,10 @@ pub(crate) fn Network(props: &PanelProps) -> Html {
                         <button {key} class="btn" data-testid={key} onclick={props.handle.on(Intervene::Cut(cuts))}>{ words.get(key) }</button>
                     }) }
                     <button class="btn" data-testid="preset-hold" title={words.get("preset-hold-what")} onclick={props.handle.on(Intervene::Script(by_hand(&ids)))}>{ words.get("preset-hold") }</button>
-                    <button class="btn" onclick={props.handle.on(Intervene::HealAll)}>{ words.get("preset-heal") }</button>
                 </div>
             </div>
         </section>
     }
-}
-
-/// Whether one direction of a link is up, as far as the cluster's source knows.
-pub(crate) fn is_up(cluster: &dyn ClusterView, from: NodeId, to: NodeId) -> bool {
-    cluster.link(from, to).is_none_or(|link| link.up)
 }
 
 /// A script that clogs every direction, so that a visitor delivers each message by hand.

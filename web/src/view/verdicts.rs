@@ -26,9 +26,9 @@ pub(crate) fn Verdicts(props: &PanelProps) -> Html {
     };
     html! {
         <div class="verdicts">
-            { if model.live.is_some() { html! { <span class="simulated" data-testid="live-simulates">{ model.words.get("live-simulates") }</span> } } else { html! {} } }
             { match &model.recorded {
                 Some(recorded) => html! { <span data-testid="recorded-log">{ recorded.log(&model.words) }</span> },
+                None if model.shown_dev().is_some() => html! {},
                 None => html! { <Strip ..strip /> },
             } }
             <span class="grow"></span>

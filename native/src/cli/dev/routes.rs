@@ -86,8 +86,8 @@ fn page(request: &Request) -> Option<Response> {
         return None;
     }
     let file = match request.uri().path().trim_start_matches('/') {
-        // Tells the page that there is a cluster behind this address, as a node does.
-        "place.txt" => "server\n".into_response(),
+        // Tells the page that there is a cluster behind this address, and that it may break it.
+        "place.txt" => "dev\n".into_response(),
         "" => page_file("index.html", request.headers()),
         path => page_file(path, request.headers()),
     };

@@ -98,7 +98,7 @@ mod tests {
         model.seek(Span::from_ms(1_000));
         model.update(Intervene::Load(60));
         model.seek(Span::from_ms(4_000));
-        model.update(Client::Write);
+        model.update(Client::Write(None));
         model.update(Client::Command("delete /none".to_owned()));
         model.seek(Span::from_ms(4_200));
         model.update(Intervene::Load(0));

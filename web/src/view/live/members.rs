@@ -15,7 +15,7 @@ use crate::sentence;
 use crate::state::live::{Live, Member, Operation, Report, Settings};
 use crate::state::{Model, Timeline, Ui};
 use crate::values::value;
-use crate::view::node::form;
+use crate::view::stage::form;
 use crate::view_state::Selection;
 
 /// The most nodes that the playground shows.

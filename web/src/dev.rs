@@ -1,0 +1,62 @@
+//! Talks to the supervisor of `otterkeeper dev`, if that serves this page.
+
+use gloo_timers::callback::Timeout;
+use wasm_bindgen::JsValue;
+
+use crate::aside;
+use crate::model_handle::ModelHandle;
+use crate::state::live::Json;
+use crate::state::{Dev, Ui};
+
+const ROUTE: &str = "api/v1/dev";
+/// The time between a report and the request for the next.
+const AGAIN_MS: u32 = 150;
+
+/// Follows the nodes whenever the stage shows them. `www/start.js` has found out who serves the page.
+pub(crate) fn start(handle: &ModelHandle) {
+    let page = web_sys::window().and_then(|window| window.document()?.document_element());
+    if page
+        .and_then(|page| page.get_attribute("data-served"))
+        .as_deref()
+        == Some("dev")
+    {
+        handle.write().dev = Some(Dev::default());
+        poll(handle.clone());
+    }
+}
+
+fn poll(handle: ModelHandle) {
+    let again = |handle| Timeout::new(AGAIN_MS, move || poll(handle)).forget();
+    if handle.read().shown_dev().is_none() {
+        again(handle);
+        return;
+    }
+    let heard = aside::once(move |report: JsValue| {
+        let report = Json::new(report);
+        if let Some(dev) = &mut handle.write().dev {
+            dev.is_lost = report.at("nodes").present().is_none();
+            if !dev.is_lost {
+                dev.hear(&report, js_sys::Date::now() as u64);
+            }
+        }
+        handle.act(Ui::Refresh);
+        again(handle);
+    });
+    aside::ask("GET", ROUTE, "", "", &heard);
+}
+
+/// Sends what the visitor has asked for. The next report shows the effect.
+pub(crate) fn send_orders(handle: &ModelHandle) {
+    let take = |dev: &mut Dev| core::mem::take(&mut dev.orders);
+    let orders = handle.write().dev.as_mut().map(take);
+    for (route, body) in orders.unwrap_or_default() {
+        let handle = handle.clone();
+        let done = aside::once(move |answer: JsValue| {
+            if let Some(dev) = &mut handle.write().dev {
+                let why = Json::new(answer).at("message").present();
+                dev.refusal = why.map(|why| why.text());
+            }
+        });
+        aside::ask("POST", &format!("{ROUTE}/{route}"), "", &body, &done);
+    }
+}

@@ -1,0 +1,267 @@
+//! The real nodes of `otterkeeper dev` as their supervisor reports them, and what the visitor has asked it to do.
+//! `crate::dev` talks to the supervisor.
+
+use otterkeeper_core::base::id::{Index, LogId, NodeId, Term};
+use otterkeeper_core::base::time::Time;
+use otterkeeper_core::cluster_view::{ClusterView, MemberView, leader};
+use otterkeeper_core::raft::note::Role;
+use otterkeeper_core::sim::{ClientId, LinkProfile, LinkState};
+
+use super::console::word;
+use super::live::Json;
+use super::news::{Chronicle, Deed};
+use super::{Action, Client, Guest, Intervene, Model, Outcome};
+
+/// The ids of the demo clients, which give them the names A and B.
+const CLIENTS: [ClientId; 2] = [ClientId(97), ClientId(98)];
+
+#[derive(Default)]
+pub(crate) struct Dev {
+    /// Whether the page shows these nodes, and not the simulation.
+    pub(crate) shown: bool,
+    pub(crate) nodes: Vec<Process>,
+    groups: Vec<Vec<NodeId>>,
+    pub(crate) demo: Option<Demo>,
+    pub(crate) chronicle: Chronicle,
+    /// Why the last request failed, until one succeeds.
+    pub(crate) refusal: Option<String>,
+    /// Whether the supervisor has stopped answering.
+    pub(crate) is_lost: bool,
+    /// The routes and bodies of requests that are yet to be sent.
+    pub(crate) orders: Vec<(&'static str, String)>,
+    /// How many values the visitor has written.
+    pub(super) writes: usize,
+}
+
+pub(crate) struct Process {
+    pub(crate) id: NodeId,
+    /// `None` while it is killed.
+    pub(crate) pid: Option<u64>,
+    is_paused: bool,
+    role: Role,
+    pub(crate) term: Term,
+    pub(crate) value: Option<String>,
+}
+
+pub(crate) struct Demo {
+    pub(crate) is_counting: bool,
+    pub(crate) confirmed: u64,
+    /// Confirmed writes that are missing. `None` until they have been read back after the last fault.
+    pub(crate) lost: Option<u64>,
+    /// The longest time without a confirmed write since the last fault.
+    pub(crate) gap_ms: Option<u64>,
+    /// Confirmed writes in each half second, the oldest first.
+    pub(crate) rate: Vec<u64>,
+    /// The node of each client, and its last write.
+    clients: Vec<(NodeId, Option<(String, Outcome)>)>,
+}
+
+impl Dev {
+    /// Takes the supervisor's report. Whatever has changed goes into the chronicle, also if the command line did it.
+    pub(crate) fn hear(&mut self, report: &Json, now_ms: u64) {
+        let nodes: Vec<Process> = report.at("nodes").list().iter().map(process).collect();
+        let ids = |group: &Json| group.list().iter().map(|id| NodeId(id.count())).collect();
+        let groups: Vec<Vec<NodeId>> = report.at("groups").list().iter().map(ids).collect();
+        for (old, new) in self.nodes.iter().zip(&nodes) {
+            let deed = match (new.pid, new.is_paused) {
+                _ if (old.pid, old.is_paused) == (new.pid, new.is_paused) => continue,
+                (None, _) => Deed::Killed(new.id),
+                (_, true) => Deed::Froze(new.id),
+                (_, false) => Deed::Healed,
+            };
+            self.chronicle.done(deed, now_ms);
+        }
+        if !self.groups.is_empty() && self.groups != groups {
+            let deed = if 1 < groups.len() {
+                Deed::Cut
+            } else {
+                Deed::Healed
+            };
+            self.chronicle.done(deed, now_ms);
+        }
+        (self.nodes, self.groups) = (nodes, groups);
+        self.demo = report.at("demo").present().map(|it| demo(&it));
+        let known = self.chronicle.elections.last().map(|it| it.term);
+        let leader = leader(self).and_then(|id| self.node(id));
+        if let Some(new) = leader.filter(|it| known < Some(it.term)) {
+            let (term, id) = (new.term, new.id);
+            self.chronicle.elected(term, id, now_ms);
+        }
+    }
+
+    pub(crate) fn node(&self, id: NodeId) -> Option<&Process> {
+        self.nodes.iter().find(|node| node.id == id)
+    }
+
+    pub(super) fn guests(&self) -> Vec<Guest> {
+        let clients = self.demo.iter().flat_map(|demo| &demo.clients);
+        let guests = clients.zip(CLIENTS).map(|((home, _), id)| Guest {
+            id,
+            home: *home,
+            is_attached: self.member(*home).is_some(),
+            is_gone: false,
+        });
+        guests.collect()
+    }
+
+    pub(super) fn last_call(&self, id: ClientId) -> Option<(String, Outcome)> {
+        let place = CLIENTS.iter().position(|one| *one == id)?;
+        self.demo.as_ref()?.clients.get(place)?.1.clone()
+    }
+
+    fn write(&mut self, client: &str, value: Option<String>) {
+        let value = value.unwrap_or_else(|| word(self.writes));
+        self.writes += 1;
+        let value = js_sys::JSON::stringify(&value.into()).map(String::from);
+        let value = value.unwrap_or_default();
+        let body = format!(r#"{{"client":"{client}","value":{value}}}"#);
+        self.orders.push(("write", body));
+    }
+}
+
+impl Model {
+    /// The nodes of `otterkeeper dev`, while the stage shows them.
+    pub(crate) fn shown_dev(&self) -> Option<&Dev> {
+        let dev = self.dev.as_ref();
+        dev.filter(|dev| dev.shown && !self.shows_live())
+    }
+
+    /// Turns an action into requests to the supervisor. Real nodes have no messages to drop and no time to turn back.
+    pub(super) fn order(&mut self, action: Action) {
+        self.menu = None;
+        let (target, leader) = (self.target(), self.leader());
+        let Some(dev) = &mut self.dev else { return };
+        let of = |route, id: Option<NodeId>| id.map(|id| (route, format!(r#"{{"node":{id}}}"#)));
+        let is_up = target.is_some_and(|id| dev.member(id).is_some());
+        let order = match action {
+            Action::Client(Client::Write(value)) => {
+                dev.write("A", value);
+                if 1 < dev.groups.len() {
+                    dev.write("B", None);
+                }
+                None
+            }
+            Action::Client(Client::Count(is_on)) => {
+                Some(("demo", format!(r#"{{"counting":{is_on}}}"#)))
+            }
+            Action::Intervene(action) => match action {
+                Intervene::KillLeader => of("kill", leader),
+                Intervene::Kill | Intervene::Restart | Intervene::KillOrRestart => {
+                    of(if is_up { "kill" } else { "restart" }, target)
+                }
+                Intervene::PauseOrResume => match target.is_some_and(|id| dev.is_paused(id)) {
+                    true => of("resume", target),
+                    false => of("pause", target),
+                },
+                Intervene::IsolateOrRejoin => target.map(|id| dev.isolate_or_rejoin(id)),
+                Intervene::SplitNetwork => Some(("split", String::new())),
+                Intervene::Recover | Intervene::HealAll => Some(("heal", String::new())),
+                _ => None,
+            },
+            _ => None,
+        };
+        dev.orders.extend(order);
+    }
+}
+
+impl Dev {
+    fn isolate_or_rejoin(&self, id: NodeId) -> (&'static str, String) {
+        if self.is_isolated(id) {
+            return ("heal", String::new());
+        }
+        let others = self.members().into_iter().filter(|other| *other != id);
+        let others: Vec<u64> = others.map(|other| other.0).collect();
+        ("split", format!(r#"{{"groups":[[{id}],{others:?}]}}"#))
+    }
+}
+
+impl ClusterView for Dev {
+    fn start(&self) -> Time {
+        Time(0)
+    }
+
+    fn now(&self) -> Time {
+        Time(0)
+    }
+
+    fn members(&self) -> Vec<NodeId> {
+        self.nodes.iter().map(|node| node.id).collect()
+    }
+
+    fn member(&self, id: NodeId) -> Option<MemberView> {
+        let node = self.node(id).filter(|node| node.pid.is_some())?;
+        // The supervisor knows nothing of logs and timers.
+        Some(MemberView {
+            id,
+            role: node.role,
+            halted: false,
+            term: node.term,
+            voted_for: None,
+            leader: None,
+            commit: Index(0),
+            applied: Index(0),
+            durable: Index(0),
+            first: Index(0),
+            last: LogId::default(),
+            log_bytes: 0,
+            snapshot: None,
+            election_timer: (Time(0), Time(0)),
+            heard: None,
+        })
+    }
+
+    fn is_paused(&self, id: NodeId) -> bool {
+        self.node(id).is_some_and(|node| node.is_paused)
+    }
+
+    fn is_isolated(&self, id: NodeId) -> bool {
+        1 < self.groups.len() && self.groups.iter().any(|group| *group == [id])
+    }
+
+    fn link(&self, from: NodeId, to: NodeId) -> Option<LinkState> {
+        let mut groups = self.groups.iter();
+        Some(LinkState {
+            up: groups.any(|group| group.contains(&from) && group.contains(&to)),
+            clogged: false,
+            profile: LinkProfile::new(0, 0),
+        })
+    }
+}
+
+fn process(node: &Json) -> Process {
+    let state = node.at("state").text();
+    Process {
+        id: NodeId(node.at("id").count()),
+        pid: node.at("pid").number().filter(|_| state != "killed"),
+        is_paused: state == "paused",
+        role: match &*node.at("role").text() {
+            "leader" => Role::Leader,
+            "candidate" => Role::Candidate,
+            _ => Role::Follower,
+        },
+        term: Term(node.at("term").count()),
+        value: node.at("value").present().map(|value| value.text()),
+    }
+}
+
+fn demo(demo: &Json) -> Demo {
+    let client = |client: &Json| {
+        let last = client.at("writes").list().into_iter().next().map(|write| {
+            let outcome = match &*write.at("state").text() {
+                "confirmed" => Outcome::Accepted,
+                "waiting" => Outcome::Waiting,
+                _ => Outcome::Unknown,
+            };
+            (format!("set {}", write.at("value").text()), outcome)
+        });
+        (NodeId(client.at("node").count()), last)
+    };
+    Demo {
+        is_counting: demo.at("counting").is_true(),
+        confirmed: demo.at("confirmed").count(),
+        lost: demo.at("lost").number(),
+        gap_ms: demo.at("gap_ms").number(),
+        rate: demo.at("rate").list().iter().map(Json::count).collect(),
+        clients: demo.at("clients").list().iter().map(client).collect(),
+    }
+}

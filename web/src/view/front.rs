@@ -1,0 +1,62 @@
+//! The first screen: the stage with the four actions, and below it the visitor's writes and the elections. With real nodes a
+//! chart takes the place of the logs, and with the ZooKeeper stage the console.
+
+mod chart;
+mod elections;
+
+use yew::prelude::*;
+
+use self::chart::Chart;
+use self::elections::Elections;
+use crate::model_handle::{ModelHandle, PanelProps, Part};
+use crate::state::{Model, Travel};
+use crate::view::clients::Console;
+use crate::view::dock::{Dock, undo};
+use crate::view::icon::{self, icon};
+use crate::view::logs::Logs;
+use crate::view::stage::Stage;
+use crate::view::verdicts::Verdicts;
+
+/// `floating` is what opens over the stage.
+pub(crate) fn front(model: &Model, of: impl Fn(Part) -> PanelProps, floating: Html) -> Html {
+    let is_real = model.shown_dev().is_some();
+    let strip = match model.shows_tree() {
+        true => html! { <Console ..of(Part::Right) /> },
+        false if is_real => {
+            html! { <><Chart ..of(Part::Logs) /><Elections ..of(Part::Story) /></> }
+        }
+        false => html! { <><Logs ..of(Part::Logs) /><Elections ..of(Part::Story) /></> },
+    };
+    // The play bar comes with the diagram, and has the same controls.
+    let corner = match (is_real, model.diagram.open) {
+        (true, _) => html! { { model.words.get("front-click") } },
+        (_, true) => html! {},
+        _ => time(&of(Part::Time).handle, model),
+    };
+    html! {
+        <main class="front" data-tree={model.shows_tree().then_some("")}>
+            <div class="sea">
+                <Stage ..of(Part::Stage) />
+                <div class="controls"><Verdicts ..of(Part::Story) /><Dock ..of(Part::Story) /><div class="corner">{ corner }</div></div>
+                { floating }
+            </div>
+            <div class="strip">{ strip }</div>
+        </main>
+    }
+}
+
+fn time(handle: &ModelHandle, model: &Model) -> Html {
+    let (name, path) = if model.playing {
+        ("pause", icon::PAUSE)
+    } else {
+        ("play", icon::PLAY)
+    };
+    let name = model.words.get(name);
+    html! {
+        <>
+            <output class="clock" id="clock" data-testid="clock" aria-live="off"></output>
+            { undo(handle, model) }
+            <button class="btn icon" data-testid="play" aria-label={name.clone()} title={name} aria-pressed={model.playing.to_string()} onclick={handle.on(Travel::TogglePlay)}>{ icon(path) }</button>
+        </>
+    }
+}

@@ -1,0 +1,62 @@
+//! The writes of the demo clients on real nodes. They write only once the visitor has asked for it.
+
+use yew::prelude::*;
+
+use crate::address;
+use crate::i18n::{Word, Words};
+use crate::model_handle::PanelProps;
+use crate::state::{Client, Demo};
+
+#[component]
+pub(super) fn Chart(props: &PanelProps) -> Html {
+    let model = props.handle.read();
+    let words = &model.words;
+    let demo = model.shown_dev().and_then(|dev| dev.demo.as_ref());
+    let is_counting = demo.is_some_and(|demo| demo.is_counting);
+    let switch = html! {
+        <button class="btn" data-testid="demo" onclick={props.handle.on(Client::Count(!is_counting))}>{ words.get(if is_counting { "demo-stop" } else { "demo-start" }) }</button>
+    };
+    let (summary, body) = match demo {
+        None => (
+            html! {},
+            html! { <p class="invite"><span>{ words.get("demo-what") }</span>{ switch }</p> },
+        ),
+        Some(demo) => (
+            html! { <><span data-testid="demo-count">{ count(words, demo) }</span>{ switch }</> },
+            bars(words, demo),
+        ),
+    };
+    html! {
+        <section class="rates" aria-label={words.get("demo")}>
+            <h2>{ words.get("demo") }{ summary }<a class="link" href={address::CLUSTER} data-testid="metrics">{ words.get("demo-metrics") }</a></h2>
+            { body }
+        </section>
+    }
+}
+
+fn count(words: &Words, demo: &Demo) -> String {
+    let key = if demo.lost.is_some() {
+        "demo-checked"
+    } else {
+        "demo-confirmed"
+    };
+    let lost = demo.lost.unwrap_or_default();
+    words.with(key, &[("n", demo.confirmed.into()), ("lost", lost.into())])
+}
+
+fn bars(words: &Words, demo: &Demo) -> Html {
+    let most = demo.rate.iter().copied().max().unwrap_or(0).max(1);
+    let bars = demo.rate.iter().map(|count| {
+        let title = words.with("demo-rate", &[("n", Word::Number(count * 2))]);
+        html! { <i {title} style={format!("height:{}%", count * 100 / most)}></i> }
+    });
+    let ago = |seconds: usize| words.with("elections-ago", &[("s", (seconds as u64).into())]);
+    let span = demo.rate.len() / 2;
+    html! {
+        <div class="plot-of-writes" role="img" aria-label={words.get("demo")}>
+            <div class="scale"><span>{ most * 2 }</span><span>{ 0 }</span></div>
+            <div class="bars">{ for bars }</div>
+            <div class="axis"><span>{ ago(span) }</span><span>{ ago(span / 2) }</span><span>{ words.get("demo-now") }</span></div>
+        </div>
+    }
+}

@@ -1,0 +1,58 @@
+//! The story in short: one line for each election.
+
+use yew::prelude::*;
+
+use crate::i18n::Words;
+use crate::model_handle::PanelProps;
+use crate::state::{Deed, Election, Ui};
+use crate::view_state::Tab;
+
+/// How many elections have room.
+const SHOWN: usize = 3;
+
+#[component]
+pub(super) fn Elections(props: &PanelProps) -> Html {
+    let model = props.handle.read();
+    let (words, is_real) = (&model.words, model.shown_dev().is_some());
+    let elections = model.chronicle().elections;
+    let term = |term: u64| words.with("elections-term", &[("term", term.into())]);
+    let lines = elections.iter().enumerate().rev().take(SHOWN).map(|(place, election)| {
+        // The page came to real nodes after their first election.
+        let is_seen = !is_real || 0 < place;
+        let when = match is_real {
+            true => ("elections-ago", ((js_sys::Date::now() as u64).saturating_sub(election.at) / 1_000).to_string()),
+            false => ("elections-at", format!("{}.{}", election.at / 1_000, election.at / 100 % 10)),
+        };
+        html! {
+            <li key={place} class={format!("t{}", election.term.0 % 8)}>
+                <b class="term">{ term(election.term.0) }</b><span>{ said(words, election) }</span>
+                { for is_seen.then(|| html! { <time>{ words.with(when.0, &[("s", when.1.into())]) }</time> }) }
+            </li>
+        }
+    });
+    let next = elections.last().filter(|_| elections.len() == 1).map(|first| html! {
+        <li class="next"><b class="term">{ term(first.term.0 + 1) }</b><span>{ words.get("elections-next") }</span></li>
+    });
+    let all = (!is_real).then(|| html! {
+        <button class="link" data-testid="every-message" onclick={props.handle.on(Ui::Tab(Tab::Inspect))}>{ words.get("elections-all") }</button>
+    });
+    html! {
+        <section class="elections" aria-label={words.get("elections")}>
+            <h2>{ words.get("elections") }{ for all }</h2>
+            <ol data-testid="elections"><>{ for lines }</>{ for next }</ol>
+        </section>
+    }
+}
+
+fn said(words: &Words, election: &Election) -> String {
+    let (key, old) = match election.after {
+        Some((Deed::Killed(id), _)) => ("elections-killed", id.0),
+        Some((Deed::Froze(id), _)) => ("elections-froze", id.0),
+        Some((Deed::Cut, _)) => ("elections-cut", 0),
+        Some((Deed::Healed, _)) | None => ("elections-won", 0),
+    };
+    words.with(
+        key,
+        &[("node", election.winner.0.into()), ("old", old.into())],
+    )
+}

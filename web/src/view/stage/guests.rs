@@ -1,0 +1,142 @@
+//! The clients on the shores of the Raft stage: a card with the last call for those that have room, a diamond for the others.
+
+use yew::prelude::*;
+
+use super::text::{clipped, plate, text};
+use crate::geometry::{Point, at, line};
+use crate::i18n::{Word, Words};
+use crate::layout::{Aspect, Layout};
+use crate::model_handle::ModelHandle;
+use crate::sentence;
+use crate::state::{Client, Guest, Model, Outcome, Ui};
+use crate::view_state::Tab;
+
+pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Html {
+    let (words, seating) = (&model.words, model.seating(layout));
+    let threads = seating.seated.iter().map(|(guest, spot, has_card)| {
+        let class = classes!(
+            "thread",
+            (!has_card).then_some("thin"),
+            (!guest.is_attached).then_some("loose")
+        );
+        html! { <path key={guest.id.0} {class} d={line(*spot, layout.node(guest.home))} /> }
+    });
+    let marks = seating.seated.iter().map(|(guest, spot, has_card)| {
+        let name = sentence::client_name(guest.id);
+        let mut label = words.with("stage-client", &[("client", name.clone().into())]);
+        let call = has_card.then(|| model.last_call(guest.id)).flatten();
+        if let Some((call, outcome)) = &call {
+            label = format!("{label}: {call}, {}", verdict(words, outcome).1);
+        }
+        let inside = match (has_card, layout.aspect) {
+            (false, _) => diamond(&name),
+            (true, Aspect::Tall) => chip(words, &name, call),
+            (true, _) => card(words, *guest, &name, call),
+        };
+        let class = classes!("guest", guest.is_gone.then_some("is-gone"));
+        let id = if guest.is_gone { "gone-client".into() } else { format!("guest-{name}") };
+        html! {
+            <g key={guest.id.0} {class} role="img" aria-label={label.clone()} data-testid={id} transform={spot.translate()} onclick={select(handle, model, *guest)}>
+                <title>{ label }</title>{ inside }
+            </g>
+        }
+    });
+    let more = seating
+        .more
+        .into_iter()
+        .enumerate()
+        .filter(|(_, count)| 0 < *count);
+    let more = more.map(|(shore, count)| {
+        let label = words.with("stage-more", &[("n", Word::Count(count as u64))]);
+        html! {
+            <g key={shore} data-testid="more-clients" role="img" aria-label={label.clone()} onclick={handle.on(Ui::Tab(Tab::Clients))}>
+                <title>{ label }</title>{ text("more", layout.beyond_seats(shore), format!("+{count}")) }
+            </g>
+        }
+    });
+    html! { <g class="guests"><g>{ for threads }</g><g>{ for marks }</g><g>{ for more }</g></g> }
+}
+
+/// Lets the console talk through a client, where the console is in sight.
+fn select(handle: &ModelHandle, model: &Model, guest: Guest) -> Option<Callback<MouseEvent>> {
+    let handle = handle.clone();
+    let select = Callback::from(move |_| {
+        handle.act(Client::Select(guest.id));
+        handle.act(Ui::Tab(Tab::Clients));
+    });
+    (model.more && model.shown_dev().is_none() && guest.id.0 < 1_000).then_some(select)
+}
+
+/// The letter of a client on a violet square.
+pub(super) fn badge(spot: Point, size: f64, name: &str) -> Html {
+    html! { <>{ plate("badge", spot, at(size, size), 9) }{ text("initial", spot.plus(0.0, 6.0), clipped(name, 3)) }</> }
+}
+
+fn diamond(name: &str) -> Html {
+    let initial = (name.len() == 1).then(|| text("letter", at(0.0, 4.0), name));
+    html! { <><path class="diamond" d="M0-13 13 0 0 13-13 0Z" />{ for initial }</> }
+}
+
+fn card(words: &Words, guest: Guest, name: &str, call: Option<(String, Outcome)>) -> Html {
+    let via = match guest {
+        Guest { is_gone: true, .. } => "role-killed",
+        Guest {
+            is_attached: true, ..
+        } => "card-via",
+        _ => "card-no-connection",
+    };
+    let result = call.map(|(call, outcome)| {
+        let (class, verdict) = verdict(words, &outcome);
+        html! {
+            <g class={classes!("result", class)}>
+                { plate("tint", at(0.0, 25.0), at(176.0, 60.0), 9) }
+                { text("verdict", at(-77.0, 20.0), clipped(&verdict, 18)) }
+                { text("small code", at(-77.0, 43.0), clipped(&call, 19)) }
+            </g>
+        }
+    });
+    let (middle, size) = match result {
+        Some(_) => (at(0.0, 0.0), at(192.0, 126.0)),
+        None => (at(0.0, -22.0), at(192.0, 82.0)),
+    };
+    let top = if result.is_some() { -34.0 } else { -22.0 };
+    html! {
+        <>
+            { plate("lift", middle.plus(0.0, 3.0), size, 14) }{ plate("plate", middle, size, 14) }
+            { badge(at(-66.0, top), 32.0, name) }
+            { text("strong", at(-40.0, top - 3.0), words.with("stage-client", &[("client", name.into())])) }
+            { text("small", at(-40.0, top + 15.0), words.with(via, &[("node", guest.home.0.into())])) }
+            { for result }
+        </>
+    }
+}
+
+fn chip(words: &Words, name: &str, call: Option<(String, Outcome)>) -> Html {
+    let said = match call {
+        None => text(
+            "small",
+            at(-54.0, 5.0),
+            words.with("stage-client", &[("client", name.into())]),
+        ),
+        Some((call, outcome)) => {
+            let (class, verdict) = verdict(words, &outcome);
+            let call = text("small code", at(-54.0, -3.0), clipped(&call, 18));
+            html! { <g class={classes!("result", class)}>{ call }{ text("verdict short", at(-54.0, 13.0), clipped(&verdict, 19)) }</g> }
+        }
+    };
+    html! { <>{ plate("plate", at(0.0, 0.0), at(184.0, 38.0), 11) }{ badge(at(-74.0, 0.0), 26.0, name) }{ said }</> }
+}
+
+/// The class and the words for an outcome.
+pub(super) fn verdict(words: &Words, outcome: &Outcome) -> (&'static str, String) {
+    match outcome {
+        Outcome::Waiting => ("waits", words.get("card-waiting")),
+        Outcome::Accepted => ("fine", words.get("card-accepted")),
+        Outcome::Read(value) => (
+            "fine",
+            words.with("card-read", &[("value", value.as_str().into())]),
+        ),
+        Outcome::Refused(error) => ("failed", (*error).to_owned()),
+        Outcome::Unknown => ("waits", words.get("card-unknown")),
+    }
+}

@@ -1,0 +1,153 @@
+//! What the page has to say over the stage, other than the headline.
+
+use yew::prelude::*;
+
+use crate::i18n::Word;
+use crate::model_handle::ModelHandle;
+use crate::state::{Model, Notice, Recorded, Ui};
+use crate::view::field::Field;
+use crate::view::icon::{self, icon};
+use crate::view_state::Tab;
+use crate::{dom, sentence, share};
+
+/// The line that takes the place of the headline, if there is one.
+pub(super) fn above(handle: &ModelHandle, model: &Model) -> Option<Html> {
+    if let Some(dev) = model.shown_dev() {
+        let lost = dev.is_lost.then(|| model.words.get("dev-lost"));
+        let why = lost.or_else(|| dev.refusal.clone())?;
+        return Some(
+            html! { <p class="hint bad" role="alert" data-testid="dev-trouble">{ why }</p> },
+        );
+    }
+    recorded_line(model)
+        .or_else(|| note(handle, model))
+        .or_else(|| task_line(handle, model))
+}
+
+/// Says that the stage shows a recording of real servers.
+fn recorded_line(model: &Model) -> Option<Html> {
+    let Recorded { start, members, .. } = model.recorded.as_ref()?;
+    let date = js_sys::Date::new(&(start.as_ms() as f64).into()).to_iso_string();
+    let date = String::from(date).replace('T', " ");
+    let date = date.split('.').next().unwrap_or_default();
+    let count = Word::Count(*members as u64);
+    let what = (model.words).with("recorded", &[("date", date.into()), ("n", count)]);
+    Some(html! { <p class="hint" data-testid="recorded"><span>{ what }</span></p> })
+}
+
+/// The task of the lesson, where another tab covers it.
+fn task_line(handle: &ModelHandle, model: &Model) -> Option<Html> {
+    let progress = model.lesson.as_ref()?;
+    let is_hidden = model.narrow && !model.embedded && model.tab != Tab::Lesson;
+    if !is_hidden || progress.current().is_reading() {
+        return None;
+    }
+    let key = format!("{}-{}-task", progress.key(), progress.current().name);
+    let done = progress.done[progress.step];
+    let mark = done.then(|| icon(icon::TICK));
+    Some(html! {
+        <button class="hint task-line" data-testid="task-line" data-done={done.to_string()} onclick={handle.on(Ui::Tab(Tab::Lesson))}>
+            <span class="mark" aria-hidden="true">{ for mark }</span><span>{ model.words.get(&key) }</span>
+        </button>
+    })
+}
+
+/// The field for a note that goes with the link.
+fn note_field(handle: &ModelHandle, model: &Model) -> Html {
+    let words = &model.words;
+    let held = handle.clone();
+    let enter = Callback::from(move |event: KeyboardEvent| {
+        if event.key() == "Enter" {
+            let note = dom::input(&event).filter(|text| !text.trim().is_empty());
+            held.act(Ui::Note(note));
+            share::share(&held);
+        }
+    });
+    html! { <Field name="note-field" class="note-field" label={words.get("note-field")} value={model.note.clone().unwrap_or_default()} onkeydown={enter} /> }
+}
+
+/// The note that came with the link.
+fn note(handle: &ModelHandle, model: &Model) -> Option<Html> {
+    let note = model
+        .note
+        .as_ref()
+        .filter(|_| model.notice != Some(Notice::Copied))?;
+    Some(html! {
+        <p class="hint" data-testid="note"><span>{ note }</span>
+            <button class="close" aria-label={model.words.get("close")} onclick={handle.on(Ui::Note(None))}>{ icon(icon::CROSS) }</button>
+        </p>
+    })
+}
+
+pub(super) fn notice(handle: &ModelHandle, model: &Model) -> Html {
+    let words = &model.words;
+    let Some(notice) = &model.notice else {
+        return html! {};
+    };
+    let hash = |hash: &u64| format!("{hash:016x}");
+    let (text, bad) = match notice {
+        Notice::Reproduced(ours) => (
+            words.with("notice-reproduced", &[("hash", hash(ours).into())]),
+            false,
+        ),
+        Notice::Differs { theirs, ours, core } => {
+            let key = if *core {
+                "notice-differs"
+            } else {
+                "notice-differs-core"
+            };
+            (
+                words.with(
+                    key,
+                    &[("theirs", hash(theirs).into()), ("ours", hash(ours).into())],
+                ),
+                true,
+            )
+        }
+        Notice::BadLink(key) => (words.get(key), true),
+        Notice::Replaying(part) => (
+            words.with(
+                "notice-replaying",
+                &[("percent", (u64::from(*part) / 10).into())],
+            ),
+            false,
+        ),
+        Notice::Copied => (words.get("notice-copied"), false),
+        Notice::NewRun => (words.get("notice-new-run"), false),
+        Notice::Filed => (words.get("notice-filed"), false),
+        Notice::Link(link) => (link.clone(), false),
+        Notice::NotReached => (words.get("notice-not-reached"), true),
+        Notice::Promise(promise) => (sentence::promise(words, *promise), false),
+        Notice::Working(part) => (
+            words.with("notice-working", &[("percent", u64::from(*part).into())]),
+            false,
+        ),
+    };
+    // The page with the core that made the link can still open it.
+    let foreign = matches!(
+        notice,
+        Notice::BadLink(_) | Notice::Differs { core: false, .. }
+    );
+    let page = match model.matching_page.clone().filter(|_| foreign) {
+        Some(href) => {
+            html! { <>{ " " }<a {href} data-testid="elder">{ words.get("link-matching-page") }</a></> }
+        }
+        None => html! {},
+    };
+    let more = match notice {
+        Notice::Copied => note_field(handle, model),
+        Notice::NewRun => {
+            let back = Callback::from(|_: MouseEvent| {
+                let history = web_sys::window().and_then(|window| window.history().ok());
+                let _ = history.map(|history| history.back());
+            });
+            html! { <button class="btn" data-testid="last-run" onclick={back}>{ words.get("notice-last-run") }</button> }
+        }
+        _ => html! {},
+    };
+    html! {
+        <div class={classes!("toast", bad.then_some("bad"))} data-testid="notice">
+            <span>{ text }{ page }{ more }</span><button aria-label={words.get("close")} onclick={handle.on(Ui::CloseNotice)}>{ icon(icon::CROSS) }</button>
+        </div>
+    }
+}

@@ -1,0 +1,308 @@
+//! A node as an otter in the colour of its term, holding the value that it has applied. All that it shows is in its
+//! properties, so that it is drawn again only when one of them changes. The frame loop moves its timer arc.
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::cluster_view::MemberView;
+use otterkeeper_core::raft::note::Role;
+use yew::prelude::*;
+
+use super::text::{clipped, plate, text};
+use crate::dom;
+use crate::geometry::{Point, at};
+use crate::i18n::{Lang, Words};
+use crate::model_handle::ModelHandle;
+use crate::shape::{self, Shape};
+use crate::state::{Intervene, Model, Ui};
+use crate::values::{VALUES, value};
+use crate::view_state::Selection;
+
+const TIMER: &str = "M37.500-41.600A56 56 0 1 1-37.500-41.600";
+
+#[derive(Clone, PartialEq, Properties)]
+pub(super) struct OtterProps {
+    handle: ModelHandle,
+    id: NodeId,
+    spot: Point,
+    /// The role that decides the look, also while the node is frozen: `down` if it does not run.
+    form: &'static str,
+    is_frozen: bool,
+    /// Whether it leads a term that is over.
+    is_outdated: bool,
+    term: u64,
+    commit: u64,
+    applied: u64,
+    held: Option<String>,
+    /// For each voter of the election under way, whether it has granted its vote.
+    ballots: Vec<bool>,
+    /// Whether its disk is stalled, if the disk is stalled or busy.
+    disk: Option<bool>,
+    /// The messages that wait for the disk.
+    waiting: Vec<Shape>,
+    is_selected: bool,
+    /// Whether the lesson speaks of this node.
+    is_marked: bool,
+    is_dragged: bool,
+    has_timer: bool,
+    can_restart: bool,
+    /// The value that the visitor has chosen to see for all nodes.
+    said: Option<String>,
+    lang: Lang,
+}
+
+impl OtterProps {
+    pub(super) fn of(handle: &ModelHandle, model: &Model, id: NodeId, spot: Point) -> Self {
+        let cluster = model.cluster();
+        let (member, disk) = (cluster.member(id), cluster.disk(id));
+        let votes = cluster.votes(id).into_iter();
+        let mut ballots: Vec<bool> = votes.map(|(_, granted)| granted).collect();
+        ballots.sort_unstable_by_key(|granted| !granted);
+        let withheld = cluster.withheld(id);
+        let waiting: Vec<Shape> = withheld
+            .iter()
+            .map(|it| shape::of_raft(&it.message))
+            .collect();
+        let is_real = model.shows_live() || model.shown_dev().is_some();
+        let is_watched = model.shows_live() || model.recorded.is_some();
+        let wanted = model
+            .panels
+            .value_on_stage
+            .checked_sub(1)
+            .filter(|_| !is_real);
+        let said = wanted.and_then(|place| {
+            let key = VALUES.get(place)?;
+            Some(format!(
+                "{} {}",
+                model.words.get(key),
+                value(model, id, key)?
+            ))
+        });
+        let busy = disk.filter(|it| it.frozen || 0 < it.waiting || !waiting.is_empty());
+        let stored_term = disk.map_or(0, |disk| disk.vote.term.0);
+        Self {
+            handle: handle.clone(),
+            id,
+            spot,
+            form: member.map_or("down", |member| form(member.role)),
+            is_frozen: member.is_some() && cluster.is_paused(id),
+            is_outdated: member.is_some_and(|it| it.role == Role::Leader)
+                && model.leader() != Some(id),
+            term: member.map_or(stored_term, |member| member.term.0),
+            commit: member.map_or(0, |member| member.commit.0),
+            applied: member.map_or(0, |member| member.applied.0),
+            // The data of real servers is none of the stage's business.
+            held: match is_watched {
+                true => member.map(|member| format!("#{}", member.commit)),
+                false => model.held_by(id),
+            },
+            ballots,
+            disk: busy.map(|disk| disk.frozen),
+            waiting,
+            is_selected: model.is_selected(id),
+            is_marked: model
+                .lesson
+                .as_ref()
+                .is_some_and(|it| it.moment == Some(id)),
+            is_dragged: model.moved.of(id.0) != (0.0, 0.0),
+            has_timer: !is_real && member.is_some_and(|it| it.role != Role::Leader),
+            can_restart: member.is_none() && !is_watched && !model.embedded,
+            said,
+            lang: model.words.lang,
+        }
+    }
+
+    /// The key of the word for what it is now.
+    fn role(&self) -> &'static str {
+        match self.form {
+            "down" => "role-down",
+            _ if self.is_frozen => "role-paused",
+            _ if self.is_outdated => "role-old-leader",
+            "leader" => "role-leader",
+            "candidate" => "role-candidate",
+            "pre-candidate" => "role-pre-candidate",
+            _ => "role-follower",
+        }
+    }
+}
+
+/// The role as tests and the style sheet know it.
+pub(crate) const fn form(role: Role) -> &'static str {
+    match role {
+        Role::Follower => "follower",
+        Role::PreCandidate => "pre-candidate",
+        Role::Candidate => "candidate",
+        Role::Leader => "leader",
+    }
+}
+
+/// The class that gives a node its colour.
+pub(super) fn hue(member: Option<MemberView>) -> String {
+    member.map_or_else(|| "dead".into(), |it| format!("t{}", it.term.0 % 8))
+}
+
+#[component]
+pub(super) fn Otter(otter: &OtterProps) -> Html {
+    let model = otter.handle.read();
+    let (words, id) = (&model.words, otter.id);
+    let class = classes!(
+        "node",
+        if otter.form == "down" {
+            "dead".into()
+        } else {
+            format!("t{}", otter.term % 8)
+        },
+        format!("is-{}", otter.form),
+        otter.is_outdated.then_some("outdated"),
+        otter.is_selected.then_some("sel"),
+        otter.is_marked.then_some("moment"),
+        otter.is_dragged.then_some("dragged")
+    );
+    let handle = otter.handle.clone();
+    let onclick = Callback::from(move |event: MouseEvent| {
+        event.prevent_default();
+        handle.act(if event.shift_key() {
+            Ui::SelectAlso(id)
+        } else {
+            Ui::Menu(Some(id))
+        });
+    });
+    let handle = otter.handle.clone();
+    let onkeydown = Callback::from(move |event: KeyboardEvent| {
+        if event.key() == "Enter" {
+            handle.act(Ui::Menu(Some(id)));
+            dom::focus_later("menu");
+        }
+    });
+    let hint = if model.shows_live() {
+        "live-node-what"
+    } else {
+        "stage-node-what"
+    };
+    let timer = otter.has_timer.then(|| html! {
+        <><path class="timer track" d={TIMER} /><path class="timer" id={format!("timer-{id}")} d={TIMER} pathLength="100" /></>
+    });
+    let ice = otter.is_frozen.then(|| html! {
+        <path class="ice" d="M0-80 24-76 40-52 58-28 60 6 54 40 30 56 0 60-32 56-54 38-61 4-56-30-40-54-26-76Z" />
+    });
+    html! {
+        <g {class} transform={otter.spot.translate()}>
+            <g id={format!("node-{id}")} data-testid={format!("node-{id}")} data-role={if otter.is_frozen { "paused" } else { otter.form }} data-term={otter.term.to_string()}
+                data-commit={otter.commit.to_string()} data-applied={otter.applied.to_string()} data-value={otter.held.clone()} data-node={id.to_string()} tabindex="0" role="button"
+                aria-label={name(words, otter)} aria-pressed={otter.is_selected.to_string()} oncontextmenu={onclick.clone()} {onclick} {onkeydown}>
+                <title>{ words.get(hint) }</title>
+                <circle class="halo" r="63" /><circle class="glow" r="58" /><g>{ for timer }</g>
+                <circle class="body" r="48" />
+                <g transform="translate(0 -53)">{ head(otter.form, otter.is_outdated) }</g>
+                { for ice }
+            </g>
+            { labels(words, otter) }
+            { for otter.can_restart.then(|| restart(words, otter)) }
+        </g>
+    }
+}
+
+/// An otter's head around the origin.
+pub(super) fn head(form: &str, is_outdated: bool) -> Html {
+    let eyes = match form {
+        "down" => {
+            html! { <path class="stitch" d="M-15.500-7l5.500 5.500m0-5.500l-5.500 5.500M10-7l5.500 5.500m0-5.500l-5.500 5.500" /> }
+        }
+        _ => html! { <path class="eyes" d="M-12.500-3.500h.01M12.500-3.500h.01" /> },
+    };
+    let mouth = match form == "down" || is_outdated {
+        true => "M0 7v3M-4.500 13.500q4.500-5.500 9 0",
+        false => "M-7 10.500Q-2.500 14 0 7.500q2.500 6.500 7 3",
+    };
+    let crown = (form == "leader").then(|| html! {
+        <g transform={is_outdated.then_some("rotate(-30) translate(0 -3)")}><path class="crown" d="M-13-17l-4-19 10 8 7-13 7 13 10-8-4 19q-13-3-26 0z" /></g>
+    });
+    html! {
+        <>
+            <path class="ears" d="M-24.500-9h.01M24.500-9h.01" />
+            <path class="face" d="M-27 3C-27-12-16-20 0-20S27-12 27 3C27 15 14 20.500 0 20.500S-27 15-27 3z" />
+            <path class="muzzle" d="M0 0C-7-1-15 2-15 8.500-15 15-7 18 0 18s15-3 15-9.500C15 2 7-1 0 0z" />
+            { eyes }<path class="nose" d="M-6 1.500Q0-2.500 6 1.500 5.500 6 0 7.500-5.500 6-6 1.500z" /><path class="stitch" d={mouth} />
+            <path class="whisker" d="M-13 6.500q-11-3-21-1M-13 10q-10 0-19 4M13 6.500q11-3 21-1M13 10q10 0 19 4" />
+            { for crown }
+        </>
+    }
+}
+
+/// What is written on and around the otter. Its own label says all of this to screen readers.
+fn labels(words: &Words, otter: &OtterProps) -> Html {
+    let held = match otter.held.as_deref() {
+        None => text("held none", at(0.0, 3.0), "\u{2013}"),
+        Some(value) if value.len() <= 5 => text("held", at(0.0, 4.0), value),
+        Some(value) => text("held long", at(0.0, 2.0), clipped(value, 8)),
+    };
+    // The tag has room for the long name of this role, and the body has not.
+    let role = match otter.role() {
+        "role-pre-candidate" => "role-polling",
+        role => role,
+    };
+    let state =
+        (otter.form != "down").then(|| words.with("otter-term", &[("term", otter.term.into())]));
+    let tag = html! { <><tspan class="strong">{ words.with("otter-name", &[("node", otter.id.0.into())]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
+    let middle = (otter.ballots.len() as f64 - 1.0) / 2.0;
+    let ballots = otter.ballots.iter().enumerate().map(|(place, got)| {
+        html! { <circle key={place} class={classes!("ballot", got.then_some("got"))} cx={format!("{:.0}", (place as f64 - middle) * 13.0)} cy="-83" r="4.500" /> }
+    });
+    html! {
+        <g class="labels" aria-hidden="true">
+            { plate("slate", at(0.0, -2.0), at(72.0, 33.0), 15) }{ held }
+            <path class="paws" d="M-35-16.500l4 3M35-16.500l-4 3" />
+            { text("role", at(0.0, 30.0), words.get(role)) }
+            { plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 58.0), tag) }
+            <g>{ for ballots }</g>
+            { disk(otter) }
+            { for otter.said.clone().map(|said| text("said", at(0.0, 81.0), said)) }
+        </g>
+    }
+}
+
+fn restart(words: &Words, otter: &OtterProps) -> Html {
+    let (handle, id) = (otter.handle.clone(), otter.id);
+    let onclick = Callback::from(move |_: MouseEvent| {
+        handle.act(Ui::Select(Some(Selection::Node(id))));
+        handle.act(Intervene::Restart);
+    });
+    // The keyboard has the same in the menu.
+    html! {
+        <g class="restart" data-testid="restart" role="button" {onclick}>
+            { plate("plate", at(66.0, -62.0), at(76.0, 30.0), 15) }{ text("mid", at(66.0, -57.0), words.get("tool-restart")) }
+        </g>
+    }
+}
+
+/// The label for screen readers.
+fn name(words: &Words, otter: &OtterProps) -> String {
+    let key = match (otter.form, &otter.held) {
+        ("down", _) => "stage-node-down",
+        (_, Some(_)) => "stage-node-holds",
+        (_, None) => "stage-node",
+    };
+    let names = [
+        ("node", otter.id.0.into()),
+        ("role", words.get(otter.role()).into()),
+        ("term", otter.term.into()),
+        ("value", otter.held.clone().unwrap_or_default().into()),
+    ];
+    let said = otter.said.iter().map(|said| format!(", {said}"));
+    words.with(key, &names) + &said.collect::<String>()
+}
+
+/// The disk with the messages that wait for it.
+fn disk(otter: &OtterProps) -> Html {
+    let Some(is_stalled) = otter.disk else {
+        return html! {};
+    };
+    let shown = otter.waiting.iter().take(3).enumerate().map(|(place, shape)| html! {
+        <g key={place} class={classes!("msg", shape.class, "waits")} transform={format!("translate({} 0) scale(.62)", 22 + place * 14)}><path d={shape.path} /></g>
+    });
+    let more = otter.waiting.len().saturating_sub(3);
+    html! {
+        <g transform="translate(40 -58)">
+            <path class={classes!("disk", is_stalled.then_some("frozen"))} d="M0-4.500v9c0 3.500 12 3.500 12 0v-9c0-3.500-12-3.500-12 0s12 3.500 12 0" />
+            <g>{ for shown }</g>{ for (0 < more).then(|| text("small", at(60.0, 4.0), format!("+{more}"))) }
+        </g>
+    }
+}

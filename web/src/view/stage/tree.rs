@@ -1,0 +1,175 @@
+//! The ZooKeeper stage: the tree, and the clients with their sessions, ephemeral znodes, watches and locks. All of it is read
+//! from the simulated state.
+
+mod cards;
+
+use otterkeeper_core::request::CreateMode;
+use otterkeeper_core::service::tree::Znode;
+use yew::prelude::*;
+
+use super::otter::{form, head, hue};
+use super::raft::{Logs, waves};
+use super::text::{clipped, plate, text};
+use super::{messages, view_box};
+use crate::command;
+use crate::geometry::{Point, at};
+use crate::layout::tree::{Box, TreeLayout};
+use crate::model_handle::{ModelHandle, PanelProps};
+use crate::state::{Model, Ui};
+
+#[component]
+pub(super) fn TreeStage(props: &PanelProps) -> Html {
+    let (handle, model) = (&props.handle, props.handle.read());
+    let (layout, guests) = model.tree_layout();
+    let boxes = layout.boxes.iter().map(|one| znode(&model, &layout, one));
+    let (mut threads, mut marks) = (Vec::new(), Vec::new());
+    let size = layout.box_size;
+    for (guest, card) in guests.iter().zip(&layout.cards) {
+        let session = model.session_of(guest.id);
+        let tree = model.newest_tree().zip(session);
+        let owned = tree.into_iter().flat_map(|(tree, id)| tree.ephemerals(id));
+        for path in owned.take(8) {
+            let edge = if layout.is_tall {
+                at(size.x / 2.0, 0.0)
+            } else {
+                at(0.0, size.y / 2.0)
+            };
+            let knot = layout.znode(path).plus(edge.x, edge.y);
+            threads.push(html! { <path class="thread" data-testid="thread" d={curve(&layout, knot, *card, 0.0)} /> });
+            marks.push(html! { <circle class="knot" r="5" transform={knot.translate()} /> });
+        }
+        for path in model.watched_by(guest.id).into_iter().take(8) {
+            let spot = layout
+                .znode(&path)
+                .plus(size.x / 2.0 - 4.0, size.y / 2.0 - 4.0);
+            threads.push(html! { <path class="watching" d={curve(&layout, spot, *card, 18.0)} /> });
+            marks.push(html! {
+                <g class="bell" data-testid="bell" transform={spot.translate()}>
+                    <title>{ path }</title><circle r="14" /><path d="M-6.500 4.500c1.400-1.400 1.700-3 1.700-6a4.800 4.800 0 0 1 9.600 0c0 3 .3 4.600 1.700 6zM-1.700 7q1.700 1.400 3.400 0" />
+                </g>
+            });
+        }
+    }
+    let empty = layout.boxes.is_empty().then(|| {
+        text(
+            "small mid",
+            layout.raft.plus(0.0, 96.0),
+            model.words.get("tree-empty"),
+        )
+    });
+    html! {
+        <svg class="stage" id="stage" data-testid="tree-stage" viewBox={view_box(layout.size)} role="group" aria-label={model.words.get("tree-stage")}>
+            { waves(layout.size) }{ plate("shoal", layout.shallows.0, layout.shallows.1, 44) }
+            <path class="bough" d={layout.boxes.iter().map(|one| bough(&layout, one)).collect::<String>()} />
+            <g>{ threads }</g>{ small_raft(handle, &model, &layout) }<g>{ for boxes }</g>{ for empty }<g>{ marks }</g>
+            { cards::cards(handle, &model, &layout, &guests) }
+            { messages(handle, &model) }
+        </svg>
+    }
+}
+
+/// The way from a parent to a child.
+fn bough(layout: &TreeLayout, child: &Box) -> String {
+    let (from, to) = (child.parent, child.middle);
+    if layout.is_tall {
+        let x = to.x - layout.box_size.x / 2.0 - 8.0;
+        return format!("M{}V{:.0}H{:.0}", at(x, from.y).pair(), to.y, to.x);
+    }
+    let (turn, bend) = (to.y - 42.0, (to.x - from.x).clamp(-10.0, 10.0));
+    let before = to.x - bend;
+    format!(
+        "M{}V{turn:.0}H{before:.0}q{bend:.0} 0 {bend:.0} 10V{:.0}",
+        from.pair(),
+        to.y
+    )
+}
+
+/// The way from a znode to a client's card, which it meets `aside` from the middle of the closest edge.
+fn curve(layout: &TreeLayout, from: Point, card: Point, aside: f64) -> String {
+    let size = layout.card_size;
+    let (to, pull) = match layout.is_tall {
+        true => (card.plus(-size.x / 2.0, aside), at(22.0, 0.0)),
+        false => (card.plus(aside, -size.y / 2.0), at(0.0, 56.0)),
+    };
+    let (a, b) = (from.plus(pull.x, pull.y), to.plus(-pull.x, -pull.y));
+    format!("M{}C{} {} {}", from.pair(), a.pair(), b.pair(), to.pair())
+}
+
+fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
+    let found = model.newest_tree().and_then(|tree| tree.get(&one.path));
+    let found = found.filter(|_| !one.path.is_empty());
+    let is_ephemeral = |znode: Znode<'_>| {
+        matches!(
+            znode.mode(),
+            CreateMode::Ephemeral | CreateMode::EphemeralSequential
+        )
+    };
+    let class = classes!(
+        "znode",
+        found.is_some_and(is_ephemeral).then_some("ephemeral"),
+        found.is_none().then_some("count")
+    );
+    let data = found
+        .and_then(|znode| znode.data())
+        .filter(|data| !data.is_empty());
+    let data = data.map(|data| cards::named(&command::show(data.get(..64).or(Some(data)))));
+    let name = text(
+        "name",
+        at(0.0, if data.is_some() { -3.0 } else { 5.0 }),
+        clipped(&one.name, 13),
+    );
+    let key = if one.path.is_empty() {
+        one.middle.pair()
+    } else {
+        one.path.clone()
+    };
+    html! {
+        <g {key} {class} data-testid={format!("box:{}", one.path)} transform={one.middle.translate()}>
+            <title>{ &one.path }</title>{ plate("plate", at(0.0, 0.0), layout.box_size, 12) }{ name }
+            { for data.map(|data| text("small mid", at(0.0, 14.0), clipped(&data, 15))) }
+        </g>
+    }
+}
+
+/// The cluster that the tree hangs from. Its otters have their menus, as on the Raft stage.
+fn small_raft(handle: &ModelHandle, model: &Model, layout: &TreeLayout) -> Html {
+    let (cluster, words) = (model.cluster(), &model.words);
+    let ids = cluster.members();
+    let count = ids.len() as f64;
+    let apart = if layout.is_tall {
+        (150.0 / count).min(50.0)
+    } else {
+        50.0
+    };
+    let otters = ids.iter().enumerate().map(|(place, id)| {
+        let member = cluster.member(*id);
+        let role = member.map_or("down", |member| form(member.role));
+        let spot = at((place as f64 - (count - 1.0) / 2.0) * apart, 2.0);
+        let label = words.with("otter-name", &[("node", id.0.into())]);
+        let (held, id) = (handle.clone(), *id);
+        let onkeydown = Callback::from(move |event: KeyboardEvent| {
+            if event.key() == "Enter" {
+                held.act(Ui::Menu(Some(id)));
+            }
+        });
+        html! {
+            <g key={id.0} class={classes!("node", "little", hue(member), cluster.is_isolated(id).then_some("adrift"))} transform={format!("{} scale({:.2})", spot.translate(), apart / 84.0)}>
+                <g id={format!("node-{id}")} data-testid={format!("node-{id}")} data-role={role} data-term={member.map(|it| it.term.0.to_string())} tabindex="0" role="button" aria-label={label} onclick={handle.on(Ui::Menu(Some(id)))} {onkeydown}>
+                    <circle class="halo" r="44" /><circle class="body" cy="10" r="30" />
+                    <g transform="translate(0 -24)">{ head(role, role == "leader" && model.leader() != Some(id)) }</g>
+                    { text("number", at(0.0, 28.0), id.0.to_string()) }
+                </g>
+            </g>
+        }
+    });
+    let width = count * apart + 30.0;
+    let caption = (!layout.is_tall).then(|| html! {
+        <>{ text("strong", at(width / 2.0 + 18.0, 0.0), words.get("tree-cluster")) }{ text("small", at(width / 2.0 + 18.0, 18.0), words.get("tree-copies")) }</>
+    });
+    html! {
+        <g transform={layout.raft.translate()}>
+            <g class="slim" transform="translate(0 4)"><Logs size={at(width, 48.0)} thickness=12.0 broken={[false; 2]} /></g>
+            <g>{ for otters }</g>{ for caption }
+        </g>
+    }
+}
