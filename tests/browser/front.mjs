@@ -30,9 +30,9 @@ export function front({ open, home, browser }) {
     await page.getByTestId("elections").getByText("died").waitFor();
 
     await filled.getByText("Split network").click();
-    await says(page, "Two leaders");
-    await page.waitForSelector('[data-testid="play"][aria-pressed="false"]');
-    await inSight(page, [...ACTIONS, ...otters(5), "island-majority", "island-minority", "guest-b", "guest-c"]);
+    // After a split vote the old leader is gone before there is a new one.
+    await says(page, /Two leaders|leads the majority/);
+    await inSight(page, [...ACTIONS, ...otters(5), "island-majority", "island-minority", "guest-c"]);
     assert.match(await page.getByTestId("island-minority").textContent(), /1 of 5/, "a dead node does not count");
     await page.locator(".entry.open").getByText("fish").first().waitFor();
     assert.equal(await page.getByTestId("split-network").isDisabled(), true);

@@ -148,7 +148,6 @@ stage-message = { $what } from { $from } to { $to }
 stage-client = Client { $client }
 legend-heartbeat = heartbeat
 legend-append = entries
-legend-vote = vote
 legend-client = client
 legend-snapshot = snapshot
 legend-watch = watch

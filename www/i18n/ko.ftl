@@ -148,7 +148,6 @@ stage-message = { $what }, { $from }에서 { $to }(으)로
 stage-client = 클라이언트 { $client }
 legend-heartbeat = heartbeat
 legend-append = 로그 복제
-legend-vote = 투표
 legend-client = 클라이언트
 legend-snapshot = 스냅샷
 legend-watch = watch

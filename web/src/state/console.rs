@@ -67,7 +67,7 @@ impl Model {
     }
 
     /// The clients that were opened from the page, and not by a lesson or the workload.
-    fn own_clients(&self) -> impl Iterator<Item = Guest> + use<> {
+    fn own_clients(&self) -> impl DoubleEndedIterator<Item = Guest> + use<> {
         let guests = self.guests().into_iter();
         guests.filter(|guest| guest.id.0 <= 26 && !guest.is_gone)
     }
@@ -94,7 +94,7 @@ impl Model {
 
     /// Writes `/otter` on each island that has a client, or else through the leader. Without a leader it asks another node.
     pub(super) fn write(&mut self, mut value: Option<String>) {
-        let on = |island: Vec<NodeId>| self.own_clients().find(|it| island.contains(&it.home));
+        let on = |island: Vec<NodeId>| self.own_clients().rfind(|it| island.contains(&it.home));
         let sides: Vec<Guest> = self.islands().into_iter().filter_map(on).collect();
         if 1 < sides.len() {
             for guest in sides {

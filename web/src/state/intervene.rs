@@ -166,7 +166,21 @@ impl Model {
     /// A majority and a minority. The leader is in the minority, where it has to step down, and so are nodes that are down.
     fn sides(&self, leader: Option<NodeId>) -> [Vec<NodeId>; 2] {
         let mut minority: Vec<NodeId> = self.sim().nodes().collect();
-        minority.sort_by_key(|id| (Some(*id) != leader, votes(self.sim(), *id)));
+        let timeout = |id: &NodeId| {
+            let timer = self.cluster().member(*id).map(|it| it.election_timer);
+            timer.map(|(armed, due)| due.since(armed))
+        };
+        let is_voter = |id: &NodeId| Some(*id) != leader && votes(self.sim(), *id);
+        let first = self.sim().nodes().filter(is_voter).min_by_key(timeout);
+        // The majority gets the shortest timeout and the longest ones, so that it rarely splits its vote.
+        minority.sort_by_key(|id| {
+            (
+                Some(*id) != leader,
+                is_voter(id),
+                Some(*id) == first,
+                timeout(id),
+            )
+        });
         let majority = minority.split_off(((minority.len() - 1) / 2).max(1));
         [majority, minority]
     }

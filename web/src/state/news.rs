@@ -158,7 +158,7 @@ impl Model {
         let has_written = || {
             self.guests()
                 .iter()
-                .all(|it| self.last_call(it.id).is_some())
+                .any(|it| self.last_call(it.id).is_some())
         };
         let in_split = match is_split && !has_written() {
             true => Move::Write,
@@ -272,7 +272,8 @@ impl Model {
 mod tests {
     use super::*;
     use crate::i18n::Lang;
-    use crate::state::{Client, Intervene};
+    use crate::state::{Client, Intervene, Travel};
+    use otterkeeper_core::base::time::Span;
 
     /// Plays until the headline begins or ends with these words.
     fn watch(model: &mut Model, words: &str) -> Headline {
@@ -317,8 +318,11 @@ mod tests {
         assert!(old.commit < old.last.index, "its write is stuck");
         model.update(Client::Write(Some("mine".into())));
         let calls = outcomes(&mut model);
-        assert_eq!(calls[0], ("set mine".to_owned(), Outcome::Accepted));
-        assert_ne!(calls[1].1, Outcome::Accepted);
+        let [.., majority, minority] = &calls[..] else {
+            panic!("{calls:?}");
+        };
+        assert_eq!(*majority, ("set mine".to_owned(), Outcome::Accepted));
+        assert_ne!(minority.1, Outcome::Accepted);
         assert_eq!(model.held_by(second.unwrap()).unwrap(), "kelp");
 
         model.update(Intervene::Recover);
@@ -328,6 +332,21 @@ mod tests {
         let causes = elections.iter().map(|it| it.after.map(|(deed, _)| deed));
         let expected = [None, first.map(Deed::Killed), Some(Deed::Cut)];
         assert_eq!(causes.collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn a_split_nearly_always_stops_at_two_leaders() {
+        let stops = |seed: &u64| {
+            let mut model = Model::new(5, *seed, Lang::En);
+            model.update(Travel::To(Span::from_ms(1_000 + seed * 7)));
+            model.update(Intervene::SplitNetwork);
+            model.update(Travel::Play(true));
+            (0..1_000).for_each(|_| model.frame(16.0));
+            !model.playing && model.old_leader().is_some()
+        };
+        // If all timeouts are long, the old leader steps down first.
+        let stopped = (0..30).filter(stops).count();
+        assert!(27 <= stopped, "{stopped} of 30");
     }
 
     #[test]

@@ -92,6 +92,11 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
                 lost: lost.map(|lost| (lost.term.0, lost.label.clone())),
             }
         });
+        // Where one node has a write, another may have an entry of its own leader.
+        let boxes = boxes.filter(|it| match &it.cell {
+            Cell::Entry { label, .. } => model.more || is_write(label) || it.lost.is_some(),
+            _ => true,
+        });
         let row = Row {
             handle: props.handle.clone(),
             id,
@@ -132,10 +137,6 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
 /// The last indexes at which some node has a client's write, or has just lost one.
 fn writes(model: &Model, last: u64, most: usize) -> Vec<u64> {
     let (cluster, ids) = (model.cluster(), model.cluster().members());
-    let is_write = |label: &str| {
-        let verb = label.split(' ').next();
-        matches!(verb, Some("create" | "set" | "delete" | "multi" | "setAcl"))
-    };
     let has_write = |index: &u64| {
         let has = |id: &NodeId| match model.remembered(*id, *index) {
             Some((_, label)) => is_write(label),
@@ -150,6 +151,11 @@ fn writes(model: &Model, last: u64, most: usize) -> Vec<u64> {
     let mut found: Vec<u64> = newest.filter(has_write).take(most).collect();
     found.reverse();
     found
+}
+
+fn is_write(label: &str) -> bool {
+    let verb = label.split(' ').next();
+    matches!(verb, Some("create" | "set" | "delete" | "multi" | "setAcl"))
 }
 
 /// A write to the otters' znode is its value alone.
