@@ -24,6 +24,7 @@ import { links } from "./browser/links.mjs";
 import { live } from "./browser/live.mjs";
 import { time } from "./browser/time.mjs";
 import { tree } from "./browser/tree.mjs";
+import { znodes } from "./browser/znodes.mjs";
 import { readLog, readTimeline, saved } from "./browser/exports.mjs";
 import { mainTest, test } from "./browser/suite.mjs";
 import { LIMIT, ahead, allHold, command, drawn, lacks, leader, moment, press, quick, serve, shows, split, underWay } from "./browser/tab.mjs";
@@ -785,7 +786,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   });
 
   const stage = { open, settled, home: () => home, browser: () => browser };
-  for (const stories of [front, dev, first, faults, history, inspect, time, tree, keys, links, access, flight, live]) stories(stage);
+  for (const stories of [front, dev, first, faults, history, inspect, time, tree, keys, links, access, flight, live, znodes]) stories(stage);
 
   mainTest("the console has nothing to complain of", () => {
     assert.deepEqual(complaints, []);

@@ -66,27 +66,45 @@ export async function copy(text, done) {
 /** How long the page waits before it asks again for the stream of a server that was lost, in ms. */
 const AGAIN = 2_000;
 
+const bearer = (token) => (token ? { authorization: `Bearer ${token}` } : {});
+
+/** Reads server-sent events until they end. An `EventSource` could not send the token. */
+async function events(path, token, signal, heard) {
+  const answer = await fetch(path, { headers: { ...bearer(token), accept: "text/event-stream" }, cache: "no-store", signal });
+  if (!answer.ok) return;
+  const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = ""; ; ) {
+    const { done, value } = await reader.read();
+    if (done) return;
+    const lines = (rest + value).split("\n");
+    rest = lines.pop();
+    for (const line of lines) if (line.startsWith("data:")) heard(JSON.parse(line.slice("data:".length)));
+  }
+}
+
 /**
- * Calls back with each state of the real cluster that the server streams, and with `undefined` while it is lost. A page in
- * the background costs the servers nothing.
+ * Calls back with each state of the real cluster that the server streams, and with `undefined` while it is lost. `token`
+ * gives the admin token for each attempt. A page in the background costs the servers nothing.
  */
-export function follow(path, heard) {
+export function follow(path, token, heard) {
   let stream;
-  const close = () => {
-    stream?.close();
+  const look = async () => {
+    if (document.hidden) {
+      stream?.abort();
+      stream = undefined;
+    }
+    if (document.hidden || stream) return;
+    stream = new AbortController();
+    const { signal } = stream;
+    await events(path, token(), signal, heard).catch((error) => {
+      // A broken connection is a TypeError. Anything else is a fault of the page.
+      if (!signal.aborted && !(error instanceof TypeError)) reportError(error);
+    });
+    if (signal.aborted) return;
+    stream.abort();
     stream = undefined;
-  };
-  const look = () => {
-    if (document.hidden) return close();
-    if (stream) return;
-    stream = new EventSource(path);
-    stream.onmessage = ({ data }) => heard(JSON.parse(data));
-    stream.onerror = () => {
-      // The browser's own next attempt comes late, or never.
-      close();
-      heard();
-      setTimeout(look, AGAIN);
-    };
+    setTimeout(look, AGAIN);
+    heard();
   };
   document.addEventListener("visibilitychange", look);
   look();
@@ -95,8 +113,7 @@ export function follow(path, heard) {
 /** Sends a request to the server, and calls back with its answer, read as JSON. The browser saves a file. */
 export async function ask(method, path, token, body, done) {
   try {
-    const headers = token ? { authorization: `Bearer ${token}` } : {};
-    const answer = await fetch(path, { method, headers, body: body || undefined });
+    const answer = await fetch(path, { method, headers: bearer(token), body: body || undefined });
     if (answer.headers.get("content-type")?.startsWith("application/json")) return done(await answer.json());
     if (answer.status === 204) return done({});
     if (!answer.ok) return done({ message: await answer.text() });

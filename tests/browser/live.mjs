@@ -111,9 +111,9 @@ export function live({ browser }) {
       await rows.nth(119).waitFor();
       await page.getByTestId("live-seek").fill("/app/ma");
       await page.getByTestId("znode:/app/mail").click();
-      await page.getByTestId("live-data").getByText('"limit": 20').waitFor();
+      await page.getByTestId("live-data").getByText('"limit":20').waitFor();
       await put("/app/mail", '{"limit":30}');
-      await page.getByTestId("live-data").getByText('"limit": 30').waitFor();
+      await page.getByTestId("live-data").getByText('"limit":30').waitFor();
       await put("/app/main", "new");
       await page.getByTestId("znode:/app/main").waitFor();
       await page.context().close();

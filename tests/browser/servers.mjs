@@ -29,8 +29,8 @@ export async function lease(count) {
   throw new Error("no block of ports is free");
 }
 
-/** Starts the servers, and waits until all of them serve. */
-export async function cluster() {
+/** Starts the servers, and waits until all of them serve. `settings` are further options for each of them. */
+export async function cluster(settings = []) {
   const { ports: free, release } = await lease(8);
   const folder = mkdtempSync(join(tmpdir(), "otterkeeper-page-"));
   const ids = [1, 2, 3];
@@ -42,7 +42,7 @@ export async function cluster() {
     // Not the usual time, so that a rehearsal shows that it takes this one over.
     const own = ["--heartbeat-ms", String(HEARTBEAT_MS), "--id", String(id), "--data", join(folder, String(id)), "--listen", address(id)];
     const others = ids.includes(id) ? peers : ["--join"];
-    const child = spawn(program, ["serve", ...own, "--zk-listen", `127.0.0.1:${free[id + 3]}`, ...others], { stdio: "ignore" });
+    const child = spawn(program, ["serve", ...own, "--zk-listen", `127.0.0.1:${free[id + 3]}`, ...others, ...settings], { stdio: "ignore" });
     running.set(id, child);
     const status = () => fetch(`http://${address(id)}/readyz`).then((answer) => answer.status, String);
     await until(status, (status) => (ids.includes(id) ? status === 200 : Number.isInteger(status)));

@@ -15,7 +15,8 @@ extern "C" {
     /// Calls `load` with each file that the opener or the embedding page sends.
     pub(crate) fn hear(load: &JsValue);
     /// Calls back with each state of the real cluster that the server streams, and with `undefined` while it is lost.
-    pub(crate) fn follow(path: &str, heard: &JsValue);
+    /// `token` gives the admin token for each attempt.
+    pub(crate) fn follow(path: &str, token: &JsValue, heard: &JsValue);
     /// Sends a request to the server, and calls back with its answer, read as JSON. The browser saves a file.
     pub(crate) fn ask(method: &str, path: &str, token: &str, body: &str, done: &JsValue);
     /// Connects to the server as a client. Calls back with the bytes of each message, and with `undefined` at the end.

@@ -23,9 +23,27 @@ pub(crate) fn is_served() -> bool {
 /// Follows the cluster for as long as the page is open.
 pub(crate) fn start(handle: &ModelHandle) {
     handle.write().live = Some(Live::new());
-    let handle = handle.clone();
+    let (handle, held) = (handle.clone(), handle.clone());
+    let token = Closure::<dyn Fn() -> String>::new(move || token(&held)).into_js_value();
     let heard = Closure::<dyn Fn(JsValue)>::new(move |state: JsValue| hear(&handle, state));
-    aside::follow("api/v1/cluster", &heard.into_js_value());
+    aside::follow("api/v1/cluster", &token, &heard.into_js_value());
+}
+
+fn token(handle: &ModelHandle) -> String {
+    let model = handle.read();
+    let token = model.live.as_ref().map(|live| live.token.clone());
+    token.unwrap_or_default()
+}
+
+/// Sends a request to the HTTP API. All of them come through here, so that none lacks the admin token.
+fn fetch(
+    handle: &ModelHandle,
+    (method, path, body): (&str, &str, &str),
+    done: impl FnOnce(&ModelHandle, Json) + 'static,
+) {
+    let held = handle.clone();
+    let done = aside::once(move |answer| done(&held, Json::new(answer)));
+    aside::ask(method, path, &token(handle), body, &done);
 }
 
 fn hear(handle: &ModelHandle, state: JsValue) {
@@ -93,9 +111,9 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
         Some(NodeId(id)) if side == Side::Figures => format!("?member={id}"),
         _ => query(side, &filter, end),
     };
-    let (held, end) = (handle.clone(), end.to_owned());
-    let told = aside::once(move |answer: JsValue| {
-        change(&held, |live| {
+    let (path, end) = (format!("api/v1/{route}{query}"), end.to_owned());
+    fetch(handle, ("GET", &path, ""), move |handle, answer| {
+        change(handle, |live| {
             // The visitor may have gone on meanwhile.
             if (live.side, &live.filter) != (side, &filter) {
                 return;
@@ -108,10 +126,9 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
             if last.unwrap_or_default() != end {
                 return;
             }
-            live.told.push(Json::new(answer));
+            live.told.push(answer);
         });
     });
-    aside::ask("GET", &format!("api/v1/{route}{query}"), "", "", &told);
 }
 
 /// The parameters for what a visitor has typed, and for the end of the page before: a path begins with a slash, an address
@@ -150,24 +167,18 @@ pub(crate) fn operate(handle: &ModelHandle) {
         let mut model = handle.write();
         let Some(live) = &mut model.live else { return };
         live.outcome = None;
-        live.planned
-            .take()
-            .map(|planned| (planned, live.token.clone()))
+        live.planned.take()
     };
-    let Some((planned, token)) = planned else {
-        return;
-    };
+    let Some(planned) = planned else { return };
     let (method, path, body) = planned.request();
-    let held = handle.clone();
-    let done = aside::once(move |answer: JsValue| {
-        let why = Json::new(answer).at("message").text();
-        change(&held, |live| {
+    fetch(handle, (method, &path, &body), |handle, answer| {
+        let why = answer.at("message").text();
+        change(handle, |live| {
             live.outcome = Some(match why.is_empty() {
                 true => ("live-done".to_owned(), false),
                 false => (why, true),
             });
         });
     });
-    aside::ask(method, &path, &token, &body, &done);
     handle.act(Ui::Refresh);
 }

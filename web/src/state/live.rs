@@ -5,6 +5,7 @@ mod json;
 mod operation;
 mod quota;
 mod report;
+mod value;
 mod znodes;
 
 use gloo_timers::callback::Timeout;
@@ -16,6 +17,7 @@ use otterkeeper_core::request::{Error, Response};
 pub(crate) use self::json::Json;
 pub(crate) use self::operation::Operation;
 pub(crate) use self::report::{Change, Member, Report, Reported, Settings};
+pub(crate) use self::value::Notation;
 pub(crate) use self::znodes::{Ask, Chosen, Purpose, Row, Znodes};
 use crate::command::error_name;
 

@@ -11,6 +11,7 @@ use otterkeeper_core::request::{
 };
 
 use super::quota::{self, Part, Quota};
+use super::value::Notation;
 
 /// Children on a page.
 pub(crate) const PAGE: u32 = 100;
@@ -70,16 +71,16 @@ impl Children {
 #[derive(Default)]
 pub(crate) struct Chosen {
     pub(crate) path: String,
-    pub(crate) data: Option<Bytes>,
-    pub(crate) stat: Stat,
+    /// `None` until the server has answered.
+    pub(crate) read: Option<Result<(Bytes, Stat), Error>>,
     /// A Stat does not tell a container or a time to live, so the server is asked for the kind too.
     pub(crate) mode: Option<CreateMode>,
     /// Known if it is younger than the server's start.
     pub(crate) last: Option<ChangeRecord>,
     pub(crate) acl: Vec<Acl>,
     pub(crate) quota: Quota,
-    /// The version over which the visitor has begun to type new data.
-    pub(crate) typed_over: Option<i32>,
+    /// The version over which the visitor has begun to type new data, and in which notation.
+    pub(crate) typed_over: Option<(i32, Notation)>,
 }
 
 /// The search for all that is below a znode, before it is deleted.
@@ -298,11 +299,16 @@ impl Znodes {
             }
             (Purpose::Data(path), Ok(Response::Data { data, stat })) => {
                 if let Some(chosen) = self.chosen.as_mut().filter(|one| one.path == *path) {
-                    (chosen.data, chosen.stat) = (data, stat);
+                    chosen.read = Some(Ok((data.unwrap_or_default(), stat)));
                 }
             }
             (Purpose::Data(path), Err(Error::NoNode)) => {
                 self.chosen.take_if(|one| one.path == *path);
+            }
+            (Purpose::Data(path), Err(error)) => {
+                if let Some(chosen) = self.chosen.as_mut().filter(|one| one.path == *path) {
+                    chosen.read = Some(Err(error));
+                }
             }
             (Purpose::Acl(path), Ok(Response::Acl { acl, .. })) => {
                 if let Some(chosen) = self.chosen.as_mut().filter(|one| one.path == *path) {
@@ -323,7 +329,7 @@ impl Znodes {
                 }
             }
             // A quota is no change of the znode, so no watch tells of it.
-            (Purpose::Change, Ok(_)) => self.is_stale = true,
+            (Purpose::Change | Purpose::Login, Ok(_)) => self.is_stale = true,
             (Purpose::Doomed(path), result) => return self.found(path, result),
             _ => {}
         }

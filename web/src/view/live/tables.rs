@@ -54,6 +54,7 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     let refused = told
         .map(|told| told.at("message").text())
         .unwrap_or_default();
+    let is_refused = !refused.is_empty();
     let next = told.map(|told| told.at("next").text()).unwrap_or_default();
     let more = (!next.is_empty()).then(|| {
         button(&props.handle, "live-next", "", move |handle| {
@@ -73,7 +74,7 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
             <div class="wide" tabindex="0" role="region" aria-label={words.get(live.side.key())}>
                 <table class="grid" data-testid="live-rows"><thead><tr>{ for heads }<th scope="col">{ words.get("live-at") }</th></tr></thead><tbody>{ rows }</tbody></table>
             </div>
-            { if told.is_some() && is_empty { html! { <p class="empty">{ words.get("live-none") }</p> } } else { html! {} } }
+            { if told.is_some() && is_empty && !is_refused { html! { <p class="empty">{ words.get("live-none") }</p> } } else { html! {} } }
             { for more }
         </>
     }

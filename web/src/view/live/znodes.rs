@@ -1,10 +1,7 @@
 //! The znodes of the real cluster: the opened part of the tree, and the chosen znode.
 
-use core::str;
-
 use bytes::Bytes;
-use otterkeeper_core::request::{Op, Request};
-use wasm_bindgen::JsValue;
+use otterkeeper_core::request::{Error, Op, Request};
 use yew::prelude::*;
 
 use super::{button, bytes as size};
@@ -14,12 +11,9 @@ use crate::i18n::{Word, Words};
 use crate::live;
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::state::Model;
-use crate::state::live::{Ask, Chosen, Live, Purpose, Row, Znodes};
+use crate::state::live::{Ask, Chosen, Live, Notation, Purpose, Row, Znodes};
 use crate::view::field::Field;
 use crate::view::znodes::{acl, kind};
-
-/// The longest data that is shown whole.
-const SHOWN: usize = 64 << 10;
 
 pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     let (words, handle) = (&model.words, &props.handle);
@@ -85,7 +79,25 @@ fn asks(
 }
 
 fn znode(handle: &ModelHandle, words: &Words, live: &Live, one: &Chosen) -> Html {
-    let facts = command::stat_lines(&one.stat).into_iter().map(|(name, value)| {
+    let (data, stat) = match &one.read {
+        None => return html! {},
+        Some(Ok(read)) => read,
+        Some(Err(error)) => {
+            let why = match error {
+                Error::NoAuth => words.get("browser-denied"),
+                _ => command::error_name(*error).to_owned(),
+            };
+            return html! { <><h3>{ one.path.clone() }</h3><p class="quote bad" data-testid="live-unread">{ why }</p></> };
+        }
+    };
+    let notation = Notation::of(data);
+    let shown = notation.shown(data);
+    let sizes = [("shown", shown.len()), ("all", data.len())];
+    let sizes = sizes.map(|(name, size)| (name, (size as u64).into()));
+    let cut = (shown.len() < data.len()).then(|| html! { <p class="quote" data-testid="live-cut">{ words.with("browser-cut", &sizes) }</p> });
+    let is_editable = live.is_unlocked && cut.is_none();
+    let editor = is_editable.then(|| editor(handle, words, one, data, stat.version));
+    let facts = command::stat_lines(stat).into_iter().map(|(name, value)| {
         html! { <div key={name}><dt>{ name }</dt><dd key={value.clone()} class="changed">{ value }</dd></div> }
     });
     let facts: Vec<Html> = facts.collect();
@@ -94,11 +106,11 @@ fn znode(handle: &ModelHandle, words: &Words, live: &Live, one: &Chosen) -> Html
         let author = format!("{:#x}{}", last.session.0, names.collect::<String>());
         html! { <div><dt>{ words.get("live-author") }</dt><dd data-testid="live-author">{ author }</dd></div> }
     });
-    let data = one.data.clone().unwrap_or_default();
     html! {
         <>
             <h3 data-testid="live-znode">{ one.path.clone() }{ " " }{ for one.mode.and_then(kind) }</h3>
-            { if data.is_empty() { html! { <p class="sub">{ words.get("live-no-data") }</p> } } else { html! { <pre class="quote mono value" data-testid="live-data">{ readable(&data) }</pre> } } }
+            { if data.is_empty() { html! { <p class="sub">{ words.get("live-no-data") }</p> } } else { html! { <pre class="quote mono value" data-testid="live-data">{ notation.write(shown) }</pre> } } }
+            { for cut }{ for editor }
             { if live.is_unlocked { changes(handle, words, live, one) } else { html! { <p class="sub">{ words.get("live-read-only") }</p> } } }
             <dl class="facts">{ facts }{ for author }</dl>
             { acl(words, one.acl.clone()) }
@@ -106,43 +118,36 @@ fn znode(handle: &ModelHandle, words: &Words, live: &Live, one: &Chosen) -> Html
     }
 }
 
-/// Data as JSON with its lines, as text, or as bytes in hexadecimal digits.
-fn readable(data: &[u8]) -> String {
-    let shown = &data[..data.len().min(SHOWN)];
-    let Ok(text) = str::from_utf8(shown) else {
-        let lines = shown.chunks(16).take(64).map(|line| {
-            let digits: Vec<String> = line.iter().map(|byte| format!("{byte:02x}")).collect();
-            digits.join(" ")
-        });
-        return lines.collect::<Vec<String>>().join("\n");
-    };
-    let is_json = text.starts_with(['{', '[']);
-    let json = is_json.then(|| js_sys::JSON::parse(text).ok()).flatten();
-    let pretty = json.and_then(|json| {
-        let space = JsValue::from(2);
-        js_sys::JSON::stringify_with_replacer_and_space(&json, &JsValue::NULL, &space).ok()
-    });
-    pretty.map_or_else(|| text.to_owned(), String::from)
-}
-
-/// Creating, changing and deleting.
-fn changes(handle: &ModelHandle, words: &Words, live: &Live, one: &Chosen) -> Html {
-    let version = one.typed_over.unwrap_or(one.stat.version);
+fn editor(handle: &ModelHandle, words: &Words, one: &Chosen, data: &[u8], version: i32) -> Html {
+    let (version, notation) = one.typed_over.unwrap_or((version, Notation::of(data)));
     let held = handle.clone();
-    let begin = Callback::from(move |_: InputEvent| typed_over(&held, Some(version)));
+    let begin = Callback::from(move |_: InputEvent| typed_over(&held, Some((version, notation))));
     let (held, path) = (handle.clone(), one.path.clone());
     let save = Callback::from(move |event: SubmitEvent| {
         event.prevent_default();
+        let Some(data) = notation.read(&dom::value("live-value")) else {
+            let wrong = Some(("browser-bad-hex".to_owned(), true));
+            return live::change(&held, |live| live.outcome = wrong);
+        };
         // If another client was faster, the next attempt is over its version.
         typed_over(&held, None);
-        let data = Some(Bytes::from(dom::value("live-value")));
         let set = Op::SetData {
             path: path.clone(),
-            data,
+            data: Some(Bytes::from(data)),
             version,
         };
         live::ask(&held, vec![(Purpose::Change, Request::Write(set))]);
     });
+    html! {
+        <form class="goals" onsubmit={save} oninput={begin}>
+            <Field key={format!("{notation:?} {}", one.path)} name="live-value" kind="textarea" label={words.get("live-value")} value={notation.write(data)} />
+            <div class="row"><button class="btn" data-testid="live-save">{ words.with("live-save", &[("version", u64::from(version.cast_unsigned()).into())]) }</button></div>
+        </form>
+    }
+}
+
+/// Creating, limiting and deleting.
+fn changes(handle: &ModelHandle, words: &Words, live: &Live, one: &Chosen) -> Html {
     let (held, parent) = (handle.clone(), one.path.trim_end_matches('/').to_owned());
     let create = Callback::from(move |event: SubmitEvent| {
         event.prevent_default();
@@ -150,27 +155,12 @@ fn changes(handle: &ModelHandle, words: &Words, live: &Live, one: &Chosen) -> Ht
         let create = command::create(path, "", otterkeeper_core::request::CreateMode::Persistent);
         live::ask(&held, vec![(Purpose::Change, Request::Write(create))]);
     });
-    let text = one.data.as_deref().map(str::from_utf8);
-    let editor = match text {
-        // Bytes that are no text would be damaged in a field.
-        Some(Err(_)) => html! {},
-        text => {
-            let text = text.and_then(Result::ok).unwrap_or_default().to_owned();
-            html! {
-                <form class="goals" onsubmit={save} oninput={begin}>
-                    <Field key={one.path.clone()} name="live-value" kind="textarea" label={words.get("live-value")} value={text} />
-                    <div class="row"><button class="btn" data-testid="live-save">{ words.with("live-save", &[("version", u64::from(version.cast_unsigned()).into())]) }</button></div>
-                </form>
-            }
-        }
-    };
     html! {
         <>
             { match &live.outcome {
                 Some((text, bad)) => html! { <p class={classes!("quote", bad.then_some("bad"))} role="status" data-testid="live-outcome">{ words.find(text).unwrap_or_else(|| text.clone()) }</p> },
                 None => html! {},
             } }
-            { editor }
             <form class="goals" onsubmit={create}>
                 <input id="live-child" data-testid="live-child" required=true autocomplete="off" placeholder={words.get("live-child")} aria-label={words.get("live-child")} />
                 <div class="row"><button class="btn" data-testid="live-create">{ words.get("live-create") }</button></div>
@@ -182,14 +172,14 @@ fn changes(handle: &ModelHandle, words: &Words, live: &Live, one: &Chosen) -> Ht
 }
 
 /// Notes over which version the visitor types.
-fn typed_over(handle: &ModelHandle, version: Option<i32>) {
+fn typed_over(handle: &ModelHandle, over: Option<(i32, Notation)>) {
     let mut model = handle.write();
     let chosen = model
         .live
         .as_mut()
         .and_then(|live| live.znodes.chosen.as_mut());
     if let Some(chosen) = chosen {
-        chosen.typed_over = version;
+        chosen.typed_over = over;
     }
 }
 
