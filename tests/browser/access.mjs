@@ -8,10 +8,10 @@ import { test } from "./suite.mjs";
 import { ahead, allHold, command, drawn, leader, press, quick } from "./tab.mjs";
 
 const SECOND = 1_000_000;
-const axe = readFileSync(join(process.env.OTTERKEEPER_AXE, "axe.min.js"), "utf8");
+export const axe = readFileSync(join(process.env.OTTERKEEPER_AXE, "axe.min.js"), "utf8");
 
 /** What axe finds serious or critical in the page as it is. */
-async function barriers(page, where) {
+export async function barriers(page, where) {
   const found = await page.evaluate(async () => {
     const { violations } = await window.axe.run(document, { resultTypes: ["violations"] });
     return violations

@@ -97,92 +97,9 @@ export function live({ browser }) {
       await page.context().close();
     });
 
-    test("znodes are browsed a page at a time, and changes come as they happen", async () => {
-      const children = Array.from({ length: 120 }, (_, place) => `/many/child-${String(place).padStart(3, "0")}`);
-      for (const path of children) await put(path, "x");
-      await put("/app/mail", '{"limit":20}');
-      const page = await visit(2);
-      await page.getByTestId("live-znodes").click();
-      await page.getByTestId("open:/many").click();
-      const rows = page.locator('[data-testid^="znode:/many/"]');
-      await rows.nth(99).waitFor();
-      assert.equal(await rows.count(), 100);
-      await page.getByTestId("live-next").click();
-      await rows.nth(119).waitFor();
-      await page.getByTestId("live-seek").fill("/app/ma");
-      await page.getByTestId("znode:/app/mail").click();
-      await page.getByTestId("live-data").getByText('"limit":20').waitFor();
-      await put("/app/mail", '{"limit":30}');
-      await page.getByTestId("live-data").getByText('"limit":30').waitFor();
-      await put("/app/main", "new");
-      await page.getByTestId("znode:/app/main").waitFor();
-      await page.context().close();
-    });
-
-    test("znodes are changed over the version that was seen, limited, and deleted after a question", async () => {
-      await put("/edit/a/b", "deep");
-      await put("/edit", "one");
-      const page = await visit(1);
-      await page.getByTestId("live-znodes").click();
-      await page.getByTestId("znode:/edit").click();
-      await page.getByText("To change znodes, allow changes").waitFor();
-      await page.getByTestId("live-members").click();
-      await unlock(page);
-      await page.getByTestId("live-znodes").click();
-      await page.getByTestId("live-value").fill("two");
-      await page.getByTestId("live-save").click();
-      await page.getByTestId("live-data").getByText("two").waitFor();
-      assert.equal(await (await servers.ask(2, "znodes/edit?raw&latest")).text(), "two");
-      // What is being typed stays when another client changes the znode, and does not replace that by accident.
-      await page.getByTestId("live-value").fill("three");
-      await put("/edit", "from another client");
-      await page.getByTestId("live-data").getByText("from another client").waitFor();
-      await page.getByTestId("live-save").click();
-      await page.getByTestId("live-outcome").getByText("BADVERSION").waitFor();
-      assert.equal(await (await servers.ask(1, "znodes/edit?raw&latest")).text(), "from another client");
-      await page.getByTestId("live-save").click();
-      await page.getByTestId("live-data").getByText("three").waitFor();
-      await put("/edit", "four");
-      await until(() => page.getByTestId("live-value").inputValue(), (text) => text === "four");
-      await page.getByTestId("live-child").fill("c");
-      await page.getByTestId("live-create").click();
-      await page.getByTestId("live-outcome").getByText("Done").waitFor();
-      await page.getByTestId("live-quota").click();
-      await page.getByTestId("live-quota-count").fill("4");
-      // The members report meanwhile, and what is being typed stays.
-      await page.waitForTimeout(2_500);
-      await page.getByTestId("live-quota-set").click();
-      await page.getByTestId("live-will").getByText("znodes 4, bytes of data no limit.").waitFor();
-      await page.getByTestId("live-yes").click();
-      const limits = async () => (await servers.ask(1, "znodes/zookeeper/quota/edit/zookeeper_limits?raw&latest")).text();
-      await until(limits, (set) => set.includes("countHardLimit=4"));
-      assert.notEqual((await servers.ask(1, "znodes/edit/d", { method: "PUT", body: "" })).status, 200);
-      await page.getByTestId("live-delete").click();
-      await page.getByTestId("live-doomed").getByText("They are 4 znodes").waitFor();
-      await page.getByTestId("live-yes").click();
-      await page.getByTestId("znode:/edit").waitFor({ state: "detached" });
-      assert.equal((await servers.ask(1, "znodes/edit?latest")).status, 404);
-      await page.context().close();
-    });
-
-    test("a container, a time to live and the author of a change are named", async () => {
-      servers.run("create", "/kinds", "--container");
-      servers.run("create", "/kinds/short", "1", "--ttl", "1h");
-      const page = await visit(1);
-      await page.getByTestId("live-znodes").click();
-      await page.getByTestId("znode:/kinds").click();
-      await page.getByTestId("live-znode").getByText("container").waitFor();
-      await page.getByTestId("open:/kinds").click();
-      await page.getByTestId("znode:/kinds/short").click();
-      await page.getByTestId("live-znode").getByText("ttl 3600000 ms").waitFor();
-      await page.getByTestId("live-author").getByText("ip:127.0.0.1").waitFor();
-      await page.context().close();
-    });
-
     test("long lists of sessions and watches are read a page at a time", async () => {
-      const page = await visit(1);
       // Each opened znode is watched, and so is the chosen one.
-      await page.getByTestId("live-znodes").click();
+      const page = await visit(1, { path: "#/znodes" });
       const paths = Array.from({ length: 100 }, (_, place) => `/listed/${100 + place}`);
       for (const path of paths) await put(`${path}/x`, "");
       await page.getByTestId("open:/listed").click();
@@ -223,8 +140,7 @@ export function live({ browser }) {
 
     test("watches are found by their path", async () => {
       await put("/watched/x", "1");
-      const page = await visit(2);
-      await page.getByTestId("live-znodes").click();
+      const page = await visit(2, { path: "#/znodes" });
       await page.getByTestId("open:/watched").click();
       const other = await visit(1);
       await other.getByTestId("live-watches").click();
@@ -314,7 +230,7 @@ export function live({ browser }) {
       assert.ok(wide <= 390, `${wide}`);
       await page.getByTestId("live-members").focus();
       await page.keyboard.press("ArrowRight");
-      await page.waitForFunction(() => document.activeElement?.id === "live-znodes");
+      await page.waitForFunction(() => document.activeElement?.id === "live-sessions");
       await page.locator("#node-2").focus();
       await page.keyboard.press("Enter");
       await page.waitForSelector('#node-2[aria-pressed="true"]');

@@ -27,7 +27,11 @@ pub(crate) fn fragment() -> String {
 /// The address of what is shown; empty for the run that every visit begins with.
 pub(crate) fn place(model: &Model) -> String {
     if model.shows_live() {
-        return CLUSTER.to_owned();
+        let browser = model
+            .live
+            .as_ref()
+            .and_then(|live| live.znodes.address.clone());
+        return browser.unwrap_or_else(|| CLUSTER.to_owned());
     }
     if model.shown_dev().is_some() {
         return REAL.to_owned();

@@ -31,9 +31,13 @@ pub(crate) fn save(handle: &ModelHandle, format: Format) {
 
 /// Has the browser save a file.
 pub(crate) fn download(file: &Download) {
-    let parts = Array::of1(&Uint8Array::from(file.bytes.as_slice()));
+    save_file(&file.file_name(), file.mime(), &file.bytes);
+}
+
+pub(crate) fn save_file(name: &str, mime: &str, bytes: &[u8]) {
+    let parts = Array::of1(&Uint8Array::from(bytes));
     let bag = BlobPropertyBag::new();
-    bag.set_type(file.mime());
+    bag.set_type(mime);
     let Ok(blob) = Blob::new_with_u8_array_sequence_and_options(&parts, &bag) else {
         return;
     };
@@ -46,7 +50,7 @@ pub(crate) fn download(file: &Download) {
         .and_then(|link| link.dyn_into::<HtmlElement>().ok());
     if let Some(link) = link {
         let _ = link.set_attribute("href", &url);
-        let _ = link.set_attribute("download", &file.file_name());
+        let _ = link.set_attribute("download", name);
         link.click();
     }
     // The browser has read the file by then.

@@ -86,6 +86,13 @@ pub(crate) fn keep(handle: &ModelHandle) {
         .map(|(name, steps)| format!("{name}:{steps}"))
         .collect();
     write(DONE, &done.join(","));
+    if model
+        .live
+        .as_ref()
+        .is_some_and(|live| live.stays_at(place(&model)))
+    {
+        return;
+    }
     let now = fragment();
     // The page of a server begins with its cluster, without an address.
     if model.shows_live() && matches!(&*now, "" | "#/") {

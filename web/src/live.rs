@@ -2,17 +2,18 @@
 //! a static site has none.
 
 mod client;
+mod clients;
 
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::request::Request;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::closure::Closure;
 
-pub(crate) use self::client::ask;
+use self::client::ask;
 use crate::aside;
 use crate::model_handle::ModelHandle;
 use crate::state::Ui;
-use crate::state::live::{Json, Live, Purpose, Reported, Side};
+use crate::state::live::{Ask, Json, Live, Purpose, Reported, Side, Znodes};
 
 /// Whether a server gives this page. `www/start.js` has found out.
 pub(crate) fn is_served() -> bool {
@@ -47,22 +48,27 @@ fn fetch(
 }
 
 fn hear(handle: &ModelHandle, state: JsValue) {
-    let asks = {
-        let mut model = handle.write();
-        let Some(live) = &mut model.live else { return };
+    let (mut asks, mut clients) = (Vec::new(), None);
+    if let Some(live) = &mut handle.write().live {
         live.is_lost = state.is_undefined();
         if !live.is_lost {
             let mut cluster = Reported::read(&Json::new(state));
             cluster.follow(&live.cluster);
             live.cluster = cluster;
         }
-        let mut asks = live.znodes.refresh();
-        if live.shown && live.side == Side::Znodes && !live.is_lost {
-            asks.extend(live.znodes.look_again());
+        let znodes = &mut live.znodes;
+        if live.shown && znodes.address.is_some() {
+            asks = znodes.refresh();
+            let owner = znodes.chosen.stat().unwrap_or_default().ephemeral_owner;
+            clients = znodes
+                .wants_clients()
+                .then(|| (znodes.chosen.path.clone(), owner.0));
         }
-        asks
-    };
+    }
     ask(handle, asks);
+    if let Some((path, owner)) = clients {
+        clients::look(handle, &path, owner);
+    }
     if handle.read().shows_live() {
         handle.act(Ui::Refresh);
     }
@@ -74,6 +80,23 @@ pub(crate) fn change(handle: &ModelHandle, change: impl FnOnce(&mut Live)) {
         change(live);
     }
     handle.act(Ui::Refresh);
+}
+
+/// Changes the znode browser, and sends the requests that follow.
+pub(crate) fn browse(handle: &ModelHandle, does: impl FnOnce(&mut Znodes) -> Vec<Ask>) {
+    let mut asks = Vec::new();
+    change(handle, |live| asks = does(&mut live.znodes));
+    ask(handle, asks);
+}
+
+/// Opens the znode browser if the address is its own, and leaves it otherwise.
+pub(crate) fn visit(handle: &ModelHandle, address: &str) {
+    let asks = handle.write().live.as_mut().map(|live| {
+        let asks = live.znodes.visit(address);
+        live.shown |= live.znodes.address.is_some();
+        asks
+    });
+    ask(handle, asks.unwrap_or_default());
 }
 
 /// Shows another side.
@@ -98,14 +121,6 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
         let Some(live) = &model.live else { return };
         (live.side, live.filter.clone(), model.target())
     };
-    if side == Side::Znodes {
-        let begun = |live: &mut Live| match live.znodes.rows().is_empty() {
-            true => live.znodes.begin(),
-            false => Vec::new(),
-        };
-        let asks = handle.write().live.as_mut().map(begun);
-        return ask(handle, asks.unwrap_or_default());
-    }
     let Some(route) = side.route() else { return };
     let query = match member {
         Some(NodeId(id)) if side == Side::Figures => format!("?member={id}"),
@@ -147,18 +162,25 @@ fn query(side: Side, filter: &str, end: &str) -> String {
     format!("?{}", given.collect::<Vec<_>>().join("&"))
 }
 
-/// Allows changes, as this user of the scheme `digest` and with this token of the administrators. Both may be empty.
-pub(crate) fn unlock(handle: &ModelHandle, user: &str, token: String) {
+/// Allows changes, as this user of the scheme `digest` and with this admin token. Both may be empty, and then earlier ones
+/// stay.
+pub(crate) fn unlock(handle: &ModelHandle, user: &str, password: &str, token: &str) {
     change(handle, |live| {
-        (live.is_unlocked, live.token) = (true, token)
+        live.is_unlocked = true;
+        if !token.is_empty() {
+            live.token = token.to_owned();
+        }
+        live.znodes.open(None);
+        live.znodes.renew_watchers();
     });
     if !user.is_empty() {
         let request = Request::Auth {
             scheme: "digest".to_owned(),
-            proof: user.to_owned().into(),
+            proof: format!("{user}:{password}").into(),
         };
         ask(handle, vec![(Purpose::Login, request)]);
     }
+    look(handle);
 }
 
 /// Carries out what the visitor has confirmed.

@@ -13,7 +13,7 @@ use crate::model_handle::ModelHandle;
 use crate::shared_run::{CORE, SharedRun};
 use crate::state::{Learn, Model, Notice, Sheet, Ui};
 use crate::view_state::Tab;
-use crate::{aside, export};
+use crate::{aside, export, live};
 
 /// Copies a link to the present moment, and puts it into the address bar. A run that is too long for a link
 /// is saved as a file.
@@ -79,6 +79,7 @@ pub(crate) fn open_address(handle: &ModelHandle) {
     if !unpack(&asked, unpacked) {
         open(&mut handle.write(), &asked);
     }
+    live::visit(handle, &asked);
     if let Some(core) = core_of(&asked).filter(|core| *core != CORE) {
         let (handle, place) = (handle.clone(), asked.clone());
         let found = move |page: JsValue| {

@@ -1324,9 +1324,10 @@ live-disk-full = The disk is nearly full.
 live-only-deletes = Clients may only read and delete, because too many disks are nearly full.
 live-choose = Click a member to see all that it reports.
 live-operate = Change the cluster
-live-locked = This page only reads until you allow changes. What you may do then is what these credentials may do.
-live-user = user:password, if znodes are protected
-live-token = administrators' token, if there is one
+live-locked = The page is read-only until you allow changes. Leave out any credentials that your cluster does not need.
+live-user = User (for protected znodes)
+live-token = Admin token
+live-admins-only = Only administrators can see this. Enter the admin token, or set one on the servers with --admin-token.
 live-unlock = Allow changes
 live-transfer = Hand over the leadership
 live-transfer-will = Member { $node } becomes the leader. Writes pause for some milliseconds.
@@ -1365,33 +1366,160 @@ figure-write-p99 = write, 99 of 100
 figure-read-ms = read, median
 figure-sync-ms = sync of the disk, median
 figure-sync-p99 = sync of the disk, 99 of 100
-live-seek = the beginning of a path
-live-children =
-    { $n ->
-        [one] 1 child
-       *[other] { $n } children
-    }
+live-seek = Search paths
 live-next = Show more
-live-no-data = no data
-live-author = changed by
-live-read-only = To change znodes, allow changes under Members.
-live-value = Data of the znode
+live-no-data = No data (null)
+live-author = Changed by
+live-read-only = Allow changes to edit this znode.
+live-value = Znode value
+live-password = Password
+browser-searching = Searching…
+browser-matches =
+    { $n ->
+        [one] 1 match
+       *[other] { $n } matches
+    }
+browser-search-cut = Stopped after { $n } znodes. Type more, or start with the parent's full path.
+browser-search-denied =
+    { $n ->
+        [one] Could not search below 1 protected znode.
+       *[other] Could not search below { $n } protected znodes.
+    }
+browser-ephemeral = Ephemeral
+browser-container = Container
+browser-persistent = Persistent
+browser-sequential = Sequential
+browser-watched = Watched
+browser-draft = unsaved
+browser-no-access = no access
+browser-new = New znode
+browser-path = Path
+browser-new-open = It starts empty and open to everyone: ACLs are not inherited.
+browser-back = Back to the tree
+browser-copy = Copy link
+browser-copied = Link copied.
+browser-not-copied = The clipboard is not available. Copy the link from the address bar.
+browser-json = JSON
+browser-text = Text
+browser-hex = Hex
+browser-download = Download
+browser-lost = The server is not reporting its status, so what you see may be out of date.
+browser-missing = This znode does not exist.
+browser-bad-path = This is not a valid znode path.
+browser-sign-in = Sign in…
+browser-draft-left = Your unsaved draft:
+browser-bytes =
+    { $n ->
+        [one] 1 byte
+       *[other] { $n } bytes
+    }
+browser-draft-size =
+    { $n ->
+        [one] Draft: 1 byte
+       *[other] Draft: { $n } bytes
+    }
+browser-valid-json = Valid JSON
+browser-invalid-json = Invalid JSON
+browser-binary = Binary
+browser-utf8 = UTF-8
+browser-utf8-bom = UTF-8 with BOM
+browser-lf = LF line endings
+browser-crlf = CRLF line endings
+browser-mixed = ␍ marks a carriage return
+browser-conflict = Another client wrote version { $version } while you were editing. The znode now holds:
+browser-rebase = Keep my draft
+browser-read-only = Read-only
+browser-unlock = Allow changes…
+browser-unsaved = Unsaved changes
+browser-unchanged = No unsaved changes
+browser-checks = Saves only if the znode is still at version { $version }.
+browser-at-version = Showing version { $version }.
+browser-discard = Discard
+browser-save = Save
+browser-saved = Saved.
+browser-created = Created.
+browser-deleted = Deleted. This is its parent.
+browser-no-auth = Access denied: the ACL does not allow this.
+browser-bad-version = Not saved: another client changed it first.
+browser-no-node = The znode or its parent does not exist.
+browser-node-exists = That znode already exists.
+browser-not-empty = Nothing was deleted: there are children that were not counted.
+browser-invalid-acl = The server rejected this ACL as invalid.
+browser-over-quota = Refused: this would exceed a quota.
+browser-unknown = No reply from the server. The change may or may not have been applied.
+browser-refused = The server refused the request: { $error }
+browser-delete = Delete
+browser-counting = Counting the znodes below { $path }…
+browser-delete-count =
+    { $n ->
+        [one] Delete { $path }? This cannot be undone.
+       *[other] Delete { $path } and everything below it, { $n } znodes in all? This cannot be undone.
+    }
+browser-delete-unsure = Some of them could not be listed. If those have children, nothing will be deleted.
+browser-stat = Stat
+browser-modified = Modified
+browser-made = Created
+browser-version = Data version
+browser-acl-version = ACL version
+browser-child-version = Child version
+browser-size = Size
+browser-children = Children
+browser-czxid = czxid
+browser-mzxid = mzxid
+browser-pzxid = pzxid
+browser-just-now = just now
+browser-minutes-ago =
+    { $n ->
+        [one] 1 minute ago
+       *[other] { $n } minutes ago
+    }
+browser-hours-ago =
+    { $n ->
+        [one] 1 hour ago
+       *[other] { $n } hours ago
+    }
+browser-days-ago =
+    { $n ->
+        [one] 1 day ago
+       *[other] { $n } days ago
+    }
+browser-owner = Owner session
+browser-owner-served = via node { $node }, { $ms } ms timeout
+browser-owner-ends = Deleted when this session ends.
+browser-watchers = Watchers
+browser-watch-data = data watch, fires once
+browser-watch-children = child watch, fires once
+browser-watch-persistent = persistent watch
+browser-watch-recursive = recursive, set on { $path }
+browser-watchers-none = No other client is watching.
+browser-watchers-more = and { $n } more
+browser-watchers-partial = This list may be incomplete.
+browser-enter-token = Enter token
+browser-refresh = Refresh
+browser-acl = Access (ACL)
+browser-edit-acl = Edit
+browser-edit-quota = Edit
+browser-other-user = Sign in
+browser-acl-letters = Create, read, write, delete, admin
+browser-acl-locked = Editing this ACL requires the admin permission.
+browser-acl-who = scheme:id
+browser-acl-add = Add entry
+browser-acl-remove = Remove entry
+browser-acl-help = For example world:anyone, ip:10.0.0.0/8, digest:user:hash, or auth: for the user you signed in as.
+browser-acl-no-admin = No entry has the admin permission, so only a superuser could change this ACL again.
 browser-denied = Access denied: this znode's ACL does not let you read it.
-browser-cut = Showing the first { $shown } of { $all } bytes. A value this large cannot be edited here.
+browser-cut = Showing the first { $shown } of { $all } bytes. A value this large cannot be edited here; download it to see all of it.
 browser-bad-hex = Invalid hex: each byte needs two digits
-live-save = Save over version { $version }
-live-child = name of a new child
+live-save = Save as version { $version }
 live-create = Create
 live-quota = Quota
-live-quota-used = Counted since the quota was set: { $count } znodes with { $bytes } bytes. Writes beyond a limit are refused.
-live-quota-other = { $path } has a quota, and a znode counts only for one.
-live-quota-count = most znodes, with this one
-live-quota-bytes = most bytes of data
-live-quota-set = Set the limits
-live-quota-will = The limits of { $path } with all below it will be: znodes { $count }, bytes of data { $bytes }. Writes beyond them are refused.
-live-no-limit = no limit
-live-delete = Delete with all below
-live-delete-too-much = { $path } has more than 1,000 znodes below it. Delete it with otterkeeper deleteall.
+live-quota-other = { $path } already has a quota, and quotas cannot be nested.
+live-quota-count = Znodes
+live-quota-bytes = Bytes of data
+live-quota-will = Hard limits for { $path } and everything below it. Writes that would exceed them are refused.
+live-no-limit = No hard limit
+live-delete = Delete…
+live-delete-too-much = { $path } holds more than 1,000 znodes. Use otterkeeper deleteall to delete it.
 recorded = Real servers, recorded by { $n ->
     [one] one member
    *[other] { $n } members

@@ -31,9 +31,10 @@ fn now() -> Time {
     Time(1_000_000 + (ms * 1_000.0) as u64)
 }
 
-/// Sends requests. Their answers come to the znodes of the page.
-pub(crate) fn ask(handle: &ModelHandle, asks: Vec<Ask>) {
-    for (purpose, request) in asks {
+/// Sends requests, behind those that watch what is shown. Their answers come to the znode browser.
+pub(super) fn ask(handle: &ModelHandle, asks: Vec<Ask>) {
+    let watches = handle.write().live.as_mut().map(|live| live.znodes.watch());
+    for (purpose, request) in watches.into_iter().flatten().chain(asks) {
         let id = with(handle, |session| {
             session.last_call += 1;
             session.calls.insert(session.last_call, purpose);
@@ -110,6 +111,7 @@ fn open(handle: &ModelHandle, link: u64) {
 
 /// Passes what the client reports on to the page.
 fn hear(handle: &ModelHandle, event: Event) {
+    let mut is_news = true;
     let asks = {
         let mut model = handle.write();
         let Some(live) = &mut model.live else { return };
@@ -124,9 +126,18 @@ fn hear(handle: &ModelHandle, event: Event) {
                         Err(otterkeeper_core::request::Error::OutcomeUnknown)
                     }
                 };
-                live.note(&purpose, &result);
-                live.znodes.answered(&purpose, result)
+                let is_search = matches!(purpose, Purpose::Search(..));
+                let asks = live.znodes.answered(purpose, result);
+                // A search gets thousands of answers, and is drawn with the cluster's reports until it ends.
+                is_news = !is_search || !live.znodes.search.is_running();
+                asks
             }
+            Event::Connected { session, .. } => {
+                live.znodes.session = session.0;
+                Vec::new()
+            }
+            Event::Expired { .. } => live.znodes.expired(),
+            Event::Missed { .. } => live.znodes.reread(),
             Event::Watch(event) => {
                 live.znodes.changed(&event);
                 return;
@@ -135,5 +146,7 @@ fn hear(handle: &ModelHandle, event: Event) {
         }
     };
     ask(handle, asks);
-    handle.act(crate::state::Ui::Refresh);
+    if is_news {
+        handle.act(crate::state::Ui::Refresh);
+    }
 }

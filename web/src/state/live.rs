@@ -1,25 +1,43 @@
 //! What the model knows of the real cluster whose server gives this page: what its members report, what the visitor looks
 //! at, and what is to be done to it. `crate::live` talks to the server.
 
+mod ask;
+mod chosen;
+mod dialog;
+mod doomed;
+mod editor;
+mod highlight;
 mod json;
+mod link;
 mod operation;
 mod quota;
 mod report;
+mod search;
+mod tree;
 mod value;
+mod watchers;
 mod znodes;
+
+use core::cell::Cell;
 
 use gloo_timers::callback::Timeout;
 use js_sys::Function;
 use litemap::LiteMap;
 use otterkeeper_core::client::Client;
-use otterkeeper_core::request::{Error, Response};
 
+pub(crate) use self::ask::{Ask, Purpose, lineage};
+pub(crate) use self::dialog::Dialog;
+pub(crate) use self::doomed::Doomed;
+pub(crate) use self::editor::{Editor, View};
+pub(crate) use self::highlight::{changed_lines, tokens};
 pub(crate) use self::json::Json;
+pub(crate) use self::link::{BROWSER, address};
 pub(crate) use self::operation::Operation;
 pub(crate) use self::report::{Change, Member, Report, Reported, Settings};
-pub(crate) use self::value::Notation;
-pub(crate) use self::znodes::{Ask, Chosen, Purpose, Row, Znodes};
-use crate::command::error_name;
+pub(crate) use self::tree::{Node, Row, Tree};
+pub(crate) use self::value::{HEX_LINE, Notation};
+pub(crate) use self::watchers::{Watch, Watchers};
+pub(crate) use self::znodes::Znodes;
 
 /// What the side of the page shows of the real cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,18 +47,16 @@ pub(crate) enum Side {
     /// The table of all members, which a wide page shows all the time.
     Table,
     Members,
-    Znodes,
     Sessions,
     Watches,
     Figures,
 }
 
 impl Side {
-    pub(crate) const ALL: [Self; 7] = [
+    pub(crate) const ALL: [Self; 6] = [
         Self::Story,
         Self::Table,
         Self::Members,
-        Self::Znodes,
         Self::Sessions,
         Self::Watches,
         Self::Figures,
@@ -52,7 +68,6 @@ impl Side {
             Self::Story => "live-story",
             Self::Table => "live-table",
             Self::Members => "live-members",
-            Self::Znodes => "live-znodes",
             Self::Sessions => "live-sessions",
             Self::Watches => "live-watches",
             Self::Figures => "live-figures",
@@ -75,7 +90,7 @@ impl Side {
     /// Where the server has what this side shows.
     pub(crate) const fn route(self) -> Option<&'static str> {
         match self {
-            Self::Story | Self::Table | Self::Members | Self::Znodes => None,
+            Self::Story | Self::Table | Self::Members => None,
             Self::Sessions => Some("sessions"),
             Self::Watches => Some("watches"),
             Self::Figures => Some("figures"),
@@ -104,6 +119,8 @@ pub(crate) struct Live {
     pub(crate) planned: Option<Operation>,
     /// How the last change went, and whether it failed.
     pub(crate) outcome: Option<(String, bool)>,
+    /// The address of what was drawn last.
+    place: Cell<String>,
 }
 
 impl Live {
@@ -121,18 +138,14 @@ impl Live {
             token: String::new(),
             planned: None,
             outcome: None,
+            place: Cell::default(),
         }
     }
 
-    /// Notes how a change went.
-    pub(crate) fn note(&mut self, purpose: &Purpose, result: &Result<Response, Error>) {
-        self.outcome = match (purpose, result) {
-            (Purpose::Change | Purpose::Login, Ok(_)) => Some(("live-done".to_owned(), false)),
-            (Purpose::Change | Purpose::Login, Err(error)) => {
-                Some((error_name(*error).to_owned(), true))
-            }
-            _ => return,
-        };
+    /// Whether the real cluster is drawn again at the same address. Its reports come at any moment, and must not write that
+    /// address over one that the visitor has just gone to and whose `hashchange` is still to come.
+    pub(crate) fn stays_at(&self, place: String) -> bool {
+        self.place.replace(place.clone()) == place && self.shown
     }
 }
 

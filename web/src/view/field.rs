@@ -12,7 +12,7 @@ pub(crate) struct FieldProps {
     #[prop_or(true)]
     pub(crate) alone: bool,
     pub(crate) value: AttrValue,
-    /// The type of an `input`, or `textarea`.
+    /// The type of the `input`.
     #[prop_or("text")]
     pub(crate) kind: &'static str,
     #[prop_or_default]
@@ -52,9 +52,6 @@ pub(crate) fn Field(props: &FieldProps) -> Html {
         })
     });
     let id = props.alone.then_some(props.name);
-    if props.kind == "textarea" {
-        return html! { <textarea {id} data-testid={props.name} rows="3" spellcheck="false" aria-label={props.label.clone()} {value} {oninput} /> };
-    }
     let [min, max, step] = props.range.map_or([None; 3], |range| range.map(Some));
     html! {
         <input {id} data-testid={props.name} class={props.class} type={props.kind} aria-label={props.label.clone()} placeholder={props.label.clone()}

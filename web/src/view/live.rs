@@ -1,6 +1,7 @@
 //! The page of the real cluster: its members on the stage, what has changed, a table of all members, and beside them what
 //! the visitor looks at. Every line comes from a member.
 
+mod credentials;
 mod figures;
 mod members;
 mod tables;
@@ -30,9 +31,11 @@ pub(crate) fn Cluster(props: &PanelProps) -> Html {
         return html! {};
     };
     let words = &model.words;
+    if live.znodes.address.is_some() {
+        return znodes::browser(props, words, live);
+    }
     let side = match live.side {
         Side::Members | Side::Story | Side::Table => members::side(props, &model, live),
-        Side::Znodes => znodes::side(props, &model, live),
         Side::Sessions | Side::Watches => tables::side(props, &model, live),
         Side::Figures => figures::side(&model, live),
     };

@@ -209,7 +209,7 @@ fn stat(props: &PanelProps, model: &Model, tree: &Tree) -> Html {
 }
 
 /// Says that a znode is a container or has a time to live.
-pub(crate) fn kind(mode: CreateMode) -> Option<Html> {
+fn kind(mode: CreateMode) -> Option<Html> {
     let kind = match mode {
         CreateMode::Container => "container".to_owned(),
         CreateMode::Ttl { ms } => format!("ttl {ms} ms"),
@@ -219,7 +219,7 @@ pub(crate) fn kind(mode: CreateMode) -> Option<Html> {
 }
 
 /// The access control list of a znode.
-pub(crate) fn acl(words: &Words, list: Vec<Acl>) -> Html {
+fn acl(words: &Words, list: Vec<Acl>) -> Html {
     let rows = list.into_iter().enumerate().map(|(key, acl)| {
         let bits = [
             (Acl::READ, "acl-read"),

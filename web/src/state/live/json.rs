@@ -49,6 +49,15 @@ impl Json {
         list.map(|one| one.0.as_f64()).collect()
     }
 
+    /// Why the server has refused a request: the key of a text, or the server's own words.
+    pub(crate) fn refusal(&self) -> Option<String> {
+        let why = self.at("message").present()?.text();
+        Some(match why.starts_with("only administrators may see this") {
+            true => "live-admins-only".to_owned(),
+            false => why,
+        })
+    }
+
     /// The value itself, unless it is null or missing.
     pub(crate) fn present(self) -> Option<Self> {
         (!self.0.is_null() && !self.0.is_undefined()).then_some(self)

@@ -6,6 +6,7 @@ use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::raft::note::Role;
 use yew::prelude::*;
 
+use super::credentials::credentials;
 use super::{button, bytes};
 use crate::dom;
 use crate::i18n::Words;
@@ -134,7 +135,7 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
                 Some((text, bad)) => html! { <p class={classes!("quote", bad.then_some("bad"))} role="status" data-testid="live-outcome">{ words.find(text).unwrap_or_else(|| text.clone()) }</p> },
                 None => html! {},
             } }
-            { if live.is_unlocked { operations(props, words, live, chosen) } else { locked(&props.handle, words) } }
+            { if live.is_unlocked { operations(props, words, live, chosen) } else { credentials(&props.handle, words, html! {}) } }
             <h3>{ words.get("live-rehearse") }</h3>
             <p class="sub">{ words.get("live-rehearse-what") }</p>
             <div class="row">{ rehearse(props, live) }</div>
@@ -225,24 +226,6 @@ fn links(words: &Words, report: &Report) -> Html {
 
 fn milliseconds(us: u64) -> String {
     format!("{}.{:02} ms", us / 1_000, us / 10 % 100)
-}
-
-/// The page only reads until the visitor allows changes, so that no click does harm.
-fn locked(handle: &ModelHandle, words: &Words) -> Html {
-    let held = handle.clone();
-    let submit = Callback::from(move |event: SubmitEvent| {
-        event.prevent_default();
-        let [user, token] = ["live-user", "live-token"].map(dom::value);
-        live::unlock(&held, &user, token);
-    });
-    html! {
-        <form class="goals" onsubmit={submit}>
-            <p class="sub">{ words.get("live-locked") }</p>
-            <input id="live-user" data-testid="live-user" autocomplete="off" placeholder={words.get("live-user")} aria-label={words.get("live-user")} />
-            <input id="live-token" data-testid="live-token" type="password" autocomplete="off" placeholder={words.get("live-token")} aria-label={words.get("live-token")} />
-            <div class="row"><button class="btn" data-testid="live-unlock">{ words.get("live-unlock") }</button></div>
-        </form>
-    }
 }
 
 fn operations(props: &PanelProps, words: &Words, live: &Live, chosen: Option<&Member>) -> Html {

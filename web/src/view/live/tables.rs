@@ -3,6 +3,7 @@
 use yew::prelude::*;
 
 use super::button;
+use super::credentials::credentials;
 use crate::live;
 use crate::model_handle::PanelProps;
 use crate::state::Model;
@@ -51,10 +52,8 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
         .map(|told| told.at("missing").list())
         .unwrap_or_default();
     let missing: Vec<String> = missing.iter().map(cell).collect();
-    let refused = told
-        .map(|told| told.at("message").text())
-        .unwrap_or_default();
-    let is_refused = !refused.is_empty();
+    let refused = told.and_then(Json::refusal);
+    let is_refused = refused.is_some();
     let next = told.map(|told| told.at("next").text()).unwrap_or_default();
     let more = (!next.is_empty()).then(|| {
         button(&props.handle, "live-next", "", move |handle| {
@@ -70,7 +69,8 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
         <>
             <span class="field find"><Field name="live-filter" kind="search" label={words.get(key)} value={live.filter.clone()} enter={filter} /></span>
             { if missing.is_empty() { html! {} } else { html! { <p class="quote bad">{ words.with("live-missing", &[("members", missing.join(", ").into())]) }</p> } } }
-            { if refused.is_empty() { html! {} } else { html! { <p class="quote bad">{ refused }</p> } } }
+            { refused.map(|why| html! { <p class="quote bad">{ words.get(&why) }</p> }).unwrap_or_default() }
+            { if is_refused { credentials(&props.handle, words, html! {}) } else { html! {} } }
             <div class="wide" tabindex="0" role="region" aria-label={words.get(live.side.key())}>
                 <table class="grid" data-testid="live-rows"><thead><tr>{ for heads }<th scope="col">{ words.get("live-at") }</th></tr></thead><tbody>{ rows }</tbody></table>
             </div>
