@@ -119,7 +119,8 @@ export async function ask(method, path, token, body, done) {
     if (!answer.ok) return done({ message: await answer.text() });
     const link = document.createElement("a");
     link.href = URL.createObjectURL(await answer.blob());
-    link.download = `${path.split("/").pop()}.otterkeeper`;
+    const name = path.split("/").pop();
+    link.download = name === "flight" ? "otterkeeper.flight" : `${name}.otterkeeper`;
     link.click();
     setTimeout(() => URL.revokeObjectURL(link.href), 10_000);
     done({});

@@ -120,15 +120,19 @@ export function live({ browser }) {
       await Promise.all([page, other].map((one) => one.context().close()));
     });
 
-    test("the recording of the servers opens in the page, with the election that was seen", async () => {
+    test("one button saves a recording, which opens in the page, with the election that was seen", async () => {
       const old = await servers.leads();
       await servers.kill(old);
       const lead = await successor(old);
       // A member counts as down when nothing was heard of it for a while.
       await new Promise((later) => setTimeout(later, SILENCE));
-      const file = servers.record(lead);
+      const page = await visit(lead);
+      const saved = page.waitForEvent("download");
+      await page.getByTestId("live-flight-save").click();
+      assert.equal((await saved).suggestedFilename(), "otterkeeper.flight");
+      const file = await (await saved).path();
       await servers.start(old);
-      const page = await visit(lead, { path: "#/playground" });
+      await page.getByTestId("live-playground").click();
       await page.getByTestId("export").click();
       await page.getByTestId("import-file").setInputFiles(file);
       await page.getByTestId("recorded").getByText("real servers").waitFor();
@@ -149,9 +153,21 @@ export function live({ browser }) {
       await other.getByTestId("live-rows").getByText("/watched").waitFor();
       await other.getByTestId("live-sessions").click();
       await other.getByTestId("live-rows").getByText(/127\.0\.0\.1:/).first().waitFor();
-      await other.getByTestId("live-figures").click();
-      await other.getByTestId("figure-writes").waitFor();
       await Promise.all([page, other].map((one) => one.context().close()));
+    });
+
+    test("a chart has all members, and the pointer and the keys choose a moment", async () => {
+      const page = await visit(1);
+      await page.getByTestId("live-figures").click();
+      const chart = page.getByTestId("figure-writes");
+      for (const id of [1, 2, 3]) await chart.getByText(new RegExp(`^${id}: \\d`)).waitFor();
+      const time = () => chart.locator("time").innerText();
+      const isAtStart = async () => (await time()) === (await chart.getByTestId("chart-start").innerText());
+      await chart.getByRole("img").hover({ position: { x: 0, y: 10 } });
+      await until(isAtStart, Boolean, "the first moment");
+      await chart.getByRole("img").press("ArrowRight");
+      await until(isAtStart, (is) => !is, "a later moment");
+      await page.context().close();
     });
 
     test("the leadership is handed over, and a backup is saved, each after saying what it does", async () => {

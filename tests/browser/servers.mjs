@@ -63,12 +63,6 @@ export async function cluster(settings = []) {
   };
   /** Runs a command against the first server. */
   const run = (...command) => execFileSync(program, [...command, "--server", address(1)]);
-  /** Saves what the members have recorded, by way of this one. */
-  const record = (id) => {
-    const file = join(folder, `${Date.now()}.flight`);
-    execFileSync(program, ["flight", "save", file, "--server", address(id)]);
-    return file;
-  };
   const end = async () => {
     await Promise.all([...running.keys()].map(kill));
     rmSync(folder, { recursive: true, force: true });
@@ -78,5 +72,5 @@ export async function cluster(settings = []) {
     await end();
     throw error;
   });
-  return { address, home: (id) => `http://${address(id)}/`, start, kill, ask, run, record, leads, end };
+  return { address, home: (id) => `http://${address(id)}/`, start, kill, ask, run, leads, end };
 }

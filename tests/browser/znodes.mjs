@@ -116,10 +116,10 @@ export function znodes({ browser }) {
     });
 
     mainTest("members, sessions, watches and charts are requested with the token", async () => {
-      await says(await visit("#/znodes"), "browser-watchers", "Only administrators can see this");
+      await says(await visit("#/znodes"), "browser-watchers", "for administrators only");
       const page = await visit("");
       await page.getByTestId("live-sessions").click();
-      await page.getByText("Only administrators can see this").waitFor();
+      await page.getByText("for administrators only").waitFor();
       await signIn(page);
       const client = page.getByTestId("live-rows").getByText(/127\.0\.0\.1:/).first();
       await client.waitFor();
@@ -127,7 +127,7 @@ export function znodes({ browser }) {
       await client.waitFor();
       await page.getByTestId("live-member-3").waitFor();
       await page.getByTestId("live-figures").click();
-      await page.getByTestId("figure-writes").waitFor();
+      await page.getByTestId("figure-sessions").getByText(/^3: \d/).waitFor();
     });
 
     mainTest("every znode has an address, which survives a reload and Back", async () => {

@@ -4,7 +4,6 @@
 mod client;
 mod clients;
 
-use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::request::Request;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::closure::Closure;
@@ -14,6 +13,9 @@ use crate::aside;
 use crate::model_handle::ModelHandle;
 use crate::state::Ui;
 use crate::state::live::{Ask, Json, Live, Purpose, Reported, Side, Znodes};
+
+/// How often the members add a value to their figures, in ms.
+const SAMPLE_MS: u64 = 10_000;
 
 /// Whether a server gives this page. `www/start.js` has found out.
 pub(crate) fn is_served() -> bool {
@@ -48,12 +50,13 @@ fn fetch(
 }
 
 fn hear(handle: &ModelHandle, state: JsValue) {
-    let (mut asks, mut clients) = (Vec::new(), None);
+    let (mut asks, mut clients, mut has_sample) = (Vec::new(), None, false);
     if let Some(live) = &mut handle.write().live {
         live.is_lost = state.is_undefined();
         if !live.is_lost {
             let mut cluster = Reported::read(&Json::new(state));
             cluster.follow(&live.cluster);
+            has_sample = cluster.at_ms / SAMPLE_MS != live.cluster.at_ms / SAMPLE_MS;
             live.cluster = cluster;
         }
         let znodes = &mut live.znodes;
@@ -66,6 +69,9 @@ fn hear(handle: &ModelHandle, state: JsValue) {
         }
     }
     ask(handle, asks);
+    if has_sample {
+        figures(handle);
+    }
     if let Some((path, owner)) = clients {
         clients::look(handle, &path, owner);
     }
@@ -111,21 +117,37 @@ pub(crate) fn show(handle: &ModelHandle, side: Side) {
 
 /// Has the server tell what the present side shows, from the beginning.
 pub(crate) fn look(handle: &ModelHandle) {
+    figures(handle);
     look_after(handle, "");
+}
+
+/// Requests the last hour of every member, if the charts are in sight.
+fn figures(handle: &ModelHandle) {
+    let members = match &mut handle.write().live {
+        Some(live) if live.shown && live.side == Side::Figures && live.znodes.address.is_none() => {
+            let members: Vec<u64> = live.cluster.members.iter().map(|one| one.id.0).collect();
+            live.figures.0.retain(|id, _| members.contains(id));
+            members
+        }
+        _ => return,
+    };
+    for id in members {
+        let route = format!("api/v1/figures?member={id}");
+        fetch(handle, ("GET", &route, ""), move |handle, answer| {
+            change(handle, |live| drop(live.figures.0.insert(id, answer)));
+        });
+    }
 }
 
 /// Has the server tell what comes after the end of a page.
 pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
-    let (side, filter, member) = {
+    let (side, filter) = {
         let model = handle.read();
         let Some(live) = &model.live else { return };
-        (live.side, live.filter.clone(), model.target())
+        (live.side, live.filter.clone())
     };
     let Some(route) = side.route() else { return };
-    let query = match member {
-        Some(NodeId(id)) if side == Side::Figures => format!("?member={id}"),
-        _ => query(side, &filter, end),
-    };
+    let query = query(side, &filter, end);
     let (path, end) = (format!("api/v1/{route}{query}"), end.to_owned());
     fetch(handle, ("GET", &path, ""), move |handle, answer| {
         change(handle, |live| {
@@ -188,19 +210,23 @@ pub(crate) fn operate(handle: &ModelHandle) {
     let planned = {
         let mut model = handle.write();
         let Some(live) = &mut model.live else { return };
-        live.outcome = None;
         live.planned.take()
     };
     let Some(planned) = planned else { return };
     let (method, path, body) = planned.request();
-    fetch(handle, (method, &path, &body), |handle, answer| {
-        let why = answer.at("message").text();
-        change(handle, |live| {
-            live.outcome = Some(match why.is_empty() {
-                true => ("live-done".to_owned(), false),
-                false => (why, true),
-            });
-        });
+    carry_out(handle, (method, &path, &body));
+}
+
+/// Has the browser save what the members' flight recorders hold. That changes nothing, so it needs no confirmation.
+pub(crate) fn save_recording(handle: &ModelHandle) {
+    carry_out(handle, ("GET", "api/v1/flight", ""));
+}
+
+fn carry_out(handle: &ModelHandle, request: (&str, &str, &str)) {
+    change(handle, |live| live.outcome = None);
+    fetch(handle, request, |handle, answer| {
+        let refusal = answer.refusal().map(|why| (why, true));
+        let outcome = refusal.unwrap_or_else(|| ("live-done".to_owned(), false));
+        change(handle, |live| live.outcome = Some(outcome));
     });
-    handle.act(Ui::Refresh);
 }

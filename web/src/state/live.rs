@@ -6,6 +6,7 @@ mod chosen;
 mod dialog;
 mod doomed;
 mod editor;
+mod figures;
 mod highlight;
 mod json;
 mod link;
@@ -29,6 +30,7 @@ pub(crate) use self::ask::{Ask, Purpose, lineage};
 pub(crate) use self::dialog::Dialog;
 pub(crate) use self::doomed::Doomed;
 pub(crate) use self::editor::{Editor, View};
+pub(crate) use self::figures::{Chart, Figures};
 pub(crate) use self::highlight::{changed_lines, tokens};
 pub(crate) use self::json::Json;
 pub(crate) use self::link::{BROWSER, address};
@@ -87,13 +89,12 @@ impl Side {
         }
     }
 
-    /// Where the server has what this side shows.
+    /// Where the server has the list that this side shows.
     pub(crate) const fn route(self) -> Option<&'static str> {
         match self {
-            Self::Story | Self::Table | Self::Members => None,
+            Self::Story | Self::Table | Self::Members | Self::Figures => None,
             Self::Sessions => Some("sessions"),
             Self::Watches => Some("watches"),
-            Self::Figures => Some("figures"),
         }
     }
 }
@@ -107,6 +108,7 @@ pub(crate) struct Live {
     pub(crate) side: Side,
     /// What the server has told for this side, page by page.
     pub(crate) told: Vec<Json>,
+    pub(crate) figures: Figures,
     /// What sessions and watches are filtered by: a path, a session or an address.
     pub(crate) filter: String,
     pub(crate) znodes: Znodes,
@@ -131,6 +133,7 @@ impl Live {
             is_lost: false,
             side: Side::Members,
             told: Vec::new(),
+            figures: Figures::default(),
             filter: String::new(),
             znodes: Znodes::default(),
             session: None,

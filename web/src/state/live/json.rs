@@ -52,7 +52,7 @@ impl Json {
     /// Why the server has refused a request: the key of a text, or the server's own words.
     pub(crate) fn refusal(&self) -> Option<String> {
         let why = self.at("message").present()?.text();
-        Some(match why.starts_with("only administrators may see this") {
+        Some(match why.starts_with("only administrators may") {
             true => "live-admins-only".to_owned(),
             false => why,
         })

@@ -1,14 +1,13 @@
-//! The last hour of a member as small plots.
+//! The last hour of all members as charts. The pointer or the arrow keys choose the moment whose values are listed.
+
+use std::rc::Rc;
 
 use yew::prelude::*;
 
-use super::bytes;
+use super::{bytes, clock};
+use crate::dom;
 use crate::state::Model;
-use crate::state::live::Live;
-
-/// The size of a plot, in the units of its view box.
-const WIDTH: f64 = 320.0;
-const HEIGHT: f64 = 48.0;
+use crate::state::live::{Chart, Live};
 
 /// What is plotted: the server's name for it, and the key of its name here.
 const FIGURES: [(&str, &str); 9] = [
@@ -19,69 +18,87 @@ const FIGURES: [(&str, &str); 9] = [
     ("read_ms", "figure-read-ms"),
     ("sync_ms", "figure-sync-ms"),
     ("sync_p99_ms", "figure-sync-p99"),
-    ("sessions", "live-sessions"),
-    ("memory_bytes", "live-memory"),
+    ("sessions", "figure-sessions"),
+    ("memory_bytes", "figure-memory"),
 ];
+/// The dashes of the members' lines, in turn, so that colour is not all that tells them apart.
+const DASHES: [&str; 3] = ["none", "6 4", "1 4"];
 
 pub(super) fn side(model: &Model, live: &Live) -> Html {
     let words = &model.words;
-    let Some(told) = live.told.first() else {
+    if live.figures.0.is_empty() {
         return html! { <p class="empty">{ words.get("live-begins") }</p> };
-    };
-    let refused = told.at("message").text();
-    if !refused.is_empty() {
-        return html! { <p class="quote bad">{ refused }</p> };
     }
-    let title = words.with("live-hour", &[("node", told.at("id").count().into())]);
-    let plots = FIGURES.iter().map(|(name, key)| {
-        let values = told.at(name).numbers();
-        let most = values.iter().flatten().fold(0.0, |most: f64, value| most.max(*value));
-        let say = |value: f64| match *name {
-            "memory_bytes" => bytes(value as u64),
-            _ if name.ends_with("_ms") => format!("{value:.2} ms"),
-            _ if value.fract() != 0.0 && value < 10.0 => format!("{value:.1}"),
-            _ => format!("{value:.0}"),
-        };
-        let last = values.iter().rev().flatten().next();
-        let last = last.map_or_else(|| "\u{2013}".to_owned(), |value| say(*value));
-        html! {
-            <figure key={*key} data-testid={*key}><figcaption>{ words.get(key) }<b>{ last }</b><small>{ format!("\u{2264} {}", say(most)) }</small></figcaption>
-                <svg class="figure" viewBox={format!("0 0 {WIDTH} {HEIGHT}")} preserveAspectRatio="none" aria-hidden="true"><path d={line(&values, most)} /></svg>
-            </figure>
-        }
-    });
-    let plots: Vec<Html> = plots.collect();
-    html! { <><div class="title">{ title }</div>{ plots }</> }
-}
-
-/// The path of a plot. Where nothing was measured, it has a gap.
-fn line(values: &[Option<f64>], most: f64) -> String {
-    let step = WIDTH / (values.len().max(2) - 1) as f64;
-    let (mut path, mut pen) = (String::new(), 'M');
-    for (place, value) in values.iter().enumerate() {
-        let Some(value) = value else {
-            pen = 'M';
-            continue;
-        };
-        let (x, y) = (
-            place as f64 * step,
-            HEIGHT - 2.0 - value / most.max(1e-9) * (HEIGHT - 4.0),
+    let missing = live.figures.missing().map(|(id, why)| {
+        let text = words.with(
+            "figure-missing",
+            &[("node", id.into()), ("why", words.get(&why).into())],
         );
-        path += &format!("{pen}{x:.1} {y:.1}");
-        pen = 'L';
-    }
-    path
+        html! { <p class="quote bad">{ text }</p> }
+    });
+    let plots = FIGURES.map(|(name, key)| html! { <Plot {key} id={key} title={words.get(key)} is_bytes={name.ends_with("_bytes")} chart={live.figures.chart(name)} /> });
+    html! { <><p class="sub">{ words.get("live-hour") }</p><div>{ for missing }</div><div>{ for plots }</div></> }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+#[derive(PartialEq, Properties)]
+struct PlotProps {
+    id: &'static str,
+    title: AttrValue,
+    is_bytes: bool,
+    chart: Rc<Chart>,
+}
 
-    #[test]
-    fn what_was_not_measured_is_a_gap() {
-        let values = [Some(0.0), Some(2.0), None, Some(1.0), Some(1.0)];
-        let path = line(&values, 2.0);
-        assert_eq!(path, "M0.0 46.0L80.0 2.0M240.0 24.0L320.0 24.0");
-        assert_eq!(line(&[], 0.0), "");
+#[component]
+fn Plot(props: &PlotProps) -> Html {
+    let (chart, chosen) = (&props.chart, use_state_eq(|| None::<usize>));
+    let last = chart.len - 1;
+    let place = chosen.unwrap_or(last).min(last);
+    let say = |value: f64| match props.is_bytes {
+        true => bytes(value as u64),
+        false if value < 100.0 => format!("{value:.2}")
+            .trim_end_matches('0')
+            .trim_end_matches('.')
+            .to_owned(),
+        false => format!("{value:.0}"),
+    };
+    let (mut lines, mut legend) = (Vec::new(), Vec::new());
+    for (turn, (id, values)) in chart.series.iter().enumerate() {
+        let (class, dashes) = (format!("t{}", turn % 8), DASHES[turn % DASHES.len()]);
+        let value = values[place].map_or_else(|| "\u{2013}".to_owned(), say);
+        lines.push(html! { <path class={class.clone()} stroke-dasharray={dashes} d={chart.line(values)} /> });
+        legend.push(html! { <li {class}><svg aria-hidden="true"><path stroke-dasharray={dashes} d="M1 4h16" /></svg>{ format!("{id}: ") }<b>{ value }</b></li> });
+    }
+    let held = chosen.clone();
+    let point = Callback::from(move |event: PointerEvent| {
+        let width = dom::target::<web_sys::Element>(&event).map_or(1, |plot| plot.client_width());
+        let part = f64::from(event.offset_x()) / f64::from(width);
+        held.set(Some((part * last as f64).round() as usize));
+    });
+    let held = chosen.clone();
+    let onkeydown = Callback::from(move |event: KeyboardEvent| match &*event.key() {
+        "ArrowLeft" => held.set(Some(place.saturating_sub(1))),
+        "ArrowRight" => held.set(Some(place + 1)),
+        _ => {}
+    });
+    let held = chosen.clone();
+    let leave = Callback::from(move |()| held.set(None));
+    let cursor = chosen.map(|_| html! { <path class="trend-cursor" d={format!("M{:.1} 0v100", chart.percent(place))} /> });
+    // Before the first sample there is no time.
+    let time = |place| {
+        Some(chart.time_ms(place))
+            .filter(|ms| 0 < *ms)
+            .map(clock)
+            .unwrap_or_default()
+    };
+    html! {
+        <figure class="trend" data-testid={props.id}>
+            <figcaption>{ props.title.clone() }<time>{ time(place) }</time></figcaption>
+            <div class="trend-y">{ for [1.0, 0.5, 0.0].map(|part| html! { <span>{ say(chart.top * part) }</span> }) }</div>
+            <div class="trend-plot" tabindex="0" role="img" aria-label={props.title.clone()} onpointermove={point.clone()} onpointerdown={point} onmouseleave={leave.reform(drop)} onblur={leave.reform(drop)} {onkeydown}>
+                <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true"><path class="trend-grid" d="M0 0h100M0 50h100M0 100h100" /><g>{ lines }</g>{ cursor.unwrap_or_default() }</svg>
+            </div>
+            <div class="trend-x"><span data-testid="chart-start">{ time(0) }</span><span>{ time(last) }</span></div>
+            <ul>{ legend }</ul>
+        </figure>
     }
 }

@@ -11,7 +11,7 @@ use super::{button, bytes};
 use crate::dom;
 use crate::i18n::Words;
 use crate::live;
-use crate::model_handle::{ModelHandle, PanelProps};
+use crate::model_handle::PanelProps;
 use crate::sentence;
 use crate::state::live::{Live, Member, Operation, Report, Settings};
 use crate::state::{Model, Timeline, Ui};
@@ -55,7 +55,7 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
         let cells = cells.map(|(key, text)| html! { <td {key} class="num">{ text }</td> });
         let cells: Vec<Html> = cells.collect();
         let chosen = model.target() == Some(id);
-        let select = choose(&props.handle, id);
+        let select = props.handle.on(Ui::Select(Some(Selection::Node(id))));
         html! {
             <tr key={id.0} class={classes!(class, chosen.then_some("sel"))} data-testid={format!("live-member-{id}")}>
                 <th scope="row"><button class="rowname" onclick={select}><b>{ id.0 }</b>{ role }</button></th>{ cells }
@@ -69,14 +69,6 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
             <tbody>{ rows }</tbody>
         </table>
     }
-}
-
-fn choose(handle: &ModelHandle, id: NodeId) -> Callback<MouseEvent> {
-    let handle = handle.clone();
-    Callback::from(move |_| {
-        handle.act(Ui::Select(Some(Selection::Node(id))));
-        live::look(&handle);
-    })
 }
 
 /// A member's role: that of its term, or that in the configuration if it has no vote.
@@ -136,6 +128,9 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
                 None => html! {},
             } }
             { if live.is_unlocked { operations(props, words, live, chosen) } else { credentials(&props.handle, words, html! {}) } }
+            <h3>{ words.get("live-flight") }</h3>
+            <p class="sub">{ words.get("live-flight-what") }</p>
+            <div class="row">{ button(&props.handle, "live-flight-save", "", live::save_recording) }</div>
             <h3>{ words.get("live-rehearse") }</h3>
             <p class="sub">{ words.get("live-rehearse-what") }</p>
             <div class="row">{ rehearse(props, live) }</div>
