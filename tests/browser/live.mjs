@@ -12,7 +12,7 @@ const HANGS = 5 * 60_000;
 /** So long after its last message, a recording shows a member as down. */
 const SILENCE = 3_000;
 /** The texts of the page in Korean, for one look at each. */
-const KOREAN = ["리더 변경", "전체 멤버", "최근 한 시간"];
+const KOREAN = ["리더 변경", "전체 노드", "최근 한 시간"];
 
 export function live({ browser }) {
   // The test program of the repository says where the server is. It has the page inside.
@@ -67,7 +67,7 @@ export function live({ browser }) {
       await page.context().close();
     });
 
-    mainTest("a killed leader is shown as silent, and the election comes with its reason", async () => {
+    mainTest("a killed leader is shown as unreachable, and the election comes with its reason", async () => {
       const old = await servers.leads();
       const others = [1, 2, 3].filter((id) => id !== old);
       const page = await visit(others[0]);
@@ -79,7 +79,7 @@ export function live({ browser }) {
       await page.getByText("2 of 3 reach each other, 0 more may fail").waitFor();
       await page.getByTestId("live-story").getByText(`The election timer of node`).first().waitFor();
       await page.locator(`#node-${old}`).click();
-      await page.getByText(/No answer for \d+ s/).waitFor();
+      await page.getByText(/No response for \d+ s/).waitFor();
       await servers.start(old);
       await role(page, old, "follower");
       await page.context().close();
@@ -177,7 +177,7 @@ export function live({ browser }) {
       await unlock(page);
       await page.locator(`#node-${next}`).click();
       await page.getByTestId("live-transfer").click();
-      await page.getByTestId("live-will").getByText(`Member ${next} becomes the leader`).waitFor();
+      await page.getByTestId("live-will").getByText(`Node ${next} will become the leader`).waitFor();
       await page.getByTestId("live-yes").click();
       await role(page, next, "leader");
       await page.getByTestId("live-backup").click();
@@ -198,7 +198,7 @@ export function live({ browser }) {
         await page.getByTestId("live-outcome").getByText("Done").waitFor();
       };
       const row = page.getByTestId("live-member-4");
-      await page.getByText("Add a member").click();
+      await page.getByText("Add a node").click();
       await page.getByTestId("live-new-id").fill("4");
       await page.getByTestId("live-new-address").fill(servers.address(4));
       const votes = page.getByTestId("live-new-voter");
@@ -208,7 +208,7 @@ export function live({ browser }) {
       assert.ok(await votes.isChecked());
       await votes.uncheck();
       await page.getByTestId("live-new").click();
-      await agree("Member 4 gets the log");
+      await agree("Node 4 will receive the log");
       await row.getByText("learner").waitFor();
       const other = await visit(2);
       await other.getByTestId("live-member-4").getByText("learner").waitFor();
@@ -218,11 +218,11 @@ export function live({ browser }) {
       await other.context().close();
       await page.locator("#node-4").click();
       await page.getByTestId("live-promote").click();
-      await agree("Member 4 votes from then on");
+      await agree("Node 4 will vote");
       await row.getByText("follower").waitFor();
       await page.getByText("4 of 4 reach each other").waitFor();
       await page.getByTestId("live-remove").click();
-      await agree("Member 4 leaves the cluster");
+      await agree("Node 4 will leave the cluster");
       await row.waitFor({ state: "detached" });
       await servers.kill(4);
       await page.context().close();
