@@ -71,20 +71,22 @@ impl Chart {
         self.until_ms.saturating_sub(age)
     }
 
-    /// The SVG path of a series in a box of 100 by 100, with a gap where nothing was measured and a dot for a lone value.
-    pub(crate) fn line(&self, values: &[Option<f64>]) -> String {
-        let (mut path, mut is_down) = (String::new(), false);
+    /// Two SVG paths in a box of 100 by 100: the line of a series, with a gap where nothing was measured, and a dot for
+    /// each value between two gaps.
+    pub(crate) fn paths(&self, values: &[Option<f64>]) -> [String; 2] {
+        let (mut line, mut dots) = (String::new(), String::new());
+        let is_known = |place: usize| values.get(place).is_some_and(Option::is_some);
         for (place, value) in values.iter().enumerate() {
-            if let Some(value) = value {
-                let (x, y) = (self.percent(place), 100.0 - value / self.top * 100.0);
-                path += &match is_down {
-                    true => format!("L{x:.1} {y:.1}"),
-                    false => format!("M{x:.1} {y:.1}h0"),
-                };
+            let Some(value) = value else { continue };
+            let (x, y) = (self.percent(place), 100.0 - value / self.top * 100.0);
+            let point = format!("{x:.1} {y:.1}");
+            match (0 < place && is_known(place - 1), is_known(place + 1)) {
+                (true, _) => line += &format!("L{point}"),
+                (false, true) => line += &format!("M{point}"),
+                (false, false) => dots += &format!("M{point}h0"),
             }
-            is_down = value.is_some();
         }
-        path
+        [line, dots]
     }
 
     /// How far from the left a place is.
@@ -101,9 +103,9 @@ mod tests {
     fn a_restarted_member_ends_with_the_others_and_what_was_not_measured_is_a_gap() {
         let old = vec![Some(0.0), Some(40.0), None, Some(20.0), Some(20.0)];
         let chart = Chart::new(vec![(1, old), (2, vec![Some(10.0)])], 90_000, 10_000);
-        let [first, second] = [0, 1].map(|place| chart.line(&chart.series[place].1));
-        assert_eq!(first, "M0.0 100.0h0L25.0 0.0M75.0 50.0h0L100.0 50.0");
-        assert_eq!(second, "M100.0 75.0h0");
+        let [first, second] = [0, 1].map(|place| chart.paths(&chart.series[place].1));
+        assert_eq!(first, ["M0.0 100.0L25.0 0.0M75.0 50.0L100.0 50.0", ""]);
+        assert_eq!(second, ["", "M100.0 75.0h0"]);
         assert_eq!([chart.time_ms(0), chart.time_ms(4)], [50_000, 90_000]);
     }
 

@@ -65,7 +65,8 @@ fn Plot(props: &PlotProps) -> Html {
     for (turn, (id, values)) in chart.series.iter().enumerate() {
         let (class, dashes) = (format!("t{}", turn % 8), DASHES[turn % DASHES.len()]);
         let value = values[place].map_or_else(|| "\u{2013}".to_owned(), say);
-        lines.push(html! { <path class={class.clone()} stroke-dasharray={dashes} d={chart.line(values)} /> });
+        let [line, dots] = chart.paths(values);
+        lines.push(html! { <g class={class.clone()}><path stroke-dasharray={dashes} d={line} /><path class="trend-dots" d={dots} /></g> });
         legend.push(html! { <li {class}><svg aria-hidden="true"><path stroke-dasharray={dashes} d="M1 4h16" /></svg>{ format!("{id}: ") }<b>{ value }</b></li> });
     }
     let held = chosen.clone();
