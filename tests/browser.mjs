@@ -20,6 +20,7 @@ import { front } from "./browser/front.mjs";
 import { history } from "./browser/history.mjs";
 import { inspect } from "./browser/inspect.mjs";
 import { keys } from "./browser/keys.mjs";
+import { advance, finishStep, lessons } from "./browser/lessons.mjs";
 import { links } from "./browser/links.mjs";
 import { live } from "./browser/live.mjs";
 import { time } from "./browser/time.mjs";
@@ -347,26 +348,16 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await page.close();
   });
 
-  test("every step of every lesson can be shown, and is noticed", async () => {
+  test("every lesson can be done beside all panels, and keeps the guarantees", async () => {
     const page = await open();
     await page.getByTestId("learn").click();
     const names = await page.locator('.choice[data-testid^="lesson-"]').evaluateAll((all) => all.map((one) => one.dataset.testid.replace("lesson-", "")));
     assert.equal(names.length, 12);
-    await quick(page);
+    await quick(page, 3);
     for (const name of names) {
       await page.getByTestId(`lesson-${name}`).click();
-      const steps = await page.locator(".steps button").count();
-      for (let step = 0; step < steps; step += 1) {
-        // Some steps only wait for time to pass.
-        const show = page.getByTestId("lesson-show");
-        await show.evaluate((button) => button.disabled || button.click());
-        await page.waitForSelector('[data-testid="lesson-step"][data-done="true"]').catch((late) => {
-          throw new Error(`${name}, step ${step + 1}: ${late}`);
-        });
-        await page.waitForFunction(() => !document.querySelector("[data-testid=lesson-show]").matches("[data-busy]"));
-        if (step + 1 < steps) await page.getByTestId("lesson-next").click();
-      }
-      await page.locator(".afterwards summary").click();
+      await page.getByTestId("lesson-step").waitFor();
+      while (!(await page.getByTestId("print").isVisible())) await advance(page);
       await allHold(page);
       await page.getByTestId("lesson-leave").click();
       await page.getByTestId("learn").click();
@@ -384,11 +375,14 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
       await page.evaluate(() => document.activeElement.blur());
     };
     // Each step stands still, runs, and stops by itself at its moment.
+    const stopped = async () => {
+      await page.waitForSelector('[data-testid="lesson-step"][data-done="true"]');
+      await page.waitForSelector('[data-testid="play"][aria-pressed="false"]');
+    };
     const run = async () => {
       assert.equal(await page.getByTestId("play").getAttribute("aria-pressed"), "false");
       await press(page, " ");
-      await page.waitForSelector('[data-testid="lesson-step"][data-done="true"]');
-      await page.waitForSelector('[data-testid="play"][aria-pressed="false"]');
+      await stopped();
     };
     await run();
     await next("candidate");
@@ -405,13 +399,14 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await press(page, "Enter");
     await page.evaluate(() => document.activeElement.blur());
     await press(page, String(id));
+    // Once the task is done by hand, time runs by itself.
     await press(page, "i");
-    await run();
-    assert.match(await page.getByTestId("guessed").innerText(), /You picked node \d/);
+    await stopped();
+    assert.match(await page.getByTestId("guessed").innerText(), /You guessed (right|node \d)/);
     await next("successor");
     await next("return");
     await press(page, "h");
-    await run();
+    await stopped();
     await allHold(page);
     await page.close();
   });
@@ -419,18 +414,14 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   test("two clients hold one lock, and the number refuses the late write", async () => {
     const page = await open(`${home}#/learn/lock/4`);
     await quick(page);
-    const show = async () => {
-      await page.getByTestId("lesson-show").click();
-      await page.waitForSelector('[data-testid="lesson-step"][data-done="true"]');
-    };
-    await show();
+    await finishStep(page);
     await page.waitForFunction(() => document.querySelectorAll('[data-testid^="client-"] [data-state="holds"]').length === 2);
-    await page.getByTestId("lesson-next").click();
-    await show();
+    await advance(page);
+    await finishStep(page);
     const store = page.getByTestId("store:/lock");
     await store.getByText(/\bold\b/).waitFor();
-    await page.getByTestId("lesson-next").click();
-    await show();
+    await advance(page);
+    await finishStep(page);
     await store.getByText(/\bnewer\b/).waitFor();
     await allHold(page);
     await page.close();
@@ -454,8 +445,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
       const quiet = ["rule-equal-timeouts", "rule-no-pre-vote"].includes(key);
       if (quiet) assert.equal(await broken.count(), 0, key);
       else await broken.first().waitFor({ state: "attached" });
-      await page.getByTestId("lesson-leave").click();
-      await page.getByTestId("rules").click();
+      await page.getByTestId("lesson-list").click();
     }
     await page.close();
     const linked = await open(`${home}#/rule/own-fsync`);
@@ -468,15 +458,6 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     assert.equal(await linked.getByTestId("lesson-step").count(), 0);
     assert.ok(await pressed("learn"));
     await linked.close();
-  });
-
-  test("a visitor does a step line by line", async () => {
-    const page = await open(`${home}#/learn/queue/1`);
-    await quick(page);
-    for (const line of await page.getByTestId("line").all()) await line.click();
-    await page.getByTestId("lesson-run").click();
-    await page.waitForSelector('[data-testid="lesson-step"][data-done="true"]');
-    await page.close();
   });
 
   test("a link to a step finds the steps before it done, and one to nowhere says so", async () => {
@@ -786,7 +767,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   });
 
   const stage = { open, settled, home: () => home, browser: () => browser };
-  for (const stories of [front, dev, first, faults, history, inspect, time, tree, keys, links, access, flight, live, znodes]) stories(stage);
+  for (const stories of [front, dev, first, lessons, faults, history, inspect, time, tree, keys, links, access, flight, live, znodes]) stories(stage);
 
   mainTest("the console has nothing to complain of", () => {
     assert.deepEqual(complaints, []);

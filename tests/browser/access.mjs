@@ -79,10 +79,12 @@ export function access({ open, home, browser }) {
   test("the fifth lesson is learned from the keyboard alone", async () => {
     const page = await open(`${home()}#/learn/old-leader/1`);
     await quick(page);
-    const done = async () => {
+    // Time runs by itself once a task is done by hand.
+    const done = () => page.waitForSelector('[data-testid="lesson-step"][data-done="true"]');
+    const run = async () => {
       await page.evaluate(() => document.activeElement.blur());
       await press(page, " ");
-      await page.waitForSelector('[data-testid="lesson-step"][data-done="true"]');
+      await done();
     };
     /** With the Tab key to what has this name, as somebody would who sees nothing. */
     const tab = async (id) => {
@@ -104,9 +106,9 @@ export function access({ open, home, browser }) {
     await press(page, "r");
     await done();
     await next("two-crowns");
-    await done();
+    await run();
     await next("told");
-    await done();
+    await run();
     await next("heal");
     await press(page, "h");
     await done();

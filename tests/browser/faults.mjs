@@ -23,7 +23,7 @@ export function faults({ settled }) {
       ["fault-clock-jump", `The clock of node ${one} jumps forward by 1000 ms`],
       ["fault-copy", `Node ${one}'s disk is copied`],
       ["fault-put-back", `Node ${one} comes back on the old copy`],
-      ["fault-tail", `You killed node ${one}`],
+      ["fault-tail", `Node ${one} was killed`],
     ]) {
       await page.getByTestId(fault).click();
       await told(page, says);
@@ -51,7 +51,7 @@ export function faults({ settled }) {
       await page.getByTestId(fault).click();
       await said(shows);
     }
-    await told(page, /You set the delay to 60–180 ms. Only from 1 to 2./);
+    await told(page, /The delay is now 60–180 ms. Only from 1 to 2./);
     assert.equal(await page.locator(".inspect").getByText("30 %", { exact: true }).count(), 0);
     await allHold(page);
     await page.close();
@@ -83,7 +83,7 @@ export function faults({ settled }) {
     const page = await settled();
     const { id } = await leader(page);
     await page.getByTestId("preset-hold").click();
-    await told(page, "You let 20 directions hold back what they carry.");
+    await told(page, "20 one-way links are clogged.");
     await command(page, id, "create /by-hand 1");
     await ahead(page, 0.04 * SECOND);
     const applied = async () => Number(await page.getByTestId(`node-${id}`).getAttribute("data-applied"));
@@ -114,7 +114,7 @@ export function faults({ settled }) {
     await told(page, "Client a holds the lock /lock");
     await page.getByRole("button", { name: "put /queue job" }).click();
     await ahead(page, SECOND);
-    await told(page, "The queue /queue holds what client a has put");
+    await told(page, "The job from client a is in the queue /queue");
     await command(page, id, `clock-rate ${id} 1040`);
     await told(page, `The clock of node ${id} goes at 104 %`);
     await command(page, id, "kill 99");

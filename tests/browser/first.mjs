@@ -1,6 +1,7 @@
 // The first look, and what a visitor would not want to lose.
 import assert from "node:assert/strict";
 
+import { advance } from "./lessons.mjs";
 import { mainTest, test } from "./suite.mjs";
 import { ahead, drawn, leader, moment, press } from "./tab.mjs";
 
@@ -96,8 +97,10 @@ export function first({ open, home, browser }) {
 
   test("a killed client stays in sight until its session has ended", async () => {
     const page = await visit(`${home()}#/learn/zookeeper/3`);
-    await page.getByTestId("line").first().click();
-    await page.getByTestId("line").nth(1).click();
+    await page.getByTestId("more").click();
+    await advance(page);
+    await advance(page);
+    await page.getByTestId("lesson-show").click();
     await page.getByTestId("gone-client").waitFor();
     await page.getByTestId("gone-B").waitFor();
     const began = Date.now();
@@ -118,7 +121,7 @@ export function first({ open, home, browser }) {
     await reader.context().close();
     await page.context().close();
     const embedded = await visit(`${home()}#/embed/roles/1/text`);
-    await embedded.getByTestId("lesson-run").click();
+    await embedded.getByTestId("lesson-show").click();
     await embedded.waitForSelector('[data-testid="lesson-step"][data-done="true"]');
     await embedded.context().close();
   });
@@ -149,14 +152,10 @@ export function first({ open, home, browser }) {
           assert.ok(fits, `${name}: ${JSON.stringify(box)}`);
         }
       };
-      await within(["write", "play", "quorum", "lesson-next"]);
+      await within(["lesson-text", "lesson-show", "lesson-list"]);
       if (touch) {
-        await page.getByTestId("tab-logs").click();
-        await within(["task-line"]);
         await page.getByTestId("node-2").tap();
-        await within(["menu-kill", "task-line"]);
-        await page.getByTestId("task-line").click();
-        await page.getByTestId("lesson-step").waitFor();
+        await within(["menu-kill"]);
       }
       const wide = await page.evaluate(() => document.documentElement.scrollWidth);
       assert.ok(wide <= width, `${wide} pixels`);

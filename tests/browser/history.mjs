@@ -256,7 +256,7 @@ export function history({ open, settled, home }) {
     assert.match(await page.locator(".inspect").innerText(), /entries[^]*sent[^]*arrived/i);
     const texts = await rows.allInnerTexts();
     assert.ok(texts.some((row) => row.includes("answer to a client")), "the answer came of it");
-    await page.getByTestId("story").getByText("was told: /cause is there").waitFor();
+    await page.getByTestId("story").getByText("created /cause").waitFor();
     await page.getByTestId("lens").uncheck();
     await page.getByTestId("lensed").waitFor({ state: "detached" });
     assert.equal(await rows.count(), all);

@@ -8,6 +8,7 @@ use yew::prelude::*;
 use crate::i18n::Lang;
 use crate::model_handle::{ModelHandle, PanelProps, Part};
 use crate::state::{Model, Ui};
+use crate::view::classroom::{self, classroom};
 use crate::view::clients::Clients;
 use crate::view::dock::Dock;
 use crate::view::front::front;
@@ -165,6 +166,10 @@ impl Component for App {
         let near = (is_covered && has_card).then(|| html! {
             <div class="near" data-testid="near"><button class="btn icon quiet" aria-label={model.words.get("close")} onclick={self.handle.on(Ui::Select(None))}>{ icon(icon::CROSS) }</button><Inspect ..of(Part::Right) /></div>
         });
+        if classroom::is_open(&model) {
+            let spoken = self.spoken.as_ref().map(|(_, text)| text.as_str());
+            return classroom(&model, of, near, spoken);
+        }
         let floating = html! { <>{ for near }{ menu(&self.handle, &model) }</> };
         let is_real = model.shown_dev().is_some();
         let is_front = is_real || !model.more && !model.learning && model.recorded.is_none();

@@ -7,6 +7,8 @@ use otterkeeper_core::base::time::Span;
 use otterkeeper_core::scenario::{self, Lesson};
 use otterkeeper_core::sim::{SimConfig, Workload, tell};
 
+use crate::screens::{self, Screen};
+
 /// The lessons in the order in which they are taught, followed by those about planted bugs.
 const SOURCES: [&str; 19] = [
     include_str!("../../www/lessons/01-roles.scenario"),
@@ -50,6 +52,12 @@ pub(crate) fn lessons() -> Vec<Rc<Lesson>> {
     // A test makes sure that every lesson can be parsed.
     let read = SOURCES.iter().filter_map(|text| Lesson::parse(text).ok());
     read.map(Rc::new).collect()
+}
+
+/// The screens of each step of a lesson.
+pub(crate) fn screens_of(lesson: &Lesson) -> Vec<Vec<Screen>> {
+    let place = lessons().iter().position(|one| one.name == lesson.name);
+    place.map_or_else(Vec::new, |place| screens::parse(SOURCES[place]))
 }
 
 /// The prefix of the keys of a lesson's texts.

@@ -206,14 +206,14 @@ mod tests {
                 used.insert(literal);
             }
         }
-        // The keys of lessons are formed from the names of lessons and steps.
+        // The keys of lessons are formed from the names of lessons and screens.
         let lessons = crate::clusters::lessons();
         let of_lessons: Vec<String> = lessons.iter().flat_map(|lesson| texts_of(lesson)).collect();
         for key in &of_lessons {
             assert!(english.contains(key.as_str()), "no text for {key:?}");
             used.insert(key.as_str());
         }
-        // A step may ask for a guess, and a button may say what it does.
+        // A screen may ask for a guess, and a button may say what it does.
         let guesses = of_lessons.iter().map(|key| format!("{key}-guess"));
         let guesses: Vec<String> = guesses.collect();
         used.extend(guesses.iter().map(String::as_str));
@@ -223,18 +223,6 @@ mod tests {
         };
         let meanings: Vec<&str> = english.iter().filter(says).copied().collect();
         used.extend(meanings);
-        // A step's checks may have texts of their own.
-        let checks = lessons.iter().flat_map(|lesson| {
-            let step = |step: &otterkeeper_core::scenario::Step| {
-                let key = format!("{}-{}-check", crate::clusters::key_of(lesson), step.name);
-                (1..=step.checks.len())
-                    .map(|place| format!("{key}-{place}"))
-                    .collect::<Vec<_>>()
-            };
-            lesson.steps.iter().flat_map(step).collect::<Vec<_>>()
-        });
-        let checks: Vec<String> = checks.collect();
-        used.extend(checks.iter().map(String::as_str));
         let unused: Vec<_> = english.iter().filter(|key| !used.contains(**key)).collect();
         assert!(unused.is_empty(), "never used: {unused:?}");
         for call in ["get(\"", "with(\"", "say(\"", "key: \""] {
@@ -250,16 +238,21 @@ mod tests {
         let name = crate::clusters::key_of(lesson);
         let whole: &[&str] = match lesson.rule {
             true => &["", "-fell"],
-            false => &["", "-goal", "-question", "-answer", "-break"],
+            false => &["", "-goal"],
         };
         let whole = whole.iter().map(|part| format!("{name}{part}"));
         let whole: Vec<String> = whole.collect();
-        let steps = lesson.steps.iter().flat_map(|one| {
-            let step = format!("{name}-{}", one.name);
-            let task = (!one.is_reading()).then(|| format!("{step}-task"));
-            task.into_iter().chain([step])
+        let screens = crate::clusters::screens_of(lesson).concat();
+        let screens = screens.iter().flat_map(|screen| {
+            let parts: &[&str] = match (screen.has_task(), lesson.rule) {
+                (false, _) => &[""],
+                (true, true) => &["", "-task"],
+                (true, false) => &["", "-task", "-done"],
+            };
+            let key = format!("{name}-{}", screen.name);
+            parts.iter().map(move |part| format!("{key}{part}"))
         });
-        whole.into_iter().chain(steps).collect()
+        whole.into_iter().chain(screens).collect()
     }
 
     fn sources(folder: &std::path::Path) -> String {

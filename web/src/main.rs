@@ -25,6 +25,7 @@ mod lens;
 mod live;
 mod model_handle;
 mod rows;
+mod screens;
 mod sentence;
 mod shape;
 mod share;

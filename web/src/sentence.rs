@@ -4,6 +4,7 @@
 mod client;
 mod finding;
 mod intervention;
+pub(crate) mod markup;
 mod message;
 
 use otterkeeper_core::base::id::NodeId;

@@ -53,7 +53,7 @@ pub(crate) use self::guests::{Guest, Outcome};
 pub(crate) use self::intervene::delays;
 pub(crate) use self::job::{Job, Jobs};
 pub(crate) use self::judge::Judged;
-pub(crate) use self::lesson::LessonProgress;
+pub(crate) use self::lesson::{CLIENT_NAMES, LessonProgress, NODE_NAMES, Phase};
 use self::live::Live;
 pub(crate) use self::majority::{is_up, together, votes};
 pub(crate) use self::message_trace::MessageTrace;

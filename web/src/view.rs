@@ -1,6 +1,7 @@
 //! The components. They draw the model, send it actions, and keep no state of their own, except what is being typed.
 
 pub(crate) mod branches;
+pub(crate) mod classroom;
 pub(crate) mod clients;
 pub(crate) mod compare;
 pub(crate) mod damage;
@@ -17,6 +18,7 @@ pub(crate) mod history;
 pub(crate) mod icon;
 pub(crate) mod inspect;
 pub(crate) mod lesson;
+mod lesson_bar;
 pub(crate) mod live;
 pub(crate) mod logs;
 pub(crate) mod menu;

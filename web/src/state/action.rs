@@ -254,13 +254,14 @@ pub(crate) enum Learn {
     /// Starts a lesson at its first step.
     Begin(String),
     Step(usize),
-    /// Starts the present step again.
+    /// Goes to the next screen, or to the one before.
+    Next,
+    Back,
+    /// Starts the latest task again.
     Again,
     /// Notes which node the visitor expects to lead.
     Guess(NodeId),
-    /// Carries out one of the lines that the step offers, by its place.
-    Line(usize),
-    /// Carries out the present step for the visitor.
+    /// Carries out the present task for the visitor.
     Show,
     /// Ends the lesson and keeps its run.
     Leave,

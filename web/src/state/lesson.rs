@@ -1,72 +1,79 @@
-//! Lessons in the page: the lesson and the step under way, what of it is done, and the demonstration, which
-//! carries out a step for the visitor. The core parses lessons and evaluates their checks, which look at the
-//! cluster alone.
+//! Lessons in the page: the lesson, step and screen under way, and what of them is done. The core parses lessons and
+//! evaluates their checks, which look at the cluster alone.
 
-use std::collections::{BTreeSet, VecDeque};
+mod names;
+mod task;
+#[cfg(test)]
+mod tests;
+
 use std::rc::Rc;
 
 use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::cluster_view::MemberView;
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::scenario::{self, Lesson, Order, PATIENCE, Progress, Step};
-use otterkeeper_core::sim::{Event, SimEventKind};
+use otterkeeper_core::scenario::{Lesson, Progress, Step};
+use otterkeeper_core::sim::Event;
 
-use super::{Learn, Model, Run, weight};
-use crate::clusters::{key_of, lessons, scene_name};
+pub(crate) use self::names::{CLIENT_NAMES, NODE_NAMES};
+use self::task::Deeds;
+use super::{Learn, Model, Run};
+use crate::clusters::{key_of, lessons, scene_name, screens_of};
+use crate::i18n::{Word, Words};
+use crate::screens::Screen;
+use crate::sentence::markup;
 use crate::view_state::Tab;
-
-/// The limit of events that a step may wait for while it is carried out at once.
-const ORDER_EVENTS: u64 = 200_000;
 
 /// The lesson under way.
 pub(crate) struct LessonProgress {
     pub(crate) lesson: Rc<Lesson>,
     /// The lesson's place in the list of all lessons.
     pub(crate) number: usize,
-    /// The step that is shown.
+    /// The screens of each step.
+    screens: Vec<Vec<Screen>>,
+    /// The step that is shown, and which of its screens.
     pub(crate) step: usize,
-    /// Which steps are done.
+    screen: usize,
+    /// Which steps the visitor has done.
     pub(crate) done: Vec<bool>,
-    /// Which checks of the step hold at the present moment.
-    pub(crate) holds: Vec<bool>,
     /// The event with which the step began: the one that completed the step before, even if the visitor went
     /// on later.
     since: u64,
     /// The last event that changed a check of the step.
     counted: u64,
-    /// The event with which the step was done.
+    /// The event with which the step was done in this run.
     done_with: Option<u64>,
     /// The branch and the last event that the checks have observed.
     branch: usize,
     observed: u64,
     checks: Progress,
-    /// The node that the last event of the step is about, once the step is done.
+    deeds: Deeds,
+    /// The first node that the screen names. The stage highlights it.
     pub(crate) moment: Option<NodeId>,
-    /// The nodes that the step's texts name.
-    pub(crate) names: Vec<(&'static str, u64)>,
-    /// The places of the lines that were picked.
-    pub(crate) picked: BTreeSet<usize>,
+    /// The arguments of the screen's texts, and the key of the text that they were found for.
+    names: Vec<(&'static str, String)>,
+    named_for: String,
     /// The node that the visitor expects to lead.
     pub(crate) guess: Option<NodeId>,
-    /// Whether the step can be done no more.
-    pub(crate) is_lost: bool,
-    /// What the demonstration has yet to do, or what the visitor has chosen.
-    orders: VecDeque<Order>,
-    /// What the first of these orders waits for.
-    wait: Option<Wait>,
 }
 
-enum Wait {
-    Time(Span),
-    /// A condition, and the time at which waiting ends.
-    Condition(Progress, Span),
+/// How far the task of a screen has come.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Phase {
+    Ready,
+    Running,
+    /// Done, or the screen has no task.
+    Done,
+    /// The task cannot be done in this run any more.
+    Lost,
 }
 
 impl LessonProgress {
-    /// Whether the demonstration is under way.
-    pub(crate) fn is_showing(&self) -> bool {
-        !self.orders.is_empty()
+    /// Whether a task is being carried out.
+    fn is_showing(&self) -> bool {
+        self.deeds.are_under_way()
+    }
+
+    /// Whether all deeds are done and the step is not. That happens after a visitor has let time pass between steps.
+    fn awaits_checks(&self) -> bool {
+        !self.is_step_done() && self.deeds.done.len() == self.current().deeds.len()
     }
 
     /// The prefix of the keys of the lesson's texts.
@@ -78,17 +85,61 @@ impl LessonProgress {
         &self.lesson.steps[self.step]
     }
 
-    /// The script lines of this step that a visitor can pick, with their places: what clients do, and splits.
-    pub(crate) fn lines(&self) -> impl Iterator<Item = (usize, &str)> {
-        let has_clients = self.lesson.look.as_deref() == Some("clients");
-        let is_offered = move |line: &str| {
-            has_clients && scenario::is_of_client(line) || line.starts_with("split ")
-        };
-        let deeds = self.current().deeds.iter().enumerate();
-        deeds.filter_map(move |(place, order)| match order {
-            Order::Do(line) if is_offered(line) => Some((place, &**line)),
-            _ => None,
-        })
+    pub(crate) fn screen(&self) -> &Screen {
+        &self.screens[self.step][self.screen]
+    }
+
+    /// The prefix of the keys of the screen's texts.
+    pub(crate) fn screen_key(&self) -> String {
+        format!("{}-{}", self.key(), self.screen().name)
+    }
+
+    /// The key of what the screen says now: a task that is done gives way to its outcome.
+    pub(crate) fn text_key(&self) -> String {
+        let has_outcome = self.screen().has_task() && !self.lesson.rule;
+        match has_outcome && self.phase() == Phase::Done {
+            true => format!("{}-done", self.screen_key()),
+            false => self.screen_key(),
+        }
+    }
+
+    /// A text with the nodes and clients that it names.
+    pub(crate) fn text(&self, words: &Words, key: &str) -> String {
+        let names = self.names.iter();
+        let names: Vec<(&str, Word)> = names.map(|(name, who)| (*name, (&**who).into())).collect();
+        words.with(key, &names)
+    }
+
+    pub(crate) fn is_at_start(&self) -> bool {
+        (self.step, self.screen) == (0, 0)
+    }
+
+    /// Whether the step is done in this run.
+    pub(crate) fn is_step_done(&self) -> bool {
+        self.done_with.is_some() || self.current().is_reading()
+    }
+
+    pub(crate) fn phase(&self) -> Phase {
+        let is_over = self.screen().deeds.end <= self.deeds.done.len();
+        let has_failed = self.checks.is_lost() || self.deeds.gave_up;
+        if !self.screen().has_task() {
+            Phase::Done
+        } else if !self.is_step_done() && has_failed {
+            Phase::Lost
+        } else if self.is_showing() || self.awaits_checks() {
+            Phase::Running
+        } else if self.is_step_done() || is_over {
+            Phase::Done
+        } else {
+            Phase::Ready
+        }
+    }
+
+    /// Turns to the screen whose task has this deed.
+    fn turn_to_deed(&mut self, deed: usize) {
+        let mut screens = self.screens[self.step].iter();
+        let found = screens.position(|screen| screen.deeds.contains(&deed));
+        self.screen = found.unwrap_or(self.screen);
     }
 
     /// Judges the step from its beginning again.
@@ -123,14 +174,15 @@ impl Model {
                 self.tab = Tab::Lesson;
             }
             Learn::Step(step) => self.go_to_step(step),
-            Learn::Again => self.restart_step(),
+            Learn::Next => self.next_screen(),
+            Learn::Back => self.previous_screen(),
+            Learn::Again => self.replay_task(),
             Learn::Guess(node) => {
                 if let Some(progress) = &mut self.lesson {
                     progress.guess = Some(node);
                 }
             }
-            Learn::Line(place) => self.pick_line(place),
-            Learn::Show => self.show_step(),
+            Learn::Show => self.start_task(),
             Learn::Leave => {
                 self.lesson = None;
                 self.learning = false;
@@ -161,26 +213,54 @@ impl Model {
         (self.learning, self.rules_first) = (true, lesson.rule);
         self.lesson = Some(LessonProgress {
             number,
+            screens: screens_of(&lesson),
             step,
+            screen: 0,
             done,
-            holds: Vec::new(),
             since: 0,
             counted: 0,
             done_with: None,
-            moment: None,
-            names: Vec::new(),
-            picked: BTreeSet::new(),
-            guess: None,
-            is_lost: false,
             branch: 0,
             observed: 0,
             checks: Progress::default(),
-            orders: VecDeque::new(),
-            wait: None,
+            deeds: Deeds::default(),
+            moment: None,
+            names: Vec::new(),
+            named_for: String::new(),
+            guess: None,
             lesson,
         });
         self.enter_step(self.sim().events());
         true
+    }
+
+    fn next_screen(&mut self) {
+        let Some(progress) = &mut self.lesson else {
+            return;
+        };
+        let step = progress.step;
+        if progress.screen + 1 < progress.screens[step].len() {
+            progress.screen += 1;
+        } else if step + 1 < progress.screens.len() {
+            self.go_to_step(step + 1);
+        }
+    }
+
+    fn previous_screen(&mut self) {
+        let Some(progress) = &self.lesson else { return };
+        match (progress.step, progress.screen) {
+            (0, 0) => {}
+            (step, 0) => self.begin_screen(step - 1, progress.screens[step - 1].len() - 1),
+            (step, screen) => self.begin_screen(step, screen - 1),
+        }
+    }
+
+    /// Goes back to the beginning of the step's latest task.
+    fn replay_task(&mut self) {
+        let Some(progress) = &self.lesson else { return };
+        let seen = &progress.screens[progress.step][..=progress.screen];
+        let task = seen.iter().rposition(Screen::has_task);
+        self.begin_screen(progress.step, task.unwrap_or(0));
     }
 
     /// Goes to a step. The step after one that is done goes on in this run, any other begins in a new run.
@@ -189,7 +269,7 @@ impl Model {
             return;
         };
         let next = step == progress.step + 1 && step < progress.done.len();
-        if next && progress.done[progress.step] && !progress.lesson.opens_scene(step) {
+        if next && progress.is_step_done() && !progress.lesson.opens_scene(step) {
             progress.step = step;
             // What happened while a step was read counts for the next one.
             let is_reading = progress.lesson.steps[step - 1].is_reading();
@@ -200,112 +280,48 @@ impl Model {
             let since = progress.done_with.unwrap_or(now);
             self.enter_step(since);
         } else {
-            self.begin_step(step);
+            self.begin_screen(step, 0);
         }
     }
 
-    /// Begins a step in a new run.
-    fn begin_step(&mut self, step: usize) {
+    /// Begins a screen in a new run, in which the tasks before it are done.
+    fn begin_screen(&mut self, step: usize, screen: usize) {
         let Some(progress) = &self.lesson else { return };
-        let (name, done) = (progress.lesson.name.clone(), progress.done.clone());
-        self.teach(&name, step);
-        if let Some(progress) = &mut self.lesson {
-            progress.done = done;
-        }
-    }
-
-    fn restart_step(&mut self) {
-        if let Some(progress) = &mut self.lesson {
-            let step = progress.step;
-            progress.done[step] = false;
-            self.begin_step(step);
-        }
+        let (lesson, done) = (progress.lesson.clone(), progress.done.clone());
+        self.teach(&lesson.name, step);
+        let Some(mut progress) = self.lesson.take() else {
+            return;
+        };
+        (progress.done, progress.screen) = (done, screen);
+        let before = &progress.current().deeds[..progress.screen().deeds.start];
+        self.do_at_once(before);
+        let (count, now) = (before.len(), self.run.events());
+        progress.deeds = Deeds::default();
+        progress.deeds.done.resize(count, now);
+        self.lesson = Some(progress);
     }
 
     /// Begins the present step with an event. Time stands still until the visitor lets it run.
     pub(super) fn enter_step(&mut self, since: u64) {
         self.playing = self.plays_on;
-        let names = self.names();
         if let Some(progress) = &mut self.lesson {
-            (progress.names, progress.picked) = (names, BTreeSet::new());
-            // A guess is about the end of its step, and the next one may speak of it.
-            if progress.moment.take().is_none() {
-                progress.guess = None;
-            }
-            progress.is_lost = false;
+            (progress.screen, progress.guess) = (0, None);
             (progress.since, progress.counted) = (since, since);
             progress.restart_checks(self.run.branch);
-            progress.done_with = None;
-            progress.orders.clear();
-            progress.wait = None;
+            (progress.done_with, progress.deeds) = (None, Deeds::default());
         }
         self.check_lesson();
     }
 
-    /// The nodes that texts about this moment can name: the leader, one that was deposed, the candidate, and the one of the
-    /// last event. A node that does not exist has the number 0.
-    fn names(&self) -> Vec<(&'static str, u64)> {
-        let cluster = self.cluster();
-        let ids = cluster.members().into_iter();
-        let members: Vec<MemberView> = ids.filter_map(|id| cluster.member(id)).collect();
-        let leader = self.leader();
-        let of_role = |role: Role| {
-            let mut members = members.iter();
-            let found = members.find(|one| one.role == role && Some(one.id) != leader);
-            found.map(|member| member.id)
-        };
-        let last = self.run.journal().iter().rev();
-        let last = last.filter_map(|event| node_of(event)).next();
-        let isolated = cluster
-            .members()
-            .into_iter()
-            .find(|id| cluster.is_isolated(*id));
-        let names = [
-            ("leader", leader),
-            ("old", of_role(Role::Leader).or(isolated)),
-            ("candidate", of_role(Role::Candidate)),
-            ("node", last),
-        ];
-        names
-            .map(|(name, id)| (name, id.map_or(0, |id| id.0)))
-            .into()
-    }
-
-    /// Carries out a line that the step offers. It comes when the demonstration would have it, however quickly the visitor
-    /// picks one line after the other.
-    fn pick_line(&mut self, place: usize) {
-        let Some(progress) = &mut self.lesson else {
-            return;
-        };
-        progress.picked.insert(place);
-        let orders = &progress.current().deeds;
-        let Some(Order::Do(line)) = orders.get(place).cloned() else {
-            return;
-        };
-        let waits = orders[..place].iter().rev();
-        let waits = waits.take_while(|order| !matches!(order, Order::Do(_)));
-        let mut due: Vec<Order> = waits.cloned().collect();
-        due.reverse();
-        // What need not wait is done at once, even while time stands still.
-        if due.is_empty() && progress.orders.is_empty() {
-            return self.run_script_line(&line);
-        }
-        progress.orders.extend(due);
-        progress.orders.push_back(Order::Do(line));
-        self.playing = true;
-    }
-
-    /// Starts the demonstration of the present step.
-    pub(super) fn show_step(&mut self) {
-        if let Some(progress) = &mut self.lesson {
-            progress.orders = progress.current().deeds.iter().cloned().collect();
-            progress.wait = None;
-            self.playing = true;
-        }
-    }
-
-    /// Brings the checks of the present step up to the present moment.
+    /// Brings the lesson up to the present moment.
     pub(super) fn check_lesson(&mut self) {
+        self.check_step();
+        self.follow_visitor();
+        self.await_checks();
+        self.find_names();
+    }
+
+    fn check_step(&mut self) {
         let Some(progress) = &mut self.lesson else {
             return;
         };
@@ -313,240 +329,61 @@ impl Model {
         if events < progress.observed || progress.branch != self.run.branch {
             // Time was turned back, or the branch is another one.
             progress.restart_checks(self.run.branch);
+            progress.deeds.rewind(events);
+            let next = progress.deeds.done.len();
+            if next < progress.screen().deeds.start && !progress.is_step_done() {
+                progress.turn_to_deed(next);
+            }
         }
         progress.observe(self.run.journal());
         progress.observed = progress.observed.max(events);
-        progress.holds = progress.checks.each(&self.run.sim);
-        progress.is_lost = progress.checks.is_lost() && !progress.done[progress.step];
-        if events < progress.since || progress.holds.contains(&false) {
+        if events < progress.since || !progress.checks.is_done(&self.run.sim) {
             return;
         }
-        let known = core::mem::replace(&mut progress.done[progress.step], true);
+        progress.done[progress.step] = true;
         let finished = self.finished.entry(progress.key()).or_default();
         *finished |= 1 << progress.step.min(63);
-        // A step can be done before it is opened. The next one then begins with the event that counted last.
-        let late = progress.done_with.is_none() && progress.since < progress.counted;
-        let with = if late { progress.counted } else { events };
-        if progress.done_with.is_none() && !progress.current().is_reading() {
-            progress.done_with = Some(with);
-            progress.moment = self
-                .run
-                .journal()
-                .iter()
-                .rev()
-                .find_map(|event| node_of(event));
-            // A demonstration goes on to its end.
-            if progress.orders.is_empty() {
-                self.playing = self.plays_on;
-            }
+        if progress.is_step_done() {
+            return;
         }
-        let broke_promise = !known && progress.lesson.rule;
-        if broke_promise && self.jobs.now.is_none() && self.jobs.shortest.is_none() {
+        // A step can be done before it is opened. The next one then begins with the event that counted last.
+        let late = progress.since < progress.counted;
+        progress.done_with = Some(if late { progress.counted } else { events });
+        // A task that is being carried out goes on to its end.
+        if !progress.is_showing() {
+            self.playing = self.plays_on;
+        }
+        if progress.lesson.rule && self.jobs.now.is_none() && self.jobs.shortest.is_none() {
             self.shrink();
         }
     }
 
-    /// Carries out what is due of the demonstration. False if nothing is left; otherwise time must pass event
-    /// by event, with `is_reached` in between.
-    pub(super) fn direct(&mut self) -> bool {
-        loop {
-            let now = self.run.now();
-            let Some(progress) = &mut self.lesson else {
-                return false;
-            };
-            let Some(order) = progress.orders.front().cloned() else {
-                return false;
-            };
-            if progress.wait.is_some() {
-                return true;
-            }
-            match order {
-                Order::Run(time) => progress.wait = Some(Wait::Time(Span(now.0 + time.0))),
-                Order::Until(condition) => {
-                    let mut condition = conditions([condition.as_str()]);
-                    let journal = self.run.journal();
-                    let new = journal.partition_point(|event| event.number <= progress.since);
-                    journal[new..]
-                        .iter()
-                        .for_each(|event| condition.observe(event));
-                    let limit = Span(now.0 + PATIENCE.0);
-                    progress.wait = Some(Wait::Condition(condition, limit));
-                }
-                Order::Do(line) => {
-                    progress.orders.pop_front();
-                    self.run_script_line(&line);
-                    self.end_orders();
-                }
-            }
+    /// Finds who the screen's text is about, whenever another text comes up.
+    fn find_names(&mut self) {
+        let Some(progress) = &self.lesson else { return };
+        let key = progress.text_key();
+        if key == progress.named_for {
+            return;
         }
-    }
-
-    /// Stops time behind the last order of a demonstration of a step that is done.
-    fn end_orders(&mut self) {
-        let is_over =
-            |progress: &LessonProgress| progress.orders.is_empty() && progress.done_with.is_some();
-        if self.lesson.as_ref().is_some_and(is_over) {
-            self.playing = self.plays_on;
-        }
-    }
-
-    /// Whether the demonstration need not wait any longer. If so, its present order is done.
-    pub(super) fn is_reached(&mut self, new: &[Rc<Event>]) -> bool {
-        let now = self.run.now();
+        let names = self.names(progress.current());
         let Some(progress) = &mut self.lesson else {
-            return true;
+            return;
         };
-        let reached = match &mut progress.wait {
-            None => true,
-            Some(Wait::Time(until)) => *until <= now,
-            Some(Wait::Condition(condition, limit)) => {
-                new.iter().for_each(|event| condition.observe(event));
-                *limit <= now || condition.is_done(&self.run.sim)
-            }
-        };
-        if reached {
-            progress.wait = None;
-            progress.orders.pop_front();
-            self.end_orders();
-        }
-        reached
+        progress.names = names;
+        let named = |key: &str| markup::first_node(&self.words, &progress.text(&self.words, key));
+        // Before a task, its button may be all that names a node.
+        progress.moment = named(&key).or_else(|| named(&format!("{key}-task")));
+        progress.named_for = key;
     }
 
-    /// Carries out orders without showing the moments between them.
-    fn do_at_once(&mut self, orders: &[Order]) {
-        let since = self.run.journal().len();
-        for order in orders {
-            match order {
-                Order::Do(line) => self.run_script_line(line),
-                Order::Run(time) => {
-                    let until = Span(self.run.now().0 + time.0);
-                    self.run.advance(until, ORDER_EVENTS);
-                }
-                Order::Until(condition) => {
-                    let mut condition = conditions([condition.as_str()]);
-                    let limit = Span(self.run.now().0 + PATIENCE.0);
-                    let mut read = since;
-                    for _ in 0..ORDER_EVENTS {
-                        let journal = self.run.journal();
-                        let new = journal[read.min(journal.len())..].iter();
-                        new.for_each(|event| condition.observe(event));
-                        read = journal.len();
-                        let late = limit < self.run.now();
-                        if late || condition.is_done(&self.run.sim) || !self.run.step() {
-                            break;
-                        }
-                    }
-                }
-            }
-        }
-    }
-}
-
-/// The node that an event is about, if it is a turn or a step towards one.
-fn node_of(event: &Event) -> Option<NodeId> {
-    match event.what {
-        SimEventKind::Note { node, .. } if 0 < weight(&event.what) => Some(node),
-        _ => None,
+    /// The automatic speed, within the limits of the lesson's screen.
+    pub(super) fn within_lesson(&self, speed: i32) -> i32 {
+        let limits = self.lesson.as_ref().map(|one| &one.screen().speeds);
+        limits.map_or(speed, |limits| speed.clamp(*limits.start(), *limits.end()))
     }
 }
 
 fn conditions<'a>(lines: impl IntoIterator<Item = &'a str>) -> Progress {
     // Only empty lines are refused, and lessons have none.
     Progress::new(lines).unwrap_or_default()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::i18n::{Lang, Words};
-    use otterkeeper_core::scenario::format::sentence;
-    use otterkeeper_core::sim::Invariant;
-
-    #[test]
-    fn every_step_can_be_shown_in_the_page() {
-        // The demonstration acts at the same events in fast and in slow frames.
-        for (lesson, (speed, ms)) in lessons().into_iter().flat_map(|lesson| {
-            [(0, 16.0), (1, 70.0), (1, 100.0)].map(|pace| (lesson.clone(), pace))
-        }) {
-            let mut model = Model::new(3, 1, Lang::En);
-            assert!(model.teach(&lesson.name, 0));
-            for step in 0..lesson.steps.len() {
-                let is_done = |model: &Model| {
-                    let progress = model.lesson.as_ref().expect("a lesson is under way");
-                    progress.done[step]
-                };
-                model.show_step();
-                (model.speed, model.auto_speed) = (speed, false);
-                for _ in 0..4_000 {
-                    model.frame(ms);
-                    if is_done(&model) {
-                        break;
-                    }
-                }
-                let progress = model.lesson.as_ref().expect("a lesson is under way");
-                let events = model
-                    .run
-                    .journal()
-                    .iter()
-                    .filter(|event| event.number > progress.since);
-                let events: Vec<_> = events
-                    .filter_map(|event| sentence(&event.what, false))
-                    .collect();
-                assert!(is_done(&model), "{} {step}: {events:#?}", lesson.name);
-                // The demonstration ends before the next step begins, and some visitors wait longer.
-                while model
-                    .lesson
-                    .as_ref()
-                    .is_some_and(LessonProgress::is_showing)
-                {
-                    model.frame(ms);
-                }
-                if 0 < speed {
-                    model.playing = true;
-                    (0..60).for_each(|_| {
-                        model.frame(ms);
-                    });
-                }
-                model.go_to_step(step + 1);
-            }
-            // Every event has a sentence in Korean, broken invariants included.
-            let words = Words::new(Lang::Ko);
-            for event in model.run.journal() {
-                let said = crate::sentence::sentence(&words, event);
-                assert!(!is_english(&said), "{}: {said}", lesson.name);
-            }
-            let expected: Vec<_> = lesson.breaks().map(Invariant::named).collect();
-            let mut broken = model.sim().violations().iter();
-            assert!(broken.all(|one| expected.contains(&Some(one.invariant))));
-        }
-    }
-
-    /// Whether a text has three Latin words in a row, which Korean sentences with commands and names do not
-    /// have.
-    fn is_english(text: &str) -> bool {
-        let is_word = |word: &&str| word.len() > 1 && word.bytes().all(|b| b.is_ascii_alphabetic());
-        let words: Vec<&str> = text.split(' ').collect();
-        words.windows(3).any(|three| three.iter().all(is_word))
-    }
-
-    #[test]
-    fn a_step_in_the_middle_finds_the_steps_before_it_done() {
-        for lesson in lessons() {
-            for step in 1..lesson.steps.len() {
-                let mut model = Model::new(3, 1, Lang::En);
-                model.teach(&lesson.name, step);
-                let progress = model.lesson.as_ref().expect("a lesson is under way");
-                let is_reading = lesson.steps[step].is_reading();
-                assert_eq!(progress.done[step], is_reading, "{} {step}", lesson.name);
-                assert!(progress.done[..step].iter().all(|done| *done));
-            }
-        }
-    }
-
-    #[test]
-    fn an_unknown_lesson_is_refused() {
-        let mut model = Model::new(3, 1, Lang::En);
-        assert!(!model.teach("no-such-lesson", 0));
-        assert!(model.lesson.is_none());
-    }
 }

@@ -34,11 +34,11 @@ impl Model {
             None => self.calm_us + us,
             Some(_) => 0.0,
         };
-        self.speed = match busy {
+        self.speed = self.within_lesson(match busy {
             Some(speed) => speed,
             None if self.awaits_session() => SESSION,
             None => (TIMERS + (self.calm_us / CALM_US) as i32).min(NOTHING),
-        };
+        });
     }
 
     /// The speed at which the present events can be seen; `None` if there is nothing to see.

@@ -1,11 +1,11 @@
-//! Every task of the lessons, done as a visitor does it: by buttons, keys and typed lines, never by *Show me*, quickly and
-//! slowly, and with time running or standing still.
+//! Every task of the lessons, done as a visitor does it: by menus, keys and typed lines where hands can do it, and
+//! by the lesson's button elsewhere; quickly and slowly, and with time running or standing still.
 
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::scenario::Progress;
 use otterkeeper_core::scenario::format::sentence;
 
-use super::{Client, Intervene, Learn, Model, Travel, Ui};
+use super::{Client, Intervene, Learn, LessonProgress, Model, Phase, Travel, Ui};
 use crate::clusters::lessons;
 use crate::i18n::Lang;
 use crate::view_state::Selection;
@@ -27,15 +27,15 @@ enum Act {
     /// Writes through the leader.
     Write,
     Types(&'static str),
-    /// Picks all lines that the step offers, one after the other.
-    Lines,
+    /// Presses the lesson's button until the step is done.
+    Button,
     /// Lets time run and watches until this holds.
     Until(&'static str),
 }
 
-use Act::{All, Lines, Node, Run, Stop, Types, Until, Write};
+use Act::{All, Button, Node, Run, Stop, Types, Until, Write};
 
-/// What the task of a step asks for. Steps of clients are done by picking their lines.
+/// What the task of a step asks for. Steps of clients are done by the button.
 fn task(step: &str) -> Vec<Act> {
     let pause = |role| Node(role, Intervene::PauseOrResume);
     let kill = |role| Node(role, Intervene::Kill);
@@ -50,7 +50,7 @@ fn task(step: &str) -> Vec<Act> {
         "majority two" => vec![pause("follower"), pause("follower"), Write],
         "majority three" => vec![pause("follower"), Write],
         "majority release" => vec![pause("paused"), pause("paused"), pause("paused")],
-        "catching-up away" => [vec![kill("follower")], vec![Write; 8]].concat(),
+        "catching-up away" => [vec![kill("follower")], vec![Write; 3]].concat(),
         "catching-up back" => vec![kill("leader"), Until("leader"), restart.clone(), restart],
         "catching-up snapshot" => vec![
             kill("follower"),
@@ -60,8 +60,9 @@ fn task(step: &str) -> Vec<Act> {
             Node("leader", Intervene::TakeSnapshot),
             restart,
         ],
-        "catching-up lost" => vec![Node("follower", Intervene::Wipe), restart],
+        "catching-up lost" => vec![Node("follower", Intervene::Wipe)],
         "catching-up again" => vec![All(Intervene::AddAgain)],
+        "majority resend" => vec![isolate("5"), Button],
         "votes predict" => vec![kill("leader")],
         "votes recover" | "votes won" => vec![restart],
         "votes behind" => vec![isolate("follower"), Write],
@@ -78,7 +79,6 @@ fn task(step: &str) -> Vec<Act> {
             Node("2", Intervene::Campaign),
         ],
         "split-vote four" => vec![kill("leader"), Until("leader"), kill("leader")],
-        "cap two" => vec![Lines],
         "no-log-check break" => vec![
             isolate("5"),
             Write,
@@ -98,7 +98,7 @@ fn task(step: &str) -> Vec<Act> {
             Node("2", Intervene::Campaign),
         ],
         "no-pre-vote break" => vec![isolate("3"), Until("term 3 > 3"), All(Intervene::HealAll)],
-        _ => vec![Lines],
+        _ => vec![Button],
     }
 }
 
@@ -134,7 +134,8 @@ fn is_done(model: &Model, step: usize) -> bool {
         .is_some_and(|progress| progress.done[step])
 }
 
-fn act(model: &mut Model, act: Act, gap: f64) {
+/// `since` is the event at which the visitor began the step.
+fn act(model: &mut Model, act: Act, gap: f64, since: u64) {
     match act {
         Run => model.update(Travel::Play(true)),
         Stop => model.update(Travel::Play(false)),
@@ -147,21 +148,27 @@ fn act(model: &mut Model, act: Act, gap: f64) {
         All(action) => model.update(action),
         Write => model.update(Client::Write(None)),
         Types(line) => model.update(Client::Command(line.into())),
-        Lines => {
-            let lines = model.lesson.as_ref().map(|progress| {
-                let lines = progress.lines().map(|(place, _)| place);
-                lines.collect::<Vec<_>>()
-            });
-            for line in lines.unwrap_or_default() {
-                model.update(Learn::Line(line));
+        Button => {
+            let is_open = |one: &LessonProgress| !one.is_step_done() && one.phase() != Phase::Lost;
+            let mut waited = 0.0;
+            while let Some(progress) = model.lesson.as_ref().filter(|one| is_open(one))
+                && waited < 3.0 * PATIENCE
+            {
+                match progress.phase() {
+                    Phase::Done => model.update(Learn::Next),
+                    _ => model.update(Learn::Show),
+                }
                 watch(model, gap);
+                waited += gap;
             }
         }
         Until(condition) => {
-            model.update(Travel::Play(true));
             let mut wanted = Progress::new([condition]).expect("a condition");
-            let mut read = model.run.journal().len();
+            // Time runs by itself once a task is done by hand, so the visitor may have seen it already.
+            let journal = model.run.journal();
+            let mut read = journal.partition_point(|event| event.number <= since);
             for _ in 0..(PATIENCE / FRAME) as u32 {
+                model.playing = true;
                 model.frame(FRAME);
                 let journal = model.run.journal();
                 let new = &journal[read.min(journal.len())..];
@@ -177,15 +184,16 @@ fn act(model: &mut Model, act: Act, gap: f64) {
 
 /// Does a step, and returns how long that took from the last act on.
 fn visit(model: &mut Model, key: &str, step: usize, (gap, is_early): (f64, bool)) -> Option<f64> {
+    let since = model.events();
     if is_early {
-        act(model, Run, gap);
+        act(model, Run, gap, since);
     }
     for one in task(key) {
-        act(model, one, gap);
+        act(model, one, gap, since);
         watch(model, gap);
     }
     if !is_done(model, step) {
-        act(model, Run, gap);
+        act(model, Run, gap, since);
     }
     let mut waited = 0.0;
     while !is_done(model, step) && waited < PATIENCE {
@@ -196,7 +204,7 @@ fn visit(model: &mut Model, key: &str, step: usize, (gap, is_early): (f64, bool)
             && let Some(again @ Node(_, Intervene::Campaign)) = task(key).pop()
             && key == "no-log-check break"
         {
-            act(model, again, 0.0);
+            act(model, again, 0.0, since);
         }
     }
     is_done(model, step).then_some(waited)
@@ -205,7 +213,12 @@ fn visit(model: &mut Model, key: &str, step: usize, (gap, is_early): (f64, bool)
 /// Does a step. If it can be done no more, the page says so, and the visitor takes more care the second time.
 fn succeed(model: &mut Model, key: &str, step: usize, pace: (f64, bool)) -> Option<f64> {
     let waited = visit(model, key, step, pace);
-    if waited.is_none() && model.lesson.as_ref().is_some_and(|one| one.is_lost) {
+    if waited.is_none()
+        && model
+            .lesson
+            .as_ref()
+            .is_some_and(|one| one.phase() == Phase::Lost)
+    {
         model.update(Learn::Again);
         return visit(model, key, step, (pace.0, false));
     }
@@ -217,10 +230,10 @@ fn told(model: &Model) -> String {
     let journal = model.run.journal();
     let last = &journal[journal.len().saturating_sub(40)..];
     let lines = last.iter().filter_map(|event| sentence(&event.what, false));
-    let holds = model.lesson.as_ref().map(|progress| progress.holds.clone());
+    let phase = model.lesson.as_ref().map(LessonProgress::phase);
     format!(
         "{:?}\n    {}",
-        holds,
+        phase,
         lines.collect::<Vec<_>>().join("\n    ")
     )
 }

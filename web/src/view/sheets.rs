@@ -3,9 +3,11 @@
 use otterkeeper_core::scenario::{Lesson, Order};
 use yew::prelude::*;
 
-use crate::clusters::{key_of, lessons};
+use crate::clusters::{key_of, lessons, screens_of};
 use crate::i18n::{Lang, Words};
-use crate::state::{Model, Sheet};
+use crate::screens::{ANSWER, BREAK, QUESTION, Screen};
+use crate::sentence::markup;
+use crate::state::{CLIENT_NAMES, Model, NODE_NAMES, Sheet};
 
 /// What each lesson is about in the literature. "Raft" is Ongaro and Ousterhout, 2014, "ZooKeeper" is Hunt et al., 2010.
 const PAPERS: [(&str, &str); 12] = [
@@ -56,25 +58,45 @@ pub(crate) fn sheet(model: &Model, sheet: &Sheet) -> Html {
     html! { <main key="sheet" class="sheet" lang={words.lang.tag()} data-testid="sheet"><p class="back"><a href="#/learn">{ words.get("sheet-back") }</a></p>{ inside }</main> }
 }
 
-/// The texts of a lesson in their order, without the names of nodes, which differ from run to run.
-fn texts(words: &Words, lesson: &Lesson) -> Vec<(String, Option<String>)> {
-    let names = ["leader", "old", "candidate", "node"].map(|name| (name, "N".into()));
-    let steps = lesson.steps.iter().map(|step| {
-        let key = format!("{}-{}", key_of(lesson), step.name);
-        let task = (!step.is_reading()).then(|| words.get(&format!("{key}-task")));
-        (words.with(&key, &names), task)
-    });
-    steps.collect()
+/// A text for paper, with N for a node and X for a client: which ones they are differs from run to run.
+fn printed(words: &Words, key: &str) -> String {
+    let nodes = NODE_NAMES.map(|name| (name, "N".into()));
+    let clients = CLIENT_NAMES.map(|name| (name, "X".into()));
+    let names: Vec<_> = nodes.into_iter().chain(clients).collect();
+    markup::plain(words, &words.with(key, &names))
+}
+
+/// For each step all that its screens say, and its tasks.
+fn texts(words: &Words, lesson: &Lesson) -> Vec<(String, Vec<String>)> {
+    let of_step = |screens: Vec<Screen>| {
+        let (mut said, mut tasks) = (Vec::new(), Vec::new());
+        let is_closing =
+            |screen: &Screen| !lesson.rule && [QUESTION, ANSWER, BREAK].contains(&screen.name);
+        for screen in screens.iter().filter(|screen| !is_closing(screen)) {
+            let key = format!("{}-{}", key_of(lesson), screen.name);
+            said.push(printed(words, &key));
+            if screen.has_task() {
+                let task = printed(words, &format!("{key}-task"));
+                said.push(format!("({task})"));
+                tasks.push(task);
+            }
+            if screen.has_task() && !lesson.rule {
+                said.push(printed(words, &format!("{key}-done")));
+            }
+        }
+        (said.join(" "), tasks)
+    };
+    screens_of(lesson).into_iter().map(of_step).collect()
 }
 
 fn summary(words: &Words, lesson: &Lesson) -> Html {
     let key = key_of(lesson);
-    let part = |part: &str| words.get(&format!("{key}-{part}"));
+    let part = |part: &str| printed(words, &format!("{key}-{part}"));
     let steps = texts(words, lesson)
         .into_iter()
         .map(|(text, _)| html! { <li>{ text }</li> });
     html! {
-        <><h1>{ words.get(&key) }</h1><ol>{ for steps }</ol><h2>{ words.get("lesson-question") }</h2><p>{ part("question") }</p><p>{ part("answer") }</p><h2>{ words.get("lesson-break") }</h2><p>{ part("break") }</p></>
+        <><h1>{ words.get(&key) }</h1><ol>{ for steps }</ol><h2>{ words.get("lesson-question") }</h2><p>{ part(QUESTION) }</p><p>{ part(ANSWER) }</p><h2>{ words.get("lesson-break") }</h2><p>{ part(BREAK) }</p></>
     }
 }
 
@@ -98,24 +120,19 @@ fn teachers(words: &Words) -> Html {
 fn of_teachers(words: &Words, lesson: &Lesson) -> Html {
     let key = key_of(lesson);
     let texts = texts(words, lesson);
-    let count = texts.iter().map(|(text, task)| {
-        let all = text.split_whitespace().count();
-        all + task
-            .as_ref()
-            .map_or(0, |task| task.split_whitespace().count())
-    });
-    let tasks = texts.iter().filter(|(_, task)| task.is_some()).count();
+    let count = texts.iter().map(|(text, _)| text.split(' ').count());
+    let tasks: usize = texts.iter().map(|(_, tasks)| tasks.len()).sum();
     let minutes = count.sum::<usize>().div_ceil(WORDS) + tasks.div_ceil(TASKS);
     let paper = PAPERS.iter().find(|(name, _)| *name == lesson.name);
     let steps = lesson.steps.iter().enumerate().zip(&texts);
-    let solutions = steps.filter_map(|((place, step), (_, task))| {
+    let solutions = steps.filter_map(|((place, step), (_, tasks))| {
         let lines = step.deeds.iter().filter_map(|order| match order {
             Order::Do(line) => Some(line.as_str()),
             _ => None,
         });
         let lines: Vec<&str> = lines.collect();
         let address = format!("#/learn/{}/{}", lesson.name, place + 1);
-        task.as_ref().map(|task| html! { <li value={(place + 1).to_string()}><a href={address}>{ task }</a>{ " " }<code>{ lines.join("; ") }</code></li> })
+        (!tasks.is_empty()).then(|| html! { <li value={(place + 1).to_string()}><a href={address}>{ tasks.join("; ") }</a>{ " " }<code>{ lines.join("; ") }</code></li> })
     });
     let about = [
         ("minutes", (minutes as u64).into()),
@@ -123,6 +140,6 @@ fn of_teachers(words: &Words, lesson: &Lesson) -> Html {
     ];
     html! {
         <section><h2>{ words.get(&key) }</h2><p>{ words.get(&format!("{key}-goal")) }{ " " }{ words.with("teach-about", &about) }</p><ol>{ for solutions }</ol>
-        <p><b>{ words.get(&format!("{key}-question")) }</b>{ " " }{ words.get(&format!("{key}-answer")) }</p></section>
+        <p><b>{ printed(words, &format!("{key}-{QUESTION}")) }</b>{ " " }{ printed(words, &format!("{key}-{ANSWER}")) }</p></section>
     }
 }
