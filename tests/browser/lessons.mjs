@@ -5,7 +5,7 @@ import { mainTest, test } from "./suite.mjs";
 import { leader, press, until } from "./tab.mjs";
 
 const DESK = { viewport: { width: 1280, height: 800 }, locale: "en-GB" };
-const PHONE = { viewport: { width: 390, height: 844 }, locale: "ko-KR", hasTouch: true };
+const PHONE = { viewport: { width: 390, height: 844 }, locale: "en-GB", hasTouch: true };
 const WORDS = 30;
 /** More presses than any lesson needs. */
 const PRESSES = 80;
@@ -55,7 +55,8 @@ export function lessons({ open, home, browser }) {
     return open(`${home()}${address}`, await browser().newContext({ ...device, panels: "" }));
   }
 
-  for (const device of [DESK, PHONE]) {
+  // English needs more room than Korean, so it gets the smaller screen.
+  for (const device of [{ ...DESK, locale: "ko-KR" }, PHONE]) {
     test(`all lessons are done by their button, in sight and without scrolling, at ${device.viewport.width} px`, async () => {
       const page = await visit("#/learn", device);
       await page.getByTestId("lesson-roles").click();

@@ -631,28 +631,28 @@ violated = Broken: { $name }. { $text }
 # What was seen of a promise that is broken.
 saw-two-leaders = Nodes { $one } and { $other } both lead in term { $term }.
 saw-two-votes = Node { $node } votes for { $one } and for { $other } in term { $term }.
-saw-vote-not-on-disk = Node { $node } votes for { $candidate } in term { $term }; its disk shows a vote for { $other } in term { $disk }.
+saw-vote-not-on-disk = Node { $node } votes for { $candidate } in term { $term }, but its disk shows a vote for { $other } in term { $disk }.
 saw-no-vote-on-disk = Node { $node } votes for { $candidate } in term { $term }; its disk shows no vote in term { $disk }.
-saw-term-not-on-disk = Node { $node } speaks to { $to } in term { $term }; its disk shows term { $disk }.
-saw-entries-not-on-disk = Node { $node } said in term { $term } that it has entry { $index }; its disk ends at { $last }.
-saw-entries-unsure = Node { $node } says in term { $term } that it has entry { $index }, which a crash at this moment could take from its disk.
-saw-entries-taken-back = Node { $node } said in term { $term } that it has entry { $index }, and has cut its log to { $last }.
+saw-term-not-on-disk = Node { $node } sends term { $term } to { $to }, but its disk shows term { $disk }.
+saw-entries-not-on-disk = Node { $node } acknowledged entry { $index } in term { $term }, but the log on its disk ends at { $last }.
+saw-entries-unsure = Node { $node } acknowledges entry { $index } in term { $term }, although a crash right now could still lose it.
+saw-entries-taken-back = Node { $node } acknowledged entry { $index } in term { $term }, and then truncated its log to { $last }.
 saw-shown-not-on-disk = Node { $node } shows a client the state at { $index }; its disk ends at { $last }.
 saw-few-disks = Node { $node } commits entry { $index }, which is on { $having } of { $voters } disks.
 saw-leader-changed = Node { $node } leads in term { $term } and has changed entry { $index } of its own log.
 saw-leader-lacks = Node { $node } leads in term { $term } without entry { $index }, which was committed.
-saw-other-log = Up to entry { $index } of term { $term } the log of node { $node } is not that of the others.
+saw-other-log = The log of node { $node } differs from the others at or before entry { $index } of term { $term }.
 saw-entry-missing = The log of node { $node } goes to { $last } and lacks entry { $index }.
-saw-other-committed = Node { $node } commits another entry { $index } than was committed before.
-saw-other-before = Node { $node } commits entry { $index } on another log than was committed before.
+saw-other-committed = Node { $node } commits an entry { $index } that differs from the one already committed.
+saw-other-before = Node { $node } commits entry { $index } on top of a log that differs from the committed one.
 saw-commits-missing = Node { $node } commits entry { $index }, which it does not have.
-saw-snapshot-not-committed = Node { $node } rests on a snapshot up to { $index }, which is not committed.
-saw-other-state = At { $index } node { $node } has another state than the others had.
-saw-applied-wrong = Node { $node } went from { $from } to { $to } while { $commit } was committed.
+saw-snapshot-not-committed = Node { $node } relies on a snapshot up to entry { $index }, which is not committed.
+saw-other-state = After entry { $index }, the data of node { $node } differs from that of the others.
+saw-applied-wrong = Node { $node } moved its applied index from { $from } to { $to } while the commit index was { $commit }.
 saw-disk-silent = Node { $node } leads, and its disk has not answered for { $ms } ms.
-saw-old-members = Node { $node } acts by the members of entry { $at }; its log has others at { $newest }.
-saw-early-change = Node { $node } changes the members at { $at } while { $commit } is committed: not the change before, or no entry of its term.
-saw-early-vote = Node { $node } gives { $member } a vote at { $at }; its disk ends at { $last }, and it came in at { $joined }.
+saw-old-members = Node { $node } uses the membership in entry { $at }, but its log has a newer one at { $newest }.
+saw-early-change = Node { $node } changes the membership at entry { $at }, too early: with commit index { $commit }, the previous change or the first entry of its term is not committed yet.
+saw-early-vote = Node { $node } makes { $member } a voter at entry { $at }, although that member joined at { $joined } and its log ends at { $last }.
 
 # An answer that no order of all calls explains; $asked is the command.
 misfit = Client { $client } asked "{ $asked }", and the answer fits nowhere among the others. What it could meet: { $met }.
@@ -663,14 +663,14 @@ misfit-number = under { $path } number { $number } was given before
 
 # Why a node stops itself.
 halt-two-leaders = nodes { $other } and { $own } both lead in term { $term }
-halt-committed-differs = leader { $leader } has entry { $index } of term { $term } where another one is committed here
+halt-committed-differs = entry { $index } (term { $term }) from leader { $leader } conflicts with an entry that this node has committed
 halt-snapshot-differs = its log contradicts the snapshot up to entry { $index } of term { $term }, although it leads
 halt-acknowledged-lost = it acknowledged entries up to { $index }, and its log ends at { $last }. Remove it and add it again
 halt-entry-missing = entry { $index } is committed and not in its memory
 halt-unreadable = entry { $index } cannot be read by this version ({ $why })
-halt-state-differs = its state at { $index } is not that of a majority
-halt-no-majority-agrees = no majority has the same state at { $index }
-halt-no-voters = by its state no member has a vote
+halt-state-differs = its data at entry { $index } differs from the majority's
+halt-no-majority-agrees = no majority agrees on the data at entry { $index }
+halt-no-voters = its membership has no voters
 
 did-kill = Node { $node } was killed.
 did-restart = Node { $node } was restarted.

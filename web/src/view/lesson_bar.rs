@@ -16,7 +16,7 @@ pub(crate) fn lesson_bar(props: &PanelProps, model: &Model, progress: &LessonPro
     let words = &model.words;
     let number = [("n", (progress.number as u64 + 1).into())];
     let number = (!progress.lesson.rule).then(|| words.with("lesson-number", &number));
-    let phase = progress.phase();
+    let phase = phase(model, progress);
     let text = match phase {
         Phase::Lost => {
             html! { <p class="lost" data-testid="lesson-lost">{ words.get("lesson-lost") }</p> }
@@ -39,6 +39,14 @@ pub(crate) fn lesson_bar(props: &PanelProps, model: &Model, progress: &LessonPro
             { button(props, model, progress) }
             { links(props, model, progress) }
         </div>
+    }
+}
+
+/// An exercise stays done while its shortest run is played, which need not pass the step's checks.
+fn phase(model: &Model, progress: &LessonProgress) -> Phase {
+    match progress.phase() {
+        Phase::Ready | Phase::Lost if model.jobs.shortest.is_some() => Phase::Done,
+        phase => phase,
     }
 }
 
@@ -79,7 +87,7 @@ fn steps(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
 /// The one filled button. It stays the same element, so that it keeps the keyboard's focus from screen to screen.
 fn button(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     let words = &model.words;
-    let (phase, is_rule) = (progress.phase(), progress.lesson.rule);
+    let (phase, is_rule) = (phase(model, progress), progress.lesson.rule);
     let is_busy = phase == Phase::Running && model.playing;
     let fixed = |key: &'static str, action: Learn| (key, words.get(key), action);
     let (id, label, action) = match (phase, progress.screen().name) {
@@ -132,13 +140,13 @@ fn links(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
 /// What some screens have below their text.
 fn below(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {
     let words = &model.words;
-    let part = |key: String| words.get(&key);
-    match (progress.lesson.rule, progress.is_step_done()) {
+    let is_done = progress.is_step_done() || model.jobs.shortest.is_some();
+    match (progress.lesson.rule, is_done) {
         (true, false) => {
-            html! { <p class="task">{ part(format!("{}-task", progress.screen_key())) }</p> }
+            html! { <p class="task">{ words.get(&format!("{}-task", progress.screen_key())) }</p> }
         }
         (true, true) => html! {
-            <div class="afterwards" data-testid="fell"><h3>{ words.get("rule-fell") }</h3><p>{ part(format!("{}-fell", progress.key())) }</p>{ damage(props, model) }</div>
+            <div class="afterwards" data-testid="fell"><h3>{ words.get("rule-fell") }</h3><p>{ words.get(&format!("{}-fell", progress.key())) }</p>{ damage(props, model) }</div>
         },
         _ if progress.screen().name == BREAK => further(props, model, progress),
         _ => guess(props, model, progress),
