@@ -7,6 +7,7 @@ use crate::address::{LINK, fragment, head, place, with_note};
 use crate::i18n::{Lang, Words};
 use crate::model_handle::ModelHandle;
 use crate::state::Model;
+use crate::state::live::Live;
 
 /// How many runs are kept.
 const RUNS: usize = 12;
@@ -86,11 +87,8 @@ pub(crate) fn keep(handle: &ModelHandle) {
         .map(|(name, steps)| format!("{name}:{steps}"))
         .collect();
     write(DONE, &done.join(","));
-    if model
-        .live
-        .as_ref()
-        .is_some_and(|live| live.stays_at(place(&model)))
-    {
+    let stays = |live: &Live| live.stays_at(place(&model));
+    if model.live.as_ref().is_some_and(stays) && model.is_real() {
         return;
     }
     let now = fragment();

@@ -317,6 +317,11 @@ impl Model {
         self.live.as_ref().is_some_and(|live| live.shown)
     }
 
+    /// Whether the page shows real nodes, in any of its places.
+    pub(crate) fn is_real(&self) -> bool {
+        self.shows_live() || self.shown_dev().is_some()
+    }
+
     /// The digest of the cluster's whole state.
     pub(crate) fn digest(&self) -> u64 {
         self.sim().digest()
@@ -339,7 +344,7 @@ impl Model {
 
     /// Lets `ms` of wall time pass.
     pub(crate) fn frame(&mut self, ms: f64) {
-        if self.shows_live() || self.shown_dev().is_some() {
+        if self.is_real() {
             return;
         }
         if self.replay.is_some() {
@@ -522,8 +527,7 @@ impl Model {
 
     /// Whether the stage shows the tree and its clients, and not the raft.
     pub(crate) fn shows_tree(&self) -> bool {
-        let is_simulated =
-            !self.shows_live() && self.shown_dev().is_none() && self.recorded.is_none();
+        let is_simulated = !self.is_real() && self.recorded.is_none();
         is_simulated
             && self.lesson.as_ref().map_or(self.tree_stage, |progress| {
                 progress.lesson.look.as_deref() == Some("clients")

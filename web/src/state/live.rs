@@ -148,7 +148,7 @@ impl Live {
     /// Whether the real cluster is drawn again at the same address. Its reports come at any moment, and must not write that
     /// address over one that the visitor has just gone to and whose `hashchange` is still to come.
     pub(crate) fn stays_at(&self, place: String) -> bool {
-        self.place.replace(place.clone()) == place && self.shown
+        self.place.replace(place.clone()) == place
     }
 }
 

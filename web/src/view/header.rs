@@ -14,7 +14,7 @@ use crate::{address, share};
 pub(crate) fn Header(props: &PanelProps) -> Html {
     let model = props.handle.read();
     let words = &model.words;
-    let is_real = model.shows_live() || model.shown_dev().is_some();
+    let is_real = model.is_real();
     let home = if model.dev.is_some() {
         address::REAL
     } else {

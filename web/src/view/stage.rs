@@ -47,8 +47,7 @@ pub(crate) fn RaftStage(props: &PanelProps) -> Html {
     let grip = use_mut_ref(Grip::default);
     let (handle, model) = (&props.handle, props.handle.read());
     let layout = model.layout();
-    let listeners = (!model.shows_live() && model.shown_dev().is_none())
-        .then(|| hands::listeners(handle, &layout, &grip));
+    let listeners = (!model.is_real()).then(|| hands::listeners(handle, &layout, &grip));
     let [down, moved, up] = listeners.map_or([None, None, None], |all| all.map(Some));
     let otters = layout.nodes.iter().map(|(id, spot)| {
         html! { <Otter key={id.0} ..OtterProps::of(handle, &model, *id, *spot) /> }
@@ -74,7 +73,7 @@ fn view_box(size: Point) -> String {
 
 /// The layers that the frame loop draws into. One listener serves all messages.
 fn messages(handle: &ModelHandle, model: &Model) -> Html {
-    if model.shows_live() || model.shown_dev().is_some() {
+    if model.is_real() {
         return html! {};
     }
     let handle = handle.clone();

@@ -61,7 +61,7 @@ impl OtterProps {
             .iter()
             .map(|it| shape::of_raft(&it.message))
             .collect();
-        let is_real = model.shows_live() || model.shown_dev().is_some();
+        let is_real = model.is_real();
         let is_watched = model.shows_live() || model.recorded.is_some();
         let wanted = model
             .panels
