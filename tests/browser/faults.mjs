@@ -15,8 +15,8 @@ export function faults({ settled }) {
     const one = (id % 5) + 1;
     await page.getByTestId(`node-${one}`).click();
     for (const [fault, says] of [
-      ["fault-disk-slow", `the disk of node ${one} slow`],
-      ["fault-disk-usual", `the disk of node ${one} slow`],
+      ["fault-disk-slow", `The disk speed of node ${one} was changed`],
+      ["fault-disk-usual", `The disk speed of node ${one} was changed`],
       ["fault-clock-fast", `The clock of node ${one} goes at 104 %`],
       ["fault-clock-slow", `The clock of node ${one} goes at 96 %`],
       ["fault-clock-true", `The clock of node ${one} goes at 100 %`],

@@ -50,7 +50,7 @@ export function history({ open, settled, home }) {
     assert.equal(await call.getAttribute("data-state"), "unknown");
     const said = await call.innerText();
     assert.match(said, /unknown/);
-    assert.match(said, new RegExp(`Node ${id} stops leading`));
+    assert.match(said, new RegExp(`Node ${id} steps down`));
     assert.match(said, /may have been done, or not/);
     // A click leads to the moment of the answer.
     const now = (await moment(page)).us;

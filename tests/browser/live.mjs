@@ -77,7 +77,7 @@ export function live({ browser }) {
       const lead = await successor(old);
       await role(page, lead, "leader");
       await page.getByText("2 of 3 reach each other, 0 more may fail").waitFor();
-      await page.getByTestId("live-story").getByText(`The election timer of node`).first().waitFor();
+      await page.getByTestId("live-story").getByText(`has stopped waiting for a leader`).first().waitFor();
       await page.locator(`#node-${old}`).click();
       await page.getByText(/No response for \d+ s/).waitFor();
       await servers.start(old);
