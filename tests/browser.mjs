@@ -38,7 +38,7 @@ const WIDE = { width: 1280, height: 860 };
 const NARROW = { width: 390, height: 844 };
 
 /** All stories together take less than this, unless one hangs. */
-const HANGS = 25 * 60_000;
+const HANGS = 35 * 60_000;
 
 describe("page", { concurrency: 1, timeout: HANGS }, () => {
   let server, browser, context, home;
@@ -451,7 +451,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     const linked = await open(`${home}#/rule/own-fsync`);
     assert.equal(await linked.getByTestId("lesson-step").getAttribute("data-step"), "break");
     // Rules are a mode of their own: to the lessons, and back to the rules.
-    const pressed = async (key) => (await linked.getByTestId(key).getAttribute("aria-pressed")) === "true";
+    const pressed = async (key) => (await linked.getByTestId(key).getAttribute("aria-current")) === "page";
     assert.deepEqual([await pressed("learn"), await pressed("sandbox"), await pressed("rules")], [false, false, true]);
     await linked.getByTestId("learn").click();
     await linked.locator('.choice[data-testid="lesson-roles"]').waitFor();
@@ -708,7 +708,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   test("all guarantees are in sight at 1280 pixels, in both languages", async () => {
     const page = await settled();
     await page.getByTestId("promises").click();
-    for (const language of ["en", "ko"]) {
+    for (const language of ["ko", "en"]) {
       await page.getByTestId(`lang-${language}`).click();
       await drawn(page);
       const hidden = await page.locator('[data-testid^="invariant-"]').evaluateAll((all) => {

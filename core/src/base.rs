@@ -15,3 +15,5 @@ pub mod rng;
 pub mod time;
 #[cfg(feature = "node")]
 pub(crate) mod varint;
+#[doc(hidden)]
+pub mod words;

@@ -66,7 +66,6 @@ mod settings;
 mod shell;
 mod signals;
 mod sim;
-mod split_args;
 mod stat;
 mod store;
 mod sync;

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 
 import { lease } from "./servers.mjs";
-import { mainTest } from "./suite.mjs";
+import { test } from "./suite.mjs";
 import { inSight, leader, says, until } from "./tab.mjs";
 
 const isAlive = (pid) => {
@@ -16,7 +16,7 @@ const isAlive = (pid) => {
 };
 
 export function dev({ open, browser }) {
-  mainTest("under dev the buttons kill, split and heal real processes", async (story) => {
+  test("under dev the buttons kill, split and heal real processes", async (story) => {
     const { ports, release } = await lease(7);
     const [http, zk] = [ports[1], ports[4]].map((port) => `127.0.0.1:${port}`);
     const flags = ["--page-port", String(ports[0]), "--http", http, "--zk", zk];

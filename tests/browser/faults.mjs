@@ -118,7 +118,7 @@ export function faults({ settled }) {
     await command(page, id, `clock-rate ${id} 1040`);
     await told(page, `The clock of node ${id} goes at 104 %`);
     await command(page, id, "kill 99");
-    assert.match(await page.getByTestId("command-output").innerText(), /"kill" is no command here/);
+    assert.match(await page.getByTestId("command-output").innerText(), /Unknown command "kill"/);
     await command(page, id, "help");
     assert.match(await page.getByTestId("command-output").innerText(), /all else that scenarios say/);
     await allHold(page);

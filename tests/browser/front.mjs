@@ -96,7 +96,7 @@ export function front({ open, home, browser }) {
     });
   }
 
-  mainTest("the ZooKeeper stage draws what the visitor types: a lock, its watch, and a frozen holder", async () => {
+  test("the ZooKeeper stage draws what the visitor types: a lock, its watch, and a frozen holder", async () => {
     const page = await visit();
     await page.getByTestId("nav-znodes").click();
     await ahead(page, SECOND);

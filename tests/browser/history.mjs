@@ -51,7 +51,7 @@ export function history({ open, settled, home }) {
     const said = await call.innerText();
     assert.match(said, /unknown/);
     assert.match(said, new RegExp(`Node ${id} steps down`));
-    assert.match(said, /may have been done, or not/);
+    assert.match(said, /may or may not have been applied/);
     // A click leads to the moment of the answer.
     const now = (await moment(page)).us;
     await call.locator("button").click();
@@ -66,7 +66,7 @@ export function history({ open, settled, home }) {
     await command(page, id, "create /jobs 1");
     await page.getByTestId("repeat").check();
     await command(page, id, "create /jobs/first 1");
-    await page.getByTestId("client-b").getByText("asks again").waitFor();
+    await page.getByTestId("client-b").getByText("retries").waitFor();
     await ahead(page, SECOND);
     await page.getByTestId(`node-${id}`).click();
     await page.getByTestId("menu-isolate").click();

@@ -67,7 +67,7 @@ export function inspect({ settled }) {
       }
     }
     await page.getByTestId(`column-${lonely}`).click();
-    await page.getByTestId("menu-isolate").click();
+    await press(page, "i");
     await press(page, "Escape");
     await command(page, id, "create /ahead 1");
     await ahead(page, 0.3 * SECOND);

@@ -256,7 +256,7 @@ export function links({ open, settled, home, browser }) {
   test("a page that embeds or opens this one hands over a trace, and nobody else does", async () => {
     const source = await open();
     await ahead(source, SECOND);
-    await press(source, "3");
+    await source.getByTestId("node-3").click();
     await source.getByTestId("menu-kill").click();
     await ahead(source, SECOND);
     const { digest } = await moment(source);

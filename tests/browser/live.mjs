@@ -52,14 +52,15 @@ export function live({ browser }) {
       const page = await visit(1);
       const lead = await leading(page);
       assert.equal(await page.locator('[data-node][data-role="follower"]').count(), 2);
-      assert.match(await page.getByTestId("quorum").innerText(), /3 of 3 reach each other, 1 more may fail/);
+      assert.match(await page.getByTestId("quorum").innerText(), /3 of 3 connected, can lose 1/);
       await page.getByTestId("live-story").getByText(`Node ${lead} leads term`).waitFor();
       // What happens in a second is known from the second report on.
       await page.getByTestId(`live-member-${lead}`).filter({ hasText: /leader.* ms.*\/s.*MB/ }).waitFor();
       await page.locator(`#node-${lead}`).click();
+      assert.equal(await page.locator(".dock, #menu").count(), 0, "a server's page has no buttons that break things");
       assert.equal(await page.getByTestId("live-links").locator("tbody tr").count(), 2);
       await page.getByTestId("live-playground").click();
-      await page.getByText("This is a simulation").waitFor();
+      await page.locator(".switch [aria-current]").getByText("Simulated").waitFor();
       assert.equal(await page.locator("[data-node]").count(), 5);
       await page.waitForFunction(() => location.hash === "#/playground");
       await page.goBack();
@@ -76,7 +77,7 @@ export function live({ browser }) {
       await role(page, old, "down");
       const lead = await successor(old);
       await role(page, lead, "leader");
-      await page.getByText("2 of 3 reach each other, 0 more may fail").waitFor();
+      await page.getByText("2 of 3 connected, can lose 0").waitFor();
       await page.getByTestId("live-story").getByText(`has stopped waiting for a leader`).first().waitFor();
       await page.locator(`#node-${old}`).click();
       await page.getByText(/No response for \d+ s/).waitFor();
@@ -220,7 +221,7 @@ export function live({ browser }) {
       await page.getByTestId("live-promote").click();
       await agree("Node 4 will vote");
       await row.getByText("follower").waitFor();
-      await page.getByText("4 of 4 reach each other").waitFor();
+      await page.getByText("4 of 4 connected").waitFor();
       await page.getByTestId("live-remove").click();
       await agree("Node 4 will leave the cluster");
       await row.waitFor({ state: "detached" });
@@ -232,7 +233,7 @@ export function live({ browser }) {
       const page = await visit(1);
       await leading(page);
       await page.getByTestId("live-rehearse-go").click();
-      await page.getByText("This is a simulation").waitFor();
+      await page.locator(".switch [aria-current]").getByText("Simulated").waitFor();
       assert.equal(await page.locator("[data-node]").count(), 3);
       assert.match(await script(page), new RegExp(`^nodes 3 .*heartbeat ${HEARTBEAT_MS}000us`, "m"));
       await page.context().close();

@@ -1,6 +1,7 @@
 //! The commands of zkCli as requests, and replies as lines of the console.
 
 use bytes::Bytes;
+use otterkeeper_core::base::words::split;
 use otterkeeper_core::raft::message::{Entry, Payload};
 use otterkeeper_core::request::{
     Acl, Change, CreateMode, Error, EventKind, Op, Read, ReadKind, Reply, Request, Response, Stat,
@@ -23,6 +24,7 @@ pub(crate) enum Parsed {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Mistake {
     Unknown(String),
+    OpenQuote,
     NoPath,
     BadPath(String),
     NoData,
@@ -104,7 +106,7 @@ pub(crate) const USAGE: &[&str] = &[
 
 /// Parses one command.
 pub(crate) fn parse(text: &str) -> Result<Parsed, Mistake> {
-    let words = split(text);
+    let words = split(text).map_err(|_| Mistake::OpenQuote)?;
     let mut words = words.iter().map(String::as_str);
     let verb = words.next().unwrap_or_default();
     let allowed = match verb {
@@ -507,40 +509,10 @@ fn bytes(text: &str) -> Option<Bytes> {
     (!text.is_empty()).then(|| Bytes::copy_from_slice(text.as_bytes()))
 }
 
-/// A word in quotes, if a command needs them.
-pub(crate) fn quoted(word: &str) -> String {
-    match word.contains(|letter: char| letter.is_whitespace() || letter == '"' || letter == '\'') {
-        true => format!("\"{}\"", word.replace('"', "\"'\"'\"")),
-        false => word.to_owned(),
-    }
-}
-
-/// The words of a command. Blanks inside quotes do not separate words.
-fn split(text: &str) -> Vec<String> {
-    let mut words = Vec::new();
-    let (mut word, mut quote, mut open) = (String::new(), None, false);
-    for letter in text.chars() {
-        match quote {
-            Some(end) if letter == end => quote = None,
-            None if letter == '"' || letter == '\'' => (quote, open) = (Some(letter), true),
-            None if letter.is_whitespace() => {
-                if open || !word.is_empty() {
-                    words.push(core::mem::take(&mut word));
-                }
-                open = false;
-            }
-            _ => word.push(letter),
-        }
-    }
-    if open || !word.is_empty() {
-        words.push(word);
-    }
-    words
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use otterkeeper_core::base::words::quoted;
 
     fn request(text: &str) -> Request {
         match parse(text) {
@@ -558,6 +530,7 @@ mod tests {
             "'",
             "\"",
             "-v 3",
+            "it's a\\ b\\",
         ] {
             let typed = format!("set {} {}", quoted("/a path"), quoted(word));
             let set = Op::SetData {
@@ -567,6 +540,13 @@ mod tests {
             };
             assert_eq!(request(&typed), Request::Write(set), "{typed}");
         }
+    }
+
+    #[test]
+    fn quotes_within_a_word_are_data() {
+        let line = r#"create /a {"k":"v"}"#;
+        assert_eq!(typed(&request(line)), line);
+        assert_eq!(parse("set /a 'x").err(), Some(Mistake::OpenQuote));
     }
 
     #[test]

@@ -302,6 +302,7 @@ command-try = 해 보기
 
 help-line = 명령:
 mistake-unknown = "{ $what }"는 없는 명령입니다. help를 입력해 보세요.
+mistake-quote = 따옴표가 닫히지 않았습니다.
 mistake-path = 경로가 없습니다. 예: /app
 mistake-bad-path = "{ $what }"는 경로가 아닙니다. /로 시작하고 /로 끝나지 않아야 합니다.
 mistake-data = 데이터가 없습니다: set path data

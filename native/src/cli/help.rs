@@ -159,8 +159,8 @@ mod tests {
 
     use super::*;
     use crate::cli::Cli;
-    use crate::cli::split_args::split;
     use crate::cli::verb::with_dashes;
+    use otterkeeper_core::base::words::split;
 
     #[test]
     fn every_command_has_its_group() {

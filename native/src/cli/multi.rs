@@ -5,6 +5,7 @@ use std::io::{IsTerminal, Read};
 use std::path::PathBuf;
 
 use clap::{CommandFactory, Parser};
+use otterkeeper_core::base::words::split;
 use otterkeeper_core::request::{Op, Request, Response};
 use serde_json::json;
 
@@ -13,7 +14,7 @@ use super::data::StandardInput;
 use super::delete::failed;
 use super::misused::in_a_line;
 use super::remote::{Failure, Session, znode};
-use super::{create, delete, set, set_acl, split_args};
+use super::{create, delete, set, set_acl};
 use crate::client::culprit;
 use crate::text_file;
 
@@ -123,7 +124,7 @@ fn lines(args: &Args) -> Result<Vec<String>, Failure> {
 }
 
 fn op(line: &str) -> Result<Op, Failure> {
-    let change = Change::try_parse_from(split_args::split(line).map_err(Failure::Usage)?);
+    let change = Change::try_parse_from(split(line).map_err(Failure::Usage)?);
     let change = change.map_err(|error| {
         let why = in_a_line(&error, &Change::command(), |_| {
             "a multi consists of create, set, delete, setAcl and check".into()

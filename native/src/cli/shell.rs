@@ -8,12 +8,12 @@ use std::io::{self, IsTerminal};
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
+use otterkeeper_core::base::words::split;
 use otterkeeper_core::request::{Request, WatchKind, WatchMode};
 
 use self::terminal::{Terminal, Typed};
 use super::misused::in_a_line;
 use super::remote::{Failure, Remote, Session, server, znode};
-use super::split_args;
 use super::verb::{Verb, with_dashes};
 use crate::client::SessionEvent;
 
@@ -163,7 +163,7 @@ impl Shell {
             self.typed.remove(0);
         }
         self.typed.push(line.to_owned());
-        let words = split_args::split(line).unwrap_or_default();
+        let words = split(line).unwrap_or_default();
         if words
             .first()
             .is_some_and(|verb| outside::COMMANDS.contains(&&**verb))
@@ -319,7 +319,7 @@ impl Shell {
 
 /// Parses a line. Help is printed here; an error is one line.
 fn parse(line: &str) -> Result<ShellCommand, Failure> {
-    let words = split_args::split(line).map_err(Failure::Usage)?;
+    let words = split(line).map_err(Failure::Usage)?;
     ShellCommand::try_parse_from(with_dashes(words)).map_err(|error| {
         if !error.use_stderr() {
             // If the output is closed, there is nothing left to do.

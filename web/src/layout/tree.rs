@@ -82,7 +82,7 @@ impl TreeLayout {
         let width = if is_tall {
             186.0
         } else {
-            (leaves * 152.0 + 40.0).max(440.0)
+            (leaves * 152.0 + 40.0).max(540.0)
         };
         Self {
             is_tall,
@@ -196,7 +196,11 @@ fn sequence(name: &str) -> Option<(&str, u64)> {
 pub(crate) fn short(name: &str, depth: usize) -> String {
     let slash = if depth == 0 { "/" } else { "" };
     let Some((prefix, number)) = sequence(name) else {
-        return format!("{slash}{name}");
+        let is_random = 16 <= name.len() && name.bytes().all(|digit| digit.is_ascii_hexdigit());
+        return match is_random {
+            true => format!("{slash}{}\u{2026}", &name[..4]),
+            false => format!("{slash}{name}"),
+        };
     };
     let mut words = prefix.split(|letter: char| !letter.is_alphanumeric());
     let word = words.rfind(|word| word.len() < 16 && word.starts_with(char::is_alphabetic));
@@ -216,6 +220,7 @@ mod tests {
         assert_eq!(short(lock, 1), "lock-1");
         assert_eq!(short("app-0000000120", 0), "/app-120");
         assert_eq!(short("entry-100-0000000002", 2), "entry-2");
+        assert_eq!(short(&lock[..32], 1), "fcb8\u{2026}");
         assert_eq!(short("0000000007", 2), "n-7");
         assert_eq!(short("x\u{c218}\u{b2ec}\u{c218}\u{b2ec}", 1).len(), 13);
     }

@@ -55,7 +55,9 @@ impl Model {
         let of_flight = |flight: &Flight| match &flight.cargo {
             cargo if is_heartbeat(cargo) => None,
             Cargo::Peer(_) if shape::of(&flight.cargo).class.starts_with("vote") => {
-                can_elect.then(|| VOTES + self.lost_rounds())
+                // Only a lesson has the visitor follow each vote.
+                let haste = i32::from(self.lesson.is_none());
+                can_elect.then(|| VOTES + haste + self.lost_rounds())
             }
             _ if is_loaded => Some(TIMERS),
             _ => Some(CALLS),

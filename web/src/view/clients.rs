@@ -289,6 +289,7 @@ fn said(words: &Words, line: &Line) -> Html {
             let what = |key: &str, what: &str| words.with(key, &[("what", what.into())]);
             let text = match mistake {
                 Mistake::Unknown(word) => what("mistake-unknown", word),
+                Mistake::OpenQuote => words.get("mistake-quote"),
                 Mistake::NoPath => words.get("mistake-path"),
                 Mistake::BadPath(path) => what("mistake-bad-path", path),
                 Mistake::NoData => words.get("mistake-data"),

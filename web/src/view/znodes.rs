@@ -1,6 +1,7 @@
 //! The znodes as the chosen node has applied them, and the Stat of one of them.
 
 use otterkeeper_core::base::time::Span;
+use otterkeeper_core::base::words::quoted;
 use otterkeeper_core::request::{Acl, CreateMode};
 use otterkeeper_core::service::tree::{Tree, Znode};
 use yew::prelude::*;
@@ -182,7 +183,7 @@ fn stat(props: &PanelProps, model: &Model, tree: &Tree) -> Html {
         if event.key() == "Enter"
             && let Some(value) = dom::take_input(&event)
         {
-            let (path, value) = (command::quoted(&path), command::quoted(&value));
+            let (path, value) = (quoted(&path), quoted(&value));
             handle.act(Client::Command(format!("set {path} {value}")));
         }
     });
@@ -264,7 +265,7 @@ fn delete(props: &PanelProps, model: &Model) -> Html {
         ("n", Word::Count(tree.count_below(path) + 1)),
         ("path", path.as_str().into()),
     ];
-    let line = format!("deleteall {}", command::quoted(path));
+    let line = format!("deleteall {}", quoted(path));
     html! {
         <div class="row" role="group" aria-label={words.get("znodes-delete")}>
             <p class="quote" role="status" data-testid="znodes-doomed">{ words.with("znodes-delete-count", &arguments) }</p>

@@ -7,7 +7,6 @@ use crate::model_handle::ModelHandle;
 use crate::state::{Model, Notice, Recorded, Ui};
 use crate::view::field::Field;
 use crate::view::icon::{self, icon};
-use crate::view_state::Tab;
 use crate::{dom, sentence, share};
 
 /// The line that takes the place of the headline, if there is one.
@@ -19,9 +18,7 @@ pub(super) fn above(handle: &ModelHandle, model: &Model) -> Option<Html> {
             html! { <p class="hint bad" role="alert" data-testid="dev-trouble">{ why }</p> },
         );
     }
-    recorded_line(model)
-        .or_else(|| note(handle, model))
-        .or_else(|| task_line(handle, model))
+    recorded_line(model).or_else(|| note(handle, model))
 }
 
 /// Says that the stage shows a recording of real servers.
@@ -33,23 +30,6 @@ fn recorded_line(model: &Model) -> Option<Html> {
     let count = Word::Count(*members as u64);
     let what = (model.words).with("recorded", &[("date", date.into()), ("n", count)]);
     Some(html! { <p class="hint" data-testid="recorded"><span>{ what }</span></p> })
-}
-
-/// The task of the lesson, where another tab covers it.
-fn task_line(handle: &ModelHandle, model: &Model) -> Option<Html> {
-    let progress = model.lesson.as_ref()?;
-    let is_hidden = model.narrow && !model.embedded && model.tab != Tab::Lesson;
-    if !is_hidden || progress.current().is_reading() {
-        return None;
-    }
-    let key = format!("{}-{}-task", progress.key(), progress.current().name);
-    let done = progress.done[progress.step];
-    let mark = done.then(|| icon(icon::TICK));
-    Some(html! {
-        <button class="hint task-line" data-testid="task-line" data-done={done.to_string()} onclick={handle.on(Ui::Tab(Tab::Lesson))}>
-            <span class="mark" aria-hidden="true">{ for mark }</span><span>{ model.words.get(&key) }</span>
-        </button>
-    })
 }
 
 /// The field for a note that goes with the link.

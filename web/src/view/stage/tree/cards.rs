@@ -74,7 +74,7 @@ fn client(
         None => String::new(),
     };
     let (ring, x, columns) = if layout.is_tall {
-        (17.0, -36.0, 15)
+        (16.0, -34.0, 14)
     } else {
         (27.0, -32.0, 18)
     };

@@ -1,4 +1,8 @@
-//! Splits a line into words.
+//! The words of a command line, for the shell and for the page's console.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
 
 /// Splits a line into words as zkCli does: a quote keeps blanks together only at the beginning of a word, and within a
 /// word quotes and backslashes are data, so that JSON can be pasted. Beyond zkCli, a backslash quotes a blank and, within
@@ -6,7 +10,7 @@
 ///
 /// # Errors
 /// If a quote is not closed.
-pub(crate) fn split(line: &str) -> Result<Vec<String>, String> {
+pub fn split(line: &str) -> Result<Vec<String>, String> {
     let mut words = Vec::new();
     let mut letters = line.trim_start().chars().peekable();
     while letters.peek().is_some() {
@@ -36,9 +40,30 @@ pub(crate) fn split(line: &str) -> Result<Vec<String>, String> {
     Ok(words)
 }
 
+/// Writes a word so that [`split`] gives it back.
+#[must_use]
+pub fn quoted(word: &str) -> String {
+    let is_special = |letter: char| letter.is_whitespace() || matches!(letter, '"' | '\'' | '\\');
+    if !word.is_empty() && !word.contains(is_special) {
+        return word.into();
+    }
+    if !word.contains('\'') {
+        return format!("'{word}'");
+    }
+    // After a closing quote, only blanks have a meaning.
+    let mut escaped = String::from("''");
+    for letter in word.chars() {
+        escaped.extend(letter.is_whitespace().then_some('\\'));
+        escaped.push(letter);
+    }
+    escaped
+}
+
 #[cfg(test)]
 mod tests {
-    use super::split;
+    use alloc::borrow::ToOwned;
+
+    use super::*;
 
     #[test]
     fn quotes_and_backslashes() {
