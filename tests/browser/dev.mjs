@@ -5,7 +5,7 @@ import { once } from "node:events";
 
 import { lease } from "./servers.mjs";
 import { test } from "./suite.mjs";
-import { inSight, leader, says, until } from "./tab.mjs";
+import { LIMIT, inSight, leader, says, until } from "./tab.mjs";
 
 const isAlive = (pid) => {
   try {
@@ -15,7 +15,7 @@ const isAlive = (pid) => {
   }
 };
 
-export function dev({ open, browser }) {
+export function dev({ browser }) {
   test("under dev the buttons kill, split and heal real processes", async (story) => {
     const { ports, release } = await lease(7);
     const [http, zk] = [ports[1], ports[4]].map((port) => `127.0.0.1:${port}`);
@@ -33,7 +33,10 @@ export function dev({ open, browser }) {
     const status = () => fetch(`${home}api/v1/dev`).then((reply) => reply.json(), () => undefined);
     await until(status, (it) => it?.nodes.some(({ role }) => role === "leader"), "a leader");
 
-    const page = await open(home, context);
+    // The browser logs each stream that a killed node breaks, so only script errors count here.
+    const [page, errors] = [await context.newPage(), []];
+    page.on("pageerror", (error) => errors.push(String(error))).setDefaultTimeout(LIMIT);
+    await page.goto(home);
     await says(page, "in your browser");
     await page.getByTestId("live-cluster").click();
     await says(page, "3 real processes");
@@ -67,7 +70,10 @@ export function dev({ open, browser }) {
       await page.waitForSelector(`#node-${id}[data-role="down"]`);
     }
     await says(page, "No majority");
-    await page.getByTestId("heal").click();
+    assert.equal(await page.getByText("Accepted", { exact: true }).count(), 0, "no card suggests that a dead node took a write");
+    await page.getByTestId("heal").press("Enter");
     await says(page, "whole again");
+    assert.equal(await page.evaluate(() => document.activeElement.dataset.testid), "heal");
+    assert.deepEqual(errors, []);
   });
 }

@@ -106,6 +106,7 @@ export function front({ open, home, browser }) {
       await ahead(page, us);
     };
     for (const line of ["b at 1 timeout 4s", "c at 2", "b lock /lock", "c lock /lock"]) await type(line);
+    await page.getByTestId("paused").waitFor();
     await inSight(page, ["box:/lock", "guest-B", "guest-C", "padlock", "bell"]);
     await page.getByTestId("tree-stage").getByText("lock-1", { exact: true }).waitFor();
     assert.equal(await page.getByTestId("thread").count(), 2);

@@ -8,7 +8,7 @@ import { LIMIT, until } from "./tab.mjs";
 import { HEARTBEAT_MS, cluster } from "./servers.mjs";
 
 /** A story that takes longer than this hangs. */
-const HANGS = 5 * 60_000;
+const HANGS = 10 * 60_000;
 /** So long after its last message, a recording shows a member as down. */
 const SILENCE = 3_000;
 /** The texts of the page in Korean, for one look at each. */

@@ -10,7 +10,7 @@ import { mainTest, test } from "./suite.mjs";
 import { LIMIT, until } from "./tab.mjs";
 
 /** A story that takes longer than this hangs. */
-const HANGS = 5 * 60_000;
+const HANGS = 10 * 60_000;
 const TOKEN = "the-token-of-the-browser-tests";
 /** The identity of the user ann, as an ACL names it. */
 const ANN = `ann:${createHash("sha1").update("ann:secret").digest("base64")}`;

@@ -41,7 +41,7 @@ use otterkeeper_core::base::id::{NodeId, Term};
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::cluster_view::{ClusterView, leader};
 use otterkeeper_core::scenario::Record;
-use otterkeeper_core::sim::{Breach, ClientId, Flight, Guarantee, Intervention, Sim};
+use otterkeeper_core::sim::{Breach, ClientId, Flight, Guarantee, Sim, TimedIntervention};
 
 pub(crate) use self::action::{
     Action, Client, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui, Work,
@@ -207,8 +207,10 @@ pub(crate) struct Model {
     /// The nodes of `otterkeeper dev`, if that serves this page.
     pub(crate) dev: Option<Dev>,
     mirror: BTreeMap<(NodeId, u64), (Term, String)>,
-    /// Interventions that were undone, the last one last.
-    undone: Vec<Intervention>,
+    /// The interventions of each action that had several. They are undone together.
+    presses: Vec<Vec<TimedIntervention>>,
+    /// The interventions of each action that was undone, the last one last.
+    undone: Vec<Vec<TimedIntervention>>,
     /// The part of a microsecond that the last frame left over, in virtual time.
     rest: f64,
     /// Counts the changes of what the page shows.
@@ -285,6 +287,7 @@ impl Model {
             live: None,
             dev: None,
             mirror: BTreeMap::new(),
+            presses: Vec::new(),
             undone: Vec::new(),
             rest: 0.0,
             version: 0,
@@ -423,8 +426,9 @@ impl Model {
         }
         let is_deed = matches!(
             action,
-            Action::Intervene(_) | Action::Client(Client::Write(_))
+            Action::Intervene(_) | Action::Client(Client::Write(_) | Client::Command(_))
         );
+        let done = self.run.interventions().len();
         if !matches!(action, Action::Ui(_)) && core::mem::take(&mut self.is_held) {
             // The page stopped time by itself, so it also lets it go on.
             self.playing = is_deed;
@@ -440,6 +444,9 @@ impl Model {
             Action::Client(action) => self.update_client(action),
             Action::Learn(action) => self.update_lesson(action),
             Action::Work(action) => self.update_job(action),
+        }
+        if let Some(press @ [_, _, ..]) = self.run.interventions().get(done..).filter(|_| is_deed) {
+            self.presses.push(press.to_vec());
         }
         self.after_change();
     }
@@ -557,6 +564,7 @@ impl Model {
         self.sliders = (0, 15, 0);
         self.lost_entries.clear();
         self.mirror.clear();
+        self.presses.clear();
         self.undone.clear();
         self.judged = Judged::default();
         self.bookmarks.clear();

@@ -29,6 +29,8 @@ pub(crate) struct Dev {
     pub(crate) is_lost: bool,
     /// The routes and bodies of requests that are yet to be sent.
     pub(crate) orders: Vec<(&'static str, String)>,
+    /// What each client wrote last before the cluster changed. Its card would now suggest that its node took that write.
+    outdated: [Option<(String, Outcome)>; 2],
     /// How many values the visitor has written.
     pub(super) writes: usize,
 }
@@ -62,6 +64,7 @@ impl Dev {
         let nodes: Vec<Process> = report.at("nodes").list().iter().map(process).collect();
         let ids = |group: &Json| group.list().iter().map(|id| NodeId(id.count())).collect();
         let groups: Vec<Vec<NodeId>> = report.at("groups").list().iter().map(ids).collect();
+        let mut has_changed = self.groups != groups;
         for (old, new) in self.nodes.iter().zip(&nodes) {
             let deed = match (new.pid, new.is_paused) {
                 _ if (old.pid, old.is_paused) == (new.pid, new.is_paused) => continue,
@@ -70,6 +73,7 @@ impl Dev {
                 (_, false) => Deed::Healed,
             };
             self.chronicle.done(deed, now_ms);
+            has_changed = true;
         }
         if !self.groups.is_empty() && self.groups != groups {
             let deed = if 1 < groups.len() {
@@ -78,6 +82,10 @@ impl Dev {
                 Deed::Healed
             };
             self.chronicle.done(deed, now_ms);
+        }
+        if has_changed {
+            let last = |place: usize| self.demo.as_ref()?.clients.get(place)?.1.clone();
+            self.outdated = [0, 1].map(|place| last(place).filter(|it| it.1 == Outcome::Accepted));
         }
         (self.nodes, self.groups) = (nodes, groups);
         self.demo = report.at("demo").present().map(|it| demo(&it));
@@ -106,12 +114,14 @@ impl Dev {
 
     pub(super) fn last_call(&self, id: ClientId) -> Option<(String, Outcome)> {
         let place = CLIENTS.iter().position(|one| *one == id)?;
-        self.demo.as_ref()?.clients.get(place)?.1.clone()
+        let last = self.demo.as_ref()?.clients.get(place)?.1.clone();
+        last.filter(|last| self.outdated[place].as_ref() != Some(last))
     }
 
     fn write(&mut self, client: &str, value: Option<String>) {
         let value = value.unwrap_or_else(|| word(self.writes));
         self.writes += 1;
+        self.outdated = Default::default();
         let value = js_sys::JSON::stringify(&value.into()).map(String::from);
         let value = value.unwrap_or_default();
         let body = format!(r#"{{"client":"{client}","value":{value}}}"#);

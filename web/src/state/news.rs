@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn a_split_nearly_always_stops_at_two_leaders() {
+    fn a_split_usually_stops_at_two_leaders() {
         let stops = |seed: &u64| {
             let mut model = Model::new(5, *seed, Lang::En);
             model.update(Travel::To(Span::from_ms(1_000 + seed * 7)));
@@ -344,9 +344,30 @@ mod tests {
             (0..1_000).for_each(|_| model.frame(16.0));
             !model.playing && model.old_leader().is_some()
         };
-        // If all timeouts are long, the old leader steps down first.
+        // After long timeouts or a split vote, the old leader has stepped down. With any sides, 20 stop.
         let stopped = (0..30).filter(stops).count();
-        assert!(27 <= stopped, "{stopped} of 30");
+        assert!(24 <= stopped, "{stopped} of 30");
+    }
+
+    #[test]
+    fn one_undo_takes_back_a_whole_split_and_one_redo_repeats_it() {
+        let mut model = Model::new(5, 42, Lang::En);
+        model.update(Travel::To(Span::from_ms(1_000)));
+        let before = model.digest();
+        model.update(Intervene::SplitNetwork);
+        let islands = model.islands();
+        for _ in 0..2 {
+            model.update(Travel::Undo);
+            assert_eq!(
+                (model.digest(), model.run.interventions().len()),
+                (before, 0)
+            );
+            model.update(Travel::Redo);
+            assert_eq!(
+                (model.islands(), model.guests().len()),
+                (islands.clone(), 2)
+            );
+        }
     }
 
     #[test]

@@ -288,15 +288,13 @@ impl Run {
         self.collect();
     }
 
-    /// Goes back to the moment before the last intervention, on a branch without it. False if there is none.
-    pub(crate) fn undo(&mut self) -> bool {
-        let Some(last) = self.interventions().last().cloned() else {
-            return false;
-        };
-        self.go_to_event(last.event);
-        self.sim.run_to(last.event, last.time);
-        self.fork();
-        true
+    /// Goes back to the moment before the intervention with this index, on a branch without it.
+    pub(crate) fn undo(&mut self, index: usize) {
+        if let Some(first) = self.interventions().get(index).cloned() {
+            self.go_to_event(first.event);
+            self.sim.run_to(first.event, first.time);
+            self.fork();
+        }
     }
 
     /// Goes to a time, back or forth, within `budget` events. False if the budget ended first.

@@ -70,11 +70,7 @@ impl Model {
                 }
             }
             Travel::Undo => self.undo(),
-            Travel::Redo => {
-                if let Some(intervention) = self.undone.pop() {
-                    self.run.act(intervention);
-                }
-            }
+            Travel::Redo => self.redo(),
         }
     }
 
@@ -198,13 +194,32 @@ impl Model {
         }
     }
 
+    /// Takes back all that the visitor's last action did.
     fn undo(&mut self) {
-        if let Some(last) = self.run.interventions().last().cloned() {
+        let done = self.run.interventions();
+        let press = self.presses.iter().rfind(|press| done.ends_with(press));
+        let count = press.map_or(1, Vec::len);
+        if let Some(first) = done.len().checked_sub(count) {
+            self.undone.push(done[first..].to_vec());
             self.playing = false;
-            self.travel(|run| {
-                run.undo();
-            });
-            self.undone.push(last.intervention);
+            self.travel(|run| run.undo(first));
+        }
+    }
+
+    /// Repeats what was undone, with the same time between its parts.
+    fn redo(&mut self) {
+        let press = self.undone.pop().unwrap_or_default();
+        let (first, now) = (self.run.interventions().len(), self.run.now());
+        for one in &press {
+            let later = one.time.since(press[0].time);
+            if later != Span(0) && self.run.now().0 < now.0 + later.0 {
+                self.run.advance(Span(now.0 + later.0), ORDER_EVENTS);
+            }
+            self.run.act(one.intervention.clone());
+        }
+        if 1 < press.len() {
+            self.presses
+                .push(self.run.interventions()[first..].to_vec());
         }
     }
 

@@ -29,8 +29,10 @@ pub(crate) fn Dock(props: &PanelProps) -> Html {
                action: Intervene| {
         let disabled = detail.is_err();
         let detail = detail.unwrap_or_else(|why| words.get(why));
+        // A button that is really disabled would lose the keyboard's focus as soon as it is pressed.
+        let onclick = (!disabled).then(|| handle.on(action));
         html! {
-            <button class={classes!("act", id, (next == Some(is) && !disabled).then_some("go"))} data-testid={id} title={detail.clone()} {disabled} onclick={handle.on(action)}>
+            <button class={classes!("act", id, (next == Some(is) && !disabled).then_some("go"))} data-testid={id} title={detail.clone()} aria-disabled={disabled.to_string()} {onclick}>
                 { picture(path) }<span><b>{ words.get(name) }</b><small>{ detail }</small></span>
             </button>
         }

@@ -96,8 +96,13 @@ fn messages(handle: &ModelHandle, model: &Model) -> Html {
 
 /// What has just happened. The name of the node has the colour of its term.
 fn headline(handle: &ModelHandle, model: &Model) -> Html {
-    if model.lesson.is_some() || model.embedded || model.shows_tree() {
+    if model.lesson.is_some() || model.embedded {
         return html! {};
+    }
+    if model.shows_tree() {
+        // Otherwise a typed command would seem to vanish.
+        let paused = (!model.playing).then(|| model.words.get("news-paused"));
+        return html! { { for paused.map(|text| html! { <p class="hint paused" data-testid="paused">{ text }</p> }) } };
     }
     let (words, headline) = (&model.words, model.headline());
     let text = &headline.text;

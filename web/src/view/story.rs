@@ -193,6 +193,9 @@ fn term(event: &Event) -> Option<String> {
 
 /// The newest important event as a sentence, with its number, for screen readers.
 pub(crate) fn spoken(model: &Model) -> Option<(u64, String)> {
+    if model.shown_dev().is_some() {
+        return Some((0, model.headline().text));
+    }
     let event = model
         .run
         .journal()

@@ -15,7 +15,7 @@ pub(super) fn above(handle: &ModelHandle, model: &Model) -> Option<Html> {
         let lost = dev.is_lost.then(|| model.words.get("dev-lost"));
         let why = lost.or_else(|| dev.refusal.clone())?;
         return Some(
-            html! { <p class="hint bad" role="alert" data-testid="dev-trouble">{ why }</p> },
+            html! { <p class="hint bad" role="alert" data-testid="dev-trouble" data-lost={dev.is_lost.to_string()}>{ why }</p> },
         );
     }
     recorded_line(model).or_else(|| note(handle, model))

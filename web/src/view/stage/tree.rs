@@ -164,7 +164,7 @@ fn small_raft(handle: &ModelHandle, model: &Model, layout: &TreeLayout) -> Html 
     });
     let width = count * apart + 30.0;
     let caption = (!layout.is_tall).then(|| html! {
-        <>{ text("strong", at(width / 2.0 + 18.0, 0.0), words.get("tree-cluster")) }{ text("small", at(width / 2.0 + 18.0, 18.0), words.get("tree-copies")) }</>
+        <>{ text("strong", at(width / 2.0 + 18.0, 0.0), words.get("tree-cluster")) }{ text("small", at(width / 2.0 + 18.0, 18.0), words.get(if 1 < model.islands().len() { "tree-split" } else { "tree-copies" })) }</>
     });
     html! {
         <g transform={layout.raft.translate()}>
