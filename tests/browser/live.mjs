@@ -214,7 +214,7 @@ export function live({ browser }) {
       const other = await visit(2);
       await other.getByTestId("live-member-4").getByText("learner").waitFor();
       await other.getByTestId("live-rehearse-go").click();
-      await other.getByText("This is a simulation").waitFor();
+      await other.locator(".switch [aria-current]").getByText("Simulated").waitFor();
       assert.match(await script(other), /^nodes 4 .*voters 3 [^]*^members \d to 1,2,3 learners 4$/m);
       await other.context().close();
       await page.locator("#node-4").click();
