@@ -255,7 +255,7 @@ export function history({ open, settled, home }) {
     assert.equal((await moment(page)).us, us, "both sides stay in sight");
     assert.match(await page.locator(".inspect").innerText(), /entries[^]*sent[^]*arrived/i);
     const texts = await rows.allInnerTexts();
-    assert.ok(texts.some((row) => row.includes("answer to a client")), "the answer came of it");
+    assert.ok(texts.some((row) => row.includes("reply to a client")), "the answer came of it");
     await page.getByTestId("story").getByText("created /cause").waitFor();
     await page.getByTestId("lens").uncheck();
     await page.getByTestId("lensed").waitFor({ state: "detached" });
@@ -268,11 +268,11 @@ export function history({ open, settled, home }) {
     const { id } = await leader(page);
     await press(page, "v");
     const rows = page.getByTestId("ways").locator("tbody tr");
-    await page.getByTestId("diagram-find").fill(`answer ${(id % 5) + 1}`);
+    await page.getByTestId("diagram-find").fill(`reply ${(id % 5) + 1}`);
     await drawn(page);
     const found = await rows.allInnerTexts();
     assert.ok(found.length > 3);
-    for (const row of found) assert.match(row, new RegExp(`${(id % 5) + 1}.*heartbeat answer`));
+    for (const row of found) assert.match(row, new RegExp(`${(id % 5) + 1}.*heartbeat reply`));
     await page.getByTestId("diagram-find").fill("nothing of the kind");
     await drawn(page);
     assert.equal(await rows.count(), 0);

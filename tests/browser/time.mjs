@@ -9,7 +9,7 @@ export function time({ settled }) {
     const page = await settled();
     await page.getByTestId("tab-runs").click();
     const before = await moment(page);
-    for (const [kind, name] of [["kind-heartbeat-reply", "heartbeat answer"], ["kind-append", "AppendEntries"]]) {
+    for (const [kind, name] of [["kind-heartbeat-reply", "heartbeat reply"], ["kind-append", "AppendEntries"]]) {
       await page.getByTestId("until").selectOption(kind);
       if (kind === "kind-append") {
         // Without writes no entries are sent: the search reaches its limit, and the page says so.
