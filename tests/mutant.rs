@@ -207,12 +207,14 @@ fn every_planted_flaw_is_caught() {
         (Flaw::BusyReaderExpires, Guarantee::LoadHarmsNoOne),
         (Flaw::NoTurns, Guarantee::LoadHarmsNoOne),
         (Flaw::SentBytesKept, Guarantee::MemoryWithinLimits),
+        (Flaw::ReplacesLiveMember, Guarantee::AutoJoinIsSafe),
+        (Flaw::RemovalForgotten, Guarantee::AutoJoinIsSafe),
     ];
     assert_eq!(expected.map(|(flaw, _)| flaw), Flaw::ALL);
     for (flaw, guarantee) in expected {
         let mut options = Options::default();
         // Load comes last in a seed, on a cluster of its own, so the phase before it can be empty.
-        if Flaw::ParentCopiedPerChild <= flaw {
+        if (Flaw::ParentCopiedPerChild..=Flaw::SentBytesKept).contains(&flaw) {
             (options.events, options.time) = (0, Span(0));
         }
         let run = |seed| Some((seed, run_seed_with(flaw, seed, &options).failure?));

@@ -48,6 +48,9 @@ pub const FEATURE_LEVEL: u32 = 3;
 /// The feature level from which members hold leases on sessions.
 pub(crate) const LEASE_LEVEL: u32 = 3;
 
+/// The feature level from which the state remembers which members were removed.
+pub(crate) const REMOVALS_LEVEL: u32 = 3;
+
 /// The feature level from which a leader reports gaps in a follower's stream of commands.
 pub(crate) const GAP_LEVEL: u32 = 3;
 

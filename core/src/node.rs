@@ -6,6 +6,7 @@ mod access;
 mod admin;
 mod apply;
 mod audit_log;
+mod auto_join;
 mod cleaning;
 mod clients;
 mod consistency_check;
@@ -33,6 +34,7 @@ use alloc::vec::Vec;
 use core::mem;
 
 pub use self::access::digest_id;
+pub use self::auto_join::Objection;
 pub use self::clients::{ConnView, Deferred};
 pub use self::inheritance::Inheritance;
 pub use self::io::{
@@ -173,6 +175,7 @@ impl Node {
                 deadlines: Deadlines::new(),
                 known_identities: KnownIdentities::default(),
                 lag: Lag::default(),
+                is_provisional: false,
                 halted: false,
                 out: Vec::new(),
                 config,
@@ -437,7 +440,7 @@ fn rebuild(image: &SnapshotImage) -> Result<Machine, BootError> {
         BootError(alloc::format!(
             "the snapshot up to {} cannot be read, because {}: {REPLACE_MEMBER}",
             image.meta.last,
-            wire::format::SNAPSHOT.describe(error)
+            wire::format::SNAPSHOT_WITH_REMOVALS.describe(error)
         ))
     };
     let mut rebuild = Rebuild::new();

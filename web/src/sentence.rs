@@ -133,6 +133,7 @@ pub(crate) fn guarantee(words: &Words, guarantee: Guarantee) -> String {
         G::MemoryWithinLimits => "invariant-memory-within-limits",
         G::LoadHarmsNoOne => "invariant-load-harms-no-one",
         G::FollowerCatchesUp => "invariant-follower-catches-up",
+        G::AutoJoinIsSafe => "invariant-auto-join-is-safe",
         _ => return guarantee.name().to_owned(),
     })
 }
@@ -154,6 +155,7 @@ pub(crate) fn promise(words: &Words, guarantee: Guarantee) -> String {
         G::MemoryWithinLimits => "promise-memory-within-limits",
         G::LoadHarmsNoOne => "promise-load-harms-no-one",
         G::FollowerCatchesUp => "promise-follower-catches-up",
+        G::AutoJoinIsSafe => "promise-auto-join-is-safe",
         _ => return guarantee.name().to_owned(),
     })
 }

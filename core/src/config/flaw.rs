@@ -46,6 +46,10 @@ pub enum Flaw {
     NoTurns,
     /// Output that a client has taken is freed only once it has taken everything.
     SentBytesKept,
+    /// An empty server replaces the member with its number, although that member still answers.
+    ReplacesLiveMember,
+    /// An empty server joins by itself under a number that an operator has removed.
+    RemovalForgotten,
 }
 
 impl Flaw {
@@ -71,6 +75,8 @@ impl Flaw {
         Self::BusyReaderExpires,
         Self::NoTurns,
         Self::SentBytesKept,
+        Self::ReplacesLiveMember,
+        Self::RemovalForgotten,
     ];
 
     /// Whether this is the planted flaw. Constant false in the server, which is built without planted bugs.

@@ -41,6 +41,9 @@ pub enum Notice {
     /// A request of more than `SHORT_REQUEST_BYTES` is arriving. The node warns its peers, so the driver must let it send
     /// before passing the request on.
     LongRequest,
+    /// Whether this cluster was made from existing data, and may still turn out to be one of several. It then serves no
+    /// clients, but its members can change.
+    Provisional(bool),
 }
 
 impl From<Notice> for Input {

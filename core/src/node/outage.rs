@@ -24,12 +24,16 @@ pub enum Outage {
     Behind,
     /// The leader does not confirm the keepalives of this member's sessions.
     Unconfirmed,
+    /// The cluster was made from existing data, and too few of its intended members have joined it.
+    Provisional,
 }
 
 impl Outage {
     pub(super) const fn close_reason(self) -> CloseReason {
         match self {
-            Self::NotMember | Self::NoLeader | Self::Unconfirmed => CloseReason::Leaderless,
+            Self::NotMember | Self::NoLeader | Self::Unconfirmed | Self::Provisional => {
+                CloseReason::Leaderless
+            }
             Self::DiskStalled | Self::Behind => CloseReason::Behind,
             Self::Snapshot => CloseReason::SnapshotInstalled,
         }
@@ -45,6 +49,10 @@ impl fmt::Display for Outage {
             Self::NoLeader => "no leader is known",
             Self::Behind => "this member has not caught up with the leader",
             Self::Unconfirmed => "the leader does not confirm this member's keepalives",
+            Self::Provisional => {
+                "this new cluster waits for a majority of its peer list: start the other servers with empty data \
+                 directories, then run `otterkeeper cluster add`"
+            }
         })
     }
 }
@@ -54,6 +62,8 @@ impl Replica {
     pub(super) fn own_outage(&self) -> Option<Outage> {
         if self.raft.has_flaw(Flaw::StalledMemberServes) {
             None
+        } else if self.is_provisional {
+            Some(Outage::Provisional)
         } else if self.is_outsider() {
             Some(Outage::NotMember)
         } else if self.stalls_at() <= self.now {

@@ -43,6 +43,8 @@ pub(super) struct Replica {
     pub(super) deadlines: Deadlines,
     pub(super) known_identities: KnownIdentities,
     pub(super) lag: Lag,
+    /// See [`Notice::Provisional`](super::Notice::Provisional).
+    pub(super) is_provisional: bool,
     pub(super) halted: bool,
     /// The outputs of the step under way.
     pub(super) out: Vec<Output>,

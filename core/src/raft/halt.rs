@@ -6,7 +6,10 @@ use core::fmt;
 use crate::base::id::{Index, LogId, NodeId, Term};
 
 /// The way back for a member whose data is lost, old or damaged, as the end of a sentence.
-pub const REPLACE_MEMBER: &str = "remove this member from the cluster, start it with --join and an empty data directory, and add it again";
+pub const REPLACE_MEMBER: &str = "move its data directory aside, start it again, and run `otterkeeper cluster replace` with its number";
+
+/// What to do about a member whose log has diverged from that of its cluster.
+const RESCUE_WRITES: &str = "keep this data directory, it holds writes that the others lack; `otterkeeper recover --export FILE` saves them";
 
 /// Why this replica must stop. Printed, a reason is one sentence, with the remedy if there is one.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,12 +80,12 @@ impl fmt::Display for Halt {
             }
             Self::CommittedDiffers { leader, entry } => write!(
                 f,
-                "leader {leader} has entry {} of term {} where another one is committed here: keep this data directory, it holds writes that the others lack",
+                "leader {leader} has entry {} of term {} where another one is committed here: {RESCUE_WRITES}",
                 entry.index, entry.term
             ),
             Self::SnapshotDiffers { last } => write!(
                 f,
-                "the leader's log contradicts the snapshot up to entry {} of term {}: keep this data directory, it holds writes that the others lack",
+                "the leader's log contradicts the snapshot up to entry {} of term {}: {RESCUE_WRITES}",
                 last.index, last.term
             ),
             Self::AcknowledgedLost { commit, last } => write!(

@@ -194,13 +194,31 @@ impl Raft {
     /// Whether a majority of these voters has answered this leader lately.
     #[must_use]
     pub fn reaches_majority_of(&self, voters: &[NodeId]) -> bool {
+        self.reaches_majority_without(voters, None)
+    }
+
+    /// As `reaches_majority_of`, but the answers of `ignored` do not count.
+    pub(crate) fn reaches_majority_without(
+        &self,
+        voters: &[NodeId],
+        ignored: Option<NodeId>,
+    ) -> bool {
         let State::Leader(leadership) = &self.state else {
             return false;
         };
         let lately = self.now - self.config.election_max().times(2);
         let answered = leadership.reached((self.config.id, self.now), |peer| peer.answered);
-        let reached = voters.iter().filter(|id| lately <= answered(**id)).count();
-        voters.len() < 2 * reached
+        let counts = |id: &&NodeId| Some(**id) != ignored && lately <= answered(**id);
+        voters.len() < 2 * voters.iter().filter(counts).count()
+    }
+
+    /// For how long a peer has not answered this leader. A new leader counts from its election.
+    pub(crate) fn silence_of(&self, id: NodeId) -> Option<Span> {
+        let State::Leader(leadership) = &self.state else {
+            return None;
+        };
+        let peer = leadership.peers.iter().find(|peer| peer.id == id)?;
+        Some(self.now.since(peer.answered))
     }
 
     /// Whether this replica votes in the configuration in force.

@@ -268,7 +268,7 @@ impl Sim {
         }
     }
 
-    fn admin(&mut self, id: NodeId, wish: Admin) {
+    pub(super) fn admin(&mut self, id: NodeId, wish: Admin) {
         self.input(id, alloc::vec![Input::Admin { tag: 0, wish }]);
     }
 }

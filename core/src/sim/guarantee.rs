@@ -35,6 +35,8 @@ pub enum Guarantee {
     LoadHarmsNoOne,
     /// A follower whose link is fast enough catches up, even under load.
     FollowerCatchesUp,
+    /// Empty servers join by themselves, but never in place of a live member, under a removed number or without a quorum.
+    AutoJoinIsSafe,
 }
 
 /// The first violation of a [`Guarantee`] that is no [`Invariant`].
@@ -68,6 +70,7 @@ impl Guarantee {
             Self::MemoryWithinLimits,
             Self::LoadHarmsNoOne,
             Self::FollowerCatchesUp,
+            Self::AutoJoinIsSafe,
         ])
     }
 
@@ -88,6 +91,7 @@ impl Guarantee {
             Self::MemoryWithinLimits => "memory-within-limits",
             Self::LoadHarmsNoOne => "load-harms-no-one",
             Self::FollowerCatchesUp => "follower-catches-up",
+            Self::AutoJoinIsSafe => "auto-join-is-safe",
         }
     }
 
@@ -99,7 +103,7 @@ impl Guarantee {
     }
 
     /// Whether only the swarm can put this guarantee to the test, because it needs a restore, a ZooKeeper client, a
-    /// member of an earlier version, a damaged log or heavy load.
+    /// member of an earlier version, a damaged log, heavy load or servers that join by themselves.
     #[must_use]
     pub const fn needs_swarm(self) -> bool {
         matches!(
@@ -111,6 +115,7 @@ impl Guarantee {
                 | Self::MemoryWithinLimits
                 | Self::LoadHarmsNoOne
                 | Self::FollowerCatchesUp
+                | Self::AutoJoinIsSafe
         )
     }
 }

@@ -45,6 +45,13 @@ pub const SNAPSHOT: Format = Format {
     version: 1,
 };
 
+/// The first part of a snapshot that lists removed members, from feature level 3 on.
+#[cfg(feature = "node")]
+pub(crate) const SNAPSHOT_WITH_REMOVALS: Format = Format {
+    version: 2,
+    ..SNAPSHOT
+};
+
 /// Binary frames between a client and a server.
 pub const CLIENT: Format = Format {
     name: "client frame",

@@ -1,8 +1,8 @@
 //! Snapshots: the state of the service in parts. A snapshot is a clone of the state machine, and makes each
 //! part when it is asked for. The same state gives the same parts on every member.
 //!
-//! A part is a sequence of items, each with its kind before it: the totals, the sessions by id, the access
-//! control lists by number, and the znodes by depth and path. A cursor names the last item of a part.
+//! A part is a sequence of items, each with its kind before it: the totals, the removed members if there are any, the
+//! sessions by id, the access control lists by number, and the znodes by depth and path. A cursor names the last item of a part.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -24,6 +24,7 @@ const TOTALS: u8 = 0;
 const SESSION: u8 = 1;
 const ZNODE: u8 = 2;
 const ACL: u8 = 3;
+const REMOVED: u8 = 4;
 
 /// Constants, members and checksums of the whole snapshot.
 #[derive(Clone, Serialize, Deserialize)]
@@ -77,6 +78,10 @@ impl Machine {
                 digest: self.digest(),
             };
             put(TOTALS, &totals, &mut out);
+            if !self.members.removed.is_empty() {
+                out[0] = format::SNAPSHOT_WITH_REMOVALS.version;
+                put(REMOVED, &self.members.removed, &mut out);
+            }
         }
         let next_session = match cursor {
             Cursor::Begin => Some(SessionId(0)),
@@ -184,7 +189,8 @@ impl Rebuild {
     /// # Errors
     /// If the bytes are damaged, or the part cannot follow the previous one.
     pub fn add(&mut self, part: &[u8]) -> Result<(), WireError> {
-        let mut rest = body(format::SNAPSHOT, part)?;
+        let newer = |_| body(format::SNAPSHOT_WITH_REMOVALS, part);
+        let mut rest = body(format::SNAPSHOT, part).or_else(newer)?;
         while let Some((&kind, item)) = rest.split_first() {
             rest = self.item(kind, item)?;
         }
@@ -227,6 +233,11 @@ impl Rebuild {
                 machine.members = Arc::new(mem::take(&mut totals.members));
                 machine.sessions = Sessions::with_incarnations(mem::take(&mut totals.incarnations));
                 self.totals = Some(totals);
+                Ok(rest)
+            }
+            (REMOVED, Some(_)) if machine.tree.count() == 0 => {
+                let (removed, rest) = take(bytes)?;
+                Arc::make_mut(&mut machine.members).removed = removed;
                 Ok(rest)
             }
             (SESSION, Some(_)) if machine.tree.count() == 0 => {

@@ -21,6 +21,9 @@ pub struct Members {
     pub(super) settled: Configuration,
     pub(super) version: Index,
     pub(super) pending: Option<Pending>,
+    /// The numbers that were removed and not added again, in ascending order. Snapshots store them as an item of their own.
+    #[serde(skip)]
+    pub(crate) removed: Vec<NodeId>,
 }
 
 /// A change of the members that is not finished.
@@ -38,7 +41,10 @@ impl Machine {
     /// the state includes.
     #[must_use]
     pub fn taken_over_by(mut self, member: Member, index: Index, stamp: Time) -> Self {
-        Arc::make_mut(&mut self.members).pending = None;
+        // The members that are lost were not removed, and may join again by themselves.
+        let members = Arc::make_mut(&mut self.members);
+        members.pending = None;
+        members.removed.retain(|id| *id != member.id);
         let alone = Configuration::new(vec![member]);
         // No client waits for this result.
         let _ = self.settle_members((index, stamp.as_ms()), alone, &mut Vec::new());
@@ -72,6 +78,19 @@ impl Members {
     #[must_use]
     pub const fn pending(&self) -> Option<&Pending> {
         self.pending.as_ref()
+    }
+
+    /// Whether the member with this number was removed, and not added again.
+    pub(crate) fn was_removed(&self, id: NodeId) -> bool {
+        self.removed.contains(&id)
+    }
+
+    /// Notes who leaves and who returns on the way to `next`.
+    pub(super) fn note_removals(&mut self, next: &Configuration) {
+        let present = self.settled.members().iter().map(|member| member.id);
+        self.removed.extend(present);
+        self.removed.retain(|id| next.member(*id).is_none());
+        self.removed.sort_unstable();
     }
 
     /// The new members of a request, with their addresses. The caller finds out their replica ids.
@@ -118,11 +137,13 @@ impl Members {
 
     pub(super) fn digest(&self) -> u64 {
         let pending = self.pending.as_ref();
-        hash::of_words(&[
+        let digest = hash::of_words(&[
             self.settled.digest(),
             self.version.0,
             pending.map_or(0, |pending| pending.at.0),
             pending.map_or(0, |pending| pending.target.digest()),
-        ])
+        ]);
+        let removed = self.removed.iter();
+        removed.fold(digest, |digest, id| hash::of_words(&[digest, id.0]))
     }
 }

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use super::Machine;
 use super::members::{Members, Pending};
 use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
+use crate::config::REMOVALS_LEVEL;
 use crate::raft::configuration::{self, BadChange, Configuration, Member};
 use crate::request::{Acl, Error, Identity, Reconfig, Response};
 use crate::service::acl;
@@ -28,13 +29,17 @@ impl Machine {
         changes: &mut Vec<Change>,
     ) -> Applied {
         let reached = |pending: &mut Pending| pending.target == *configuration;
+        let remembers_removals = REMOVALS_LEVEL <= self.features();
         let members = Arc::make_mut(&mut self.members);
-        match members.pending.take_if(reached) {
-            Some(pending) => Applied::Reconfigured {
-                asker: pending.asker,
-                result: self.settle_members(moment, pending.target, changes),
-            },
-            None => Applied::Nothing,
+        let Some(pending) = members.pending.take_if(reached) else {
+            return Applied::Nothing;
+        };
+        if remembers_removals {
+            members.note_removals(&pending.target);
+        }
+        Applied::Reconfigured {
+            asker: pending.asker,
+            result: self.settle_members(moment, pending.target, changes),
         }
     }
 

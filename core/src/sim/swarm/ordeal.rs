@@ -1,6 +1,7 @@
 //! The last phase of a seed: a healthy cluster gets one fault that is never repaired, while clients hold locks, write
 //! and die. The guarantees then have deadlines.
 
+mod auto_join;
 mod disaster;
 mod lasting;
 
@@ -93,11 +94,12 @@ impl<'a> Ordeal<'a> {
             };
             let home = self.pick(self.voters.clone());
             self.open_clients(home, home)?;
-            return if restores {
-                self.restore()
-            } else {
-                self.recover()
-            };
+            match restores {
+                true => self.restore()?,
+                false => self.recover()?,
+            }
+            *plan += ", then lost disks";
+            return self.lose_disks();
         }
         let (fault, victim, role) = self.draw_fault()?;
         *plan += &format!(", then {fault:?} at a {role}");

@@ -101,8 +101,6 @@ impl Ordeal<'_> {
         )?;
         let is_held = |sim: &Sim| sim.contenders.iter().any(|it| it.holds());
         self.demand(GUARANTEE, SET_UP, "the lock is taken again", is_held)?;
-        (self.voters, self.learners) = (self.sim.all_from(id), Vec::new());
-        self.voters.truncate(3);
-        self.set_members()
+        self.grow()
     }
 }
