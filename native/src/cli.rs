@@ -50,6 +50,7 @@ mod man;
 mod mirror;
 mod misused;
 mod multi;
+mod place;
 mod progress;
 mod queue;
 mod quota;

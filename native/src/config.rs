@@ -4,6 +4,7 @@
 //! directory, and every mistake is reported at once.
 
 mod properties;
+mod setup;
 mod table;
 mod variables;
 mod zoo_cfg;
@@ -22,13 +23,15 @@ use otterkeeper_core::raft::configuration::Configuration;
 use serde::Deserialize;
 use tracing::Level;
 
-pub use self::table::{Preset, SETTINGS, Server, Setting, markdown};
+pub use self::setup::Server;
+pub(crate) use self::setup::Setup;
+pub use self::table::{Preset, SETTINGS, Setting, markdown};
 pub(crate) use self::variables::unknown_variables;
 pub(crate) use self::zoo_cfg::{ZooCfg, ZooServer};
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
 use self::table::Value;
-use crate::address::host_of;
+use crate::address::{host_of, is_any};
 use crate::zk::{Users, four_letter_words};
 
 /// Values that were given for settings, by the name of the setting and not yet checked.
@@ -58,6 +61,11 @@ impl Settings {
         Self(values)
     }
 
+    /// The first value that was given for a setting, unchecked.
+    pub(crate) fn given(&self, name: &str) -> Option<&str> {
+        Some(self.0.get(name)?.first()?)
+    }
+
     /// The settings as a TOML file. Secrets are left out.
     pub(crate) fn to_toml(&self) -> String {
         let is_shown = |setting: &&Setting| {
@@ -84,7 +92,12 @@ impl Settings {
     /// # Errors
     /// A list of everything that is wrong.
     pub fn validate(self) -> anyhow::Result<Server> {
-        let mut server = Server {
+        Ok(self.into_setup()?.server)
+    }
+
+    /// As `validate`, with the settings that [`Server`] has no fields for.
+    pub(crate) fn into_setup(self) -> anyhow::Result<Setup> {
+        let mut setup = Setup::new(Server {
             node: Config::new(NodeId(0), Vec::new()).for_server(),
             data: PathBuf::new(),
             listen: String::new(),
@@ -103,7 +116,7 @@ impl Settings {
             audit_log: None,
             disk_reserve: 0,
             flight_bytes: 0,
-        };
+        });
         let mut wrong = Vec::new();
         for setting in SETTINGS {
             let given = self.0.get(setting.name);
@@ -117,41 +130,53 @@ impl Settings {
             };
             let values = given.into_iter().flatten().map(String::as_str);
             for value in values.chain(default) {
-                wrong.extend(setting.apply(value, &mut server).err());
+                wrong.extend(setting.apply(value, &mut setup).err());
             }
         }
-        check_together(&server, &mut wrong);
+        check_together(&setup, &mut wrong);
         if !wrong.is_empty() {
             bail!("the settings are not valid:\n  {}", wrong.join("\n  "));
         }
+        let Setup {
+            server, advertise, ..
+        } = &mut setup;
+        let id = server.node.id;
         server.is_alone = server.members.is_empty() && !server.joins;
+        server.joins |= !server.members.is_empty() && !server.members.contains_key(&id);
         let security = &mut server.security;
         security.find_unprotected(&server.listen, server.is_alone);
-        if server.members.is_empty() {
-            server.members.insert(server.node.id, server.listen.clone());
-        }
+        let own = advertise.as_ref().or(server.members.get(&id));
+        server
+            .members
+            .insert(id, own.unwrap_or(&server.listen).clone());
         let own = [Some(&server.listen), server.members.get(&server.node.id)];
         let names = own.into_iter().flatten().map(|own| host_of(own).to_owned());
         server.host_names.extend(names);
         let node = &mut server.node;
         node.members = Configuration::of_voters(server.members.keys().copied());
         node.derive_limits();
-        Ok(server)
+        Ok(setup)
     }
 }
 
 /// Adds to `wrong` what is wrong with settings that are valid each by itself.
-fn check_together(server: &Server, wrong: &mut Vec<String>) {
+fn check_together(server: &Setup, wrong: &mut Vec<String>) {
     let (node, members) = (&server.node, &server.members);
-    if node.id != NodeId(0) && !members.is_empty() && !members.contains_key(&node.id) {
+    let is_unlisted =
+        node.id != NodeId(0) && !members.is_empty() && !members.contains_key(&node.id);
+    if is_unlisted && server.advertise.is_none() && is_any(&server.listen) {
         wrong.push(format!(
-            "--peer must list every member, but this one, member {}, is missing",
+            "member {} is not in --peer, so the others cannot know its address: list it, or set --advertise",
             node.id
         ));
     }
-    if server.joins && !members.is_empty() {
+    if server.auto_join
+        && (!server.security.guards_members() || server.security.allows_plain_members)
+    {
         wrong.push(
-            "--join and --peer exclude each other, because the cluster names its members".into(),
+            "--auto-join needs --member-secret or --member-ca, without --allow-plain members: any program could \
+             become a voter otherwise"
+                .into(),
         );
     }
     if server.zk_advertise.is_some() && server.zk_listen.is_none() {
@@ -352,8 +377,8 @@ mod tests {
             &["--zk-listen turns off"],
         );
         check(
-            "id = 3\ndata = 'x'\npeer = ['1=ws://a:1', '2=ws://b:1']",
-            &["member 3, is missing"],
+            "id = 3\ndata = 'x'\nlisten = '0.0.0.0:1'\npeer = ['1=ws://a:1', '2=ws://b:1']",
+            &["member 3 is not in --peer"],
         );
         check(
             "id = 1\ndata = 'x'\nheartbeat-ms = 0\nrequest-bytes = 67108865\nsasl-user = ['secret']",
@@ -363,10 +388,31 @@ mod tests {
                 "--sasl-user has a value that is not",
             ],
         );
+        let auto_join = "id = 1\ndata = 'x'\nauto-join = true";
+        check(auto_join, &["--auto-join needs"]);
+        let protected = format!("{auto_join}\nmember-secret = 'otter'");
+        check(&protected, &[]);
         check(
-            "id = 4\ndata = 'x'\njoin = true\npeer = ['4=ws://a:1']",
-            &["--join and --peer"],
+            &format!("{protected}\nallow-plain = ['members']"),
+            &["--auto-join needs"],
         );
+    }
+
+    #[test]
+    fn an_unlisted_server_waits_under_the_address_that_it_advertises() {
+        let own = |more: &str| {
+            let file =
+                format!("data = 'x'\nlisten = 'l:1'\npeer = ['1=ws://a:1', '2=ws://b:1']\n{more}");
+            let server = toml::from_str::<Settings>(&file)
+                .unwrap()
+                .validate()
+                .unwrap();
+            (server.joins, server.members[&server.node.id].clone())
+        };
+        assert_eq!(own("id = 2"), (false, "b:1".into()));
+        assert_eq!(own("id = 2\njoin = true"), (true, "b:1".into()));
+        assert_eq!(own("id = 3"), (true, "l:1".into()));
+        assert_eq!(own("id = 3\nadvertise = 'c:1'"), (true, "c:1".into()));
     }
 
     #[test]

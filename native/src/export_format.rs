@@ -4,6 +4,8 @@
 //!
 //! Format 1 has neither quotas nor a last line, and shows no single moment. `import` reads both.
 
+pub(crate) mod writer;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use otterkeeper_core::request::{Acl, CreateMode, Stat};

@@ -1,6 +1,8 @@
 //! The file operations that the log and the snapshots need, in one flat directory. `Dir` implements them for
 //! the operating system. Crash tests implement them with a disk that loses everything that was not synced.
 
+pub(crate) mod untouched;
+
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
 use std::fs;

@@ -15,8 +15,14 @@ use crate::files::{create_directory, create_file};
 const VERSION: u32 = 1;
 
 /// What to do about a data directory that has lost something.
-pub(crate) const START_ANEW: &str =
-    "remove this member from the cluster and add it again with an empty directory";
+pub(crate) const START_ANEW: &str = otterkeeper_core::raft::halt::REPLACE_MEMBER;
+
+/// The file that marks a directory which `restore` or an import has not finished writing.
+const UNFINISHED: &str = "unfinished";
+
+/// The file that marks a provisional cluster. It lists the members of which a majority must join; if it is empty, the
+/// settings do.
+const PROVISIONAL: &str = "provisional";
 
 /// A random number that identifies a replica or a cluster. It is never used twice.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -98,13 +104,46 @@ fn foreign(path: &Path) -> io::Result<Option<String>> {
     for entry in fs::read_dir(path)? {
         let name = entry?.file_name().to_string_lossy().into_owned();
         match &*name {
-            "identity" => return Ok(None),
+            "identity" | UNFINISHED => return Ok(None),
             "identity.tmp" | "lock" | "lost+found" => {}
             hidden if hidden.starts_with('.') => {}
             _ => found = Some(name),
         }
     }
     Ok(found)
+}
+
+/// Refuses a new directory above or below that of a member. One of the two paths is probably a mistake, and a server
+/// would start empty beside its data.
+fn refuse_nested(path: &Path) -> io::Result<()> {
+    if path.join("identity").exists() {
+        return Ok(());
+    }
+    let whole = std::path::absolute(path)?;
+    let above = whole.ancestors().skip(1).map(Path::to_owned);
+    let below = fs::read_dir(path).into_iter().flatten().flatten();
+    let mut near = above.chain(below.map(|entry| entry.path()));
+    match near.find_map(|other| Some((Identity::read(&other).ok()?.node, other))) {
+        None => Ok(()),
+        Some((node, other)) => Err(io::Error::other(format!(
+            "{} holds the data of member {node}: use that directory, or move it away",
+            other.display()
+        ))),
+    }
+}
+
+/// Names the file in an error of the operating system.
+fn of_file(name: &str) -> impl Fn(io::Error) -> io::Error {
+    move |error| io::Error::new(error.kind(), format!("its file {name}: {error}"))
+}
+
+fn in_use(error: fs::TryLockError) -> io::Error {
+    match error {
+        fs::TryLockError::WouldBlock => {
+            io::Error::other("another process uses it; stop that server first")
+        }
+        fs::TryLockError::Error(error) => error,
+    }
 }
 
 /// Contents of the file `identity`.
@@ -124,6 +163,37 @@ pub struct Identity {
     /// The member's address for clients that the configuration has taken over. Another one has yet to be.
     #[serde(default)]
     pub(crate) clients: Option<String>,
+}
+
+impl Identity {
+    /// Reads the identity in the directory of a stopped member, and changes nothing there.
+    pub(crate) fn of_stopped(path: &Path) -> io::Result<Self> {
+        if !path.join("identity").try_exists()? {
+            refuse_nested(path)?;
+            return Err(io::Error::other("no member has used it"));
+        }
+        if let Ok(lock) = File::open(path.join("lock")) {
+            lock.try_lock_shared().map_err(in_use)?;
+        }
+        Self::read(path)
+    }
+
+    fn read(path: &Path) -> io::Result<Self> {
+        let text = fs::read_to_string(path.join("identity")).map_err(of_file("identity"))?;
+        let damaged = |error: serde_json::Error| {
+            io::Error::other(format!(
+                "its file identity is damaged ({error}): {START_ANEW}"
+            ))
+        };
+        // The version comes first, because another version may have other fields.
+        let Version { format } = serde_json::from_str(&text).map_err(damaged)?;
+        if format != VERSION {
+            return Err(io::Error::other(format!(
+                "its file identity has format version {format}, and this program reads version {VERSION}"
+            )));
+        }
+        serde_json::from_str(&text).map_err(damaged)
+    }
 }
 
 /// The part of the file that every version has.
@@ -148,6 +218,7 @@ impl DataDir {
         if path.exists() && !path.is_dir() {
             return Err(io::Error::other("it is a file, and must be a directory"));
         }
+        refuse_nested(path)?;
         create_directory(path)?;
         if let Some(name @ ("log" | "snapshots")) = foreign(path)?.as_deref() {
             return Err(io::Error::other(format!(
@@ -159,15 +230,8 @@ impl DataDir {
                 "it is not empty ({name}): name an empty directory, or one that a member has used"
             )));
         }
-        let lock = create_file(&path.join("lock"))?;
-        if let Err(error) = lock.try_lock() {
-            return Err(match error {
-                fs::TryLockError::WouldBlock => {
-                    io::Error::other("another process uses it; stop that server first")
-                }
-                fs::TryLockError::Error(error) => error,
-            });
-        }
+        let lock = create_file(&path.join("lock")).map_err(of_file("lock"))?;
+        lock.try_lock().map_err(in_use)?;
         Ok(Self {
             path: path.to_owned(),
             _lock: lock,
@@ -185,35 +249,16 @@ impl DataDir {
     /// # Errors
     /// If the file cannot be read or written, or if the directory belongs to another member.
     pub fn identity(&self, node: NodeId) -> io::Result<Identity> {
-        let text = match fs::read_to_string(self.path.join("identity")) {
-            Ok(text) => text,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                let identity = Identity {
-                    format: VERSION,
-                    node,
-                    replica: RandomId::draw()?,
-                    cluster: None,
-                    contacts: BTreeMap::new(),
-                    clients: None,
-                };
-                self.store(&identity)?;
-                return Ok(identity);
-            }
-            Err(error) => return Err(error),
-        };
-        let damaged = |error: serde_json::Error| {
-            io::Error::other(format!(
-                "its file identity is damaged ({error}): {START_ANEW}"
-            ))
-        };
-        // The version comes first, because another version may have other fields.
-        let Version { format } = serde_json::from_str(&text).map_err(damaged)?;
-        if format != VERSION {
-            return Err(io::Error::other(format!(
-                "its file identity has format version {format}, and this program reads version {VERSION}"
-            )));
+        if self.path.join(UNFINISHED).exists() {
+            let sentence = "a restore or an import into it was interrupted: run that command again";
+            return Err(io::Error::other(sentence));
         }
-        let identity: Identity = serde_json::from_str(&text).map_err(damaged)?;
+        let identity = match Identity::read(&self.path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                return self.draw_identity(node);
+            }
+            read => read?,
+        };
         if identity.node != node {
             let sentence = format!(
                 "it belongs to member {}, but this is member {node}",
@@ -232,11 +277,73 @@ impl DataDir {
     /// If the operating system reports an error.
     pub fn store(&self, identity: &Identity) -> io::Result<()> {
         let text = serde_json::to_string(identity).map_err(io::Error::other)?;
+        self.put("identity", &text)
+    }
+
+    fn draw_identity(&self, node: NodeId) -> io::Result<Identity> {
+        let identity = Identity {
+            format: VERSION,
+            node,
+            replica: RandomId::draw()?,
+            cluster: None,
+            contacts: BTreeMap::new(),
+            clients: None,
+        };
+        self.store(&identity)?;
+        Ok(identity)
+    }
+
+    /// Begins to fill the directory with existing data, and returns a new identity for it. No server starts from it until
+    /// `finish`. What an interrupted attempt has left is deleted, and so are the files of a server that never joined a cluster.
+    pub(crate) fn begin(&self, node: NodeId) -> io::Result<Identity> {
+        let is_used = !self.path.join(UNFINISHED).exists() && self.path.join("identity").exists();
+        if is_used && Identity::read(&self.path)?.cluster.is_some() {
+            let sentence =
+                "it belongs to a member already: move it aside, or name an empty directory";
+            return Err(io::Error::other(sentence));
+        }
+        self.put(UNFINISHED, "")?;
+        for name in ["log", "snapshots"] {
+            if self.path.join(name).exists() {
+                fs::remove_dir_all(self.path.join(name))?;
+            }
+        }
+        self.draw_identity(node)
+    }
+
+    /// Ends what `begin` began. The directory then holds a provisional cluster.
+    pub(crate) fn finish(&self) -> io::Result<()> {
+        fs::rename(self.path.join(UNFINISHED), self.path.join(PROVISIONAL))?;
+        File::open(&self.path)?.sync_all()
+    }
+
+    /// The members that a provisional cluster waits for, which is an empty list if the settings name them. `None` if the
+    /// cluster is established.
+    pub(crate) fn awaited(&self) -> Option<Vec<NodeId>> {
+        match fs::read(self.path.join(PROVISIONAL)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            read => Some(serde_json::from_slice(&read.unwrap_or_default()).unwrap_or_default()),
+        }
+    }
+
+    /// Stores what `awaited` returns.
+    pub(crate) fn set_awaited(&self, awaited: Option<&[NodeId]>) -> io::Result<()> {
+        if let Some(awaited) = awaited {
+            return self.put(PROVISIONAL, &serde_json::to_string(awaited)?);
+        }
+        match fs::remove_file(self.path.join(PROVISIONAL)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => File::open(&self.path)?.sync_all(),
+        }
+    }
+
+    /// Replaces a small file durably.
+    fn put(&self, name: &str, text: &str) -> io::Result<()> {
         let temporary = self.path.join("identity.tmp");
-        let mut file = create_file(&temporary)?;
+        let mut file = create_file(&temporary).map_err(of_file("identity.tmp"))?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
-        fs::rename(&temporary, self.path.join("identity"))?;
+        fs::rename(&temporary, self.path.join(name))?;
         File::open(&self.path)?.sync_all()
     }
 }
@@ -263,6 +370,49 @@ mod tests {
     }
 
     #[test]
+    fn data_above_or_below_a_new_directory_is_noticed() {
+        let temporary = tempfile::tempdir().unwrap();
+        let used = temporary.path().join("data");
+        DataDir::lock(&used).unwrap().identity(NodeId(2)).unwrap();
+        for path in [temporary.path(), &used.join("inner/data")] {
+            let refusal = DataDir::lock(path).map(drop).unwrap_err().to_string();
+            assert!(
+                refusal.contains("data holds the data of member 2"),
+                "{refusal}"
+            );
+        }
+        assert!(!used.join("inner").exists());
+        assert!(DataDir::lock(&temporary.path().join("beside")).is_ok());
+    }
+
+    #[test]
+    fn an_interrupted_restore_serves_nothing_and_can_be_repeated() {
+        let temporary = tempfile::tempdir().unwrap();
+        let open = || DataDir::lock(temporary.path()).unwrap();
+        let begin = || {
+            let data = open();
+            let mut identity = data.begin(NodeId(1))?;
+            let (id, members) = (RandomId::draw()?, Vec::new());
+            identity.cluster = Some(Cluster { id, members });
+            data.store(&identity)?;
+            fs::create_dir(temporary.path().join("log"))
+        };
+        begin().unwrap();
+        let refusal = open().identity(NodeId(1)).unwrap_err().to_string();
+        assert!(refusal.contains("interrupted"), "{refusal}");
+        begin().unwrap();
+        open().finish().unwrap();
+        assert!(open().identity(NodeId(1)).is_ok());
+        assert_eq!(open().awaited(), Some(Vec::new()));
+        assert!(
+            begin()
+                .unwrap_err()
+                .to_string()
+                .contains("a member already")
+        );
+    }
+
+    #[test]
     fn a_directory_says_why_it_cannot_be_used() {
         let temporary = tempfile::tempdir().unwrap();
         let refusal = |file: &str| {
@@ -271,7 +421,7 @@ mod tests {
             DataDir::lock(&path).map(drop).unwrap_err().to_string()
         };
         assert!(refusal("log").starts_with("its file identity is missing"));
-        assert!(refusal("snapshots").contains("add it again with an empty directory"));
+        assert!(refusal("snapshots").contains("otterkeeper cluster replace"));
         assert!(refusal("version-2").starts_with("it is not empty (version-2)"));
     }
 }

@@ -1,11 +1,10 @@
 //! The data directory of a new cluster of one member that has its data from the start: from a backup, or from another
 //! system.
 
-use std::fs::{self, File};
 use std::io;
 use std::path::Path;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use otterkeeper_core::base::id::{LogId, NodeId, Term};
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::node::{Inheritance, Records, SavePart};
@@ -31,20 +30,15 @@ pub(crate) fn of_zookeeper(state: Machine, mut last: LogId, stamp: Time) -> Inhe
     Inheritance::new(state, last, stamp)
 }
 
-/// Writes the directory of member `id` at `path`, which must be empty or absent.
-///
-/// The name of the cluster is written first and the log gets its name last, so a server does not start with half of the
-/// directory.
+/// What an operator does once a new cluster of one has its directory.
+pub(crate) const NEXT_STEPS: &str = "Start this server, and the others with empty data directories, all with their usual settings. Then run \
+    `otterkeeper cluster add`. Clients are served once a majority of the peer list has joined.";
+
+/// Writes the directory of member `id` at `path`, which must hold no member's data.
 pub(crate) fn write(path: &Path, id: NodeId, inheritance: Inheritance) -> anyhow::Result<()> {
     let unusable = || format!("{} cannot be written", path.display());
-    if path.join("identity").exists() {
-        bail!(
-            "{} belongs to a member already: name an empty directory",
-            path.display()
-        );
-    }
     let data = DataDir::lock(path).with_context(unusable)?;
-    let mut identity = data.identity(id).with_context(unusable)?;
+    let mut identity = data.begin(id).with_context(unusable)?;
     identity.cluster = Some(Cluster {
         id: RandomId::draw()?,
         members: Vec::new(),
@@ -62,7 +56,8 @@ pub(crate) fn write(path: &Path, id: NodeId, inheritance: Inheritance) -> anyhow
     let (meta, state) = inheritance.found(own, identity::random()?, Clock::start().now());
     let files = Dir::new(&path.join("snapshots")).with_context(unusable)?;
     save(&state, &meta, &mut Snapshots::open(files, None)?).with_context(unusable)?;
-    begin_log(path, identity.replica.salt(), meta).with_context(unusable)
+    begin_log(path, identity.replica.salt(), meta).with_context(unusable)?;
+    data.finish().with_context(unusable)
 }
 
 /// Saves the first snapshot of a new cluster.
@@ -101,11 +96,7 @@ pub(crate) fn first_records(meta: SnapshotMeta, term: Term) -> Records {
 
 /// Writes a log that begins after the snapshot.
 fn begin_log(path: &Path, salt: u64, meta: SnapshotMeta) -> anyhow::Result<()> {
-    let unfinished = path.join("log.unfinished");
-    let (mut wal, _) = Wal::open(Dir::new(&unfinished)?, salt, SEGMENT_BYTES)?;
+    let (mut wal, _) = Wal::open(Dir::new(&path.join("log"))?, salt, SEGMENT_BYTES)?;
     wal.append([first_records(meta, Term(0))])?;
-    wal.seal()?;
-    fs::rename(unfinished, path.join("log"))?;
-    File::open(path)?.sync_all()?;
-    Ok(())
+    Ok(wal.seal()?)
 }

@@ -13,12 +13,16 @@
 //! directory and the same list. It then draws the id of the cluster, stores it with the replica id of each
 //! member, and dials again. An empty member joins a cluster only if the cluster's list holds its replica id:
 //! such a member has never voted, so it cannot have forgotten a vote. A member that returns with a new data
-//! directory has another replica id and is refused.
+//! directory has another replica id and must be added anew.
 //!
-//! **Joining a cluster.** A member started with `--join` waits. The member that is asked to add it connects
-//! to it, learns its replica id, and sends it the addresses of all members. Once the configuration of the
-//! cluster holds that replica id, the members accept the new one, and it stores the cluster's id. From then
-//! on the configuration in the log decides which members are connected.
+//! **Joining a cluster.** An empty server greets every server that it knows, twice a second. Once it has met a member of a
+//! cluster it remembers that, never forms one itself, and waits to be added. The members note it as an applicant. The one
+//! that is asked to add it, or a leader with `auto-join`, learns its replica id. Once the configuration holds that id, the
+//! members accept the new one, and it stores the cluster's id. From then on the configuration in the log decides which
+//! members are connected.
+//!
+//! **Provisional clusters.** A cluster that was made from existing data serves no clients until a majority of its peer list
+//! has joined it, because the same data may have been restored on several machines.
 //!
 //! **Feature levels.** Each handshake names the newest level that the sender supports, and the level of its cluster. The
 //! member that forms a cluster picks the newest that all support. A peer that does not support the cluster's is refused.
@@ -31,6 +35,7 @@
 
 mod address;
 mod admission;
+mod applicants;
 mod credentials;
 mod forming;
 mod handshake;
@@ -39,6 +44,7 @@ mod lane;
 mod last_append;
 mod link;
 mod process;
+mod provisional;
 mod pulse;
 mod question;
 mod room;
@@ -49,6 +55,7 @@ mod traffic;
 mod warnings;
 
 use core::cell::{Cell, OnceCell, RefCell};
+use core::time::Duration;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -62,6 +69,7 @@ use tokio::task::spawn_local;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
 use self::address::Said;
+pub(crate) use self::applicants::Applicant;
 pub(crate) use self::credentials::{Channel, NONCE};
 use self::handshake::Process;
 use self::lane::{Lane, LaneKind};
@@ -86,8 +94,8 @@ pub struct Peers(Rc<Shared>);
 struct Shared {
     identity: RefCell<Identity>,
     data: DataDir,
-    /// Numbers of all members on the command line, this one included, in ascending order.
-    listed: Vec<NodeId>,
+    /// HOST:PORT of all members in the settings, this one included.
+    listed: BTreeMap<NodeId, String>,
     /// What this member says of its addresses.
     said: RefCell<Said>,
     /// This process, as another one may claim to be the same member.
@@ -100,6 +108,16 @@ struct Shared {
     gate: RefCell<Rc<Gate>>,
     /// Whether this member was started to join a cluster that exists.
     joins: bool,
+    /// Why it was, if the operator did not ask for that.
+    why_it_joins: RefCell<Option<String>>,
+    /// With `auto-join`: how long a member must be silent before it is replaced.
+    auto_join: Cell<Option<Duration>>,
+    /// The empty servers that have greeted this member lately.
+    applicants: RefCell<Vec<Applicant>>,
+    /// The members of which a majority must join before clients are served; empty once the cluster is established.
+    awaited: RefCell<Vec<NodeId>>,
+    /// The listed servers that belong to another cluster, while this one is provisional.
+    rivals: RefCell<Vec<NodeId>>,
     /// The feature level that the cluster was formed with, or that a peer has reported; 0 if it is unknown.
     level: Cell<u32>,
     peers: RefCell<BTreeMap<NodeId, Rc<Peer>>>,
@@ -171,11 +189,15 @@ impl Peers {
             .map(|(id, address)| (*id, Peer::new(address, listed(id))))
             .collect();
         let said = Said::new(listed(&identity.node), clients, identity.clients.as_ref());
+        let awaited = match data.awaited() {
+            Some(awaited) if awaited.is_empty() => members.keys().copied().collect(),
+            awaited => awaited.unwrap_or_default(),
+        };
         Self(Rc::new(Shared {
             peers: RefCell::new(peers),
             identity: RefCell::new(identity),
             data,
-            listed: members.keys().copied().collect(),
+            listed: members.clone(),
             said: RefCell::new(said),
             process: RefCell::default(),
             acknowledged: RefCell::default(),
@@ -183,6 +205,11 @@ impl Peers {
             room: Room::default(),
             gate: RefCell::new(Gate::open()),
             joins,
+            why_it_joins: RefCell::default(),
+            auto_join: Cell::default(),
+            applicants: RefCell::default(),
+            awaited: RefCell::new(awaited),
+            rivals: RefCell::default(),
             level: Cell::default(),
             members: RefCell::default(),
             logged: RefCell::default(),
@@ -199,6 +226,12 @@ impl Peers {
     pub(crate) fn protect(&self, gate: Rc<Gate>, admin: String) {
         self.0.gate.replace(gate);
         self.0.said.borrow_mut().admin = admin;
+    }
+
+    /// Turns `auto-join` on with this period of silence, and sets why this server forms no cluster. Call it before `dial`.
+    pub(crate) fn set_joining(&self, auto_join: Option<Duration>, why_it_joins: Option<String>) {
+        self.0.auto_join.set(auto_join);
+        self.0.why_it_joins.replace(why_it_joins);
     }
 
     /// As `addresses`, but where administrators reach the members.
@@ -231,7 +264,8 @@ impl Peers {
     /// Whether this member waits to be added to a cluster.
     #[must_use]
     pub fn is_joining(&self) -> bool {
-        self.0.joins && self.0.identity.borrow().cluster.is_none()
+        let identity = self.0.identity.borrow();
+        identity.cluster.is_none() && (self.0.joins || !identity.contacts.is_empty())
     }
 
     /// The id of the cluster that this member belongs to.
@@ -259,7 +293,11 @@ impl Peers {
         hub.notify(Notice::FoundingLevel(self.0.level.get()));
         spawn_local(self.clone().keep_addresses(hub.clone()));
         spawn_local(self.clone().watch_health(hub.clone()));
-        *self.0.hub.borrow_mut() = Some(hub);
+        if let Some(silence) = self.0.auto_join.get() {
+            spawn_local(self.clone().admit_applicants(hub.clone(), silence));
+        }
+        *self.0.hub.borrow_mut() = Some(hub.clone());
+        self.serve_once_established(hub);
     }
 
     /// Number of peers that are connected by both connections.

@@ -11,8 +11,10 @@ pub(crate) mod processes;
 
 use core::time::Duration;
 use std::ffi::CString;
+use std::io;
 use std::os::fd::RawFd;
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
 
@@ -23,6 +25,24 @@ pub(crate) fn lower_priority() {
     unsafe {
         libc::setpriority(libc::PRIO_PROCESS, 0, 10);
     }
+}
+
+/// Makes a process of root continue as the owner of `path`, or of the nearest directory above it that exists, so that the
+/// server can use the files that it creates there.
+pub(crate) fn become_owner_of(path: &Path) -> io::Result<()> {
+    let whole = std::path::absolute(path)?;
+    let Some(nearest) = whole.ancestors().find_map(|path| path.metadata().ok()) else {
+        return Ok(());
+    };
+    // SAFETY: the calls change the credentials of the process and touch no memory.
+    let is_done = unsafe {
+        libc::geteuid() != 0
+            || nearest.uid() == 0
+            || libc::setgroups(0, core::ptr::null()) == 0
+                && libc::setgid(nearest.gid()) == 0
+                && libc::setuid(nearest.uid()) == 0
+    };
+    is_done.then_some(()).ok_or_else(io::Error::last_os_error)
 }
 
 /// Bytes that are free for this process on the disk of `path`; `None` if the system does not say.
@@ -62,7 +82,7 @@ pub(crate) fn end_with_parent(command: &mut Command, signal: i32) {
         use std::os::unix::process::CommandExt as _;
         command.pre_exec(move || match libc::prctl(libc::PR_SET_PDEATHSIG, signal) {
             0 => Ok(()),
-            _ => Err(std::io::Error::last_os_error()),
+            _ => Err(io::Error::last_os_error()),
         });
     }
     #[cfg(not(target_os = "linux"))]

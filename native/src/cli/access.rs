@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use crate::client::Tls;
+use crate::config::Settings;
 use crate::security::Secret;
 
 const HEADING: &str = "Protected servers";
@@ -47,6 +48,23 @@ pub(crate) struct Access {
 }
 
 impl Access {
+    /// Fills in what the flags leave open from the settings of a server on this machine.
+    pub(super) fn or_those_of(self, settings: &Settings) -> Self {
+        let file = |name| settings.given(name).map(PathBuf::from);
+        let token = settings.given("admin-token").map(str::to_owned);
+        let (tls_cert, tls_key) = match self.tls_cert {
+            Some(own) => (Some(own), self.tls_key),
+            None => (file("tls-cert"), file("tls-key")),
+        };
+        Self {
+            tls: self.tls,
+            tls_ca: self.tls_ca.or(file("member-ca")).or(file("tls-ca")),
+            tls_cert,
+            tls_key,
+            admin_token: self.admin_token.or(token),
+        }
+    }
+
     /// How to connect with TLS; `None` for connections without.
     pub(crate) fn tls(&self) -> Option<Tls> {
         let wants = self.tls || self.tls_ca.is_some() || self.tls_cert.is_some();

@@ -6,8 +6,8 @@ use std::process::ExitCode;
 
 use anyhow::{Context, bail};
 use indicatif::ProgressBar;
-use otterkeeper_core::base::id::NodeId;
 
+use super::place::PlaceArgs;
 use super::progress::progress;
 use crate::identity;
 use crate::new_cluster;
@@ -24,22 +24,14 @@ pub(crate) struct Args {
     #[arg(value_name = "DIR", required = true)]
     directories: Vec<PathBuf>,
     /// Only say what would be imported.
-    #[arg(long, conflicts_with_all = ["id", "data"])]
+    #[arg(long)]
     check: bool,
-    /// Number of the new member.
-    #[arg(
-        long,
-        value_name = "N",
-        required_unless_present = "check",
-        value_parser = clap::value_parser!(u64).range(1..=255)
-    )]
-    id: Option<u64>,
-    /// Data directory to write, which must be empty or absent.
-    #[arg(long, value_name = "DIR", required_unless_present = "check")]
-    data: Option<PathBuf>,
+    #[command(flatten)]
+    place: PlaceArgs,
 }
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
+    let place = (!args.check).then(|| args.place.place()).transpose()?;
     let mut out = io::stdout();
     let servers = directory::servers(&args.directories)?;
     let bar = progress(None, "bytes of ZooKeeper's files read");
@@ -66,20 +58,10 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         ended.ephemerals
     )?;
     let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
-    let (Some(id), Some(data)) = (args.id, &args.data) else {
-        return Ok(ExitCode::SUCCESS);
-    };
-    new_cluster::write(
-        data,
-        NodeId(id),
-        new_cluster::of_zookeeper(machine, last, stamp),
-    )?;
-    writeln!(
-        out,
-        "Start this member with `otterkeeper serve --id {id} --data {}` and its addresses. Start the others with --join and \
-         an empty directory, and add each with `otterkeeper cluster add`.",
-        data.display()
-    )?;
+    if let Some(place) = place {
+        place.found(new_cluster::of_zookeeper(machine, last, stamp))?;
+        writeln!(out, "{}", new_cluster::NEXT_STEPS)?;
+    }
     Ok(ExitCode::SUCCESS)
 }
 

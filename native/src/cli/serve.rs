@@ -7,7 +7,8 @@ use core::cell::OnceCell;
 use core::net::SocketAddr;
 use core::time::Duration;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::fs;
+use std::path::Path;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -22,10 +23,11 @@ use tokio::time::sleep;
 
 use self::ports::{Ports, listed_settings};
 use self::stop::{StopSignals, leave};
+use super::place::SettingsFiles;
 use super::remote::{MISUSED, colours, print_error};
 use super::store::Store;
 use crate::audit;
-use crate::config::{Server, Settings, ZooCfg, unknown_variables};
+use crate::config::{Server, Settings, Setup, unknown_variables};
 use crate::disk::Disk;
 use crate::driver::{Clock, DiskStatus, Driver, NodeHandle};
 use crate::files::Patience;
@@ -43,13 +45,8 @@ use crate::zookeeper::follower::Follower;
 /// Run one member of a cluster.
 #[derive(clap::Args, Clone)]
 pub(crate) struct Args {
-    /// TOML file with the same keys as the flags. Flags and environment variables take precedence.
-    #[arg(long, env = "OTTERKEEPER_CONFIG", value_name = "FILE")]
-    config: Option<PathBuf>,
-    /// File with which a ZooKeeper server is started. Its settings count where no other ones are given. Without the file,
-    /// the variables of ZooKeeper's container image count.
-    #[arg(long, env = "OTTERKEEPER_ZOO_CFG", value_name = "FILE")]
-    zoo_cfg: Option<PathBuf>,
+    #[command(flatten)]
+    files: SettingsFiles,
     /// Only check the settings, and print them as a TOML file without secrets.
     #[arg(long)]
     check: bool,
@@ -71,10 +68,13 @@ pub(super) fn run_as_mirror(args: Args, follower: Follower) -> anyhow::Result<Ex
 
 fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitCode> {
     let (is_check, peer_proxy) = (args.check, args.peer_proxy);
-    let checked = settings(args).and_then(|(settings, notes)| {
-        let text = settings.to_toml();
-        Ok((settings.validate()?, notes, text))
-    });
+    let checked = args
+        .files
+        .below(args.settings)
+        .and_then(|(settings, notes)| {
+            let text = settings.to_toml();
+            Ok((settings.into_setup()?, notes, text))
+        });
     let (mut server, notes, text) = match checked {
         Ok(checked) => checked,
         Err(error) => {
@@ -107,21 +107,11 @@ fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitC
 
 /// The checked settings.
 pub(super) fn server_of(args: Args) -> anyhow::Result<Server> {
-    settings(args)?.0.validate()
-}
-
-/// All settings, and what has no effect among those of ZooKeeper.
-fn settings(args: Args) -> anyhow::Result<(Settings, Vec<String>)> {
-    let settings = args.settings.over_file(args.config.as_ref())?;
-    let Some(file) = args.zoo_cfg else {
-        return Ok((settings, Vec::new()));
-    };
-    let cfg = ZooCfg::read(&file, |name| std::env::var(name).ok())?;
-    Ok((settings.over_zoo_cfg(&cfg), cfg.notes))
+    args.files.below(args.settings)?.0.validate()
 }
 
 async fn serve(
-    server: Server,
+    server: Setup,
     follower: Option<Follower>,
     peer_proxy: Option<SocketAddr>,
 ) -> anyhow::Result<()> {
@@ -139,8 +129,7 @@ async fn serve(
 
     let replica = identity.replica.number();
     let clients = ports.client_address(&server)?;
-    warn_if_alone(&server, &identity);
-    let peers = Peers::new(identity, data, &server.members, server.joins, clients);
+    let peers = peers_of(&server, identity, data, clients)?;
     let Ports {
         gate,
         http,
@@ -189,16 +178,54 @@ async fn serve(
     // The cell is set here only, so this cannot fail.
     let _ = site.hub.set(hub.clone());
     let conf = listed_settings(&server, zookeeper.as_ref());
-    let (words, users) = (server.words, server.users);
+    let (words, users) = (server.words.clone(), server.users.clone());
     monitor.begin(hub.clone(), server.node.request_bytes, (words, conf), users);
     if let Some(listener) = zookeeper {
         spawn_local(zk::serve_behind(gate, listener, monitor));
     } else if let Some(follower) = follower {
-        let address = server.zk_listen;
+        let address = server.zk_listen.clone();
         spawn_local(take_over(follower, hub.clone(), address, (gate, monitor)));
     }
 
     drive(driver, &peers, &patience, (hub, stop)).await
+}
+
+/// The connections to the other members. An empty server beside ZooKeeper's data forms no cluster, because that would serve an
+/// empty tree in ZooKeeper's place.
+fn peers_of(
+    server: &Setup,
+    identity: Identity,
+    data: DataDir,
+    clients: String,
+) -> anyhow::Result<Peers> {
+    let beside = server
+        .data
+        .parent()
+        .filter(|above| identity.cluster.is_none() && holds_zookeeper_data(above));
+    let advice = beside.map(|above| {
+        format!(
+            "{0} holds ZooKeeper's data, and this server is empty: import it on one machine with `otterkeeper \
+             import-zookeeper {0}`, or move {0}/version-2 away",
+            above.display()
+        )
+    });
+    match &advice {
+        Some(advice) if server.is_alone => bail!("{advice}"),
+        _ => warn_if_alone(server, &identity),
+    }
+    let joins = server.joins || advice.is_some();
+    let peers = Peers::new(identity, data, &server.members, joins, clients);
+    peers.set_joining(server.auto_join.then_some(server.replace_after), advice);
+    Ok(peers)
+}
+
+fn holds_zookeeper_data(directory: &Path) -> bool {
+    let files = fs::read_dir(directory.join("version-2"))
+        .into_iter()
+        .flatten()
+        .flatten();
+    let mut names = files.map(|file| file.file_name().to_string_lossy().into_owned());
+    names.any(|name| name.starts_with("snapshot.") || name.starts_with("log."))
 }
 
 fn start_audit_log(server: &Server) -> anyhow::Result<()> {

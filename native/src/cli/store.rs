@@ -5,15 +5,16 @@ use std::path::Path;
 use anyhow::anyhow;
 use otterkeeper_core::node::Boot;
 
-use crate::files::{Dir, Patience};
+use crate::files::untouched::Untouched;
+use crate::files::{Dir, Files, Patience};
 use crate::identity::Identity;
 use crate::snapshots::Snapshots;
 use crate::wal::{IfAbsent, SEGMENT_BYTES, Wal};
 
 /// The contents of the data directory.
-pub(super) struct Store {
-    pub(super) wal: Wal<Dir>,
-    pub(super) snapshots: Snapshots<Dir>,
+pub(super) struct Store<F: Files = Dir> {
+    pub(super) wal: Wal<F>,
+    pub(super) snapshots: Snapshots<F>,
     pub(super) boot: Boot,
 }
 
@@ -24,14 +25,25 @@ impl Store {
         identity: &Identity,
         patience: &Patience,
     ) -> anyhow::Result<Self> {
-        let logs = Dir::new(&data.join("log"))?.with_patience(patience);
+        let open = |name| Dir::new(&data.join(name)).map(|dir| dir.with_patience(patience));
+        Self::of_files(open("log")?, open("snapshots")?, identity)
+    }
+
+    /// Reads the directory, and changes nothing in it.
+    pub(super) fn read(data: &Path, identity: &Identity) -> anyhow::Result<Boot> {
+        let [logs, files] = ["log", "snapshots"].map(|name| Untouched(data.join(name)));
+        Ok(Store::of_files(logs, files, identity)?.boot)
+    }
+}
+
+impl<F: Files> Store<F> {
+    fn of_files(logs: F, files: F, identity: &Identity) -> anyhow::Result<Self> {
         // A member has a log before it joins a cluster, and may have voted since.
         let if_absent = match identity.cluster {
             Some(_) => IfAbsent::Refuse,
             None => IfAbsent::Create,
         };
         let (wal, found) = Wal::open_or(if_absent, logs, identity.replica.salt(), SEGMENT_BYTES)?;
-        let files = Dir::new(&data.join("snapshots"))?.with_patience(patience);
         let last = found.snapshot.as_ref().map(|meta| meta.last);
         let snapshots = Snapshots::open(files, last)?;
         let snapshot = found.snapshot.map(|meta| snapshots.load(&meta));

@@ -4,18 +4,15 @@
 use core::fmt::Write as _;
 use core::ops::RangeInclusive;
 use core::time::Duration;
-use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;
-use otterkeeper_core::config::{Config, MAX_REQUEST_BYTES};
-use tracing::Level;
+use otterkeeper_core::config::MAX_REQUEST_BYTES;
 
+use super::setup::Setup;
 use crate::address::{host_port, host_port_of, is_any};
-use crate::driver::ClientLimits;
-use crate::security::{ClientCertificates, Part, Secret, Security};
-use crate::zk::{Users, four_letter_words};
+use crate::security::{ClientCertificates, Part, Secret};
+use crate::zk::four_letter_words;
 
 /// One setting of a server.
 pub struct Setting {
@@ -29,7 +26,7 @@ pub struct Setting {
     pub purpose: &'static str,
     /// What goes wrong with a bad value.
     pub caution: &'static str,
-    /// Type and range of the value, and the function that puts it into a [`Server`].
+    /// Type and range of the value, and the function that puts it into a [`Setup`].
     pub(super) value: Value,
 }
 
@@ -48,58 +45,17 @@ pub enum Preset {
 /// before its words.
 pub(super) enum Value {
     /// A number in this range.
-    Number(RangeInclusive<u64>, fn(&mut Server, u64)),
+    Number(RangeInclusive<u64>, fn(&mut Setup, u64)),
     /// `true` or `false`. The bare flag means `true`.
-    Switch(fn(&mut Server, bool)),
+    Switch(fn(&mut Setup, bool)),
     /// A flag without a value, for a feature that flags can only turn on.
-    Flag(fn(&mut Server, bool)),
+    Flag(fn(&mut Setup, bool)),
     /// A text.
-    Text(fn(&mut Server, &str) -> Result<(), String>),
+    Text(fn(&mut Setup, &str) -> Result<(), String>),
     /// A text that must not be shown, or `@FILE` for a file that holds it.
-    Secret(fn(&mut Server, Secret)),
+    Secret(fn(&mut Setup, Secret)),
     /// A list of texts. The function is called for each text.
-    List(fn(&mut Server, &str) -> Result<(), String>),
-}
-
-/// The checked settings of a server.
-#[derive(Clone, Debug)]
-pub struct Server {
-    /// Settings of the node.
-    pub node: Config,
-    /// The data directory.
-    pub data: PathBuf,
-    /// HOST:PORT of the HTTP port.
-    pub listen: String,
-    /// HOST:PORT of the port for ZooKeeper's protocol, if there is one.
-    pub zk_listen: Option<String>,
-    /// HOST:PORT at which ZooKeeper's clients reach this server, if an operator has named it for them.
-    pub zk_advertise: Option<String>,
-    /// HOST:PORT of each member, this one included.
-    pub members: BTreeMap<NodeId, String>,
-    /// Whether `members` holds only this server because no member was listed.
-    pub is_alone: bool,
-    /// Whether the server waits until it is added to a cluster that exists.
-    pub joins: bool,
-    /// Host names under which browsers may reach the server: those that were given, and its own.
-    pub host_names: Vec<String>,
-    /// The four-letter words that the server answers.
-    pub words: four_letter_words::Allowed,
-    /// Names and passwords for SASL.
-    pub users: Users,
-    /// What protects the server.
-    pub security: Security,
-    /// The least serious level that the log has.
-    pub log_level: Level,
-    /// Whether each line of the log is JSON.
-    pub log_json: bool,
-    /// What one client may take.
-    pub limits: ClientLimits,
-    /// The file of the audit log, if there is one.
-    pub audit_log: Option<PathBuf>,
-    /// Bytes that stay free on the disk.
-    pub disk_reserve: u64,
-    /// Bytes of the flight recorder, or 0 for none.
-    pub flight_bytes: u64,
+    List(fn(&mut Setup, &str) -> Result<(), String>),
 }
 
 /// A day, the longest time that a setting can have.
@@ -179,9 +135,11 @@ pub const SETTINGS: &[Setting] = &[
         name: "peer",
         placeholder: "ID=URL",
         default: Preset::Off,
-        purpose: "A member of the cluster as ID=ws://HOST:PORT. Give one for every member, this \
-                  one included. Without any, the cluster consists of this member alone.",
-        caution: "All members must have the same list, or the cluster does not form.",
+        purpose: "A member of the cluster as ID=ws://HOST:PORT. Give one for every member. Without \
+                  any, the cluster consists of this member alone. An empty server that is not \
+                  listed, or finds that the cluster exists, waits to be added.",
+        caution: "A new cluster forms only when all listed servers run, are empty, and have the \
+                  same list.",
         value: Value::List(|server, peer| {
             let (id, address) = parse_peer(peer).ok_or_else(|| {
                 format!("{peer} is not ID=ws://HOST:PORT with an ID from 1 to 255")
@@ -198,10 +156,49 @@ pub const SETTINGS: &[Setting] = &[
         name: "join",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Wait until `otterkeeper cluster add` adds this member to a cluster that exists, \
-                  instead of forming a new one.",
-        caution: "The setting excludes --peer, because the cluster names its members.",
+        purpose: "Never form a new cluster: wait until `otterkeeper cluster add` adds this server.",
+        caution: "Without --peer the server cannot announce itself, so `cluster add` needs its \
+                  address.",
         value: Value::Switch(|server, joins| server.joins = joins),
+    },
+    Setting {
+        name: "advertise",
+        placeholder: "HOST:PORT",
+        default: Preset::Off,
+        purpose: "Address at which the other members reach this server. It takes precedence over \
+                  this member's --peer, and over --listen.",
+        caution: "A server that is not in --peer needs it if --listen is 0.0.0.0.",
+        value: Value::Text(|server, address| {
+            let address = host_port(address)?;
+            if is_any(&address) {
+                return Err(format!(
+                    "{address} is an address of every machine: name the one that members connect to"
+                ));
+            }
+            server.advertise = Some(address);
+            Ok(())
+        }),
+    },
+    Setting {
+        name: "auto-join",
+        placeholder: "BOOL",
+        default: Preset::Is("false"),
+        purpose: "Add empty servers and replace lost disks without an operator. The leader and \
+                  the empty server must both have it.",
+        caution: "It needs --member-secret or --member-ca: whoever has those can add voters.",
+        value: Value::Switch(|server, is_on| server.auto_join = is_on),
+    },
+    Setting {
+        name: "replace-after-ms",
+        placeholder: "MS",
+        default: Preset::Is("30000"),
+        purpose: "How long a member must be silent before --auto-join replaces it by an empty \
+                  server with its number.",
+        caution: "If it is too short, a server that was given a wrong --id can displace a member \
+                  that is only restarting.",
+        value: Value::Number(1_000..=DAY_MS, |server, ms| {
+            server.replace_after = Duration::from_millis(ms);
+        }),
     },
     Setting {
         name: "host-name",
@@ -792,7 +789,7 @@ impl Setting {
     ///
     /// # Errors
     /// A sentence that names the flag and says what is wrong with the value.
-    pub(super) fn apply(&self, text: &str, server: &mut Server) -> Result<(), String> {
+    pub(super) fn apply(&self, text: &str, server: &mut Setup) -> Result<(), String> {
         let outcome = match &self.value {
             Value::Number(range, set) => match text.parse() {
                 Ok(number) if range.contains(&number) => {

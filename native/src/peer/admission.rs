@@ -8,6 +8,7 @@ use otterkeeper_core::raft::halt::Halt;
 use super::Peers;
 use super::handshake::{Hello, Refusal, VERSION};
 use super::lane::LaneKind;
+use super::provisional::KEEP_ONE_CLUSTER;
 use super::pulse::Mark;
 use crate::driver::NodeHandle;
 use crate::identity::{Cluster, Member, RandomId};
@@ -72,8 +73,10 @@ impl Peers {
             acknowledged: self.acknowledged_by(members.member(to)).0,
             supports: FEATURE_LEVEL,
             level: self.level(),
-            joins: self.0.joins,
-            listed: self.0.listed.clone(),
+            joins: self.is_joining(),
+            auto_join: self.0.auto_join.get().is_some(),
+            awaited: self.0.awaited.borrow().clone(),
+            listed: self.0.listed.keys().copied().collect(),
             since: since.0,
             members: addresses
                 .map(|member| (member.id, member.address.clone()))
@@ -108,40 +111,27 @@ impl Peers {
         self.compare_levels(hello).or_else(wait)?;
         match (&identity.cluster, &hello.cluster) {
             (Some(ours), Some(theirs)) if ours.id != theirs.id => wait(format!(
-                "members {from} and {own} belong to two clusters: if one of them was started by itself by mistake, \
-                 start it with --join and an empty data directory, and add it with `otterkeeper cluster add`"
+                "members {from} and {own} belong to two clusters: {KEEP_ONE_CLUSTER}"
             )),
-            (Some(ours), _) => {
+            (Some(ours), theirs) => {
                 self.refuse_twin(hello)?;
                 self.accepts(ours, hello)?;
+                if theirs.is_some() && hello.awaited.is_empty() {
+                    self.establish();
+                }
                 self.compare_log(hello)
             }
             (None, Some(theirs)) => {
-                let cluster = if theirs.has(own, &identity.replica) {
-                    theirs.clone()
-                } else if !self.0.joins {
-                    drop(identity);
-                    let Refusal { sentence, .. } = refuse_lost_data(own);
-                    self.stop_refused(sentence.clone());
-                    // This member cannot go on, but the peer may try again.
-                    return wait(sentence);
-                } else if hello.expected.as_ref() == Some(&identity.replica) {
-                    Cluster {
-                        id: theirs.id.clone(),
-                        members: Vec::new(),
-                    }
-                } else {
-                    return wait(format!("member {own} waits to be added to the cluster"));
-                };
                 drop(identity);
-                self.0.level.set(hello.level);
-                self.add_members_of(hello);
-                self.join(cluster).map_err(|sentence| Refusal {
-                    sentence,
-                    r#final: false,
-                })
+                self.join_or_wait(theirs, hello).or_else(wait)
             }
-            (None, None) if hello.listed != self.0.listed => wait(format!(
+            (None, None) if self.is_joining() || hello.joins => {
+                let waiting = if hello.joins { from } else { own };
+                wait(format!(
+                    "member {waiting} waits to be added to a cluster that exists"
+                ))
+            }
+            (None, None) if !hello.listed.iter().eq(self.0.listed.keys()) => wait(format!(
                 "members {from} and {own} have different lists of members: check --peer"
             )),
             (None, None) => {
@@ -194,8 +184,8 @@ impl Peers {
     /// Decides whether a member of a cluster accepts the peer that sent `hello`.
     fn accepts(&self, ours: &Cluster, hello: &Hello) -> Result<(), Refusal> {
         let (from, since) = (hello.from, Index(hello.since));
-        // A peer without data under the number of a member has lost its data. Waiting would not help it.
-        let lost = hello.cluster.is_none() && !hello.joins;
+        // A peer without data under the number of a member has lost its data.
+        let lost = hello.cluster.is_none();
         let admitted = match &*self.0.hub.borrow() {
             Some(hub) => hub.with_view(|view| {
                 let known = view.configuration().member(from).is_some();
@@ -205,7 +195,7 @@ impl Peers {
             None if ours.has(from, &hello.replica) => Ok(()),
             None => {
                 let sentence = format!("member {} has not started yet", hello.to);
-                Err((sentence, lost))
+                Err((sentence, lost && !hello.joins))
             }
         };
         match admitted {
@@ -227,7 +217,7 @@ impl Peers {
 }
 
 impl Cluster {
-    fn has(&self, node: NodeId, replica: &RandomId) -> bool {
+    pub(super) fn has(&self, node: NodeId, replica: &RandomId) -> bool {
         self.members
             .iter()
             .any(|member| member.node == node && member.replica == *replica)
@@ -236,10 +226,8 @@ impl Cluster {
 
 fn refuse_lost_data(node: NodeId) -> Refusal {
     let sentence = format!(
-        "member {node} has a data directory that this cluster does not know. If its data was lost, it has \
-         forgotten votes and entries that it acknowledged. Remove the member with \
-         `otterkeeper cluster remove {node}`, start it with --join and an empty data directory, and add it again \
-         with `otterkeeper cluster add {node} ws://HOST:PORT`"
+        "member {node} has an empty data directory, so it has forgotten its votes and entries: run \
+         `otterkeeper cluster replace {node}` (a server of version 0.1.1 or earlier must run with --join for that)"
     );
     Refusal {
         sentence,

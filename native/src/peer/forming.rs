@@ -1,40 +1,49 @@
-//! Forms a cluster from empty members, and contacts a member that is to be added. `peer` describes both.
+//! The life of an empty server: it forms a cluster with other empty ones, or waits to be added. `peer` describes both.
 
 use core::future::Future;
 use core::pin::Pin;
 use core::time::Duration;
+use std::collections::BTreeMap;
 
+use futures_util::future::join_all;
 use otterkeeper_core::base::id::{NodeId, ReplicaId};
 use otterkeeper_core::config::FEATURE_LEVEL;
-use tokio::time::{interval, timeout};
+use tokio::time::{Instant, interval, sleep, sleep_until, timeout};
 
 use super::Peers;
 use super::credentials::End;
-use super::handshake::{Handshake, receive_handshake, send_handshake};
+use super::handshake::{Handshake, Hello, receive_handshake, send_handshake};
 use super::lane::LaneKind;
 use super::link::{HANDSHAKE_LIMIT, listens};
 use crate::driver::PeerProbe;
-use crate::identity::{Cluster, Member, RandomId};
+use crate::identity::{Cluster, Identity, Member, RandomId};
 
 /// Time between two log lines about what this member waits for.
 const REMIND_EVERY: Duration = Duration::from_secs(5);
+
+/// Time between two rounds of greetings.
+const GREET_EVERY: Duration = Duration::from_millis(500);
+
+/// How long a server with `auto-join` listens before it forms a cluster. Such clusters grow beyond the peer list, and only an
+/// unlisted member can tell that the cluster exists if all listed ones have lost their disks.
+const LISTEN_FIRST: Duration = Duration::from_secs(2);
 
 impl Peers {
     /// Waits until this member belongs to a cluster. The member with the lowest number forms the cluster.
     ///
     /// # Errors
-    /// Why the cluster refuses this member, for the operator.
+    /// Why the identity cannot be stored.
     pub async fn formed(&self) -> Result<Cluster, String> {
         let mut reminder = interval(REMIND_EVERY);
         reminder.reset(); // The first tick would come at once.
+        let listens = self.0.auto_join.get().map(|_| LISTEN_FIRST);
+        let may_form_at = Instant::now() + listens.unwrap_or_default();
         loop {
-            if let Some(sentence) = self.0.refused.borrow_mut().take() {
-                return Err(sentence);
-            }
+            let may_form = may_form_at <= Instant::now();
             if let Some(cluster) = &self.0.identity.borrow().cluster {
                 return Ok(cluster.clone());
             }
-            if let Some(members) = self.all_empty() {
+            if let Some(members) = self.all_empty().filter(|_| may_form) {
                 let id = RandomId::draw().map_err(|error| error.to_string())?;
                 self.0.level.set(self.common_level());
                 self.join(Cluster { id, members })?;
@@ -42,6 +51,7 @@ impl Peers {
             }
             tokio::select! {
                 () = self.0.news.notified() => {}
+                () = sleep_until(may_form_at), if !may_form => {}
                 _ = reminder.tick() => {
                     self.look_for_missing().await;
                     if let Some(sentence) = self.waits_for() {
@@ -52,14 +62,14 @@ impl Peers {
         }
     }
 
-    /// Which members this one waits for before it belongs to a cluster.
+    /// What this server waits for before it belongs to a cluster, or before its provisional cluster serves.
     #[must_use]
     pub fn waits_for(&self) -> Option<String> {
         if self.0.identity.borrow().cluster.is_some() {
-            return None;
+            return self.waits_for_majority();
         }
-        if self.0.joins {
-            return Some("waiting to be added to a cluster by `otterkeeper cluster add`".into());
+        if self.is_joining() {
+            return Some(self.waits_to_be_added());
         }
         let peers = self.0.peers.borrow();
         let missing = peers
@@ -79,6 +89,72 @@ impl Peers {
                 missing.join(" and ")
             )
         })
+    }
+
+    fn waits_to_be_added(&self) -> String {
+        let identity = self.0.identity.borrow();
+        let own = identity.node;
+        match &*self.0.why_it_joins.borrow() {
+            _ if !identity.contacts.is_empty() => format!(
+                "this server is empty and its cluster exists, so it waits for `otterkeeper cluster add`, or for `otterkeeper \
+                 cluster replace {own}` if it has lost its disk. If a majority has lost theirs, see `otterkeeper recover`"
+            ),
+            Some(why) => why.clone(),
+            None => "waiting to be added to a cluster by `otterkeeper cluster add`".into(),
+        }
+    }
+
+    /// Greets all known servers while this one is empty, and the listed ones while its cluster is provisional.
+    pub(super) async fn keep_greeting(self) {
+        while self.cluster().is_none() || self.is_provisional() {
+            let mut known = self.0.listed.clone();
+            if self.cluster().is_none() {
+                let contacts = self.addresses().into_iter();
+                contacts.for_each(|(id, address)| drop(known.entry(id).or_insert(address)));
+            }
+            known.remove(&self.own_id());
+            let greet = async |(id, address): (&NodeId, &String)| {
+                let hello = self.greet(*id, address).await.ok()?;
+                self.greeted(&hello);
+                Some(hello)
+            };
+            let answers = join_all(known.iter().map(greet)).await;
+            self.note_rivals(answers.iter().flatten());
+            sleep(GREET_EVERY).await;
+        }
+    }
+
+    /// Learns from the greeting of a recognised server, or from its reply to one.
+    pub(super) fn greeted(&self, hello: &Hello) {
+        match (self.cluster(), &hello.cluster) {
+            // Whether this server joins or waits shows in its identity.
+            (None, Some(_)) => drop(self.check(hello)),
+            (Some(_), None) if hello.to == self.own_id() => self.note_applicant(hello),
+            _ => {}
+        }
+    }
+
+    /// Joins the cluster of the member that sent `hello` if it names this replica. Otherwise this server remembers that the
+    /// cluster exists, and never forms another one.
+    pub(super) fn join_or_wait(&self, theirs: &Cluster, hello: &Hello) -> Result<(), String> {
+        let mut identity = self.0.identity.borrow().clone();
+        let (own, replica) = (identity.node, &identity.replica);
+        self.add_members_of(hello);
+        let is_founder = theirs.has(own, replica);
+        if is_founder || hello.expected.as_ref() == Some(replica) {
+            self.0.level.set(hello.level);
+            self.inherit_awaited(hello)?;
+            let (id, members) = (theirs.id.clone(), theirs.members.clone());
+            let members = if is_founder { members } else { Vec::new() };
+            return self.join(Cluster { id, members });
+        }
+        if identity.contacts.is_empty() {
+            identity.contacts.insert(hello.from, hello.address.clone());
+            identity.contacts.extend(self.addresses());
+            self.store(identity)?;
+            tracing::warn!("{}", self.waits_to_be_added());
+        }
+        Err(format!("member {own} waits to be added to the cluster"))
     }
 
     /// Finds out why members are missing.
@@ -103,32 +179,7 @@ impl Peers {
     /// # Errors
     /// Why the server cannot become a member.
     pub async fn meet(&self, id: NodeId, address: &str) -> Result<Member, String> {
-        let greet = async {
-            let (mut socket, channel) = self.connect(id, address).await?;
-            let proof = self.prove(&channel, End::Dials);
-            let hello = self.hello(id, LaneKind::Control, proof);
-            send_handshake(&mut socket, &Handshake::Meet(hello)).await?;
-            Some((receive_handshake(&mut socket).await?, channel))
-        };
-        let hello = match timeout(HANDSHAKE_LIMIT, greet).await {
-            Ok(Some((Handshake::Hello(hello), channel))) => {
-                let recognised = self.recognise(&hello, &channel, End::Answers);
-                recognised.map_err(|refusal| refusal.sentence)?;
-                hello
-            }
-            Ok(Some((Handshake::Refused { sentence, .. }, _))) => return Err(sentence),
-            _ => {
-                return Err(format!(
-                    "no server answers at {address}: check the address, and whether the server runs"
-                ));
-            }
-        };
-        if hello.from != id {
-            return Err(format!(
-                "member {} answers at {address}, not member {id}",
-                hello.from
-            ));
-        }
+        let hello = self.greet(id, address).await?;
         self.compare_levels(&hello)?;
         let identity = self.0.identity.borrow();
         let cluster =
@@ -140,7 +191,7 @@ impl Peers {
         }
         if hello.cluster.is_some() && cluster(&hello.cluster) != cluster(&identity.cluster) {
             return Err(format!(
-                "member {id} belongs to another cluster: start it with --join and an empty data directory"
+                "member {id} belongs to another cluster: stop it, move its data directory aside, and start it again"
             ));
         }
         Ok(Member {
@@ -150,9 +201,36 @@ impl Peers {
         })
     }
 
+    /// Exchanges handshakes with the server at `address`, which must be member `id`.
+    async fn greet(&self, id: NodeId, address: &str) -> Result<Hello, String> {
+        let greet = async {
+            let (mut socket, channel) = self.connect(id, address).await?;
+            let proof = self.prove(&channel, End::Dials);
+            let hello = self.hello(id, LaneKind::Control, proof);
+            send_handshake(&mut socket, &Handshake::Meet(hello)).await?;
+            Some((receive_handshake(&mut socket).await?, channel))
+        };
+        match timeout(HANDSHAKE_LIMIT, greet).await {
+            Ok(Some((Handshake::Hello(hello), channel))) => {
+                let recognised = self.recognise(&hello, &channel, End::Answers);
+                recognised.map_err(|refusal| refusal.sentence)?;
+                match hello.from {
+                    from if from == id => Ok(hello),
+                    from => Err(format!(
+                        "member {from} answers at {address}, not member {id}"
+                    )),
+                }
+            }
+            Ok(Some((Handshake::Refused { sentence, .. }, _))) => Err(sentence),
+            _ => Err(format!(
+                "no server answers at {address}: check the address, and whether the server runs"
+            )),
+        }
+    }
+
     /// All first members, if this one has the lowest number and every other one is connected and empty.
     fn all_empty(&self) -> Option<Vec<Member>> {
-        if self.0.joins {
+        if self.is_joining() {
             return None;
         }
         let identity = self.0.identity.borrow();
@@ -180,15 +258,20 @@ impl Peers {
         levels.fold(FEATURE_LEVEL, u32::min)
     }
 
-    /// Stores the cluster, then closes all connections, so that the next handshakes tell the peers.
-    pub(super) fn join(&self, cluster: Cluster) -> Result<(), String> {
+    fn join(&self, cluster: Cluster) -> Result<(), String> {
         let mut identity = self.0.identity.borrow().clone();
         tracing::info!(cluster = %cluster.id, "this member now belongs to a cluster");
-        identity.cluster = Some(cluster);
-        if self.0.joins {
+        identity.contacts = match cluster.members.is_empty() {
             // The log does not hold the addresses of the members yet.
-            identity.contacts = self.addresses().into_iter().collect();
-        }
+            true => self.addresses().into_iter().collect(),
+            false => BTreeMap::new(),
+        };
+        identity.cluster = Some(cluster);
+        self.store(identity)
+    }
+
+    /// Stores the identity, then closes all connections, so that the next handshakes tell the peers.
+    fn store(&self, identity: Identity) -> Result<(), String> {
         self.0
             .data
             .store(&identity)

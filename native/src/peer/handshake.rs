@@ -21,10 +21,10 @@ pub(super) const VERSION: u32 = 1;
 #[serde(rename_all = "lowercase")]
 pub(super) enum Handshake {
     Hello(Hello),
-    /// Asks for the replica id of a server that is to become a member. The reply is a `Hello`, and then the
-    /// connection is closed.
+    /// Asks a server who it is: a member asks one that is to be added, and an empty server asks its peers. The reply is a
+    /// `Hello`, and then the connection is closed.
     Meet(Hello),
-    /// The connection is refused. If the refusal is final, another attempt is useless.
+    /// The connection is refused. Versions up to 0.1.1 exit if the refusal is final; later ones wait.
     Refused {
         sentence: String,
         r#final: bool,
@@ -73,8 +73,14 @@ pub(super) struct Hello {
     /// The feature level of the sender's cluster; 0 if it is unknown.
     #[serde(default)]
     pub(super) level: u32,
-    /// Whether the sender was started to join a cluster.
+    /// Whether the sender waits to be added, and forms no cluster.
     pub(super) joins: bool,
+    /// Whether the sender has `auto-join`.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub(super) auto_join: bool,
+    /// The members that the sender's cluster waits for, if it is provisional.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) awaited: Vec<NodeId>,
     /// Numbers of the members on the sender's command line.
     pub(super) listed: Vec<NodeId>,
     /// Index of the newest configuration in the sender's log, or 0.

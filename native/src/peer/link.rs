@@ -54,8 +54,11 @@ impl Peers {
     pub fn dial(&self) {
         let peers = self.0.peers.borrow();
         for (id, peer) in &*peers {
-            self.dial_peer(*id, peer);
+            if !peer.address_to_dial(0).is_empty() {
+                self.dial_peer(*id, peer);
+            }
         }
+        spawn_local(self.clone().keep_greeting());
     }
 
     pub(super) fn dial_peer(&self, id: NodeId, peer: &Rc<Peer>) {
@@ -93,14 +96,10 @@ impl Peers {
         let hello = match handshake {
             Handshake::Hello(hello) => hello,
             Handshake::Meet(hello) => {
+                self.greeted(&hello);
                 let answer = self.hello(hello.from, hello.lane, proof);
-                if send_handshake(&mut socket, &Handshake::Hello(answer))
-                    .await
-                    .is_some()
-                    && self.is_joining()
-                {
-                    self.add_members_of(&hello);
-                }
+                // A server that misses the reply asks again.
+                let _ = send_handshake(&mut socket, &Handshake::Hello(answer)).await;
                 return;
             }
             Handshake::Refused { .. } => return,
@@ -131,10 +130,14 @@ impl Peers {
         Refusal { sentence, r#final }: Refusal,
         socket: &mut WebSocketStream<S>,
     ) {
-        let warnings = &self.0.warnings;
-        warnings.warn(&format!("member {from} is refused: {sentence}"));
+        self.warn_of_refusal(from, &sentence);
         // A peer that misses this reply dials again.
         let _ = send_handshake(socket, &Handshake::Refused { sentence, r#final }).await;
+    }
+
+    fn warn_of_refusal(&self, peer: NodeId, sentence: &str) {
+        let warnings = &self.0.warnings;
+        warnings.warn(&format!("member {peer} is refused: {sentence}"));
     }
 
     async fn keep_dialling(self, to: NodeId, peer: Rc<Peer>, lane: LaneKind) {
@@ -198,16 +201,12 @@ impl Peers {
             {
                 Ok(()) => Some((hello, socket)),
                 Err(Refusal { sentence, .. }) => {
-                    self.0
-                        .warnings
-                        .warn(&format!("member {to} is refused: {sentence}"));
+                    self.warn_of_refusal(to, &sentence);
                     None
                 }
             },
-            Handshake::Refused { sentence, r#final } => {
-                if r#final && !self.0.joins {
-                    self.stop_refused(sentence.clone());
-                }
+            // A refusal proves nothing about its sender, so none stops this member.
+            Handshake::Refused { sentence, .. } => {
                 match self.is_joining() {
                     true => tracing::debug!(peer = %to, "refused by the peer: {sentence}"),
                     false => self

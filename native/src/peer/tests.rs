@@ -58,7 +58,7 @@ fn member(
 }
 
 #[test]
-fn empty_members_form_one_cluster_and_refuse_an_unknown_replica() {
+fn empty_members_form_one_cluster_and_an_unknown_replica_waits() {
     let scratch = tempfile::tempdir().unwrap();
     LocalRuntime::new().unwrap().block_on(async {
         let (bound, members) = listeners(3).await;
@@ -88,14 +88,14 @@ fn empty_members_form_one_cluster_and_refuse_an_unknown_replica() {
         // Another server is started as member 3, with an empty data directory.
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let unknown = member(&scratch.path().join("unknown"), 3, listener, &members);
-        let refusal = timeout(Duration::from_secs(10), unknown.formed())
-            .await
-            .unwrap();
-        assert!(
-            refusal
-                .unwrap_err()
-                .contains("both say that they are member 3")
-        );
+        let is_noted = async {
+            while all.iter().any(|peers| peers.applicants().is_empty()) {
+                sleep(Duration::from_millis(5)).await;
+            }
+        };
+        timeout(Duration::from_secs(10), is_noted).await.unwrap();
+        assert!(unknown.is_joining());
+        assert!(all.iter().all(|peers| peers.reached() == 2));
     });
 }
 

@@ -1,0 +1,158 @@
+//! The empty servers that wait to be added, as a member knows them from their greetings, and `auto-join`, with which the
+//! leader adds them by itself.
+
+use core::time::Duration;
+use std::time::Instant;
+
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::node::{Admin, Objection};
+use otterkeeper_core::raft::configuration::{Member, MemberRole};
+use tokio::time::sleep;
+
+use super::Peers;
+use super::handshake::Hello;
+use crate::driver::NodeHandle;
+
+/// An applicant is forgotten after this time without a greeting. A round of greetings can take over two seconds.
+const FORGET_AFTER: Duration = Duration::from_secs(4);
+/// Limit on the applicants that a member remembers.
+const LIMIT: usize = 256;
+const ADMIT_EVERY: Duration = Duration::from_millis(250);
+
+/// An empty server that waits to be added.
+#[derive(Clone)]
+pub(crate) struct Applicant {
+    /// The server as a member. Its address is empty if it advertises none.
+    pub(crate) member: Member,
+    has_auto_join: bool,
+    greeted_at: Instant,
+    /// Why `auto-join` has not taken it in yet.
+    pub(crate) obstacle: Option<String>,
+}
+
+impl Peers {
+    pub(super) fn note_applicant(&self, hello: &Hello) {
+        let member = Member {
+            id: hello.from,
+            replica: hello.replica.number(),
+            address: hello.address.clone(),
+            clients: hello.clients.clone(),
+            standing: MemberRole::Voter,
+        };
+        let mut applicants = self.0.applicants.borrow_mut();
+        applicants.retain(|it| it.greeted_at.elapsed() < FORGET_AFTER);
+        let is_same =
+            |it: &Applicant| (it.member.id, &it.member.address) == (member.id, &member.address);
+        let before = applicants
+            .iter()
+            .position(is_same)
+            .map(|at| applicants.remove(at));
+        if hello.joins && applicants.len() < LIMIT {
+            applicants.push(Applicant {
+                member,
+                has_auto_join: hello.auto_join,
+                greeted_at: Instant::now(),
+                obstacle: before.and_then(|it| it.obstacle),
+            });
+            applicants.sort_by_key(|it| it.member.id);
+        }
+    }
+
+    /// The servers that wait, in the order of their numbers.
+    pub(crate) fn applicants(&self) -> Vec<Applicant> {
+        let members = self.0.members.borrow();
+        let waits = |it: &&Applicant| {
+            let known = members.member(it.member.id).map(|member| member.replica);
+            it.greeted_at.elapsed() < FORGET_AFTER && known != Some(it.member.replica)
+        };
+        self.0
+            .applicants
+            .borrow()
+            .iter()
+            .filter(waits)
+            .cloned()
+            .collect()
+    }
+
+    /// Whether the very replica that `member` names is connected, or is this one.
+    pub(crate) fn is_running(&self, member: &Member) -> bool {
+        let is_connected = self.peer(member.id).is_some_and(|peer| {
+            let replica = peer.replica.borrow();
+            peer.is_up()
+                && replica
+                    .as_ref()
+                    .is_some_and(|it| it.number() == member.replica)
+        });
+        is_connected || member.id == self.own_id()
+    }
+
+    /// Takes in the applicants one at a time while this member leads, for as long as it is polled.
+    pub(super) async fn admit_applicants(self, hub: NodeHandle, silence: Duration) {
+        loop {
+            sleep(ADMIT_EVERY).await;
+            for applicant in self.applicants() {
+                let obstacle = self.admit(&hub, &applicant, silence).await.err();
+                if let Some(why) = &obstacle {
+                    let id = applicant.member.id;
+                    self.0
+                        .warnings
+                        .warn(&format!("server {id} waits to be added: {why}"));
+                }
+                let mut applicants = self.0.applicants.borrow_mut();
+                if let Some(it) = applicants
+                    .iter_mut()
+                    .find(|it| it.member == applicant.member)
+                {
+                    it.obstacle = obstacle;
+                }
+            }
+        }
+    }
+
+    /// Adds one applicant if the rules allow it. An error is an obstacle that an operator should know of.
+    async fn admit(
+        &self,
+        hub: &NodeHandle,
+        applicant: &Applicant,
+        silence: Duration,
+    ) -> Result<(), String> {
+        let Member {
+            id,
+            address,
+            replica,
+            ..
+        } = &applicant.member;
+        let silence = Span(silence.as_micros() as u64);
+        let decide = || match hub.with_view(|view| view.auto_join(&applicant.member, silence)) {
+            Ok(request) => Ok(Some(request)),
+            Err(Objection::Busy | Objection::Member) => Ok(None),
+            Err(objection) => Err(objection.to_string()),
+        };
+        if !applicant.has_auto_join {
+            return Err("it runs without --auto-join".into());
+        }
+        if decide()?.is_none() {
+            return Ok(());
+        }
+        if 1 < self
+            .applicants()
+            .iter()
+            .filter(|it| it.member.id == *id)
+            .count()
+        {
+            return Err("two servers have this number".into());
+        }
+        if address.is_empty() {
+            return Err("it advertises no address: set --advertise".into());
+        }
+        // A greeting shows only that the server reaches this member, and not the reverse.
+        if self.meet(*id, address).await?.replica.number() != *replica {
+            return Err(format!("another server answers at {address}"));
+        }
+        let Some(request) = decide()? else {
+            return Ok(());
+        };
+        tracing::info!("auto-join adds the empty server at {address} as member {id}");
+        hub.admin(Admin::Reconfigure(request)).await
+    }
+}
