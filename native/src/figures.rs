@@ -5,7 +5,7 @@ use core::time::Duration;
 use std::collections::VecDeque;
 use std::time::Instant;
 
-use serde_json::{Value, json};
+use otterkeeper_api::figures::Samples;
 
 use crate::driver::NodeHandle;
 use crate::durations::{Durations, LOG_WRITES, Operation, Tally};
@@ -134,25 +134,25 @@ impl Figures {
     }
 
     /// The samples as lists, one for each figure, newest last.
-    pub(crate) fn as_json(&self) -> Value {
-        let list = |figure: &dyn Fn(&Sample) -> Value| {
-            let samples = self.samples.iter();
-            let values = samples.map(|sample| sample.as_ref().map_or(Value::Null, figure));
-            values.collect::<Vec<_>>()
-        };
-        json!({
-            "every_s": EVERY.as_secs(),
-            "until_ms": self.until_ms,
-            "writes": list(&|sample| json!(sample.writes)),
-            "reads": list(&|sample| json!(sample.reads)),
-            "write_ms": list(&|sample| json!(sample.write_ms)),
-            "write_p99_ms": list(&|sample| json!(sample.write_p99_ms)),
-            "read_ms": list(&|sample| json!(sample.read_ms)),
-            "sync_ms": list(&|sample| json!(sample.sync_ms)),
-            "sync_p99_ms": list(&|sample| json!(sample.sync_p99_ms)),
-            "sessions": list(&|sample| json!(sample.sessions)),
-            "memory_bytes": list(&|sample| json!(sample.memory_bytes)),
-        })
+    pub(crate) fn samples(&self) -> Samples {
+        Samples {
+            every_s: EVERY.as_secs(),
+            until_ms: self.until_ms,
+            writes: self.list(|sample| Some(sample.writes)),
+            reads: self.list(|sample| Some(sample.reads)),
+            write_ms: self.list(|sample| sample.write_ms),
+            write_p99_ms: self.list(|sample| sample.write_p99_ms),
+            read_ms: self.list(|sample| sample.read_ms),
+            sync_ms: self.list(|sample| sample.sync_ms),
+            sync_p99_ms: self.list(|sample| sample.sync_p99_ms),
+            sessions: self.list(|sample| Some(sample.sessions)),
+            memory_bytes: self.list(|sample| sample.memory_bytes),
+        }
+    }
+
+    fn list<T>(&self, figure: fn(&Sample) -> Option<T>) -> Vec<Option<T>> {
+        let samples = self.samples.iter();
+        samples.map(|sample| figure(sample.as_ref()?)).collect()
     }
 }
 
@@ -171,16 +171,14 @@ mod tests {
         figures.skip(Duration::from_secs(11));
         figures.skip(Duration::from_secs(19));
         figures.push(None, 7);
-        let json = figures.as_json();
-        let writes = json["writes"].as_array().unwrap();
-        assert_eq!((writes.len(), &writes[0]), (KEPT, &json!(42.0)));
-        let end = [json!(399.0), Value::Null, Value::Null];
-        assert_eq!(writes[KEPT - 3..], end);
-        assert_eq!(json["write_ms"][0], Value::Null);
+        let samples = figures.samples();
         assert_eq!(
-            (&json["until_ms"], &json["every_s"]),
-            (&json!(7), &json!(10))
+            (samples.writes.len(), samples.writes[0]),
+            (KEPT, Some(42.0))
         );
+        assert_eq!(samples.writes[KEPT - 3..], [Some(399.0), None, None]);
+        assert_eq!(samples.write_ms[0], None);
+        assert_eq!((samples.until_ms, samples.every_s), (7, 10));
     }
 
     #[test]

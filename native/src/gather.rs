@@ -16,6 +16,7 @@ use std::rc::Rc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use futures_util::future::join_all;
+use otterkeeper_api::figures as api;
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::node::Admin;
 use serde::{Deserialize, Serialize};
@@ -68,8 +69,8 @@ pub(crate) async fn answer_members(peers: Peers) {
 
 async fn answer(peers: Peers, figures: Rc<RefCell<Figures>>, question: Value) -> Value {
     match serde_json::from_value(question) {
-        Ok(Question::Report) => report::of_member(&peers),
-        Ok(Question::Figures) => figures.borrow().as_json(),
+        Ok(Question::Report) => json!(report::of_member(&peers)),
+        Ok(Question::Figures) => json!(figures.borrow().samples()),
         Ok(Question::Sessions(filter)) => clients::own_sessions(&peers, filter).await,
         Ok(Question::Watches(filter)) => clients::own_watches(&peers, filter).await,
         Ok(Question::Transfer(to)) => {
@@ -89,10 +90,11 @@ async fn answer(peers: Peers, figures: Rc<RefCell<Figures>>, question: Value) ->
 ///
 /// # Errors
 /// Why they are not known.
-pub(crate) async fn figures(peers: &Peers, of: NodeId) -> Result<Value, String> {
-    let mut answer = ask(peers, of, &Question::Figures).await?;
-    answer["id"] = of.0.into();
-    Ok(answer)
+pub(crate) async fn figures(peers: &Peers, of: NodeId) -> Result<api::Figures, String> {
+    let answer = ask(peers, of, &Question::Figures).await?;
+    let samples = serde_json::from_value(answer)
+        .map_err(|error| format!("the figures of member {of} cannot be read: {error}"))?;
+    Ok(api::Figures { id: of.0, samples })
 }
 
 /// Has the leader transfer its leadership.

@@ -1,10 +1,13 @@
-//! The daily work over plain HTTP, and its mistakes. Each answer must have a status that the description of the API names
-//! for the request.
+//! The daily work over plain HTTP, and its mistakes. Each answer must have a status and a body that the description of the
+//! API allows for the request.
+
+mod schema;
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::process::Command;
 
-use otterkeeper_tests::process::{Cluster, http, otterkeeper, wait_until};
+use otterkeeper_tests::process::{Cluster, Process, binary, http, otterkeeper, wait_until};
 use serde_json::Value;
 
 /// What a server answers.
@@ -73,16 +76,12 @@ fn check(server: &str, request: &str, headers: &[&str], body: &[u8], code: u16) 
     let responses = &operation[method.to_lowercase()]["responses"];
     let response = &responses[code.to_string()];
     assert!(!response.is_null(), "{request}: {code} is not described");
-    let schema = response["content"]["application/json"]["schema"]["$ref"].as_str();
-    if let Some(name) = schema.and_then(|schema| schema.rsplit('/').next())
+    let schema = &response["content"]["application/json"]["schema"];
+    if !schema.is_null()
         && !request.contains("?raw")
+        && let Err(why) = schema::validate(&described, schema, &answer.json())
     {
-        let json = answer.json();
-        let required = &described["components"]["schemas"][name]["required"];
-        for field in required.as_array().into_iter().flatten() {
-            let field = field.as_str().expect("a name");
-            assert!(json.get(field).is_some(), "{request}: no {field}: {json}");
-        }
+        panic!("{request}: {why}\n{}", answer.body);
     }
     answer
 }
@@ -266,4 +265,44 @@ fn the_cluster_is_seen_and_changed() {
             "{request}: {was} {body}"
         );
     }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn reports_match_the_description_in_every_state() {
+    let mut cluster = Cluster::prepare(3, &[]);
+    let server = &*cluster.member(0).http.clone();
+    let get = |path: &str| check(server, &format!("GET /api/v1/{path}"), &[], b"", 200).json();
+    cluster.run(0);
+    cluster.wait_until_up(0);
+    for path in ["status", "cluster"] {
+        assert_eq!(get(path)["state"], "forming");
+    }
+
+    (1..3).for_each(|number| cluster.run(number));
+    cluster.wait_all();
+    let mut watch = Command::new(binary());
+    let _client = Process::logged("the client", watch.args(["watch", "/", "--server", server]));
+    let has_watch = |reply: &Value| reply["watches"][0]["path"] == "/";
+    wait_until("the watch is listed", || get("watches"), has_watch);
+    assert_eq!(get("sessions")["sessions"][0]["member"], 1);
+    assert_eq!(get("figures?member=2")["id"], 2);
+    assert_eq!(get("leader")["leads"], true);
+    for number in 0..3 {
+        let server = &cluster.member(number).http;
+        check(server, "GET /api/v1/status", &[], b"", 200);
+    }
+
+    let third_is = |state: &str| {
+        let has_state = |reply: &Value| reply["members"][2]["state"] == state;
+        wait_until(
+            &format!("member 3 is {state}"),
+            || get("cluster"),
+            has_state,
+        );
+    };
+    third_is("running");
+    cluster.kill(2);
+    third_is("unreachable");
+    assert_eq!(get("sessions")["missing"][0], 3);
 }

@@ -11,9 +11,10 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use comfy_table::{Table, presets};
+use otterkeeper_api::names::State;
 use serde_json::{Value, json};
 
-use self::survey::{Answers, survey};
+use self::survey::{Answer, Answers, statuses, survey};
 use super::config;
 use super::remote::{Remote, Servers, UNREACHABLE, print_error};
 
@@ -104,9 +105,9 @@ pub(crate) fn status(Status { servers, json }: Status) -> anyhow::Result<ExitCod
     })
 }
 
-fn as_json((server, answer): (&String, &Result<Value, String>)) -> Value {
+fn as_json((server, answer): (&String, &Result<Answer, String>)) -> Value {
     match answer {
-        Ok(status) => json!({ "server": server, "status": status }),
+        Ok(answer) => json!({ "server": server, "status": answer.json }),
         Err(why) => json!({ "server": server, "error": why }),
     }
 }
@@ -118,28 +119,28 @@ fn table(answers: &Answers) -> Table {
         "ID", "SERVER", "ROLE", "TERM", "COMMIT", "APPLIED", "ZNODES", "SESSIONS",
     ]);
     for (server, answer) in answers {
-        let Ok(status) = answer else {
+        let Ok(Answer { status, .. }) = answer else {
             table.add_row(["?", server, "down", "", "", "", "", ""]);
             continue;
         };
-        let text = |key: &str| match &status[key] {
-            Value::Null => String::new(),
-            Value::String(text) => text.clone(),
-            other => other.to_string(),
+        let summary = &status.summary;
+        let role = match summary.state {
+            State::Running => summary.role.as_str(),
+            state => state.as_str(),
         };
-        let role = match &status["state"] {
-            Value::String(state) if state != "running" => text("state"),
-            _ => text("role"),
+        let Some(id) = summary.id else {
+            table.add_row(["", server, role]);
+            continue;
         };
         table.add_row([
-            text("id"),
+            id.to_string(),
             server.clone(),
-            role,
-            text("term"),
-            text("commit"),
-            text("applied"),
-            text("znodes"),
-            text("sessions"),
+            role.to_owned(),
+            status.term.to_string(),
+            status.commit.to_string(),
+            summary.applied.to_string(),
+            summary.znodes.to_string(),
+            summary.sessions.to_string(),
         ]);
     }
     table
@@ -147,15 +148,9 @@ fn table(answers: &Answers) -> Table {
 
 /// What is wrong with the cluster, if anything.
 pub(super) fn verdict(answers: &Answers) -> Option<String> {
-    let statuses = || {
-        let status = |(server, answer): (_, &Result<Value, String>)| {
-            Some((server, answer.as_ref().ok()?.clone()))
-        };
-        answers.iter().filter_map(status)
-    };
     let mut clusters = BTreeMap::<String, Vec<&str>>::new();
-    for (server, status) in statuses() {
-        if let Some(cluster) = status["cluster"].as_str() {
+    for (server, status) in statuses(answers) {
+        if let Some(cluster) = &status.summary.cluster {
             clusters.entry(cluster.to_owned()).or_default().push(server);
         }
     }
@@ -171,13 +166,13 @@ pub(super) fn verdict(answers: &Answers) -> Option<String> {
             clusters.join("; ")
         ));
     }
-    let waiting = statuses().find(|(_, status)| status["state"] == "forming");
+    let waiting = statuses(answers).find(|(_, status)| status.summary.state == State::Forming);
     if let Some((_, status)) = waiting
-        && let Some(sentence) = status["waits_for"].as_str()
+        && let Some(sentence) = &status.waits_for
     {
         return Some(format!("the cluster has not been formed: {sentence}"));
     }
-    if statuses().all(|(_, status)| status["leader"].is_null()) {
+    if statuses(answers).all(|(_, status)| status.summary.leader.is_none()) {
         return Some(
             "there is no leader: a majority of the members must run and reach each other".into(),
         );
@@ -197,14 +192,7 @@ mod tests {
     use super::*;
 
     fn check(members: &[Value], expected: Option<&str>) {
-        let answer = |(port, status): (u16, &Value)| {
-            let answer = match status {
-                Value::Null => Err("refused".to_owned()),
-                status => Ok(status.clone()),
-            };
-            (format!("h:{port}"), answer)
-        };
-        let verdict = verdict(&(1..).zip(members).map(answer).collect());
+        let verdict = verdict(&survey::answers_of(members));
         match (&verdict, expected) {
             (Some(verdict), Some(part)) => assert!(verdict.contains(part), "{verdict}"),
             _ => assert_eq!(verdict.as_deref(), expected),

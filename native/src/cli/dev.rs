@@ -1,7 +1,6 @@
 //! `otterkeeper dev`: a temporary cluster of real node processes on loopback addresses, for experiments. This process
 //! is their supervisor: it serves the page on a port of its own, and injects the faults that are requested there.
 
-mod api;
 mod cluster;
 mod control;
 mod demo;

@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use serde_json::{Value, json};
+use otterkeeper_api::legacy::{Member, Status};
+use otterkeeper_api::names::{Role, State};
+use serde_json::json;
 
-use super::cluster::survey::{Answers, survey};
+use super::cluster::survey::{Answers, statuses, survey};
 use super::cluster::verdict;
 use super::remote::{Servers, UNREACHABLE};
 
@@ -77,25 +79,26 @@ fn examine(answers: &Answers) -> Vec<Finding> {
     }
     let mut findings = Vec::new();
     findings.extend(verdict(answers).map(|text| (Level::Problem, text)));
-    let running: Vec<(&String, &Value)> = answers
-        .iter()
-        .filter_map(|(server, answer)| Some((server, answer.as_ref().ok()?)))
-        .filter(|(_, status)| status["state"] != "forming")
+    let running: Vec<(&String, &Status)> = statuses(answers)
+        .filter(|(_, status)| status.summary.state != State::Forming)
         .collect();
     let leader = running
         .iter()
-        .find(|(_, status)| status["role"] == "leader");
+        .find(|(_, status)| status.summary.role == Role::Leader);
     if let Some((server, status)) = leader {
         findings.push((
             Level::Good,
-            format!("member {} at {server} leads", status["id"]),
+            format!(
+                "member {} at {server} leads",
+                status.summary.id.unwrap_or_default()
+            ),
         ));
         findings.extend(running.iter().filter_map(|other| cut_off(*other)));
         findings.extend(quorum(status, &running));
         findings.extend(running.iter().filter_map(|other| lag(status, *other)));
     }
     for (server, status) in &running {
-        if status["state"] == "removed" {
+        if status.summary.state == State::Removed {
             let text = format!(
                 "{server} was removed from the cluster, and serves no clients: stop it, and take its address out of the clients' lists"
             );
@@ -111,8 +114,8 @@ fn examine(answers: &Answers) -> Vec<Finding> {
 }
 
 /// Whether a member of a cluster that has a leader does not follow it.
-fn cut_off((server, status): (&String, &Value)) -> Option<Finding> {
-    (status["state"] == "running" && status["leader"].is_null()).then(|| {
+fn cut_off((server, status): (&String, &Status)) -> Option<Finding> {
+    (status.summary.state == State::Running && status.summary.leader.is_none()).then(|| {
         let text = format!(
             "{server} runs but is not in touch with the leader: check its network, its version and its log"
         );
@@ -121,12 +124,12 @@ fn cut_off((server, status): (&String, &Value)) -> Option<Finding> {
 }
 
 /// How many voters may fail.
-fn quorum(leader: &Value, running: &[(&String, &Value)]) -> Vec<Finding> {
-    let voters: BTreeSet<u64> = of_list(&leader["voters"], Value::as_u64);
+fn quorum(leader: &Status, running: &[(&String, &Status)]) -> Vec<Finding> {
+    let voters = &leader.voters;
     let up = running
         .iter()
-        .filter(|(_, status)| !status["leader"].is_null())
-        .filter_map(|(_, status)| status["id"].as_u64())
+        .filter(|(_, status)| status.summary.leader.is_some())
+        .filter_map(|(_, status)| status.summary.id)
         .filter(|id| voters.contains(id))
         .count();
     let spare = up.saturating_sub(voters.len() / 2 + 1);
@@ -159,9 +162,10 @@ fn quorum(leader: &Value, running: &[(&String, &Value)]) -> Vec<Finding> {
 }
 
 /// Whether a server is far behind the leader.
-fn lag(leader: &Value, (server, status): (&String, &Value)) -> Option<Finding> {
-    let number = |value: &Value| value.as_str()?.parse::<u64>().ok();
-    let behind = number(&leader["commit"])?.saturating_sub(number(&status["applied"])?);
+fn lag(leader: &Status, (server, status): (&String, &Status)) -> Option<Finding> {
+    // A server that waits to be added has no log yet.
+    status.summary.id?;
+    let behind = leader.commit.0.saturating_sub(status.summary.applied.0);
     (USUAL_LAG < behind).then(|| {
         let text = format!(
             "{server} is {behind} entries behind the leader: if that does not shrink, look at its disk and its network"
@@ -171,34 +175,36 @@ fn lag(leader: &Value, (server, status): (&String, &Value)) -> Option<Finding> {
 }
 
 /// Whether a server's disk is nearly full.
-fn disk((server, status): (&String, &Value)) -> Option<Finding> {
-    if status["only_deletes"] == true {
+fn disk((server, status): (&String, &Status)) -> Option<Finding> {
+    if status.summary.only_deletes {
         let text = format!(
             "clients of {server} may only read and delete, because the disks of too many members are nearly full: make room"
         );
         return Some((Level::Problem, text));
     }
-    (status["disk_nearly_full"] == true).then(|| {
+    status.summary.disk_nearly_full.then(|| {
         let text = format!("the disk of {server} is nearly full: make room");
         (Level::Warning, text)
     })
 }
 
 /// Whether a member that knows a leader still serves no clients.
-fn outage((server, status): (&String, &Value)) -> Option<Finding> {
-    let why = status["outage"].as_str()?;
-    let is_news = status["state"] == "running" && !status["leader"].is_null();
+fn outage((server, status): (&String, &Status)) -> Option<Finding> {
+    let why = status.summary.outage.as_ref()?;
+    let is_news = status.summary.state == State::Running && status.summary.leader.is_some();
     is_news.then(|| (Level::Warning, format!("{server} serves no clients: {why}")))
 }
 
 /// Whether all members support a higher feature level than the cluster has.
-fn feature_level(leader: &Value, running: &[(&String, &Value)]) -> Option<Finding> {
-    let level = leader["feature_level"].as_u64()?;
-    let newest = |member: &Value| {
-        let (_, status) = running.iter().find(|(_, it)| it["id"] == member["id"])?;
-        status["newest_feature_level"].as_u64()
+fn feature_level(leader: &Status, running: &[(&String, &Status)]) -> Option<Finding> {
+    let level = leader.summary.feature_level?;
+    let newest = |member: &Member| {
+        let (_, status) = running
+            .iter()
+            .find(|(_, it)| it.summary.id == Some(member.id))?;
+        status.summary.newest_feature_level
     };
-    let newest = leader["members"].as_array()?.iter().map(newest).min()??;
+    let newest = leader.members.iter().map(newest).min()??;
     (level < newest).then(|| {
         let text = format!(
             "the cluster is at feature level {level}, and all members support level {newest}: once you are sure that you will not downgrade, run `otterkeeper cluster raise-level`"
@@ -208,11 +214,11 @@ fn feature_level(leader: &Value, running: &[(&String, &Value)]) -> Option<Findin
 }
 
 /// Whether all servers have one version.
-fn versions(running: &[(&String, &Value)]) -> Option<Finding> {
-    let version = |(_, status): &(&String, &Value)| Some(status["version"].as_str()?.to_owned());
-    let versions: BTreeSet<String> = running.iter().filter_map(version).collect();
+fn versions(running: &[(&String, &Status)]) -> Option<Finding> {
+    let versions = running.iter().map(|(_, status)| &*status.summary.version);
+    let versions: BTreeSet<&str> = versions.filter(|version| !version.is_empty()).collect();
     (1 < versions.len()).then(|| {
-        let versions: Vec<String> = versions.into_iter().collect();
+        let versions: Vec<&str> = versions.into_iter().collect();
         let text = format!(
             "the servers have several versions ({}): finish the upgrade",
             versions.join(", ")
@@ -222,12 +228,9 @@ fn versions(running: &[(&String, &Value)]) -> Option<Finding> {
 }
 
 /// Subtrees that hold more than their quota.
-fn quotas(leader: &Value) -> Option<Finding> {
-    let over = of_list(&leader["quotas_exceeded"], |path| {
-        path.as_str().map(str::to_owned)
-    });
+fn quotas(leader: &Status) -> Option<Finding> {
+    let over = &leader.summary.quotas_exceeded;
     (!over.is_empty()).then(|| {
-        let over: Vec<String> = over.into_iter().collect();
         let text = format!(
             "more than their quotas is in {}: see `otterkeeper quota get`, and delete something or raise the quota",
             over.join(", ")
@@ -236,16 +239,11 @@ fn quotas(leader: &Value) -> Option<Finding> {
     })
 }
 
-fn of_list<T: Ord>(list: &Value, item: impl Fn(&Value) -> Option<T>) -> BTreeSet<T> {
-    list.as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(item)
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::Value;
+
+    use super::super::cluster::survey::answers_of;
     use super::*;
 
     fn member(id: u64, role: &str) -> Value {
@@ -256,14 +254,7 @@ mod tests {
     }
 
     fn check(members: &[Value], expected: &[(Level, &str)]) {
-        let answer = |(port, status): (u16, &Value)| {
-            let answer = match status {
-                Value::Null => Err("refused".to_owned()),
-                status => Ok(status.clone()),
-            };
-            (format!("h:{port}"), answer)
-        };
-        let findings = examine(&(1..).zip(members).map(answer).collect());
+        let findings = examine(&answers_of(members));
         assert_eq!(findings.len(), expected.len(), "{findings:?}");
         for ((level, text), (wanted, part)) in findings.iter().zip(expected) {
             assert!(level == wanted && text.contains(part), "{text}");

@@ -4,6 +4,7 @@
 use core::net::{IpAddr, SocketAddr};
 use std::collections::{BTreeMap, BinaryHeap};
 
+use otterkeeper_api::{Decimal, clients as api};
 use otterkeeper_core::base::id::{NodeId, SessionId};
 use otterkeeper_core::node::ConnView;
 use otterkeeper_core::request::WatchKind;
@@ -86,7 +87,7 @@ pub(crate) async fn sessions(
     peers: &Peers,
     filter: SessionFilter,
     member: Option<NodeId>,
-) -> Value {
+) -> api::Sessions {
     let limit = filter.limit;
     let asked = member.map_or_else(|| members(peers), |member| vec![member]);
     // Without such a filter, sessions whose clients are away are listed too.
@@ -113,29 +114,29 @@ pub(crate) async fn sessions(
     let shown: Vec<(Session, Option<NodeId>)> = all.into_values().take(limit).collect();
     let next = shown.last().filter(|_| more);
     let next = next.map(|(session, _)| session.id.to_string());
-    let shown = shown.into_iter();
-    let shown: Vec<Value> = shown
-        .map(|(session, member)| in_json(session, member))
-        .collect();
-    json!({ "sessions": shown, "more": more, "next": next, "missing": numbers(&missing) })
+    api::Sessions {
+        sessions: shown.into_iter().map(in_json).collect(),
+        more,
+        next,
+        missing: numbers(&missing),
+    }
 }
 
-fn in_json(session: Session, member: Option<NodeId>) -> Value {
-    let mut shown = json!({
-        "id": session.id.to_string(),
-        "timeout_ms": session.timeout_ms,
-        "ephemerals": session.ephemerals,
-    });
-    if let Some(((address, watches), member)) = session.client.zip(member) {
-        shown["member"] = member.0.into();
-        shown["address"] = address.into();
-        shown["watches"] = watches.into();
+fn in_json((session, member): (Session, Option<NodeId>)) -> api::Session {
+    let (client, member) = session.client.zip(member).unzip();
+    let (address, watches) = client.unzip();
+    api::Session {
+        id: Decimal(session.id),
+        timeout_ms: session.timeout_ms,
+        ephemerals: session.ephemerals as u64,
+        member: member.map(|member| member.0),
+        address,
+        watches: watches.map(|watches| watches as u64),
     }
-    shown
 }
 
 /// The watches of the cluster that the filter lets pass, in the order of their paths.
-pub(crate) async fn watches(peers: &Peers, filter: WatchFilter) -> Value {
+pub(crate) async fn watches(peers: &Peers, filter: WatchFilter) -> api::Watches {
     let limit = filter.limit;
     let (parts, missing) = ask_all(peers, members(peers), &Question::Watches(filter)).await;
     let mut all = Vec::new();
@@ -157,17 +158,21 @@ pub(crate) async fn watches(peers: &Peers, filter: WatchFilter) -> Value {
         .last()
         .filter(|_| more)
         .map(|(watch, _)| watch.place.to_string());
-    let shown = all.into_iter().map(|(Watch { place, address }, member)| {
-        json!({
-            "path": place.path,
-            "kind": place.kind,
-            "session": place.session.to_string(),
-            "address": address,
-            "member": member.0,
-        })
-    });
-    let shown: Vec<Value> = shown.collect();
-    json!({ "watches": shown, "more": more, "next": next, "missing": numbers(&missing) })
+    let shown = all
+        .into_iter()
+        .map(|(Watch { place, address }, member)| api::Watch {
+            path: place.path,
+            kind: place.kind,
+            session: Decimal(place.session),
+            address,
+            member: member.0,
+        });
+    api::Watches {
+        watches: shown.collect(),
+        more,
+        next,
+        missing: numbers(&missing),
+    }
 }
 
 fn numbers(members: &[NodeId]) -> Vec<u64> {

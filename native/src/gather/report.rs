@@ -1,10 +1,13 @@
 //! What a member says of itself to viewers of the cluster.
 
+use otterkeeper_api::Decimal;
+use otterkeeper_api::cluster::{Link, Report, RoleChange};
+use otterkeeper_api::names::{self, Reason, State, Stream};
 use otterkeeper_core::node::{PeerState, View};
 use otterkeeper_core::raft::configuration::MemberRole;
 use otterkeeper_core::raft::note::{Role, RoleReason};
 use otterkeeper_core::raft::view::PeerView;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
 
 use super::ms_since_1970;
 use crate::driver::{NodeHandle, RoleChanges};
@@ -12,159 +15,148 @@ use crate::figures::Totals;
 use crate::peer::{LinkView, Peers};
 use crate::platform::Usage;
 
-/// The state of this member, and its report if it has a node. Indexes are texts, because JavaScript's numbers are too short
-/// for them.
-pub(super) fn of_member(peers: &Peers) -> Value {
-    let Some(hub) = peers.node() else {
-        return json!({ "state": state_without_node(peers) });
-    };
-    let mut report = hub.with_view(|view| of_node(&view));
-    add_process(&mut report, peers, &hub);
-    let links = hub.with_view(|view| links(&view, peers));
-    report["links"] = links.into();
-    report["changes"] = changes(&hub.role_changes()).into();
-    json!({ "state": "running", "report": known(report) })
+/// What a member answers when another one asks for its report.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Answer {
+    pub(super) state: State,
+    /// Absent until the member has a node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) report: Option<Report>,
 }
 
-fn of_node(view: &View<'_>) -> Value {
-    let (machine, last) = (view.machine(), view.last());
-    json!({
-        "version": env!("CARGO_PKG_VERSION"),
-        "role": role_name(view.role()),
-        "halted": view.is_halted(),
-        "term": view.term().0,
-        "voted_for": view.voted_for().map(|id| id.0),
-        "leader": view.leader().map(|id| id.0),
-        "committed": view.commit().0.to_string(),
-        "applied": view.applied().0.to_string(),
-        "durable": view.durable().0.to_string(),
-        "first": view.first_index().0.to_string(),
-        "last": last.index.0.to_string(),
-        "last_term": last.term.0,
-        "log_bytes": view.log_bytes(),
-        "snapshot": view.snapshot().map(|snapshot| snapshot.last.index.0.to_string()),
-        "digest": format!("{:016x}", view.tree_digest().1),
-        "znodes": machine.tree().count(),
-        "data_bytes": machine.tree().data_bytes(),
-        "sessions": machine.session_count(),
-        "watches": view.watches().len(),
-        "pending": view.pending_commands(),
+pub(super) fn of_member(peers: &Peers) -> Answer {
+    let node = peers.node();
+    let report = node.map(|hub| of_node(peers, &hub));
+    let state = match report {
+        Some(_) => State::Running,
+        None => state_without_node(peers),
+    };
+    Answer { state, report }
+}
+
+fn of_node(peers: &Peers, hub: &NodeHandle) -> Report {
+    let (totals, usage) = (Totals::read(hub), Usage::read());
+    let (disk_nearly_full, only_deletes) = peers.lacks_room();
+    let (connections, changes) = (hub.connections(), changes(&hub.role_changes()));
+    hub.with_view(|view| Report {
+        version: Some(env!("CARGO_PKG_VERSION").to_owned()),
+        role: Some(role_name(view.role())),
+        halted: Some(view.is_halted()),
+        term: Some(view.term().0),
+        voted_for: view.voted_for().map(|id| id.0),
+        leader: view.leader().map(|id| id.0),
+        committed: Some(Decimal(view.commit().0)),
+        applied: Some(Decimal(view.applied().0)),
+        durable: Some(Decimal(view.durable().0)),
+        first: Some(Decimal(view.first_index().0)),
+        last: Some(Decimal(view.last().index.0)),
+        last_term: Some(view.last().term.0),
+        log_bytes: Some(view.log_bytes()),
+        snapshot: view
+            .snapshot()
+            .map(|snapshot| Decimal(snapshot.last.index.0)),
+        digest: Some(format!("{:016x}", view.tree_digest().1)),
+        znodes: Some(view.machine().tree().count()),
+        data_bytes: Some(view.machine().tree().data_bytes()),
+        sessions: Some(view.machine().session_count()),
+        connections: Some(connections as u64),
+        watches: Some(view.watches().len() as u64),
+        pending: Some(view.pending_commands() as u64),
+        memory_bytes: usage.memory_bytes,
+        cpu_ms: Some(usage.cpu_ms),
+        reads: Some(totals.reads),
+        writes: Some(totals.writes.all),
+        syncs: Some(totals.syncs.all),
+        disk_nearly_full: Some(disk_nearly_full),
+        only_deletes: Some(only_deletes),
+        links: links(&view, peers),
+        changes: Some(changes),
     })
 }
 
-fn add_process(report: &mut Value, peers: &Peers, hub: &NodeHandle) {
-    let (totals, usage) = (Totals::read(hub), Usage::read());
-    let (disk_nearly_full, only_deletes) = peers.lacks_room();
-    for (name, value) in [
-        ("connections", json!(hub.connections())),
-        ("memory_bytes", json!(usage.memory_bytes)),
-        ("cpu_ms", json!(usage.cpu_ms)),
-        ("reads", json!(totals.reads)),
-        ("writes", json!(totals.writes.all)),
-        ("syncs", json!(totals.syncs.all)),
-        ("disk_nearly_full", json!(disk_nearly_full)),
-        ("only_deletes", json!(only_deletes)),
-    ] {
-        report[name] = value;
-    }
-}
-
 /// The links to the other members of the configuration.
-fn links(view: &View<'_>, peers: &Peers) -> Vec<Value> {
+fn links(view: &View<'_>, peers: &Peers) -> Vec<Link> {
     let (streams, configuration) = (view.peers(), view.configuration());
     let links = peers.links().into_iter();
     let links = links.filter(|link| configuration.member(link.to).is_some());
     links
-        .map(|link| {
-            let stream = streams.iter().find(|peer| peer.id == link.to);
-            known(of_link(&link, stream))
-        })
+        .map(|link| of_link(&link, streams.iter().find(|peer| peer.id == link.to)))
         .collect()
 }
 
 /// A link, and how a leader sends entries over it.
-fn of_link(link: &LinkView, stream: Option<&PeerView>) -> Value {
-    json!({
-        "to": link.to.0,
-        "up": link.is_up,
-        "round_trip_us": link.round_trip.map(|time| time.as_micros() as u64),
-        "sent_bytes": link.sent_bytes,
-        "received_bytes": link.received_bytes,
-        "matched": stream.map(|peer| peer.matched.0.to_string()),
-        "next": stream.map(|peer| peer.next.0.to_string()),
-        "stream": stream.map(|peer| stream_name(peer.state)),
-        "inflight": stream.map(|peer| peer.inflight),
-    })
+fn of_link(link: &LinkView, stream: Option<&PeerView>) -> Link {
+    Link {
+        to: link.to.0,
+        up: Some(link.is_up),
+        round_trip_us: link.round_trip.map(|time| time.as_micros() as u64),
+        sent_bytes: Some(link.sent_bytes),
+        received_bytes: Some(link.received_bytes),
+        matched: stream.map(|peer| Decimal(peer.matched.0)),
+        next: stream.map(|peer| Decimal(peer.next.0)),
+        stream: stream.map(|peer| stream_name(peer.state)),
+        inflight: stream.map(|peer| peer.inflight),
+    }
 }
 
-fn changes(changes: &RoleChanges) -> Vec<Value> {
-    let changes = changes.iter().map(|change| {
-        known(json!({
-            "at_ms": ms_since_1970(change.at),
-            "role": role_name(change.role),
-            "term": change.term.0,
-            "leader": change.leader.map(|id| id.0),
-            "why": change.why.map(reason_name),
-        }))
+fn changes(changes: &RoleChanges) -> Vec<RoleChange> {
+    let changes = changes.iter().map(|change| RoleChange {
+        at_ms: ms_since_1970(change.at),
+        role: role_name(change.role),
+        term: change.term.0,
+        leader: change.leader.map(|id| id.0),
+        why: change.why.map(reason_name),
     });
     changes.collect()
 }
 
-/// The fields of an object that are known.
-pub(super) fn known(mut object: Value) -> Value {
-    if let Value::Object(fields) = &mut object {
-        fields.retain(|_, value| !value.is_null());
-    }
-    object
-}
-
-pub(crate) fn state_without_node(peers: &Peers) -> &'static str {
+pub(crate) fn state_without_node(peers: &Peers) -> State {
     match peers.is_joining() {
-        true => "joining",
-        false => "forming",
+        true => State::Joining,
+        false => State::Forming,
     }
 }
 
-pub(crate) fn role_name(role: Role) -> &'static str {
+pub(crate) fn role_name(role: Role) -> names::Role {
     match role {
-        Role::Follower => "follower",
-        Role::PreCandidate => "pre-candidate",
-        Role::Candidate => "candidate",
-        Role::Leader => "leader",
+        Role::Follower => names::Role::Follower,
+        Role::PreCandidate => names::Role::PreCandidate,
+        Role::Candidate => names::Role::Candidate,
+        Role::Leader => names::Role::Leader,
     }
 }
 
-pub(crate) fn stream_name(state: PeerState) -> &'static str {
+pub(crate) fn stream_name(state: PeerState) -> Stream {
     match state {
-        PeerState::Probe => "probe",
-        PeerState::Replicate => "replicate",
-        PeerState::Snapshot => "snapshot",
+        PeerState::Probe => Stream::Probe,
+        PeerState::Replicate => Stream::Replicate,
+        PeerState::Snapshot => Stream::Snapshot,
     }
 }
 
-pub(crate) fn standing_name(standing: MemberRole) -> &'static str {
+pub(crate) fn standing_name(standing: MemberRole) -> names::MemberRole {
     match standing {
-        MemberRole::Voter => "voter",
-        MemberRole::Learner => "learner",
-        MemberRole::Incoming => "incoming",
-        MemberRole::Outgoing => "outgoing",
-        MemberRole::Demoted => "demoted",
+        MemberRole::Voter => names::MemberRole::Voter,
+        MemberRole::Learner => names::MemberRole::Learner,
+        MemberRole::Incoming => names::MemberRole::Incoming,
+        MemberRole::Outgoing => names::MemberRole::Outgoing,
+        MemberRole::Demoted => names::MemberRole::Demoted,
     }
 }
 
-fn reason_name(why: RoleReason) -> &'static str {
+fn reason_name(why: RoleReason) -> Reason {
     match why {
-        RoleReason::ElectionTimeout => "election_timeout",
-        RoleReason::Asked => "asked",
-        RoleReason::PreVoteWon => "pre_vote_won",
-        RoleReason::Won => "won",
-        RoleReason::Lost => "lost",
-        RoleReason::HigherTerm => "higher_term",
-        RoleReason::LeaderFound => "leader_found",
-        RoleReason::Voted => "voted",
-        RoleReason::NoQuorum => "no_quorum",
-        RoleReason::DiskStalled => "disk_stalled",
-        RoleReason::Removed => "removed",
-        RoleReason::LeadershipTransferred => "leadership_transferred",
+        RoleReason::ElectionTimeout => Reason::ElectionTimeout,
+        RoleReason::Asked => Reason::Asked,
+        RoleReason::PreVoteWon => Reason::PreVoteWon,
+        RoleReason::Won => Reason::Won,
+        RoleReason::Lost => Reason::Lost,
+        RoleReason::HigherTerm => Reason::HigherTerm,
+        RoleReason::LeaderFound => Reason::LeaderFound,
+        RoleReason::Voted => Reason::Voted,
+        RoleReason::NoQuorum => Reason::NoQuorum,
+        RoleReason::DiskStalled => Reason::DiskStalled,
+        RoleReason::Removed => Reason::Removed,
+        RoleReason::LeadershipTransferred => Reason::LeadershipTransferred,
     }
 }

@@ -8,6 +8,8 @@ use std::time::{Instant, SystemTime};
 
 use bytes::Bytes;
 use futures_util::future::join_all;
+use otterkeeper_api::cluster::{Cluster, ClusterMember, Settings};
+use otterkeeper_api::names::State;
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::node::View;
 use otterkeeper_core::raft::configuration::Member;
@@ -16,7 +18,7 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::task::spawn_local;
 use tokio::time::{sleep_until, timeout_at};
 
-use super::report::{self, known, standing_name, state_without_node};
+use super::report::{self, Answer, standing_name, state_without_node};
 use super::{Question, ms_since_1970, older};
 use crate::driver::NodeHandle;
 use crate::peer::{NotAsked, Peers};
@@ -63,7 +65,7 @@ struct Asked {
     /// When the last question was asked.
     since: Option<Instant>,
     /// The last answer, and when it was asked for. So it is never older than it seems.
-    answer: Option<(Instant, Value)>,
+    answer: Option<(Instant, Answer)>,
 }
 
 impl Survey {
@@ -115,21 +117,27 @@ impl Survey {
     async fn look(&mut self) -> Bytes {
         let state = match self.peers.node() {
             Some(hub) => self.of_cluster(&hub).await,
-            None => json!({
-                "state": state_without_node(&self.peers),
-                "id": self.peers.own_id().0,
-                "version": env!("CARGO_PKG_VERSION"),
-                "at_ms": ms_since_1970(SystemTime::now()),
-                "waits_for": self.peers.waits_for(),
-                "members": [],
-            }),
+            None => Cluster {
+                waits_for: self.peers.waits_for(),
+                ..self.without_members(state_without_node(&self.peers))
+            },
         };
-        let state = Bytes::from(known(state).to_string());
+        let state = Bytes::from(json!(state).to_string());
         self.last = Some((Instant::now(), state.clone()));
         state
     }
 
-    async fn of_cluster(&mut self, hub: &NodeHandle) -> Value {
+    fn without_members(&self, state: State) -> Cluster {
+        Cluster {
+            state,
+            id: self.peers.own_id().0,
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            at_ms: ms_since_1970(SystemTime::now()),
+            ..Cluster::default()
+        }
+    }
+
+    async fn of_cluster(&mut self, hub: &NodeHandle) -> Cluster {
         let own = self.peers.own_id();
         let members = hub.with_view(|view| view.configuration().members().to_vec());
         let is_other = |id: NodeId| id != own && members.iter().any(|member| member.id == id);
@@ -144,19 +152,20 @@ impl Survey {
             true => shown(member, report::of_member(&self.peers), Some(Duration::ZERO)),
             false => self.of_other(member),
         });
-        let members: Vec<Value> = members.collect();
-        json!({
-            "state": if is_member || members.is_empty() { "running" } else { "removed" },
-            "cluster": self.peers.cluster(),
-            "id": own.0,
-            "version": env!("CARGO_PKG_VERSION"),
-            "at_ms": ms_since_1970(SystemTime::now()),
-            "settings": hub.with_view(|view| settings(&view)),
-            "members": members,
-        })
+        let members: Vec<ClusterMember> = members.collect();
+        let state = match is_member || members.is_empty() {
+            true => State::Running,
+            false => State::Removed,
+        };
+        Cluster {
+            cluster: self.peers.cluster(),
+            settings: Some(hub.with_view(|view| settings(&view))),
+            members,
+            ..self.without_members(state)
+        }
     }
 
-    fn of_other(&self, member: &Member) -> Value {
+    fn of_other(&self, member: &Member) -> ClusterMember {
         let answer = self.asked.get(&member.id).and_then(Asked::fresh);
         let is_connected = self.peers.is_connected(member.id);
         if let Some((since, answer)) = answer
@@ -172,8 +181,14 @@ impl Survey {
                 member.id
             ),
         };
-        let answer = json!({ "state": "unreachable", "why": why });
-        shown(member, answer, self.peers.silence_of(member.id))
+        let answer = Answer {
+            state: State::Unreachable,
+            report: None,
+        };
+        ClusterMember {
+            why: Some(why),
+            ..shown(member, answer, self.peers.silence_of(member.id))
+        }
     }
 }
 
@@ -198,7 +213,7 @@ impl Asked {
         self.open = match peers.ask(member.id, json!(Question::Report)) {
             Ok(answer) => Some(answer),
             Err(NotAsked::Older) => {
-                let is_recent = |(heard, _): &(Instant, Value)| heard.elapsed() < OLDER_EVERY;
+                let is_recent = |(heard, _): &(Instant, Answer)| heard.elapsed() < OLDER_EVERY;
                 if self.answer.as_ref().is_some_and(is_recent) {
                     return;
                 }
@@ -232,35 +247,37 @@ impl Asked {
         };
         self.open = None;
         if let Ok(answer) = answer
-            && !answer.is_null()
+            && let Ok(answer) = serde_json::from_value(answer)
         {
             self.answer = Some((since, answer));
         }
     }
 
     /// The last answer, if it still counts.
-    fn fresh(&self) -> Option<&(Instant, Value)> {
+    fn fresh(&self) -> Option<&(Instant, Answer)> {
         let answer = self.answer.as_ref();
         answer.filter(|(since, _)| since.elapsed() <= FRESH)
     }
 }
 
 /// A member with what it says, or with what is said of it.
-fn shown(member: &Member, mut answer: Value, age: Option<Duration>) -> Value {
-    answer["id"] = member.id.0.into();
-    answer["role"] = standing_name(member.standing).into();
-    answer["address"] = (*member.address).into();
-    if let Some(age) = age {
-        answer["age_ms"] = u64::try_from(age.as_millis()).unwrap_or(u64::MAX).into();
+fn shown(member: &Member, answer: Answer, age: Option<Duration>) -> ClusterMember {
+    ClusterMember {
+        id: member.id.0,
+        role: standing_name(member.standing),
+        address: member.address.to_string(),
+        state: answer.state,
+        why: None,
+        age_ms: age.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX)),
+        report: answer.report,
     }
-    answer
 }
 
-fn settings(view: &View<'_>) -> Value {
+fn settings(view: &View<'_>) -> Settings {
     let config = view.config();
-    json!({
-        "election_timeout_ms": [config.election_min.as_ms(), config.election_max().as_ms()],
-        "heartbeat_ms": config.heartbeat.as_ms(),
-        "session_timeout_ms": [config.session_min.as_ms(), config.session_max.as_ms()],
-    })
+    Settings {
+        election_timeout_ms: [config.election_min.as_ms(), config.election_max().as_ms()],
+        heartbeat_ms: config.heartbeat.as_ms(),
+        session_timeout_ms: [config.session_min.as_ms(), config.session_max.as_ms()],
+    }
 }

@@ -8,10 +8,10 @@ use core::net::{IpAddr, SocketAddr};
 use axum::Json;
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode};
+use otterkeeper_api::clients::{LONGEST_LIST, Sessions, SessionsQuery, Watches, WatchesQuery};
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::request::Error;
 use otterkeeper_core::service::path;
-use serde_json::Value;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::guard::{may_back_up, proves_administration};
@@ -23,35 +23,6 @@ use crate::gather::{self, SessionFilter, WatchFilter, WatchPlace};
 
 /// Limit on the searches at the same time.
 static SEARCHES: Semaphore = Semaphore::const_new(8);
-/// Limit on the items of an answer.
-const LONGEST_LIST: usize = 1_000;
-
-/// The query for sessions.
-#[derive(serde::Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct SessionsQuery {
-    #[serde(default = "usual")]
-    limit: usize,
-    after: Option<String>,
-    address: Option<String>,
-    member: Option<u64>,
-}
-
-/// The query for watches.
-#[derive(serde::Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct WatchesQuery {
-    #[serde(default = "usual")]
-    limit: usize,
-    after: Option<String>,
-    path: Option<String>,
-    session: Option<String>,
-    address: Option<String>,
-}
-
-const fn usual() -> usize {
-    100
-}
 
 /// `GET /api/v1/sessions?limit=100&after=ID&address=IP&member=2`.
 pub(super) async fn sessions(
@@ -59,7 +30,7 @@ pub(super) async fn sessions(
     Extension(arrival): Extension<Arrival>,
     Params(query): Params<SessionsQuery>,
     headers: HeaderMap,
-) -> Result<Json<Value>, Refusal> {
+) -> Result<Json<Sessions>, Refusal> {
     let filter = SessionFilter {
         after: session_of(query.after)?.unwrap_or(0),
         limit: checked(query.limit)?,
@@ -88,7 +59,7 @@ pub(super) async fn watches(
     Extension(arrival): Extension<Arrival>,
     Params(query): Params<WatchesQuery>,
     headers: HeaderMap,
-) -> Result<Json<Value>, Refusal> {
+) -> Result<Json<Watches>, Refusal> {
     if let Some(path) = &query.path
         && let Err(why) = path::check(path)
     {

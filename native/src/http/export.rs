@@ -8,6 +8,7 @@
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use otterkeeper_api::znodes::ExportQuery;
 use otterkeeper_core::request::Error;
 use otterkeeper_core::service::path;
 use tokio::task::spawn_blocking;
@@ -18,19 +19,6 @@ use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, may_enter, running, text_of};
 use crate::export_format::writer::Frozen;
-
-/// Query of the request.
-#[derive(serde::Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct ExportQuery {
-    /// Root of the exported subtree.
-    #[serde(default = "root")]
-    path: String,
-}
-
-fn root() -> String {
-    "/".to_owned()
-}
 
 pub(super) async fn export(
     State(site): State<SiteHandle>,

@@ -3,8 +3,8 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use otterkeeper_api::figures::{Figures, FiguresQuery};
 use otterkeeper_core::base::id::NodeId;
-use serde_json::Value;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
 
@@ -13,19 +13,11 @@ use super::refusal::Refusal;
 use super::site::{SiteHandle, stopping};
 use crate::gather;
 
-/// The query of the request.
-#[derive(serde::Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct FiguresQuery {
-    /// The member; without it, this one.
-    member: Option<u64>,
-}
-
 /// `GET /api/v1/figures?member=2`.
 pub(super) async fn show(
     State(site): State<SiteHandle>,
     Params(FiguresQuery { member }): Params<FiguresQuery>,
-) -> Result<Json<Value>, Refusal> {
+) -> Result<Json<Figures>, Refusal> {
     let (sender, answer) = oneshot::channel();
     site.run(move |site| {
         let peers = site.peers.clone();

@@ -9,10 +9,10 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
 use futures_util::StreamExt;
+pub(super) use otterkeeper_api::flag;
 use otterkeeper_core::config::SHORT_REQUEST_BYTES;
 use otterkeeper_core::request::{Error, Identity};
-use serde::de::{DeserializeOwned, Error as _};
-use serde::{Deserialize, Deserializer};
+use serde::de::DeserializeOwned;
 
 use super::port::Arrival;
 use super::refusal::Refusal;
@@ -29,17 +29,6 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequestParts<S> for Params<T> {
             Ok(Query(query)) => Ok(Self(query)),
             Err(rejection) => Err(Refusal::bad_request(rejection.body_text())),
         }
-    }
-}
-
-/// A parameter that its name alone sets, as in `?children`.
-pub(super) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
-    match &*String::deserialize(from)? {
-        "" | "true" => Ok(true),
-        "false" => Ok(false),
-        other => Err(D::Error::custom(format!(
-            "{other:?} is neither true nor false"
-        ))),
     }
 }
 

@@ -5,11 +5,11 @@ use axum::extract::{Extension, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use otterkeeper_api::members::{self as api, NextLeader};
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::config::FEATURE_LEVEL;
 use otterkeeper_core::node::{Admin, View};
 use otterkeeper_core::raft::configuration::Member;
-use serde_json::Value;
 
 use super::guard::Administrator;
 use super::input::from_json;
@@ -19,17 +19,8 @@ use super::refusal::Refusal;
 use super::site::{SiteHandle, in_text, on_node, running};
 use crate::gather;
 
-/// The JSON of `POST /api/v1/leader`, and the query of `POST /api/transfer`.
-#[derive(serde::Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Next {
-    /// The member that is to lead. Without it, that is the one whose log is most complete.
-    #[serde(alias = "to")]
-    id: Option<u64>,
-}
-
 /// `GET /api/v1/leader` shows the leader.
-pub(super) async fn show(State(site): State<SiteHandle>) -> Result<Json<Value>, Refusal> {
+pub(super) async fn show(State(site): State<SiteHandle>) -> Result<Json<api::Member>, Refusal> {
     site.get(|site| {
         running(site)?.with_view(|view| Ok(Json(members::in_json(&view, leader(&view)?))))
     })
@@ -50,7 +41,7 @@ pub(super) async fn transfer(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, Refusal> {
-    let Next { id } = from_json(&body)?;
+    let NextLeader { id } = from_json(&body)?;
     if let Some(elsewhere) = elsewhere(&state.0, &arrival, "leader").await? {
         if !headers.contains_key(header::ORIGIN) {
             return Ok(elsewhere);
@@ -145,7 +136,7 @@ async fn elsewhere(
 pub(super) async fn transfer_by_query(
     _: Administrator,
     State(site): State<SiteHandle>,
-    Query(Next { id }): Query<Next>,
+    Query(NextLeader { id }): Query<NextLeader>,
     headers: HeaderMap,
 ) -> Response {
     let to = id.map(NodeId);

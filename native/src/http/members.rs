@@ -9,10 +9,10 @@ use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
+use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
 use otterkeeper_core::base::id::{NodeId, ReplicaId};
 use otterkeeper_core::node::{Admin, Reconfigure, View};
 use otterkeeper_core::raft::configuration::{Change, Member, MemberRole};
-use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::guard::Administrator;
@@ -23,40 +23,17 @@ use crate::address::host_port_of;
 use crate::driver::NodeHandle;
 use crate::gather::standing_name;
 
-/// A change of one member: the query of `POST /api/members/{id}`, and the JSON of `PUT /api/v1/members/{id}`.
-#[derive(serde::Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
-    /// `ws://HOST:PORT` of a new member. Absent for a learner that is promoted.
-    url: Option<String>,
-    /// Whether the member becomes a learner, which receives the log but does not vote.
-    #[serde(default)]
-    learner: bool,
-    /// Whether the change is made even if no majority of the new voters can be reached.
-    #[serde(default)]
-    force: bool,
-}
-
-/// The query of a removal and of a promotion.
-#[derive(serde::Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Forced {
-    /// As in [`Wanted`].
-    #[serde(default)]
-    force: bool,
-}
-
 /// Time for which a change is tried again if it meets another entry that leaves the roles as they are.
 const RETRY_FOR: Duration = Duration::from_secs(10);
 const RETRY_EVERY: Duration = Duration::from_millis(50);
 
 /// `GET /api/v1/members` lists the members.
-pub(super) async fn list(State(site): State<SiteHandle>) -> Result<Json<Value>, Refusal> {
+pub(super) async fn list(State(site): State<SiteHandle>) -> Result<Json<Members>, Refusal> {
     site.get(|site| {
         running(site)?.with_view(|view| {
             let members = view.configuration().members().iter();
-            let members: Vec<Value> = members.map(|member| in_json(&view, member)).collect();
-            Ok(Json(json!({ "members": members })))
+            let members = members.map(|member| in_json(&view, member)).collect();
+            Ok(Json(Members { members }))
         })
     })
     .await?
@@ -66,7 +43,7 @@ pub(super) async fn list(State(site): State<SiteHandle>) -> Result<Json<Value>, 
 pub(super) async fn show(
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
-) -> Result<Json<Value>, Refusal> {
+) -> Result<Json<api::Member>, Refusal> {
     site.get(move |site| {
         running(site)?.with_view(|view| match view.configuration().member(NodeId(id)) {
             Some(member) => Ok(Json(in_json(&view, member))),
@@ -77,13 +54,15 @@ pub(super) async fn show(
 }
 
 /// A member, as the API shows it.
-pub(super) fn in_json(view: &View<'_>, member: &Member) -> Value {
-    json!({
-        "id": member.id.0,
-        "role": standing_name(member.standing),
-        "leads": view.leader() == Some(member.id),
-        "address": member.address,
-    })
+pub(super) fn in_json(view: &View<'_>, member: &Member) -> api::Member {
+    api::Member {
+        id: member.id.0,
+        role: standing_name(member.standing),
+        leads: view.leader() == Some(member.id),
+        address: member.address.to_string(),
+        matched: None,
+        stream: None,
+    }
 }
 
 /// `PUT /api/v1/members/4` with `{"url": "ws://HOST:PORT"}` adds a voter, or with `"learner": true` a learner. The
@@ -94,8 +73,8 @@ pub(super) async fn put(
     Path(id): Path<u64>,
     headers: HeaderMap,
     body: Bytes,
-) -> Result<Json<Value>, Refusal> {
-    let wanted: Wanted = from_json(&body)?;
+) -> Result<Json<api::Member>, Refusal> {
+    let wanted: NewMember = from_json(&body)?;
     if wanted.url.is_none() {
         let why = "a new member needs its url, as ws://HOST:PORT";
         return Err(Refusal::bad_request(why));
@@ -112,10 +91,10 @@ pub(super) async fn promote(
     _: Administrator,
     state: State<SiteHandle>,
     Path(id): Path<u64>,
-    Params(Forced { force }): Params<Forced>,
+    Params(ForceQuery { force }): Params<ForceQuery>,
     headers: HeaderMap,
-) -> Result<Json<Value>, Refusal> {
-    let wanted = Wanted {
+) -> Result<Json<api::Member>, Refusal> {
+    let wanted = NewMember {
         url: None,
         learner: false,
         force,
@@ -132,7 +111,7 @@ pub(super) async fn delete(
     _: Administrator,
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
-    Params(Forced { force }): Params<Forced>,
+    Params(ForceQuery { force }): Params<ForceQuery>,
     headers: HeaderMap,
 ) -> Result<StatusCode, Refusal> {
     on_node(&site, &headers, move |site, hub| {
@@ -147,7 +126,7 @@ pub(super) async fn set_by_query(
     _: Administrator,
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
-    Query(wanted): Query<Wanted>,
+    Query(wanted): Query<NewMember>,
     headers: HeaderMap,
 ) -> Response {
     let done = on_node(&site, &headers, move |site, hub| {
@@ -161,7 +140,7 @@ pub(super) async fn remove_by_query(
     _: Administrator,
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
-    Query(Forced { force }): Query<Forced>,
+    Query(ForceQuery { force }): Query<ForceQuery>,
     headers: HeaderMap,
 ) -> Response {
     let done = on_node(&site, &headers, move |site, hub| {
@@ -175,7 +154,7 @@ async fn set_member(
     site: Rc<Site>,
     hub: NodeHandle,
     id: NodeId,
-    wanted: Wanted,
+    wanted: NewMember,
 ) -> Result<(), Refusal> {
     let standing = match wanted.learner {
         true => MemberRole::Learner,

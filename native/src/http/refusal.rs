@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use otterkeeper_api::ErrorReply;
 use otterkeeper_core::request::Error;
 
 /// Why a request is not carried out.
@@ -65,7 +66,10 @@ impl Refusal {
 
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
-        let body = serde_json::json!({ "error": self.error, "message": self.message });
+        let body = ErrorReply {
+            error: self.error.to_owned(),
+            message: self.message,
+        };
         (self.code, Json(body)).into_response()
     }
 }

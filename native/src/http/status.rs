@@ -4,10 +4,13 @@ use axum::Json;
 use axum::extract::{Extension, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use otterkeeper_api::names::State as ServerState;
+use otterkeeper_api::status::{MemberStatus, Status, Summary, WaitingStatus};
+use otterkeeper_api::{Decimal, legacy};
+use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::config::FEATURE_LEVEL;
 use otterkeeper_core::node::View;
 use otterkeeper_core::service::tree::Tree;
-use serde_json::{Value, json};
 
 use super::members;
 use super::port::Arrival;
@@ -48,153 +51,141 @@ fn outage(hub: &NodeHandle) -> Option<String> {
 }
 
 /// `GET /api/v1/status`.
-pub(super) async fn show(State(site): State<SiteHandle>) -> Result<Json<Value>, Refusal> {
-    site.get(|site| match site.hub.get() {
-        Some(hub) => Json(of_member(site, hub)),
-        None => Json(json!({
-            "state": state_without_node(&site.peers),
-            "version": env!("CARGO_PKG_VERSION"),
-            "waits_for": site.peers.waits_for(),
-            "peers_reached": site.peers.reached(),
-        })),
+pub(super) async fn show(State(site): State<SiteHandle>) -> Result<Json<Status>, Refusal> {
+    site.get(|site| {
+        Json(match site.hub.get() {
+            Some(hub) => Status::Member(Box::new(hub.with_view(|view| of_member(site, hub, view)))),
+            None => Status::Waiting(WaitingStatus {
+                state: state_without_node(&site.peers),
+                version: env!("CARGO_PKG_VERSION").to_owned(),
+                waits_for: site.peers.waits_for(),
+                peers_reached: site.peers.reached(),
+            }),
+        })
     })
     .await
 }
 
-/// Indexes and zxids are texts, because JavaScript's numbers are too short for them.
-fn of_member(site: &Site, hub: &NodeHandle) -> Value {
-    hub.with_view(|view| {
-        let tree = view.machine().tree();
-        let members = view.configuration().members().iter();
-        let members = members.map(|member| {
-            let mut member_json = members::in_json(&view, member);
-            let peers = view.peers();
-            if let Some(peer) = peers.iter().find(|peer| peer.id == member.id) {
-                member_json["matched"] = peer.matched.0.to_string().into();
-                member_json["stream"] = stream_name(peer.state).into();
-            }
-            member_json
-        });
-        json!({
-            "state": if is_removed(view) { "removed" } else { "running" },
-            "version": env!("CARGO_PKG_VERSION"),
-            "feature_level": view.machine().features(),
-            "newest_feature_level": FEATURE_LEVEL,
-            "outage": outage(hub),
-            "cluster": site.peers.cluster(),
-            "id": view.id().0,
-            "role": role_name(view.role()),
-            "term": view.term().0,
-            "leader": view.leader().map(|leader| leader.0),
-            "members": members.collect::<Vec<_>>(),
-            "change_pending": view.machine().members().pending().is_some(),
-            "peers_reached": site.peers.reached(),
-            "committed": view.commit().0.to_string(),
-            "applied": view.applied().0.to_string(),
-            "durable": view.durable().0.to_string(),
-            "znodes": tree.count(),
-            "data_bytes": tree.data_bytes(),
-            "sessions": view.machine().sessions().count(),
-            "connections": hub.connections(),
-            "watches": view.watches().len(),
-            "quotas_exceeded": quotas_exceeded(tree),
-            "disk_nearly_full": site.peers.lacks_room().0,
-            "only_deletes": site.peers.lacks_room().1,
-        })
-    })
+fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>) -> MemberStatus {
+    let peers = view.peers();
+    let members = view.configuration().members().iter().map(|member| {
+        let mut shown = members::in_json(&view, member);
+        if let Some(peer) = peers.iter().find(|peer| peer.id == member.id) {
+            shown.matched = Some(Decimal(peer.matched.0));
+            shown.stream = Some(stream_name(peer.state));
+        }
+        shown
+    });
+    MemberStatus {
+        summary: summary(site, hub, view),
+        term: view.term().0,
+        members: members.collect(),
+        committed: Decimal(view.commit().0),
+    }
+}
+
+fn summary(site: &Site, hub: &NodeHandle, view: View<'_>) -> Summary {
+    let machine = view.machine();
+    let (disk_nearly_full, only_deletes) = site.peers.lacks_room();
+    Summary {
+        state: match is_removed(view) {
+            true => ServerState::Removed,
+            false => ServerState::Running,
+        },
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        feature_level: Some(machine.features()),
+        newest_feature_level: Some(FEATURE_LEVEL),
+        outage: outage(hub),
+        cluster: site.peers.cluster(),
+        id: Some(view.id().0),
+        role: role_name(view.role()),
+        leader: view.leader().map(|leader| leader.0),
+        change_pending: machine.members().pending().is_some(),
+        peers_reached: site.peers.reached(),
+        applied: Decimal(view.applied().0),
+        durable: Decimal(view.durable().0),
+        znodes: machine.tree().count(),
+        data_bytes: machine.tree().data_bytes(),
+        sessions: machine.session_count(),
+        connections: hub.connections(),
+        watches: view.watches().len(),
+        quotas_exceeded: quotas_exceeded(machine.tree()),
+        disk_nearly_full,
+        only_deletes,
+    }
 }
 
 /// Subtrees that hold more than their quota.
-fn quotas_exceeded(tree: &Tree) -> Vec<&str> {
+fn quotas_exceeded(tree: &Tree) -> Vec<String> {
     let over = tree
         .quotas()
         .filter(|(_, limits, used)| limits.is_exceeded(*used));
-    over.take(SUBTREES_LISTED).map(|(path, ..)| path).collect()
+    over.take(SUBTREES_LISTED)
+        .map(|(path, ..)| path.to_owned())
+        .collect()
 }
 
 /// `GET /api/status`. The command line finds the other members by it, at the kind of port where it asks.
 pub(super) async fn show_older(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
-) -> Result<Json<Value>, Refusal> {
-    site.get(move |site| Json(in_older_shape(site, arrival.is_for_administrators)))
-        .await
+) -> Result<Response, Refusal> {
+    site.get(move |site| {
+        let addresses = match arrival.is_for_administrators {
+            true => site.peers.admin_addresses(),
+            false => site.peers.addresses(),
+        };
+        let address = |(id, http): (NodeId, String)| legacy::Address { id: id.0, http };
+        let other_members = addresses.into_iter().map(address).collect();
+        match site.hub.get() {
+            Some(hub) => Json(hub.with_view(|view| in_older_shape(site, hub, view, other_members)))
+                .into_response(),
+            None => Json(legacy::WaitingStatus {
+                state: state_without_node(&site.peers),
+                waits_for: site.peers.waits_for(),
+                peers_reached: site.peers.reached(),
+                other_members,
+            })
+            .into_response(),
+        }
+    })
+    .await
 }
 
-fn in_older_shape(site: &Site, is_for_administrators: bool) -> Value {
-    let addresses = match is_for_administrators {
-        true => site.peers.admin_addresses(),
-        false => site.peers.addresses(),
-    };
-    let members = addresses
-        .into_iter()
-        .map(|(id, http)| json!({ "id": id.0, "http": http }));
-    let members: Vec<Value> = members.collect();
-    let Some(hub) = site.hub.get() else {
-        return json!({
-            "state": state_without_node(&site.peers),
-            "waits_for": site.peers.waits_for(),
-            "peers_reached": site.peers.reached(),
-            "other_members": members,
-        });
-    };
-    hub.with_view(|view| older_shape_of_member(site, hub, view, members))
-}
-
-fn older_shape_of_member(
+fn in_older_shape(
     site: &Site,
     hub: &NodeHandle,
     view: View<'_>,
-    others: Vec<Value>,
-) -> Value {
-    let tree = view.machine().tree();
-    let peers = view.peers().into_iter().map(|peer| {
-        json!({
-            "id": peer.id.0,
-            "stream": stream_name(peer.state),
-            "matched": peer.matched.0.to_string(),
-            "next": peer.next.0.to_string(),
-            "inflight": peer.inflight,
-            "inflight_bytes": peer.inflight_bytes,
-            "caught_up": peer.caught_up,
-        })
+    other_members: Vec<legacy::Address>,
+) -> legacy::Status {
+    let peers = view.peers().into_iter().map(|peer| legacy::Peer {
+        id: peer.id.0,
+        stream: stream_name(peer.state),
+        matched: Decimal(peer.matched.0),
+        next: Decimal(peer.next.0),
+        inflight: peer.inflight,
+        inflight_bytes: peer.inflight_bytes,
+        caught_up: peer.caught_up,
     });
-    let configuration = view.configuration();
-    let listed = configuration.members().iter().map(|member| {
-        json!({ "id": member.id.0, "address": member.address, "standing": standing_name(member.standing) })
+    let members = view.configuration().members().iter();
+    let members = members.map(|member| legacy::Member {
+        id: member.id.0,
+        address: member.address.to_string(),
+        standing: standing_name(member.standing),
     });
-    json!({
-        "state": if is_removed(view) { "removed" } else { "running" },
-        "version": env!("CARGO_PKG_VERSION"),
-        "feature_level": view.machine().features(),
-        "newest_feature_level": FEATURE_LEVEL,
-        "outage": outage(hub),
-        "id": view.id().0,
-        "cluster": site.peers.cluster(),
-        "role": role_name(view.role()),
-        "term": view.term().0.to_string(),
-        "leader": view.leader().map(|leader| leader.0),
-        "voters": view.voters().iter().map(|voter| voter.0).collect::<Vec<_>>(),
-        "members": listed.collect::<Vec<_>>(),
-        "configuration": view.configuration_index().0.to_string(),
-        "change_pending": view.machine().members().pending().is_some(),
-        "lease_reads": view.config().lease_reads,
-        "commit": view.commit().0.to_string(),
-        "applied": view.applied().0.to_string(),
-        "durable": view.durable().0.to_string(),
-        "first_index": view.first_index().0.to_string(),
-        "last_index": view.last().index.0.to_string(),
-        "znodes": tree.count(),
-        "data_bytes": tree.data_bytes(),
-        "quotas_exceeded": quotas_exceeded(tree),
-        "disk_nearly_full": site.peers.lacks_room().0,
-        "only_deletes": site.peers.lacks_room().1,
-        "sessions": view.machine().sessions().count(),
-        "watches": view.watches().len(),
-        "connections": hub.connections(),
-        "peers_reached": site.peers.reached(),
-        "other_members": others,
-        "peers": peers.collect::<Vec<_>>(),
-        "digest": format!("{:016x}", view.tree_digest().1),
-    })
+    legacy::Status {
+        summary: summary(site, hub, view),
+        waits_for: None,
+        term: Decimal(view.term().0),
+        voters: view.voters().iter().map(|voter| voter.0).collect(),
+        members: members.collect(),
+        configuration: Decimal(view.configuration_index().0),
+        lease_reads: view.config().lease_reads,
+        commit: Decimal(view.commit().0),
+        first_index: Decimal(view.first_index().0),
+        last_index: Decimal(view.last().index.0),
+        other_members,
+        peers: peers.collect(),
+        digest: format!("{:016x}", view.tree_digest().1),
+    }
 }

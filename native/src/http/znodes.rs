@@ -6,17 +6,17 @@ use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use otterkeeper_api::znodes::{DeleteQuery, GetQuery, PutQuery};
 use otterkeeper_core::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response as Answer,
 };
 use otterkeeper_core::service::path;
 use otterkeeper_core::wire::json;
-use serde::Deserialize;
 use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 
-use super::input::{Caller, LongBody, Params, flag};
+use super::input::{Caller, LongBody, Params};
 use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, may_read, on_node, running};
@@ -26,35 +26,6 @@ use crate::driver::Reading;
 /// Limits on the data and the children that the node's thread turns into JSON.
 const SHORT_BYTES: i32 = 256 << 10;
 const SHORT_LIST: i32 = 4_096;
-
-/// The query of a `GET`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Shown {
-    /// Whether to list the children instead of the data.
-    #[serde(default, deserialize_with = "flag")]
-    children: bool,
-    /// Whether to answer with the data as it is.
-    #[serde(default, deserialize_with = "flag")]
-    raw: bool,
-    /// Whether the read must be linearizable.
-    #[serde(default, deserialize_with = "flag")]
-    latest: bool,
-}
-
-/// The query of a `PUT`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Stored {
-    /// Whether missing parents are created too.
-    #[serde(default, deserialize_with = "flag")]
-    parents: bool,
-}
-
-/// The query of a `DELETE`, which has no parameters.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Nothing {}
 
 /// What `If-Match` and `If-None-Match` demand.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -73,7 +44,7 @@ pub(super) async fn get(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
     path: Option<Path<String>>,
-    Params(shown): Params<Shown>,
+    Params(shown): Params<GetQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
     let path = znode(path)?;
@@ -149,7 +120,7 @@ pub(super) async fn put(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
     path: Option<Path<String>>,
-    Params(stored): Params<Stored>,
+    Params(stored): Params<PutQuery>,
     headers: HeaderMap,
     body: Result<LongBody, BytesRejection>,
 ) -> Result<Response, Refusal> {
@@ -188,7 +159,7 @@ pub(super) async fn delete(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
     path: Option<Path<String>>,
-    Params(Nothing {}): Params<Nothing>,
+    Params(DeleteQuery {}): Params<DeleteQuery>,
     headers: HeaderMap,
 ) -> Result<StatusCode, Refusal> {
     let path = znode(path)?;

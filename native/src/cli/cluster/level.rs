@@ -20,14 +20,15 @@ pub(super) fn raise(operator: &Operator) -> anyhow::Result<ExitCode> {
 
 async fn ask(operator: &Operator) -> anyhow::Result<ExitCode> {
     let answers = survey(&operator.servers).await;
-    let Some((leader, Ok(status))) = leader_of(&answers).map(|it| (it, &answers[it])) else {
+    let Some((leader, Ok(answer))) = leader_of(&answers).map(|it| (it, &answers[it])) else {
         let why = "no leader can be reached: see `otterkeeper cluster status`";
         return operator.failed(UNREACHABLE, why);
     };
-    let Some(level) = status["newest_feature_level"].as_u64() else {
+    let summary = &answer.status.summary;
+    let Some(level) = summary.newest_feature_level else {
         let why = format!(
             "member {} runs an older version: upgrade it first",
-            status["id"]
+            summary.id.unwrap_or_default()
         );
         return operator.failed(1, &why);
     };

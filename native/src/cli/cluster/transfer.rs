@@ -39,9 +39,9 @@ async fn ask(
         let why = "no leader can be reached: see `otterkeeper cluster status`";
         return operator.failed(UNREACHABLE, why);
     };
-    let status = answers[leader].as_ref().ok();
+    let answer = answers[leader].as_ref().ok();
     if let Some(to) = to
-        && status.is_some_and(|status| status["id"] == to)
+        && answer.is_some_and(|answer| answer.status.summary.id == Some(to))
     {
         return operator.done(&format!("member {to} leads already"));
     }

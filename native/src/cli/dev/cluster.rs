@@ -4,9 +4,9 @@ use core::cmp::Reverse;
 use core::net::SocketAddr;
 use std::time::Instant;
 
+use otterkeeper_api::dev::{self as api, ClientName, NodeState, Status};
 use tokio::sync::watch;
 
-use super::api::{self, ClientName, NodeState, Status};
 use super::ledger::Ledger;
 use crate::http::Refusal;
 

@@ -9,11 +9,11 @@ use axum::body::Body;
 use axum::http::request::Builder;
 use axum::http::{Request, StatusCode, header};
 use comfy_table::{Table, presets};
+use otterkeeper_api::ErrorReply;
+use otterkeeper_api::dev::{self as api, HealRequest, NodeRequest, ROOT, SplitRequest, Status};
 use serde::Serialize;
-use serde_json::Value;
 use tokio::time::sleep;
 
-use super::api::{self, HealRequest, NodeRequest, ROOT, SplitRequest, Status};
 use super::request::fetch;
 use crate::cli::remote::{FAILED, MISUSED, UNREACHABLE, print_error, server};
 
@@ -168,11 +168,11 @@ impl Supervisor {
         if let Ok(status) = serde_json::from_slice(&body) {
             return Ok(status);
         }
-        let refusal: Value = serde_json::from_slice(&body).unwrap_or_default();
-        Err(match (code, refusal["message"].as_str()) {
+        let refusal = serde_json::from_slice::<ErrorReply>(&body).ok();
+        Err(match (code, refusal.map(|refusal| refusal.message)) {
             (StatusCode::NOT_FOUND, _) | (_, None) => absent("another server replies".to_owned()),
-            (StatusCode::BAD_REQUEST, Some(why)) => (MISUSED, why.to_owned()),
-            (_, Some(why)) => (FAILED, why.to_owned()),
+            (StatusCode::BAD_REQUEST, Some(why)) => (MISUSED, why),
+            (_, Some(why)) => (FAILED, why),
         })
     }
 }

@@ -4,12 +4,12 @@ use core::net::SocketAddr;
 use core::time::Duration;
 use std::time::Instant;
 
+use otterkeeper_api::dev::{ClientName, WriteState};
 use otterkeeper_client::{Client, ClientError};
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval_at, sleep, timeout, timeout_at};
 
-use super::api::{ClientName, WriteState};
 use super::cluster::{Cluster, Shared, until, update, wait_for};
 use super::ledger::{CLIENTS, Ledger, MAX_WRITES, Write};
 use super::znodes;

@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Instant;
 
-use super::api::{self, ClientName, WriteState};
+use otterkeeper_api::dev::{self as api, ClientName, WriteState};
 
 pub(super) const CLIENTS: [ClientName; 2] = [ClientName::A, ClientName::B];
 /// Each write leaves a znode, so a forgotten demo must not go on forever.

@@ -6,10 +6,11 @@ use core::time::Duration;
 use axum::body::Body;
 use axum::http::Request;
 use bytes::Bytes;
-use serde::Deserialize;
+use otterkeeper_api::dev::Role;
+use otterkeeper_api::names;
+use otterkeeper_api::status::MemberStatus;
 use tokio::time::sleep;
 
-use super::api::Role;
 use super::cluster::{Cluster, Shared, update, wait_for};
 use super::request::fetch;
 
@@ -18,7 +19,6 @@ const READY_POLL: Duration = Duration::from_millis(50);
 const REPLY_TIME: Duration = Duration::from_secs(1);
 
 /// The part of `/api/v1/status` that the supervisor passes on.
-#[derive(Deserialize)]
 struct Report {
     role: Role,
     term: u64,
@@ -66,7 +66,16 @@ pub(super) async fn ready(shared: &Shared) {
 }
 
 async fn report(address: SocketAddr) -> Option<Report> {
-    serde_json::from_slice(&get(address, "/api/v1/status").await?).ok()
+    let status = get(address, "/api/v1/status").await?;
+    let MemberStatus { summary, term, .. } = serde_json::from_slice(&status).ok()?;
+    let role = match summary.role {
+        names::Role::Leader => Role::Leader,
+        names::Role::Follower => Role::Follower,
+        names::Role::Candidate | names::Role::PreCandidate => Role::Candidate,
+        names::Role::Unknown => return None,
+    };
+    let leader = summary.leader.map(|id| id as usize);
+    Some(Report { role, term, leader })
 }
 
 /// The node's own copy of a znode. A node without a leader refuses to tell.

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use anyhow::{Context, ensure};
+use otterkeeper_api::dev::NodeState;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, ChildStderr, Command};
 use tokio::time::timeout;
 
-use super::api::NodeState;
 use super::cluster::{Cluster, Phase, Shared, until, update};
 use super::network;
 use crate::http::Refusal;

@@ -10,9 +10,11 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get, post};
 use axum::{Json, Router};
 use bytes::Bytes;
+use otterkeeper_api::dev::{
+    DemoRequest, HealRequest, NodeRequest, ROOT, SplitRequest, Status, WriteRequest,
+};
 use tokio::time::timeout;
 
-use super::api::{DemoRequest, HealRequest, NodeRequest, ROOT, SplitRequest, Status, WriteRequest};
 use super::cluster::{Cluster, Shared, update, wait_for};
 use super::demo::Demo;
 use super::guard::{check_host, check_origin};

@@ -1,38 +1,40 @@
-//! The JSON of `/api/v1/dev`, shared by the supervisor and the command line.
+//! `/api/v1/dev`: the controls of `otterkeeper dev`. Only its supervisor serves them, so the description leaves them out.
 
 use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
 /// The path below which the supervisor serves its controls.
-pub(super) const ROOT: &str = "/api/v1/dev";
+pub const ROOT: &str = "/api/v1/dev";
 
 /// The reply to every request.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Status {
-    pub(super) nodes: Vec<Node>,
+pub struct Status {
+    pub nodes: Vec<Node>,
     /// The sets of nodes that can reach each other. There is one unless the network is split.
-    pub(super) groups: Vec<Vec<usize>>,
-    pub(super) demo: Option<Demo>,
+    #[serde(default)]
+    pub groups: Vec<Vec<usize>>,
+    pub demo: Option<Demo>,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(super) struct Node {
-    pub(super) id: usize,
-    pub(super) pid: Option<u32>,
-    pub(super) state: NodeState,
+#[serde(default)]
+pub struct Node {
+    pub id: usize,
+    pub pid: Option<u32>,
+    pub state: NodeState,
     /// Absent while the node does not answer.
-    pub(super) role: Option<Role>,
+    pub role: Option<Role>,
     /// The last term that the node reported.
-    pub(super) term: u64,
-    pub(super) leader: Option<usize>,
+    pub term: u64,
+    pub leader: Option<usize>,
     /// The last demo value that was read from the node.
-    pub(super) value: Option<String>,
+    pub value: Option<String>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum NodeState {
+pub enum NodeState {
     Running,
     Paused,
     #[default]
@@ -41,52 +43,52 @@ pub(super) enum NodeState {
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Role {
+pub enum Role {
     Leader,
     Follower,
-    #[serde(alias = "pre-candidate")]
     Candidate,
 }
 
-#[derive(Serialize, Deserialize)]
-pub(super) struct Demo {
-    pub(super) counting: bool,
-    pub(super) path: String,
-    pub(super) confirmed: usize,
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Demo {
+    pub counting: bool,
+    pub path: String,
+    pub confirmed: usize,
     /// Confirmed writes that were missing when they were read back after the last fault.
-    pub(super) lost: Option<usize>,
+    pub lost: Option<usize>,
     /// The longest time without a confirmed write around the last fault.
-    pub(super) gap_ms: Option<u64>,
-    pub(super) clients: Vec<Client>,
+    pub gap_ms: Option<u64>,
+    pub clients: Vec<Client>,
     /// Confirmed writes in each of the last 60 half-seconds, oldest first.
-    pub(super) rate: Vec<u32>,
+    pub rate: Vec<u32>,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) struct Client {
-    pub(super) name: ClientName,
-    pub(super) node: usize,
+pub struct Client {
+    pub name: ClientName,
+    pub node: usize,
     /// Newest first.
-    pub(super) writes: Vec<Write>,
+    pub writes: Vec<Write>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) enum ClientName {
+pub enum ClientName {
     A,
     B,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) struct Write {
-    pub(super) value: String,
-    pub(super) state: WriteState,
+pub struct Write {
+    pub value: String,
+    pub state: WriteState,
     /// How long the write took, or has waited so far.
-    pub(super) ms: u64,
+    pub ms: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum WriteState {
+pub enum WriteState {
     Waiting,
     Confirmed,
     /// No confirmation came. The write may still have been applied.
@@ -96,36 +98,36 @@ pub(super) enum WriteState {
 /// The body of `kill`, `restart`, `pause` and `resume`.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct NodeRequest {
-    pub(super) node: usize,
+pub struct NodeRequest {
+    pub node: usize,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct SplitRequest {
+pub struct SplitRequest {
     /// Without groups, the leader ends up in the minority.
-    pub(super) groups: Option<Vec<Vec<usize>>>,
+    pub groups: Option<Vec<Vec<usize>>>,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct HealRequest {}
+pub struct HealRequest {}
 
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct DemoRequest {
-    pub(super) counting: bool,
+pub struct DemoRequest {
+    pub counting: bool,
 }
 
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct WriteRequest {
-    pub(super) client: ClientName,
-    pub(super) value: String,
+pub struct WriteRequest {
+    pub client: ClientName,
+    pub value: String,
 }
 
 /// The node that leads the newest term. A deposed leader may not have noticed yet.
-pub(super) fn leader<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> Option<usize> {
+pub fn leader<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> Option<usize> {
     let leaders = nodes
         .into_iter()
         .filter(|node| node.role == Some(Role::Leader));

@@ -1,0 +1,105 @@
+//! `/api/v1/sessions` and `/api/v1/watches`: the clients of the whole cluster, and what they watch.
+
+use serde::{Deserialize, Serialize};
+
+use crate::Decimal;
+
+/// The largest `limit` that a query may have.
+pub const LONGEST_LIST: usize = 1_000;
+
+const fn usual_limit() -> usize {
+    100
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct SessionsQuery {
+    /// The most items to list.
+    #[serde(default = "usual_limit")]
+    #[cfg_attr(feature = "openapi", schemars(range(min = 1, max = LONGEST_LIST)))]
+    pub limit: usize,
+    /// Only sessions with a higher id than this one.
+    pub after: Option<String>,
+    /// Only clients at this IP address or IP:PORT.
+    pub address: Option<String>,
+    /// Only sessions that this member serves.
+    pub member: Option<u64>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct WatchesQuery {
+    /// The most items to list.
+    #[serde(default = "usual_limit")]
+    #[cfg_attr(feature = "openapi", schemars(range(min = 1, max = LONGEST_LIST)))]
+    pub limit: usize,
+    /// The `next` of an earlier reply: only the watches that follow it.
+    pub after: Option<String>,
+    /// Only watches on this znode and those below it.
+    pub path: Option<String>,
+    /// Only watches of this session.
+    pub session: Option<String>,
+    /// Only clients at this IP address or IP:PORT.
+    pub address: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Sessions {
+    pub sessions: Vec<Session>,
+    /// Whether the limit cut the list short.
+    pub more: bool,
+    /// If there is more: the `after` of the next page.
+    pub next: Option<String>,
+    /// The members whose clients are not known.
+    pub missing: Vec<u64>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Session {
+    pub id: Decimal,
+    pub timeout_ms: u32,
+    /// How many ephemeral znodes the session has.
+    pub ephemerals: u64,
+    /// The member that serves the client. Absent if the client is away or the member does not answer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub member: Option<u64>,
+    /// IP:PORT of the client.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+    /// How many watches the client has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub watches: Option<u64>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Watches {
+    pub watches: Vec<Watch>,
+    /// Whether the limit cut the list short.
+    pub more: bool,
+    /// If there is more: the `after` of the next page.
+    pub next: Option<String>,
+    /// The members whose clients are not known.
+    pub missing: Vec<u64>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Watch {
+    pub path: String,
+    #[cfg_attr(feature = "openapi", schemars(extend("enum" = ["data", "children", "persistent", "persistent_recursive"])))]
+    pub kind: String,
+    pub session: Decimal,
+    /// IP:PORT of the client.
+    pub address: String,
+    /// The member that serves the client.
+    pub member: u64,
+}

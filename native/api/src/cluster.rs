@@ -1,0 +1,186 @@
+//! `/api/v1/cluster`: all members, as one of them sees them.
+
+use serde::{Deserialize, Serialize};
+
+use crate::Decimal;
+use crate::names::{MemberRole, Reason, Role, State, Stream};
+
+/// All members and their reports. Anything that is not known is absent.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Cluster {
+    /// The state of the server that was asked.
+    pub state: State,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<String>,
+    /// The server that was asked.
+    pub id: u64,
+    pub version: String,
+    /// When this was gathered, in milliseconds since 1970.
+    pub at_ms: u64,
+    /// What is missing before the cluster can be formed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waits_for: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub settings: Option<Settings>,
+    pub members: Vec<ClusterMember>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Settings {
+    /// Shortest and longest.
+    pub election_timeout_ms: [u64; 2],
+    pub heartbeat_ms: u64,
+    /// Shortest and longest.
+    pub session_timeout_ms: [u64; 2],
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct ClusterMember {
+    pub id: u64,
+    pub role: MemberRole,
+    /// HOST:PORT for HTTP and for the other members.
+    pub address: String,
+    pub state: State,
+    /// Why the member is unreachable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub why: Option<String>,
+    /// How old the report is, or how long the member has been silent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub age_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub report: Option<Report>,
+}
+
+/// What a member reports about itself. Older versions report less.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Report {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub role: Option<Role>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub halted: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub term: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub voted_for: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader: Option<u64>,
+    /// The last entry that a quorum has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub committed: Option<Decimal>,
+    /// The last entry in the state that clients see.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub applied: Option<Decimal>,
+    /// The last entry on the member's disk.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub durable: Option<Decimal>,
+    /// The first entry in memory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first: Option<Decimal>,
+    /// The last entry of the log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last: Option<Decimal>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_term: Option<u64>,
+    /// The size of the entries in memory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub log_bytes: Option<u64>,
+    /// The last entry in the latest snapshot.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub snapshot: Option<Decimal>,
+    /// The checksum of the state at `applied`. Members with the same `applied` have the same checksum.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub digest: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub znodes: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data_bytes: Option<u64>,
+    /// Sessions of the whole cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sessions: Option<u64>,
+    /// Connections of this member's clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub connections: Option<u64>,
+    /// Watches of this member's clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub watches: Option<u64>,
+    /// Writes of this member's clients that have not been applied yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pending: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory_bytes: Option<u64>,
+    /// Processor time since the server started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cpu_ms: Option<u64>,
+    /// Reads since the server started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reads: Option<u64>,
+    /// Creates, data changes, deletes and transactions since the server started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub writes: Option<u64>,
+    /// Log writes that have reached the disk since the server started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub syncs: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disk_nearly_full: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only_deletes: Option<bool>,
+    pub links: Vec<Link>,
+    /// The last 32 changes of role, term or leader, oldest first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub changes: Option<Vec<RoleChange>>,
+}
+
+/// A member's connection to another member.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Link {
+    pub to: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub up: Option<bool>,
+    /// The round trip of the last ping, in microseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub round_trip_us: Option<u64>,
+    /// Bytes of messages since the server started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sent_bytes: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub received_bytes: Option<u64>,
+    /// From the leader: the last log entry that the other member has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub matched: Option<Decimal>,
+    /// From the leader: the entry that it sends next.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next: Option<Decimal>,
+    /// From the leader: how it sends the log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stream: Option<Stream>,
+    /// From the leader: how many messages with entries are in flight.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub inflight: Option<u32>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct RoleChange {
+    /// When it happened, in milliseconds since 1970.
+    pub at_ms: u64,
+    pub role: Role,
+    pub term: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader: Option<u64>,
+    /// Why the role or the term changed. Absent if only the leader did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub why: Option<Reason>,
+}

@@ -1,0 +1,66 @@
+//! `/api/v1/members` and `/api/v1/leader`: the members, and changes to them.
+
+use serde::{Deserialize, Serialize};
+
+use crate::Decimal;
+use crate::names::{MemberRole, Stream};
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Members {
+    pub members: Vec<Member>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Member {
+    pub id: u64,
+    pub role: MemberRole,
+    pub leads: bool,
+    /// HOST:PORT for HTTP and for the other members.
+    pub address: String,
+    /// In the leader's status: the last log entry that the member has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub matched: Option<Decimal>,
+    /// In the leader's status: how it sends the log to the member.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stream: Option<Stream>,
+}
+
+// Also the query of `POST /api/members/{id}`, which promotes a learner if there is no `url`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NewMember {
+    /// `ws://HOST:PORT`
+    #[cfg_attr(feature = "openapi", schemars(required))]
+    pub url: Option<String>,
+    /// Add a learner, which receives the log but does not vote.
+    #[serde(default)]
+    pub learner: bool,
+    /// Make the change even if no majority of the resulting voters can be reached.
+    #[serde(default)]
+    pub force: bool,
+}
+
+/// The query of a removal or a promotion.
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct ForceQuery {
+    /// Make the change even if no majority of the resulting voters can be reached.
+    #[serde(default)]
+    pub force: bool,
+}
+
+// Also the query of `POST /api/transfer`, where the field is called `to`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NextLeader {
+    /// The next leader. The default is the member whose log is most complete.
+    #[serde(alias = "to")]
+    pub id: Option<u64>,
+}

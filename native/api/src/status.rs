@@ -1,0 +1,86 @@
+//! `/api/v1/status`: the state of one server.
+
+use serde::{Deserialize, Serialize};
+
+use crate::Decimal;
+use crate::members::Member;
+use crate::names::{Role, State};
+
+/// The state of a server, which says less until it is part of a cluster.
+#[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(untagged)]
+pub enum Status {
+    Member(Box<MemberStatus>),
+    Waiting(WaitingStatus),
+}
+
+/// The state of a server that is `forming` or `joining`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct WaitingStatus {
+    pub state: State,
+    pub version: String,
+    /// What is missing before the cluster can be formed.
+    pub waits_for: Option<String>,
+    /// How many other members this server is connected to.
+    pub peers_reached: usize,
+}
+
+/// The state of a server that is `running` or `removed`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct MemberStatus {
+    #[serde(flatten)]
+    pub summary: Summary,
+    pub term: u64,
+    pub members: Vec<Member>,
+    /// The last log entry that a quorum has.
+    pub committed: Decimal,
+}
+
+// What this route and `/api/status` have in common.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Summary {
+    pub state: State,
+    pub version: String,
+    /// The cluster's feature level, as far as this member has applied the log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub feature_level: Option<u32>,
+    /// The newest feature level that this server supports.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub newest_feature_level: Option<u32>,
+    /// Why this member serves no clients, or null if it does.
+    pub outage: Option<String>,
+    pub cluster: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id: Option<u64>,
+    pub role: Role,
+    pub leader: Option<u64>,
+    /// Whether a change of the members is under way.
+    pub change_pending: bool,
+    /// How many other members this server is connected to.
+    pub peers_reached: usize,
+    /// The last log entry in the state that clients see.
+    pub applied: Decimal,
+    /// The last log entry on this member's disk.
+    pub durable: Decimal,
+    pub znodes: u64,
+    pub data_bytes: u64,
+    /// Sessions of the whole cluster.
+    pub sessions: u64,
+    /// Connections of this member's clients.
+    pub connections: usize,
+    /// Watches of this member's clients.
+    pub watches: usize,
+    /// Subtrees that hold more than their quota.
+    pub quotas_exceeded: Vec<String>,
+    /// Whether the disk has less room than the setting `disk-reserve-bytes`.
+    pub disk_nearly_full: bool,
+    /// Whether clients may only read and delete, because the disks of too many members are nearly full.
+    pub only_deletes: bool,
+}

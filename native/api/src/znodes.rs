@@ -1,0 +1,104 @@
+//! `/api/v1/znodes` and `/api/v1/export`.
+//!
+//! The server writes these replies with the WebSocket's encoder, `otterkeeper_core::wire::json`, so that the two cannot
+//! differ. The types here are for readers and for the description.
+
+use serde::{Deserialize, Serialize};
+
+use crate::decimal::Decimal;
+use crate::query::flag;
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct GetQuery {
+    /// List the children instead of the data.
+    #[serde(default, deserialize_with = "flag")]
+    pub children: bool,
+    /// Reply with the data alone, byte for byte.
+    #[serde(default, deserialize_with = "flag")]
+    pub raw: bool,
+    /// Read linearizably: the reply includes everything that any client wrote before this request.
+    #[serde(default, deserialize_with = "flag")]
+    pub latest: bool,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct PutQuery {
+    /// Create missing parents too.
+    #[serde(default, deserialize_with = "flag")]
+    pub parents: bool,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct DeleteQuery {}
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct ExportQuery {
+    /// The root of the subtree.
+    #[serde(default = "root")]
+    pub path: String,
+}
+
+fn root() -> String {
+    "/".to_owned()
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Znode {
+    pub path: String,
+    /// The state that the reply was made from.
+    pub zxid: Decimal,
+    pub stat: Stat,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data: Option<Data>,
+    /// With `children`: their names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub names: Option<Vec<String>>,
+}
+
+/// The data of a znode: `text` if it is UTF-8, and otherwise `base64`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Data {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub base64: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Changed {
+    pub path: String,
+    /// The zxid of the change.
+    pub zxid: Decimal,
+    pub stat: Stat,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Stat {
+    pub czxid: Decimal,
+    pub mzxid: Decimal,
+    pub pzxid: Decimal,
+    pub ctime_ms: u64,
+    pub mtime_ms: u64,
+    pub version: i32,
+    pub cversion: i32,
+    pub aversion: i32,
+    pub ephemeral_owner: Decimal,
+    pub data_length: i32,
+    pub num_children: i32,
+}
