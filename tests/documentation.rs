@@ -3,6 +3,7 @@
 
 mod commands;
 mod markdown;
+mod runbooks;
 
 use std::collections::BTreeSet;
 use std::fs;

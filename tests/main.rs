@@ -17,6 +17,7 @@ mod from_zookeeper;
 mod fuzzing;
 mod gathered;
 mod golden;
+mod joining;
 mod kazoo;
 mod lesson;
 mod limits;

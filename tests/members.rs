@@ -95,40 +95,32 @@ fn members_come_and_go() {
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
-fn a_lost_disk_is_refused_until_it_is_added_again() {
+fn a_lost_disk_waits_until_it_is_swapped_in() {
     let mut cluster = Cluster::start(3);
-    // The other members connect to the lowest number, and the highest connects to the others. Both must be
-    // removed, and no other member.
+    says(&cluster, &["replace", "2"], Err("member 2 still runs"));
+    // The other members connect to the lowest number, and the highest connects to the others.
     cluster.kill(0);
     cluster.wipe(0, false);
-    cluster.run(0);
-    assert!(!cluster.ends(0), "the others tell it to go, and why");
     wait_for_leader(&cluster, &[1, 2]);
-    cluster.wipe(0, true);
+    says(&cluster, &["replace", "1"], Err("no server answers at"));
     cluster.run(0);
+    cluster.wait_until_up(0);
+    says(
+        &cluster,
+        &["add"],
+        Err("run `otterkeeper cluster replace 1`"),
+    );
     assert_eq!(state(&cluster, 0), "joining");
-    let url = format!("ws://{}", cluster.member(0).http);
-    says(&cluster, &["remove", "1"], Ok("member 1 is removed"));
-    says(&cluster, &["add", "1", &url], Ok("member 1 is a voter"));
+    says(&cluster, &["replace", "1"], Ok("member 1 is replaced"));
     same_members(&cluster, &[0, 1, 2], &["voter"; 3]);
 
+    // The way of earlier versions: with --join, remove and add.
     cluster.kill(2);
-    cluster.wipe(2, false);
-    cluster.run(2);
-    assert!(!cluster.ends(2), "it is told to go, and why");
-    // A second attempt has the same result.
-    cluster.run(2);
-    assert!(!cluster.ends(2), "its new disk is as unknown as before");
-    // A server that waits to be added is no member as long as its number belongs to the lost one.
     cluster.wipe(2, true);
     cluster.run(2);
     assert_eq!(state(&cluster, 2), "joining");
     let url = format!("ws://{}", cluster.member(2).http);
-    says(
-        &cluster,
-        &["add", "3", &url],
-        Err("3 is already a member: remove it first"),
-    );
+    says(&cluster, &["add", "3", &url], Err("3 is already a member"));
     says(&cluster, &["remove", "3"], Ok("member 3 is removed"));
     says(&cluster, &["add", "3", &url], Ok("member 3 is a voter"));
     same_members(&cluster, &[0, 1, 2], &["voter"; 3]);

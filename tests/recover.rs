@@ -2,9 +2,15 @@
 
 use core::cell::Cell;
 use core::time::Duration;
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::thread::sleep;
 
 use otterkeeper_client::{Client, ConnectOptions, CreateMode};
+use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
     Cluster, PATIENCE, otterkeeper, wait_for_success, wait_until, word,
 };
@@ -53,9 +59,8 @@ fn one_directory_makes_a_new_cluster() {
     fails(&recover, "a cluster of its own already");
 
     cluster.run(0);
-    cluster.wait(0);
+    cluster.wait_until_up(0);
     let first = address(&cluster, 0);
-    assert_eq!(does(&["get", "--server", &first, "/precious"]).0, "data\n");
     cluster.run(1);
     let second = address(&cluster, 1);
     let url = format!("ws://{second}");
@@ -95,8 +100,7 @@ async fn a_member_that_stops_in_order_keeps_what_it_has_shown() {
         let data = data.display().to_string();
         let put_back = cluster.copy(number);
         does(&["recover", "--force", "--id", &id, "--data", &data]);
-        cluster.run(number);
-        cluster.wait(number);
+        run_alone(&mut cluster, number);
         let (kept, _) = does(&["get", "--server", &address, "/"]);
         assert_eq!(kept, format!("{number}: {WRITES}\n"));
         cluster.kill(number);
@@ -148,8 +152,8 @@ async fn a_backup_makes_a_new_cluster() {
     fails(&["backup", &file, "--server", &addresses[1]], "exists");
 
     let half = folder.join("half").display().to_string();
-    let bytes = std::fs::read(&file).expect("it is there");
-    std::fs::write(&half, &bytes[..bytes.len() / 2]).expect("there is room");
+    let bytes = fs::read(&file).expect("it is there");
+    fs::write(&half, &bytes[..bytes.len() / 2]).expect("there is room");
     fails(&["backup", "verify", &half], "damaged or incomplete");
 
     let session = client.session();
@@ -181,6 +185,88 @@ async fn a_backup_makes_a_new_cluster() {
     let config = || does(&["cluster", "config", "--server", &addresses[2]]).0;
     let has_all = |config: &String| addresses.iter().all(|address| config.contains(address));
     wait_until("the configuration has all addresses", config, has_all);
+}
+
+/// Starts a new cluster of one without a peer list, so that it waits for no majority.
+fn run_alone(cluster: &mut Cluster, number: usize) {
+    let joins = core::mem::replace(&mut cluster.member_mut(number).joins, true);
+    cluster.run(number);
+    cluster.member_mut(number).joins = joins;
+    cluster.wait(number);
+}
+
+/// Every file below a folder, with its contents.
+fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let entries = fs::read_dir(folder).expect("it is a folder");
+    let paths = entries.map(|entry| entry.expect("it can be read").path());
+    let read = |path: PathBuf| match fs::read(&path) {
+        Ok(bytes) => [(path, bytes)].into(),
+        Err(_) => files(&path),
+    };
+    paths.flat_map(read).collect()
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_check_compares_directories_and_changes_nothing() {
+    let mut cluster = Cluster::start(3);
+    cluster.kill(0);
+    wait_for_success(&["create", "/later", "--server", &cluster.member(1).http]);
+    cluster.stop(1);
+    let [first, second, third] =
+        [0, 1, 2].map(|at| format!("--data={}", cluster.data(at).display()));
+    let before = [0, 1].map(|number| files(&cluster.data(number)));
+    let (said, _) = does(&["recover", "--check", &first, &second, &third]);
+    assert!(said.contains("another process uses it"), "{said}");
+    assert!(
+        said.contains(&format!("Recover {}:", cluster.data(1).display())),
+        "{said}"
+    );
+    assert!(before == [0, 1].map(|number| files(&cluster.data(number))));
+}
+
+/// A member that wants TLS or a token refuses to say who it is.
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_protected_member_counts_as_alive() {
+    let credentials = Credentials::make("recover");
+    let mut flags = credentials.flags();
+    flags.push("--admin-only=status".into());
+    let mut cluster = Cluster::prepare(3, &[]);
+    cluster.set_flags(flags);
+    cluster.run_all();
+    credentials.wait(&cluster, 0);
+    cluster.stop(0);
+    let data = format!("--data={}", cluster.data(0).display());
+    let authority = format!("--tls-ca={}", credentials.path("authority.pem"));
+    fails(&["recover", &data], "member 2 answers at");
+    fails(&["recover", &data, &authority], "member 2 answers at");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn root_writes_as_the_owner_of_the_directory() {
+    let mut cluster = Cluster::start(2);
+    let file = cluster.folder().join("backup").display().to_string();
+    does(&["backup", &file, "--server", &cluster.member(0).http]);
+    (0..2).for_each(|number| cluster.stop(number));
+    // Only root can give a folder away. Others keep their own, which must hold as well.
+    let _ = Command::new("chown")
+        .args(["-R", "65534"])
+        .arg(cluster.folder())
+        .output();
+    let owner = |path: &Path| fs::metadata(path).expect("it exists").uid();
+    let [recovered, restored] = [cluster.data(0), cluster.folder().join("new/data")];
+    does(&["recover", &format!("--data={}", recovered.display())]);
+    does(&[
+        "restore",
+        &file,
+        "--id=1",
+        &format!("--data={}", restored.display()),
+    ]);
+    for path in files(&recovered).keys().chain(files(&restored).keys()) {
+        assert_eq!(owner(path), owner(cluster.folder()), "{}", path.display());
+    }
 }
 
 /// Starts all three servers, and adds the other two to the cluster of the first.
@@ -215,8 +301,7 @@ fn tokens_grow_through_a_recovery_and_two_restores_of_one_backup() {
     let data = cluster.data(0).display().to_string();
     for verb in [&["recover"][..], &["restore", &file], &["restore", &file]] {
         does(&[verb, &["--id", "1", "--data", &data]].concat());
-        cluster.run(0);
-        cluster.wait(0);
+        run_alone(&mut cluster, 0);
         tokens.extend((0..2).map(|_| token(&cluster, 0)));
         cluster.kill(0);
         cluster.wipe(0, false);

@@ -14,6 +14,8 @@ pub(super) struct Page {
 pub(super) struct Block {
     /// The number of its first line on the page.
     pub(super) line: usize,
+    /// The anchor of the heading above it.
+    pub(super) section: String,
     pub(super) language: String,
     pub(super) text: String,
     /// Why the block is not run, from a comment `<!-- not run: REASON -->` before it. Readers do not see it.
@@ -105,7 +107,7 @@ impl Page {
     pub(super) fn blocks(&self) -> Vec<Block> {
         let mut blocks = Vec::new();
         let mut lines = self.text.lines().enumerate();
-        let mut not_run = None;
+        let (mut not_run, mut section) = (None, String::new());
         while let Some((number, line)) = lines.next() {
             if let Some(language) = line.strip_prefix("```") {
                 let code = lines
@@ -114,10 +116,13 @@ impl Page {
                     .take_while(|line| *line != "```");
                 blocks.push(Block {
                     line: number + 2,
+                    section: section.clone(),
                     language: language.to_owned(),
                     text: code.collect::<Vec<_>>().join("\n"),
                     not_run: not_run.take(),
                 });
+            } else if line.starts_with('#') {
+                section = anchor(line.trim_start_matches('#'));
             } else {
                 let comment = line.strip_prefix("<!-- not run: ");
                 not_run = comment.and_then(|rest| Some(rest.strip_suffix(" -->")?.to_owned()));

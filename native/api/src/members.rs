@@ -10,6 +10,20 @@ use crate::names::{MemberRole, Stream};
 #[serde(default)]
 pub struct Members {
     pub members: Vec<Member>,
+    /// The empty servers that have asked this member to be added.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waiting: Vec<Applicant>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Applicant {
+    pub id: u64,
+    /// The HOST:PORT that it advertises; empty if it has none.
+    pub address: String,
+    /// Whether a member has its number, as after a lost disk.
+    pub replaces: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

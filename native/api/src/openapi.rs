@@ -118,7 +118,7 @@ fn members(api: &mut Document) {
         .errors(&[NO_MEMBER, UNAVAILABLE]);
     of_member(api.add("put /members/{id}", "Add a member"))
         .details(
-            "The new server must have been started with `--join`. The reply comes when the change is complete: a voter \
+            "The new server must be empty, and wait to be added. The reply comes when the change is complete: a voter \
              must catch up with the log first.",
         )
         .body::<NewMember>(true)
@@ -129,6 +129,14 @@ fn members(api: &mut Document) {
         .details("A leader that is removed leads until the change is complete.")
         .query::<ForceQuery>()
         .empty((204, "The member was removed."))
+        .errors(ADMINISTRATION)
+        .errors(&[NO_MEMBER, NO_CHANGE]);
+    of_member(api.add("post /members/{id}/replace", "Swap in a member's new disk"))
+        .details(
+            "The old server must be gone, and an empty one with its number must wait to be added. The reply comes when \
+             that one has caught up and has the old one's role.",
+        )
+        .json::<Member>((200, "The member."))
         .errors(ADMINISTRATION)
         .errors(&[NO_MEMBER, NO_CHANGE]);
     of_member(api.add("post /members/{id}/promote", "Turn a learner into a voter"))

@@ -1,5 +1,6 @@
 //! `otterkeeper cluster`: shows and changes the cluster as a whole, over HTTP.
 
+mod leader;
 mod level;
 mod members;
 mod operator;
@@ -38,8 +39,10 @@ enum Command {
     },
     /// Transfer the leadership to another member.
     Transfer(transfer::Args),
-    /// Add a member that was started with --join. It votes once it has caught up with the log.
+    /// Add the empty servers that wait, or one of them. Each votes once it has caught up with the log.
     Add(members::Add),
+    /// Swap in the empty server that waits under the number of a member whose disk was lost.
+    Replace(members::Replace),
     /// Turn a learner into a voter.
     Promote(members::One),
     /// Remove a member. A leader that is removed first completes the change.
@@ -65,6 +68,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         }
         Command::Transfer(args) => transfer::run(args),
         Command::Add(args) => members::add(args),
+        Command::Replace(args) => members::replace(&args),
         Command::Promote(args) => members::promote(args),
         Command::Remove(args) => members::remove(args),
         Command::RaiseLevel(operator) => level::raise(&operator),

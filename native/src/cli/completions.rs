@@ -10,8 +10,8 @@ use clap::{Arg, Args as _, Command, FromArgMatches};
 use clap_complete::CompleteEnv;
 use clap_complete::engine::{ArgValueCompleter, CompletionCandidate};
 use clap_complete::env::Shells;
+use otterkeeper_api::znodes::Znode;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use serde_json::Value;
 
 use super::access::Access;
 use super::http::exchange_within;
@@ -137,8 +137,7 @@ fn children(parent: &str) -> Option<Vec<String>> {
             if let Ok((200, body)) =
                 exchange_within(LIMIT, &access, server, ("GET", &path), &users).await
             {
-                let answer: Value = serde_json::from_str(&body).ok()?;
-                return serde_json::from_value(answer["names"].clone()).ok();
+                return serde_json::from_str::<Znode>(&body).ok()?.names;
             }
         }
         None

@@ -14,11 +14,10 @@ use otterkeeper_core::base::time::Time;
 use otterkeeper_core::flight::{Piece, Recorder};
 use otterkeeper_core::wire::flight::{Pieces, Records, begin};
 use otterkeeper_core::wire::format::FLIGHT;
-use serde_json::Value;
 use tokio::time::timeout;
 
 use super::administrator::Administrator;
-use super::cluster::survey::survey;
+use super::cluster::survey::{Answer, survey};
 use super::http::{NoStream, stream_of};
 use super::progress::progress;
 use super::remote::{UNREACHABLE, print_error};
@@ -90,11 +89,9 @@ async fn gather(
 ) -> anyhow::Result<(Vec<Saved>, Vec<(String, String)>)> {
     let answers = survey(&args.administrator.servers).await;
     // The leader has the most of the log.
-    let leads = |status: &Value| status["role"] == "leader";
-    let is_up = |answer: &Result<Value, String>| answer.as_ref().ok().map(leads);
     let mut members: Vec<(&String, Option<bool>)> = answers
         .iter()
-        .map(|(server, answer)| (server, is_up(answer)))
+        .map(|(server, answer)| (server, answer.as_ref().ok().map(Answer::leads)))
         .collect();
     members.sort_by_key(|(_, leads)| *leads != Some(true));
     let (mut saved, mut silent) = (Vec::new(), Vec::new());
@@ -102,7 +99,7 @@ async fn gather(
     out.write_all(&begin())?;
     for (server, _) in members {
         if let Err(why) = &answers[server] {
-            silent.push((server.clone(), why.clone()));
+            silent.push((server.clone(), why.to_string()));
             continue;
         }
         let answer = recording_of(args, server, wants_data).await;

@@ -833,7 +833,7 @@ pub fn markdown() -> String {
     text
 }
 
-fn add_user(server: &mut Server, user: &str) -> Result<(), String> {
+fn add_user(server: &mut Setup, user: &str) -> Result<(), String> {
     match user.split_once(':') {
         Some((name, password)) if !name.is_empty() && !name.contains(['"', '\\']) => {
             server.users.insert(name.to_owned(), password.to_owned());

@@ -1,4 +1,6 @@
-//! The routes of `/api/v1`. `openapi.json` describes them for people and for generators of clients.
+//! The routes of `/api/v1`. `otterkeeper_api::openapi` describes them for people and for generators of clients.
+
+use std::sync::LazyLock;
 
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request};
@@ -11,7 +13,8 @@ use super::refusal::Refusal;
 use super::site::SiteHandle;
 use super::{backup, clients, cluster, export, figures, flight, leader, members, status, znodes};
 
-const DESCRIPTION: &str = include_str!("openapi.json");
+static DESCRIPTION: LazyLock<String> =
+    LazyLock::new(|| format!("{:#}\n", otterkeeper_api::openapi::description()));
 
 pub(super) fn router(request_bytes: u32) -> Router<SiteHandle> {
     let router = Router::new()
@@ -32,7 +35,7 @@ pub(super) fn router(request_bytes: u32) -> Router<SiteHandle> {
 }
 
 /// The routes that the description has, by their paths there.
-fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 16] {
+fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 17] {
     [
         ("/api/v1", get(describe)),
         ("/api/v1/openapi.json", get(describe)),
@@ -49,6 +52,7 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 16] {
                 .merge(delete(members::delete)),
         ),
         ("/api/v1/members/{id}/promote", post(members::promote)),
+        ("/api/v1/members/{id}/replace", post(members::replace)),
         (
             "/api/v1/leader",
             get(leader::show)
@@ -70,7 +74,7 @@ fn znodes_routes() -> MethodRouter<SiteHandle> {
 }
 
 async fn describe() -> impl IntoResponse {
-    ([(header::CONTENT_TYPE, "application/json")], DESCRIPTION)
+    ([(header::CONTENT_TYPE, "application/json")], &**DESCRIPTION)
 }
 
 pub(crate) async fn no_route(request: Request) -> Refusal {
@@ -109,7 +113,7 @@ mod tests {
 
     /// The operations of the description, as `GET /api/v1/status`.
     fn described() -> BTreeSet<(String, String)> {
-        let description: Value = serde_json::from_str(DESCRIPTION).unwrap();
+        let description: Value = serde_json::from_str(&DESCRIPTION).unwrap();
         let paths = description["paths"].as_object().unwrap().iter();
         let operations = paths.flat_map(|(path, operations)| {
             let methods = operations.as_object().unwrap().keys();

@@ -33,7 +33,22 @@ pub(super) async fn list(State(site): State<SiteHandle>) -> Result<Json<Members>
         running(site)?.with_view(|view| {
             let members = view.configuration().members().iter();
             let members = members.map(|member| in_json(&view, member)).collect();
-            Ok(Json(Members { members }))
+            let waiting = site
+                .peers
+                .applicants()
+                .into_iter()
+                .map(|it| api::Applicant {
+                    id: it.member.id.0,
+                    replaces: view
+                        .machine()
+                        .members()
+                        .settled()
+                        .member(it.member.id)
+                        .is_some(),
+                    address: it.member.address,
+                });
+            let waiting = waiting.collect();
+            Ok(Json(Members { members, waiting }))
         })
     })
     .await?
@@ -106,6 +121,20 @@ pub(super) async fn promote(
     show(state, Path(id)).await
 }
 
+/// `POST /api/v1/members/3/replace` swaps in the empty server that waits under the number of a member.
+pub(super) async fn replace(
+    _: Administrator,
+    state: State<SiteHandle>,
+    Path(id): Path<u64>,
+    headers: HeaderMap,
+) -> Result<Json<api::Member>, Refusal> {
+    on_node(&state.0, &headers, move |site, hub| {
+        Box::pin(replace_member(site, hub, NodeId(id)))
+    })
+    .await?;
+    show(state, Path(id)).await
+}
+
 /// `DELETE /api/v1/members/4` removes a member. A leader that is removed leads until the change is complete.
 pub(super) async fn delete(
     _: Administrator,
@@ -167,6 +196,16 @@ async fn set_member(
     let (joining, leaving) = (vec![member], Vec::new());
     let request = Change::Incremental { joining, leaving };
     let changed = change(&site, &hub, request, wanted.force).await;
+    changed.map_err(Refusal::conflict)
+}
+
+async fn replace_member(site: Rc<Site>, hub: NodeHandle, id: NodeId) -> Result<(), Refusal> {
+    let old = hub.with_view(|view| view.machine().members().settled().member(id).cloned());
+    let old = old.ok_or_else(|| no_member(id))?;
+    let new = site.peers.successor_of(&old).await;
+    let (joining, leaving) = (vec![new.map_err(Refusal::conflict)?], Vec::new());
+    let request = Change::Incremental { joining, leaving };
+    let changed = change(&site, &hub, request, false).await;
     changed.map_err(Refusal::conflict)
 }
 
@@ -251,7 +290,7 @@ async fn new_member(
         let members = view.configuration().members();
         if members.iter().any(|member| member.id == id) {
             return Err(Refusal::conflict(format!(
-                "{id} is already a member: remove it first, or promote it without an address"
+                "{id} is already a member: `otterkeeper cluster replace {id}` swaps in a new disk, and `cluster promote {id}` gives a learner its vote"
             )));
         }
         match members.iter().find(|member| member.address == address) {

@@ -175,7 +175,7 @@ fn in_older_shape(
     });
     legacy::Status {
         summary: summary(site, hub, view),
-        waits_for: None,
+        waits_for: site.peers.waits_for(),
         term: Decimal(view.term().0),
         voters: view.voters().iter().map(|voter| voter.0).collect(),
         members: members.collect(),

@@ -74,16 +74,45 @@ impl Peers {
             .collect()
     }
 
-    /// Whether the very replica that `member` names is connected, or is this one.
-    pub(crate) fn is_running(&self, member: &Member) -> bool {
-        let is_connected = self.peer(member.id).is_some_and(|peer| {
+    /// The empty server that can take the place of a member: at the address that it advertises, or else at the member's.
+    ///
+    /// # Errors
+    /// If the member still runs, or no such server answers.
+    pub(crate) async fn successor_of(&self, old: &Member) -> Result<Member, String> {
+        let id = old.id;
+        let still_runs =
+            || format!("member {id} still runs with its data directory: stop it first");
+        let is_connected = self.peer(id).is_some_and(|peer| {
             let replica = peer.replica.borrow();
             peer.is_up()
                 && replica
                     .as_ref()
-                    .is_some_and(|it| it.number() == member.replica)
+                    .is_some_and(|it| it.number() == old.replica)
         });
-        is_connected || member.id == self.own_id()
+        if is_connected || id == self.own_id() {
+            return Err(still_runs());
+        }
+        let mut applicants = self.applicants();
+        applicants.retain(|it| it.member.id == id && !it.member.address.is_empty());
+        let address = match &applicants[..] {
+            [] => old.address.clone(),
+            [one] => one.member.address.clone(),
+            _ => {
+                return Err(format!(
+                    "several servers wait as member {id}: stop all but one"
+                ));
+            }
+        };
+        let met = self.meet(id, &address).await?;
+        if met.replica.number() == old.replica {
+            return Err(still_runs());
+        }
+        Ok(Member {
+            replica: met.replica.number(),
+            address,
+            clients: met.clients,
+            ..old.clone()
+        })
     }
 
     /// Takes in the applicants one at a time while this member leads, for as long as it is polled.

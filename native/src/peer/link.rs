@@ -136,8 +136,11 @@ impl Peers {
     }
 
     fn warn_of_refusal(&self, peer: NodeId, sentence: &str) {
-        let warnings = &self.0.warnings;
-        warnings.warn(&format!("member {peer} is refused: {sentence}"));
+        let sentence = format!("member {peer} is refused: {sentence}");
+        match self.is_joining() {
+            true => tracing::debug!("{sentence}"),
+            false => self.0.warnings.warn(&sentence),
+        }
     }
 
     async fn keep_dialling(self, to: NodeId, peer: Rc<Peer>, lane: LaneKind) {

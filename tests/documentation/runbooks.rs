@@ -1,0 +1,214 @@
+//! Follows each procedure of `docs/members.md` and `docs/recovery.md` word for word, on servers with settings files and TLS,
+//! while clients write and hold a lock.
+
+mod clients;
+mod machines;
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use self::clients::Clients;
+use self::machines::{Machines, runbook, runbooks};
+
+/// The sections that the tests below follow.
+const FOLLOWED: [&str; 13] = [
+    "add-a-learner",
+    "add-a-member",
+    "back-up",
+    "move-a-member",
+    "never-two-clusters",
+    "read-without-a-leader",
+    "recover-from-one-member",
+    "remove-a-member",
+    "replace-a-damaged-directory",
+    "replace-a-lost-disk",
+    "restore-a-backup",
+    "save-the-writes-of-a-halted-member",
+    "zookeepers-way",
+];
+
+#[test]
+fn every_runbook_is_followed() {
+    let sections: BTreeSet<String> = runbooks().map(|block| block.section).collect();
+    assert_eq!(sections, FOLLOWED.map(str::to_owned).into());
+    let source = include_str!("runbooks.rs");
+    for section in FOLLOWED {
+        assert!(
+            2 <= source.matches(&format!("\"{section}\"")).count(),
+            "{section}"
+        );
+    }
+}
+
+/// Follows a procedure on three members, and demands that no client notices more than a reconnect.
+fn unnoticed(
+    prepare: impl FnOnce(&mut Machines),
+    section: &str,
+    voters: &[u64],
+) -> (Machines, String) {
+    let mut machines = Machines::start();
+    let clients = Clients::start(&machines, 40);
+    prepare(&mut machines);
+    let said = machines.follow(section);
+    machines.wait_for_voters(voters);
+    let outcome = clients.finish(&machines);
+    assert_eq!(outcome.missing, Vec::<u64>::new());
+    assert!(!outcome.lock_was_lost, "the holder lost its lock");
+    (machines, said)
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_member_is_added() {
+    let (_, said) = unnoticed(|_| {}, "add-a-member", &[1, 2, 3, 4]);
+    assert_eq!(said, "member 4 is a voter\n");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_learner_is_added_and_promoted() {
+    let (_, said) = unnoticed(|_| {}, "add-a-learner", &[1, 2, 3, 4]);
+    assert_eq!(said, "member 4 is a learner\nmember 4 is a voter\n");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_member_is_added_by_reconfig() {
+    unnoticed(|_| {}, "zookeepers-way", &[1, 2, 3, 4]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_member_is_removed() {
+    unnoticed(|_| {}, "remove-a-member", &[2, 3]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_member_moves() {
+    let (machines, _) = unnoticed(|_| {}, "move-a-member", &[1, 2, 3]);
+    machines.wait_for_output("otterkeeper cluster config", "10.0.0.13:8080");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_lost_disk_is_replaced() {
+    let (mut machines, _) = unnoticed(|it| it.lose(3), "replace-a-lost-disk", &[1, 2, 3]);
+    // Its vote counts.
+    machines.lose(1);
+    machines.wait_for_output("otterkeeper set / written && echo done", "done");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_damaged_directory_is_replaced() {
+    unnoticed(|_| {}, "replace-a-damaged-directory", &[1, 2, 3]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn the_writes_of_a_halted_member_are_saved() {
+    let mut machines = Machines::start();
+    let clients = Clients::start(&machines, 40);
+    // The member has a write that the cluster no longer shows.
+    machines
+        .run("otterkeeper create /only-here precious && otterkeeper sync --server 10.0.0.3:8080");
+    machines.stop(3);
+    machines.wait_for_output("otterkeeper delete /only-here && echo done", "done");
+    let said = machines.follow("save-the-writes-of-a-halted-member");
+    assert!(said.contains("/only-here"), "{said}");
+    let saved = fs::read_to_string(machines.home().join("halted.jsonl")).expect("it was saved");
+    assert!(saved.contains("precious"), "{saved}");
+    let outcome = clients.finish(&machines);
+    assert!(outcome.missing.is_empty() && !outcome.lock_was_lost);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_backup_is_restored() {
+    let mut machines = Machines::start();
+    let clients = Clients::start(&machines, 6);
+    let saved = clients.acknowledged();
+    machines.follow("back-up");
+    clients.wait_for_writes();
+    let said = machines.follow("restore-a-backup");
+    assert!(
+        said.ends_with("member 2 is a voter\nmember 3 is a voter\n"),
+        "{said}"
+    );
+    machines.wait_for_voters(&[1, 2, 3]);
+    clients.wait_until_lock_is_handed_over();
+    let missing = clients.finish(&machines).missing;
+    assert!(
+        missing.first().is_some_and(|first| saved < *first),
+        "{saved}: {missing:?}"
+    );
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn restoring_on_every_machine_ends_in_one_cluster() {
+    let mut machines = Machines::start();
+    let clients = Clients::start(&machines, 6);
+    machines.follow("back-up");
+    let [put_away, restore] = &runbook("restore-a-backup")[..] else {
+        panic!("the runbook has two blocks");
+    };
+    machines.type_in(put_away);
+    machines.type_in("# On every machine\nrm -r /var/lib/otterkeeper/data.old");
+    let mistaken = restore.replace("On machine 1", "On every machine");
+    machines.type_in(&mistaken.replace("cluster add", "cluster add # exits with 1"));
+    let written = clients.acknowledged();
+    for id in 1..=3 {
+        machines.wait_for_log(id, "belong to another cluster: keep one of them");
+        let server = format!("--server 10.0.0.{id}:8080");
+        machines.wait_for_output(
+            &format!("otterkeeper doctor {server} || true"),
+            "serves no clients until 2 of",
+        );
+    }
+    assert_eq!(
+        clients.acknowledged(),
+        written,
+        "a provisional cluster served"
+    );
+    machines.follow("never-two-clusters");
+    machines.wait_for_voters(&[1, 2, 3]);
+    clients.wait_until_lock_is_handed_over();
+    clients.finish(&machines);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_lost_majority_is_recovered() {
+    let mut machines = Machines::start();
+    let clients = Clients::start(&machines, 6);
+    let saved = clients.acknowledged();
+    machines.run("otterkeeper sync --server 10.0.0.3:8080");
+    [1, 2].into_iter().for_each(|id| machines.lose(id));
+    // The service manager starts the empty servers again, and they wait.
+    machines.type_in("# On machines 1 and 2\nsystemctl start otterkeeper");
+    machines.wait_for_log(1, "its cluster exists");
+    machines.follow("recover-from-one-member");
+    machines.wait_for_voters(&[1, 2, 3]);
+    clients.wait_until_lock_is_handed_over();
+    let missing = clients.finish(&machines).missing;
+    assert!(
+        missing.iter().all(|number| saved < *number),
+        "{saved}: {missing:?}"
+    );
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_member_without_a_leader_is_read() {
+    let mut machines = Machines::start();
+    let clients = Clients::start(&machines, 40);
+    machines.run("otterkeeper sync --server 10.0.0.1:8080");
+    [2, 3].into_iter().for_each(|id| machines.stop(id));
+    machines.follow("read-without-a-leader");
+    let saved = fs::read_to_string(machines.home().join("saved.jsonl")).expect("it was saved");
+    assert!(saved.contains("/writes/1"), "{saved}");
+    machines.type_in("# On machines 2 and 3\nsystemctl start otterkeeper");
+    assert_eq!(clients.finish(&machines).missing, Vec::<u64>::new());
+}

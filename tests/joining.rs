@@ -1,0 +1,202 @@
+//! What empty and restored servers do with their usual settings: they never make a second cluster, and with `auto-join` they
+//! heal the first.
+
+use core::time::Duration;
+use std::fs;
+use std::thread::sleep;
+
+use otterkeeper_tests::process::{Cluster, http, otterkeeper, wait_for_success, wait_until, word};
+use serde_json::{Value, json};
+
+const AUTO_JOIN: [&str; 3] = [
+    "--auto-join",
+    "--replace-after-ms=2000",
+    "--member-secret=otter",
+];
+/// Long enough for several greetings, and for a member to count as silent.
+const A_WHILE: Duration = Duration::from_secs(3);
+
+fn status(cluster: &Cluster, number: usize) -> Value {
+    let reply = http(&cluster.member(number).http, "GET", "/api/status");
+    reply
+        .and_then(|(_, body)| serde_json::from_str(&body).ok())
+        .unwrap_or_default()
+}
+
+#[track_caller]
+fn wait_for_status(cluster: &Cluster, number: usize, field: &str, value: &Value) {
+    let what = format!("server {} has {field} = {value}", number + 1);
+    wait_until(
+        &what,
+        || status(cluster, number),
+        |status| status[field] == *value,
+    );
+}
+
+#[track_caller]
+fn wait_for_log(cluster: &Cluster, words: &str) {
+    let logs = || {
+        (0..cluster.count())
+            .map(|number| cluster.log(number))
+            .collect::<String>()
+    };
+    wait_until(&format!("a server logs {words:?}"), logs, |logs| {
+        logs.contains(words)
+    });
+}
+
+fn lose(cluster: &mut Cluster, number: usize) {
+    cluster.kill(number);
+    cluster.wipe(number, false);
+}
+
+fn at(cluster: &Cluster, number: usize, args: &[&str]) {
+    wait_for_success(&[args, &["--server", &cluster.member(number).http]].concat());
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_lost_volume_heals_and_a_new_server_joins_but_no_removed_one() {
+    let mut cluster = Cluster::start_with(3, &AUTO_JOIN);
+    at(&cluster, 0, &["create", "/kept"]);
+    lose(&mut cluster, 0);
+    cluster.run(0);
+    at(&cluster, 0, &["get", "/kept"]);
+    wait_for_status(&cluster, 0, "voters", &json!([1, 2, 3]));
+
+    cluster.add(4);
+    cluster.run(3);
+    wait_for_status(&cluster, 3, "voters", &json!([1, 2, 3, 4]));
+
+    at(&cluster, 0, &["cluster", "remove", "4"]);
+    lose(&mut cluster, 3);
+    // The removal is remembered by leaders that have only their disks to go by.
+    (0..3).for_each(|number| cluster.stop(number));
+    cluster.run_all();
+    wait_for_log(&cluster, "an operator removed this number");
+    assert_eq!(status(&cluster, 3)["state"], "joining");
+    at(&cluster, 0, &["cluster", "add"]);
+    cluster.wait(3);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn an_empty_server_does_not_displace_a_member_that_runs() {
+    let mut cluster = Cluster::start_with(3, &AUTO_JOIN);
+    let before = status(&cluster, 2)["configuration"].clone();
+    let (data, flags) = (cluster.folder().join("twin"), AUTO_JOIN.map(str::to_owned));
+    let twin = cluster.add(3);
+    twin.data = data;
+    let advertise = format!("--advertise={}", twin.http);
+    cluster.set_flags([&flags[..], &[advertise]].concat());
+    cluster.run(3);
+    wait_for_log(&cluster, "has not been silent for long enough");
+    sleep(A_WHILE);
+    let refused = otterkeeper(&["cluster", "replace", "3", "--server", &cluster.servers()]);
+    assert!(
+        String::from_utf8_lossy(&refused.stderr).contains("still runs"),
+        "{refused:?}"
+    );
+    assert_eq!(status(&cluster, 2)["configuration"], before);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn two_empty_members_of_three_wait_for_recover() {
+    let mut cluster = Cluster::start_with(3, &AUTO_JOIN);
+    at(&cluster, 2, &["create", "/kept"]);
+    cluster.stop(2);
+    for number in [0, 1] {
+        lose(&mut cluster, number);
+    }
+    // The third is silent, which does not prove that it is empty.
+    [0, 1].into_iter().for_each(|number| cluster.run(number));
+    sleep(A_WHILE);
+    (0..2).for_each(|number| wait_for_status(&cluster, number, "state", &json!("forming")));
+
+    cluster.run(2);
+    sleep(A_WHILE);
+    (0..2).for_each(|number| wait_for_status(&cluster, number, "state", &json!("joining")));
+    assert_eq!(status(&cluster, 2)["leader"], Value::Null);
+
+    // They remember the cluster, even if all three say that they are empty.
+    cluster.stop(2);
+    let put_back = cluster.copy(2);
+    cluster.wipe(2, false);
+    (0..2).for_each(|number| cluster.kill(number));
+    cluster.run_all();
+    sleep(A_WHILE);
+    assert!((0..3).all(|number| status(&cluster, number)["cluster"].is_null()));
+
+    cluster.kill(2);
+    put_back();
+    wait_for_success(&["recover", "--data", &cluster.data(2).display().to_string()]);
+    cluster.run(2);
+    wait_for_status(&cluster, 0, "voters", &json!([1, 2, 3]));
+    at(&cluster, 0, &["get", "/kept"]);
+}
+
+/// Two of five are no majority, even if the one that joined is asked.
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_restored_cluster_serves_once_a_majority_has_joined_and_from_then_on() {
+    let old = Cluster::start(1);
+    let file = old.folder().join("backup").display().to_string();
+    at(&old, 0, &["backup", &file]);
+    let mut cluster = Cluster::prepare(5, &["--read-only-mode"]);
+    let data = cluster.data(4).display().to_string();
+    wait_for_success(&["restore", &file, "--id", "5", "--data", &data]);
+    cluster.member_mut(0).joins = true;
+    [4, 0].into_iter().for_each(|number| cluster.run(number));
+    let url = format!("ws://{}", cluster.member(0).http);
+    at(&cluster, 4, &["cluster", "add", "1", &url]);
+    cluster.stop(0);
+    cluster.run(0);
+    for number in [4, 0] {
+        wait_for_status(&cluster, number, "voters", &json!([1, 5]));
+        let member = cluster.member(number);
+        let (code, why) = http(&member.http, "GET", "/readyz").expect("it runs");
+        assert!(code == 503 && why.contains("cluster add"), "{why}");
+        assert_eq!(word(&member.zk, "isro"), "null");
+        assert_eq!(
+            http(&member.http, "GET", "/api/v1/znodes/").map(|it| it.0),
+            Some(503)
+        );
+    }
+    cluster.run(1);
+    at(&cluster, 4, &["cluster", "add"]);
+    [4, 0, 1]
+        .into_iter()
+        .for_each(|number| cluster.wait(number));
+
+    // Shrunk to one, with a stale list that names a member of another cluster, it still serves.
+    for id in ["1", "2"] {
+        at(&cluster, 4, &["cluster", "remove", id]);
+    }
+    cluster.stop(4);
+    let mut addresses: Vec<String> = (0..5)
+        .map(|number| cluster.member(number).http.clone())
+        .collect();
+    addresses[0].clone_from(&old.member(0).http);
+    cluster.set_addresses(&addresses);
+    cluster.run(4);
+    at(&cluster, 4, &["create", "/served"]);
+    at(&old, 0, &["create", "/served"]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn no_empty_tree_is_served_beside_zookeepers_data() {
+    for members in [1, 3] {
+        let mut cluster = Cluster::prepare(members, &[]);
+        fs::create_dir(cluster.folder().join("version-2")).expect("there is room");
+        fs::write(cluster.folder().join("version-2/snapshot.0"), "").expect("there is room");
+        cluster.run_all();
+        wait_for_log(&cluster, "import-zookeeper");
+        match members {
+            1 => assert!(!cluster.ends(0)),
+            _ => (0..3)
+                .for_each(|number| wait_for_status(&cluster, number, "state", &json!("joining"))),
+        }
+    }
+}
