@@ -5,7 +5,7 @@ use wasm_bindgen::JsValue;
 
 use crate::aside;
 use crate::model_handle::ModelHandle;
-use crate::state::live::Json;
+use crate::state::live::json;
 use crate::state::{Dev, Ui};
 
 const ROUTE: &str = "api/v1/dev";
@@ -32,10 +32,10 @@ fn poll(handle: ModelHandle) {
         return;
     }
     let heard = aside::once(move |report: JsValue| {
-        let report = Json::new(report);
+        let report = json::read(report);
         if let Some(dev) = &mut handle.write().dev {
-            dev.is_lost = report.at("nodes").present().is_none();
-            if !dev.is_lost {
+            dev.is_lost = report.is_err();
+            if let Ok(report) = report {
                 dev.hear(&report, js_sys::Date::now() as u64);
             }
         }
@@ -53,8 +53,7 @@ pub(crate) fn send_orders(handle: &ModelHandle) {
         let handle = handle.clone();
         let done = aside::once(move |answer: JsValue| {
             if let Some(dev) = &mut handle.write().dev {
-                let why = Json::new(answer).at("message").present();
-                dev.refusal = why.map(|why| why.text());
+                dev.refusal = json::refusal(&answer);
             }
         });
         aside::ask("POST", &format!("{ROUTE}/{route}"), "", &body, &done);

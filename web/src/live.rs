@@ -4,6 +4,7 @@
 mod client;
 mod clients;
 
+use otterkeeper_api::clients::{Sessions, Watches};
 use otterkeeper_core::request::Request;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::closure::Closure;
@@ -12,7 +13,7 @@ use self::client::ask;
 use crate::aside;
 use crate::model_handle::ModelHandle;
 use crate::state::Ui;
-use crate::state::live::{Ask, Json, Live, Purpose, Reported, Side, Znodes};
+use crate::state::live::{Ask, Listing, Live, Purpose, Reported, Side, Znodes, json};
 
 /// How often the members add a value to their figures, in ms.
 const SAMPLE_MS: u64 = 10_000;
@@ -42,19 +43,20 @@ fn token(handle: &ModelHandle) -> String {
 fn fetch(
     handle: &ModelHandle,
     (method, path, body): (&str, &str, &str),
-    done: impl FnOnce(&ModelHandle, Json) + 'static,
+    done: impl FnOnce(&ModelHandle, JsValue) + 'static,
 ) {
     let held = handle.clone();
-    let done = aside::once(move |answer| done(&held, Json::new(answer)));
+    let done = aside::once(move |answer| done(&held, answer));
     aside::ask(method, path, &token(handle), body, &done);
 }
 
 fn hear(handle: &ModelHandle, state: JsValue) {
     let (mut asks, mut clients, mut has_sample) = (Vec::new(), None, false);
     if let Some(live) = &mut handle.write().live {
-        live.is_lost = state.is_undefined();
-        if !live.is_lost {
-            let mut cluster = Reported::read(&Json::new(state));
+        let cluster = json::read(state);
+        live.is_lost = cluster.is_err();
+        if let Ok(cluster) = cluster {
+            let mut cluster = Reported::new(cluster);
             cluster.follow(&live.cluster);
             has_sample = cluster.at_ms / SAMPLE_MS != live.cluster.at_ms / SAMPLE_MS;
             live.cluster = cluster;
@@ -134,7 +136,9 @@ fn figures(handle: &ModelHandle) {
     for id in members {
         let route = format!("api/v1/figures?member={id}");
         fetch(handle, ("GET", &route, ""), move |handle, answer| {
-            change(handle, |live| drop(live.figures.0.insert(id, answer)));
+            change(handle, |live| {
+                drop(live.figures.0.insert(id, json::read(answer)))
+            });
         });
     }
 }
@@ -159,11 +163,17 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
                 live.told.clear();
             }
             // A second click on the same page brings nothing new.
-            let last = live.told.last().map(|last| last.at("next").text());
+            let last = live
+                .told
+                .last()
+                .and_then(|last| last.as_ref().ok()?.next.as_deref());
             if last.unwrap_or_default() != end {
                 return;
             }
-            live.told.push(answer);
+            live.told.push(match side {
+                Side::Watches => json::read::<Watches>(answer).map(Listing::from),
+                _ => json::read::<Sessions>(answer).map(Listing::from),
+            });
         });
     });
 }
@@ -225,7 +235,7 @@ pub(crate) fn save_recording(handle: &ModelHandle) {
 fn carry_out(handle: &ModelHandle, request: (&str, &str, &str)) {
     change(handle, |live| live.outcome = None);
     fetch(handle, request, |handle, answer| {
-        let refusal = answer.refusal().map(|why| (why, true));
+        let refusal = json::refusal(&answer).map(|why| (why, true));
         let outcome = refusal.unwrap_or_else(|| ("live-done".to_owned(), false));
         change(handle, |live| live.outcome = Some(outcome));
     });

@@ -55,7 +55,7 @@ pub struct NewMember {
     #[serde(default)]
     pub learner: bool,
     /// Make the change even if no majority of the resulting voters can be reached.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub force: bool,
 }
 

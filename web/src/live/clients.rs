@@ -1,8 +1,10 @@
 //! Finds the clients of the chosen znode, which only the HTTP API knows: its watchers, and the address of its owner.
 
+use otterkeeper_api::clients::{Sessions, Watches};
+
 use super::{change, fetch};
 use crate::model_handle::ModelHandle;
-use crate::state::live::{Json, Watch, Watchers, lineage};
+use crate::state::live::{Watchers, json, lineage};
 
 pub(super) fn look(handle: &ModelHandle, path: &str, owner: u64) {
     watches(handle, Watchers::of(path), 0);
@@ -11,9 +13,9 @@ pub(super) fn look(handle: &ModelHandle, path: &str, owner: u64) {
     };
     let route = format!("api/v1/sessions?limit=1&after={before}");
     fetch(handle, ("GET", &route, ""), move |handle, answer| {
-        let mut sessions = answer.at("sessions").list().into_iter();
-        let session = sessions.find(|one| one.at("id").count() == owner);
-        let address = session.map(|one| one.at("address").text());
+        let page: Sessions = json::read(answer).unwrap_or_default();
+        let session = page.sessions.into_iter().find(|one| one.id.0 == owner);
+        let address = session.map(|one| one.address.unwrap_or_default());
         change(handle, |live| {
             live.znodes.chosen.owner_address = address.map(|address| (owner, address));
         });
@@ -28,23 +30,14 @@ fn watches(handle: &ModelHandle, mut watchers: Watchers, depth: usize) {
     let route = format!("api/v1/watches?limit=1000&path={escaped}");
     fetch(handle, ("GET", &route, ""), move |handle, answer| {
         let own = handle.read().live.as_ref().map(|live| live.znodes.session);
-        let found = answer.at("watches").list().iter().map(watch).collect();
-        let more = answer.at("more").is_true();
-        watchers.take(&level, found, more, own.unwrap_or_default());
-        watchers.is_partial |= !answer.at("missing").list().is_empty();
-        watchers.refusal = answer.refusal();
-        match more && !is_last {
+        let page = json::read::<Watches>(answer);
+        watchers.refusal = page.as_ref().err().cloned();
+        let page = page.unwrap_or_default();
+        watchers.take(&level, page.watches, page.more, own.unwrap_or_default());
+        watchers.is_partial |= !page.missing.is_empty();
+        match page.more && !is_last {
             true => watches(handle, watchers, depth + 1),
             false => change(handle, |live| live.znodes.take_watchers(watchers)),
         }
     });
-}
-
-fn watch(json: &Json) -> Watch {
-    Watch {
-        path: json.at("path").text(),
-        kind: json.at("kind").text(),
-        session: json.at("session").count(),
-        address: json.at("address").text(),
-    }
 }

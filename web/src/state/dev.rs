@@ -1,6 +1,10 @@
 //! The real nodes of `otterkeeper dev` as their supervisor reports them, and what the visitor has asked it to do.
 //! `crate::dev` talks to the supervisor.
 
+use otterkeeper_api::dev::{
+    self as api, ClientName, DemoRequest, NodeRequest, NodeState, SplitRequest, WriteRequest,
+    WriteState,
+};
 use otterkeeper_core::base::id::{Index, LogId, NodeId, Term};
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::cluster_view::{ClusterView, MemberView, leader};
@@ -8,7 +12,7 @@ use otterkeeper_core::raft::note::Role;
 use otterkeeper_core::sim::{ClientId, LinkProfile, LinkState};
 
 use super::console::word;
-use super::live::Json;
+use super::live::json::body;
 use super::news::{Chronicle, Deed};
 use super::{Action, Client, Guest, Intervene, Model, Outcome};
 
@@ -60,10 +64,10 @@ pub(crate) struct Demo {
 
 impl Dev {
     /// Takes the supervisor's report. Whatever has changed goes into the chronicle, also if the command line did it.
-    pub(crate) fn hear(&mut self, report: &Json, now_ms: u64) {
-        let nodes: Vec<Process> = report.at("nodes").list().iter().map(process).collect();
-        let ids = |group: &Json| group.list().iter().map(|id| NodeId(id.count())).collect();
-        let groups: Vec<Vec<NodeId>> = report.at("groups").list().iter().map(ids).collect();
+    pub(crate) fn hear(&mut self, report: &api::Status, now_ms: u64) {
+        let nodes: Vec<Process> = report.nodes.iter().map(process).collect();
+        let ids = |group: &Vec<usize>| group.iter().map(|id| NodeId(*id as u64)).collect();
+        let groups: Vec<Vec<NodeId>> = report.groups.iter().map(ids).collect();
         let mut has_changed = self.groups != groups;
         for (old, new) in self.nodes.iter().zip(&nodes) {
             let deed = match (new.pid, new.is_paused) {
@@ -88,7 +92,7 @@ impl Dev {
             self.outdated = [0, 1].map(|place| last(place).filter(|it| it.1 == Outcome::Accepted));
         }
         (self.nodes, self.groups) = (nodes, groups);
-        self.demo = report.at("demo").present().map(|it| demo(&it));
+        self.demo = report.demo.as_ref().map(demo);
         let known = self.chronicle.elections.last().map(|it| it.term);
         let leader = leader(self).and_then(|id| self.node(id));
         if let Some(new) = leader.filter(|it| known < Some(it.term)) {
@@ -118,14 +122,12 @@ impl Dev {
         last.filter(|last| self.outdated[place].as_ref() != Some(last))
     }
 
-    fn write(&mut self, client: &str, value: Option<String>) {
+    fn write(&mut self, client: ClientName, value: Option<String>) {
         let value = value.unwrap_or_else(|| word(self.writes));
         self.writes += 1;
         self.outdated = Default::default();
-        let value = js_sys::JSON::stringify(&value.into()).map(String::from);
-        let value = value.unwrap_or_default();
-        let body = format!(r#"{{"client":"{client}","value":{value}}}"#);
-        self.orders.push(("write", body));
+        self.orders
+            .push(("write", body(&WriteRequest { client, value })));
     }
 }
 
@@ -141,18 +143,27 @@ impl Model {
         self.menu = None;
         let (target, leader) = (self.target(), self.leader());
         let Some(dev) = &mut self.dev else { return };
-        let of = |route, id: Option<NodeId>| id.map(|id| (route, format!(r#"{{"node":{id}}}"#)));
+        let of = |route, id: Option<NodeId>| {
+            id.map(|id| {
+                (
+                    route,
+                    body(&NodeRequest {
+                        node: id.0 as usize,
+                    }),
+                )
+            })
+        };
         let is_up = target.is_some_and(|id| dev.member(id).is_some());
         let order = match action {
             Action::Client(Client::Write(value)) => {
-                dev.write("A", value);
+                dev.write(ClientName::A, value);
                 if 1 < dev.groups.len() {
-                    dev.write("B", None);
+                    dev.write(ClientName::B, None);
                 }
                 None
             }
-            Action::Client(Client::Count(is_on)) => {
-                Some(("demo", format!(r#"{{"counting":{is_on}}}"#)))
+            Action::Client(Client::Count(counting)) => {
+                Some(("demo", body(&DemoRequest { counting })))
             }
             Action::Intervene(action) => match action {
                 Intervene::KillLeader => of("kill", leader),
@@ -180,8 +191,9 @@ impl Dev {
             return ("heal", String::new());
         }
         let others = self.members().into_iter().filter(|other| *other != id);
-        let others: Vec<u64> = others.map(|other| other.0).collect();
-        ("split", format!(r#"{{"groups":[[{id}],{others:?}]}}"#))
+        let others = others.map(|other| other.0 as usize).collect();
+        let groups = Some(vec![vec![id.0 as usize], others]);
+        ("split", body(&SplitRequest { groups }))
     }
 }
 
@@ -238,40 +250,42 @@ impl ClusterView for Dev {
     }
 }
 
-fn process(node: &Json) -> Process {
-    let state = node.at("state").text();
+fn process(node: &api::Node) -> Process {
     Process {
-        id: NodeId(node.at("id").count()),
-        pid: node.at("pid").number().filter(|_| state != "killed"),
-        is_paused: state == "paused",
-        role: match &*node.at("role").text() {
-            "leader" => Role::Leader,
-            "candidate" => Role::Candidate,
-            _ => Role::Follower,
+        id: NodeId(node.id as u64),
+        pid: node
+            .pid
+            .filter(|_| node.state != NodeState::Killed)
+            .map(u64::from),
+        is_paused: node.state == NodeState::Paused,
+        role: match node.role {
+            Some(api::Role::Leader) => Role::Leader,
+            Some(api::Role::Candidate) => Role::Candidate,
+            Some(api::Role::Follower) | None => Role::Follower,
         },
-        term: Term(node.at("term").count()),
-        value: node.at("value").present().map(|value| value.text()),
+        term: Term(node.term),
+        value: node.value.clone(),
     }
 }
 
-fn demo(demo: &Json) -> Demo {
-    let client = |client: &Json| {
-        let last = client.at("writes").list().into_iter().next().map(|write| {
-            let outcome = match &*write.at("state").text() {
-                "confirmed" => Outcome::Accepted,
-                "waiting" => Outcome::Waiting,
-                _ => Outcome::Unknown,
+fn demo(demo: &api::Demo) -> Demo {
+    let client = |client: &api::Client| {
+        let last = client.writes.first().map(|write| {
+            let outcome = match write.state {
+                WriteState::Confirmed => Outcome::Accepted,
+                WriteState::Waiting => Outcome::Waiting,
+                WriteState::Failed => Outcome::Unknown,
             };
-            (format!("set {}", write.at("value").text()), outcome)
+            (format!("set {}", write.value), outcome)
         });
-        (NodeId(client.at("node").count()), last)
+        (NodeId(client.node as u64), last)
     };
     Demo {
-        is_counting: demo.at("counting").is_true(),
-        confirmed: demo.at("confirmed").count(),
-        lost: demo.at("lost").number(),
-        gap_ms: demo.at("gap_ms").number(),
-        rate: demo.at("rate").list().iter().map(Json::count).collect(),
-        clients: demo.at("clients").list().iter().map(client).collect(),
+        is_counting: demo.counting,
+        confirmed: demo.confirmed as u64,
+        lost: demo.lost.map(|lost| lost as u64),
+        gap_ms: demo.gap_ms,
+        rate: demo.rate.iter().copied().map(u64::from).collect(),
+        clients: demo.clients.iter().map(client).collect(),
     }
 }

@@ -8,8 +8,9 @@ mod doomed;
 mod editor;
 mod figures;
 mod highlight;
-mod json;
+pub(crate) mod json;
 mod link;
+mod listing;
 mod operation;
 mod quota;
 mod report;
@@ -30,15 +31,16 @@ pub(crate) use self::ask::{Ask, Purpose, lineage};
 pub(crate) use self::dialog::Dialog;
 pub(crate) use self::doomed::Doomed;
 pub(crate) use self::editor::{Editor, View};
-pub(crate) use self::figures::{Chart, Figures};
+pub(crate) use self::figures::{Chart, Figure, Figures};
 pub(crate) use self::highlight::{changed_lines, tokens};
-pub(crate) use self::json::Json;
+use self::json::Reply;
 pub(crate) use self::link::{BROWSER, address};
+pub(crate) use self::listing::Listing;
 pub(crate) use self::operation::Operation;
 pub(crate) use self::report::{Change, Member, Report, Reported, Settings};
 pub(crate) use self::tree::{Node, Row, Tree};
 pub(crate) use self::value::{HEX_LINE, Notation};
-pub(crate) use self::watchers::{Watch, Watchers};
+pub(crate) use self::watchers::Watchers;
 pub(crate) use self::znodes::Znodes;
 
 /// What the side of the page shows of the real cluster.
@@ -107,7 +109,7 @@ pub(crate) struct Live {
     pub(crate) is_lost: bool,
     pub(crate) side: Side,
     /// What the server has told for this side, page by page.
-    pub(crate) told: Vec<Json>,
+    pub(crate) told: Vec<Reply<Listing>>,
     pub(crate) figures: Figures,
     /// What sessions and watches are filtered by: a path, a session or an address.
     pub(crate) filter: String,

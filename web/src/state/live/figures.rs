@@ -3,28 +3,33 @@
 use std::rc::Rc;
 
 use litemap::LiteMap;
+use otterkeeper_api::figures::Samples;
 
-use super::json::Json;
+use super::json::Reply;
 
 /// A member's values of one figure, newest last; `None` where nothing was measured.
 pub(crate) type Series = (u64, Vec<Option<f64>>);
 
+/// Picks one figure from all of a member.
+pub(crate) type Figure = fn(&Samples) -> Vec<Option<f64>>;
+
 /// What each member has answered.
 #[derive(Default)]
-pub(crate) struct Figures(pub(crate) LiteMap<u64, Json>);
+pub(crate) struct Figures(pub(crate) LiteMap<u64, Reply<Samples>>);
 
 impl Figures {
     /// The members that have not sent their figures, each with the reason.
     pub(crate) fn missing(&self) -> impl Iterator<Item = (u64, String)> {
         self.0
             .iter()
-            .filter_map(|(id, one)| Some((*id, one.refusal()?)))
+            .filter_map(|(id, one)| Some((*id, one.as_ref().err()?.clone())))
     }
 
-    pub(crate) fn chart(&self, name: &str) -> Rc<Chart> {
-        let most = |name| self.0.values().map(|one| one.at(name).count()).max();
-        let series = self.0.iter().map(|(id, one)| (*id, one.at(name).numbers()));
-        let [until_ms, every_s] = ["until_ms", "every_s"].map(|name| most(name).unwrap_or(0));
+    pub(crate) fn chart(&self, figure: Figure) -> Rc<Chart> {
+        let most = |of: fn(&Samples) -> u64| self.0.values().flatten().map(of).fold(0, u64::max);
+        let series = self.0.iter();
+        let series = series.map(|(id, one)| (*id, one.as_ref().map(figure).unwrap_or_default()));
+        let (until_ms, every_s) = (most(|one| one.until_ms), most(|one| one.every_s));
         Rc::new(Chart::new(series.collect(), until_ms, every_s * 1_000))
     }
 }

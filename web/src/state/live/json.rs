@@ -1,65 +1,31 @@
-//! A value of JSON, as the browser has read it. What is missing reads as empty, because a server of another version may
-//! not say it.
+//! Converts between the types of the HTTP API and the JSON that the browser receives and sends.
 
-use js_sys::{Array, Reflect};
+use otterkeeper_api::ErrorReply;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_wasm_bindgen::from_value;
 use wasm_bindgen::JsValue;
 
-#[derive(Clone)]
-pub(crate) struct Json(JsValue);
+/// A reply, or why there is none: the key of a text, or the server's own words.
+pub(crate) type Reply<T> = Result<T, String>;
 
-impl Json {
-    pub(crate) const fn new(value: JsValue) -> Self {
-        Self(value)
+pub(crate) fn read<T: DeserializeOwned>(reply: JsValue) -> Reply<T> {
+    match refusal(&reply) {
+        Some(why) => Err(why),
+        None => from_value(reply).map_err(|error| error.to_string()),
     }
+}
 
-    pub(crate) fn at(&self, name: &str) -> Self {
-        Self(Reflect::get(&self.0, &name.into()).unwrap_or(JsValue::NULL))
-    }
+/// Why the server has refused a request, if it has.
+pub(crate) fn refusal(reply: &JsValue) -> Option<String> {
+    let ErrorReply { message, .. } = from_value(reply.clone()).ok()?;
+    Some(match message.starts_with("only administrators may") {
+        true => "live-admins-only".to_owned(),
+        false => message,
+    })
+}
 
-    pub(crate) fn text(&self) -> String {
-        self.0.as_string().unwrap_or_default()
-    }
-
-    /// A number. Those that are too long for JavaScript are texts.
-    pub(crate) fn number(&self) -> Option<u64> {
-        match self.0.as_f64() {
-            Some(number) => Some(number as u64),
-            None => self.text().parse().ok(),
-        }
-    }
-
-    pub(crate) fn count(&self) -> u64 {
-        self.number().unwrap_or_default()
-    }
-
-    pub(crate) fn is_true(&self) -> bool {
-        self.0.as_bool() == Some(true)
-    }
-
-    pub(crate) fn list(&self) -> Vec<Self> {
-        match Array::is_array(&self.0) {
-            true => Array::from(&self.0).iter().map(Self).collect(),
-            false => Vec::new(),
-        }
-    }
-
-    /// Numbers of a figure over time; `None` where nothing was measured.
-    pub(crate) fn numbers(&self) -> Vec<Option<f64>> {
-        let list = self.list().into_iter();
-        list.map(|one| one.0.as_f64()).collect()
-    }
-
-    /// Why the server has refused a request: the key of a text, or the server's own words.
-    pub(crate) fn refusal(&self) -> Option<String> {
-        let why = self.at("message").present()?.text();
-        Some(match why.starts_with("only administrators may") {
-            true => "live-admins-only".to_owned(),
-            false => why,
-        })
-    }
-
-    /// The value itself, unless it is null or missing.
-    pub(crate) fn present(self) -> Option<Self> {
-        (!self.0.is_null() && !self.0.is_undefined()).then_some(self)
-    }
+/// The body of a request.
+pub(crate) fn body(request: &impl Serialize) -> String {
+    serde_json::to_string(request).unwrap_or_default()
 }

@@ -1,6 +1,9 @@
 //! What an operator can do to the real cluster, as requests of its HTTP API.
 
+use otterkeeper_api::members::{NewMember, NextLeader};
 use otterkeeper_core::base::id::NodeId;
+
+use super::json::body;
 
 /// An operation, which waits for its confirmation.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -44,7 +47,11 @@ impl Operation {
     pub(crate) fn request(&self) -> (&'static str, String, String) {
         let member = |id: &NodeId| format!("api/v1/members/{id}");
         match self {
-            Self::Transfer(id) => ("POST", "api/v1/leader".into(), format!("{{\"id\":{id}}}")),
+            Self::Transfer(id) => (
+                "POST",
+                "api/v1/leader".into(),
+                body(&NextLeader { id: Some(id.0) }),
+            ),
             Self::Promote(id) => ("POST", member(id) + "/promote", String::new()),
             Self::Remove(id) => ("DELETE", member(id), String::new()),
             Self::Add {
@@ -55,8 +62,12 @@ impl Operation {
                 // Quotes and backslashes cannot be part of an address.
                 let address = address.replace(['"', '\\'], "");
                 let scheme = if address.contains("://") { "" } else { "ws://" };
-                let body = format!("{{\"url\":\"{scheme}{address}\",\"learner\":{learner}}}");
-                ("PUT", member(id), body)
+                let new = NewMember {
+                    url: Some(format!("{scheme}{address}")),
+                    learner: *learner,
+                    force: false,
+                };
+                ("PUT", member(id), body(&new))
             }
             Self::Backup => ("POST", "api/v1/backup".into(), String::new()),
         }

@@ -1,5 +1,7 @@
 //! The real cluster as its members report it. Nothing here is guessed: what no member says stays unknown.
 
+use otterkeeper_api::names::{self, MemberRole, Reason, Stream};
+use otterkeeper_api::{Decimal, cluster as api};
 use otterkeeper_core::base::id::{Index, LogId, NodeId, Term};
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::cluster_view::{ClusterView, MemberView, ServiceView};
@@ -7,8 +9,6 @@ use otterkeeper_core::node::{Note, PeerState};
 use otterkeeper_core::raft::note::{Note as RaftNote, Role, RoleReason};
 use otterkeeper_core::raft::view::PeerView;
 use otterkeeper_core::sim::{LinkProfile, LinkState};
-
-use super::json::Json;
 
 /// What one server has gathered of all members.
 #[derive(Default)]
@@ -33,8 +33,8 @@ pub(crate) struct Settings {
 /// A member, and what it says of itself if it answers.
 pub(crate) struct Member {
     pub(crate) id: NodeId,
-    /// Its role in the configuration, as the API names it.
-    pub(crate) standing: String,
+    /// Its role in the configuration.
+    pub(crate) standing: MemberRole,
     pub(crate) address: String,
     /// Why it does not answer.
     pub(crate) why: String,
@@ -85,21 +85,17 @@ pub(crate) struct Change {
 }
 
 impl Reported {
-    pub(crate) fn read(json: &Json) -> Self {
-        let settings = json.at("settings");
-        let range = |name: &str| match &settings.at(name).list()[..] {
-            [shortest, longest] => (shortest.count(), longest.count()),
-            _ => (0, 0),
-        };
+    pub(crate) fn new(cluster: api::Cluster) -> Self {
+        let settings = cluster.settings.unwrap_or_default();
         Self {
-            by: json.at("id").count(),
-            at_ms: json.at("at_ms").count(),
+            by: cluster.id,
+            at_ms: cluster.at_ms,
             settings: Settings {
-                election: range("election_timeout_ms"),
-                heartbeat: settings.at("heartbeat_ms").count(),
-                session: range("session_timeout_ms"),
+                election: settings.election_timeout_ms.into(),
+                heartbeat: settings.heartbeat_ms,
+                session: settings.session_timeout_ms.into(),
             },
-            members: json.at("members").list().iter().map(Member::read).collect(),
+            members: cluster.members.into_iter().map(Member::new).collect(),
         }
     }
 
@@ -160,148 +156,146 @@ impl Reported {
 }
 
 impl Member {
-    fn read(json: &Json) -> Self {
-        let id = NodeId(json.at("id").count());
-        let standing = json.at("role").text();
-        let votes = standing != "learner";
-        let report = json.at("report").present();
+    fn new(member: api::ClusterMember) -> Self {
+        let (id, votes) = (NodeId(member.id), member.role != MemberRole::Learner);
         Self {
             id,
-            standing,
-            address: json.at("address").text(),
-            why: json.at("why").text(),
-            age_ms: json.at("age_ms").count(),
-            report: report.map(|report| Report::read(id, votes, &report)),
+            standing: member.role,
+            address: member.address,
+            why: member.why.unwrap_or_default(),
+            age_ms: member.age_ms.unwrap_or_default(),
+            report: member.report.map(|report| Report::new(id, votes, report)),
         }
     }
 
-    fn votes(&self) -> bool {
-        !matches!(self.standing.as_str(), "learner" | "demoted")
+    const fn votes(&self) -> bool {
+        !matches!(self.standing, MemberRole::Learner | MemberRole::Demoted)
     }
 }
 
 impl Report {
-    fn read(id: NodeId, votes: bool, json: &Json) -> Self {
-        let index = |name: &str| Index(json.at(name).count());
-        let node = |name: &str| json.at(name).number().map(NodeId);
+    fn new(id: NodeId, votes: bool, report: api::Report) -> Self {
+        let count = Option::<u64>::unwrap_or_default;
         // The page draws no timers of real members. Those that may not vote have none.
         let due = if votes { Time(0) } else { Time::NEVER };
-        let digest = u64::from_str_radix(&json.at("digest").text(), 16);
-        let totals = ["reads", "writes", "syncs"].map(|name| json.at(name).count());
-        let changes = json.at("changes").list();
+        let digest = u64::from_str_radix(&report.digest.unwrap_or_default(), 16);
+        let changes = report.changes.unwrap_or_default();
         Self {
             view: MemberView {
                 id,
-                role: role(&json.at("role").text()),
-                halted: json.at("halted").is_true(),
-                term: Term(json.at("term").count()),
-                voted_for: node("voted_for"),
-                leader: node("leader"),
-                commit: index("committed"),
-                applied: index("applied"),
-                durable: index("durable"),
-                first: index("first"),
+                role: role(report.role.unwrap_or_default()),
+                halted: report.halted == Some(true),
+                term: Term(count(report.term)),
+                voted_for: report.voted_for.map(NodeId),
+                leader: report.leader.map(NodeId),
+                commit: index(report.committed),
+                applied: index(report.applied),
+                durable: index(report.durable),
+                first: index(report.first),
                 last: LogId {
-                    index: index("last"),
-                    term: Term(json.at("last_term").count()),
+                    index: index(report.last),
+                    term: Term(count(report.last_term)),
                 },
-                log_bytes: json.at("log_bytes").count(),
-                snapshot: json.at("snapshot").number().map(Index),
+                log_bytes: count(report.log_bytes),
+                snapshot: report.snapshot.map(|last| Index(last.0)),
                 election_timer: (Time(0), due),
                 heard: None,
             },
             service: ServiceView {
-                connections: json.at("connections").count(),
-                pending_commands: json.at("pending").count(),
-                sessions: json.at("sessions").count(),
-                znodes: json.at("znodes").count(),
-                watches: json.at("watches").count(),
+                connections: count(report.connections),
+                pending_commands: count(report.pending),
+                sessions: count(report.sessions),
+                znodes: count(report.znodes),
+                watches: count(report.watches),
                 digest: digest.unwrap_or_default(),
             },
-            version: json.at("version").text(),
-            data_bytes: json.at("data_bytes").count(),
-            memory_bytes: json.at("memory_bytes").number(),
-            disk_nearly_full: json.at("disk_nearly_full").is_true(),
-            only_deletes: json.at("only_deletes").is_true(),
-            totals,
+            version: report.version.unwrap_or_default(),
+            data_bytes: count(report.data_bytes),
+            memory_bytes: report.memory_bytes,
+            disk_nearly_full: report.disk_nearly_full == Some(true),
+            only_deletes: report.only_deletes == Some(true),
+            totals: [report.reads, report.writes, report.syncs].map(count),
             rates: None,
-            links: json.at("links").list().iter().map(Link::read).collect(),
-            changes: changes.iter().map(|one| Change::read(id, one)).collect(),
+            links: report.links.iter().map(Link::new).collect(),
+            changes: changes.iter().map(|one| Change::new(id, one)).collect(),
         }
     }
 }
 
 impl Link {
-    fn read(json: &Json) -> Self {
-        let to = NodeId(json.at("to").count());
-        let stream = json.at("stream").text();
-        let peer = PeerView {
+    fn new(link: &api::Link) -> Self {
+        let to = NodeId(link.to);
+        let peer = link.stream.map(|stream| PeerView {
             id: to,
-            state: match stream.as_str() {
-                "replicate" => PeerState::Replicate,
-                "snapshot" => PeerState::Snapshot,
-                _ => PeerState::Probe,
+            state: match stream {
+                Stream::Replicate => PeerState::Replicate,
+                Stream::Snapshot => PeerState::Snapshot,
+                Stream::Probe | Stream::Unknown => PeerState::Probe,
             },
-            matched: Index(json.at("matched").count()),
-            next: Index(json.at("next").count()),
-            inflight: json.at("inflight").count() as u32,
+            matched: index(link.matched),
+            next: index(link.next),
+            inflight: link.inflight.unwrap_or_default(),
             inflight_bytes: 0,
             answered: Time(0),
             promised: None,
             left: None,
             caught_up: true,
-        };
+        });
         Self {
             to,
-            up: json.at("up").is_true(),
-            round_trip_us: json.at("round_trip_us").number(),
-            bytes: ["sent_bytes", "received_bytes"].map(|name| json.at(name).count()),
+            up: link.up == Some(true),
+            round_trip_us: link.round_trip_us,
+            bytes: [link.sent_bytes, link.received_bytes].map(Option::unwrap_or_default),
             rates: None,
-            peer: (!stream.is_empty()).then_some(peer),
+            peer,
         }
     }
 }
 
 impl Change {
-    fn read(member: NodeId, json: &Json) -> Self {
-        let (role, term) = (role(&json.at("role").text()), Term(json.at("term").count()));
-        let why = reason(&json.at("why").text());
+    fn new(member: NodeId, change: &api::RoleChange) -> Self {
+        let (role, term) = (role(change.role), Term(change.term));
+        let why = change.why.and_then(reason);
         Self {
-            at_ms: json.at("at_ms").count(),
+            at_ms: change.at_ms,
             member,
             term,
             role,
-            leader: json.at("leader").number(),
+            leader: change.leader,
             note: why.map(|why| Note::Raft(RaftNote::Role { role, term, why })),
         }
     }
 }
 
-fn role(name: &str) -> Role {
+fn index(number: Option<Decimal>) -> Index {
+    Index(number.unwrap_or_default().0)
+}
+
+const fn role(name: names::Role) -> Role {
     match name {
-        "leader" => Role::Leader,
-        "candidate" => Role::Candidate,
-        "pre-candidate" => Role::PreCandidate,
-        _ => Role::Follower,
+        names::Role::Leader => Role::Leader,
+        names::Role::Candidate => Role::Candidate,
+        names::Role::PreCandidate => Role::PreCandidate,
+        names::Role::Follower | names::Role::Unknown => Role::Follower,
     }
 }
 
-fn reason(name: &str) -> Option<RoleReason> {
+const fn reason(name: Reason) -> Option<RoleReason> {
     use RoleReason as Why;
     Some(match name {
-        "election_timeout" => Why::ElectionTimeout,
-        "asked" => Why::Asked,
-        "pre_vote_won" => Why::PreVoteWon,
-        "won" => Why::Won,
-        "lost" => Why::Lost,
-        "higher_term" => Why::HigherTerm,
-        "leader_found" => Why::LeaderFound,
-        "voted" => Why::Voted,
-        "no_quorum" => Why::NoQuorum,
-        "disk_stalled" => Why::DiskStalled,
-        "removed" => Why::Removed,
-        "leadership_transferred" => Why::LeadershipTransferred,
-        _ => return None,
+        Reason::ElectionTimeout => Why::ElectionTimeout,
+        Reason::Asked => Why::Asked,
+        Reason::PreVoteWon => Why::PreVoteWon,
+        Reason::Won => Why::Won,
+        Reason::Lost => Why::Lost,
+        Reason::HigherTerm => Why::HigherTerm,
+        Reason::LeaderFound => Why::LeaderFound,
+        Reason::Voted => Why::Voted,
+        Reason::NoQuorum => Why::NoQuorum,
+        Reason::DiskStalled => Why::DiskStalled,
+        Reason::Removed => Why::Removed,
+        Reason::LeadershipTransferred => Why::LeadershipTransferred,
+        Reason::Unknown => return None,
     })
 }
 

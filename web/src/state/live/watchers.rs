@@ -1,15 +1,8 @@
 //! Who watches a znode. The servers list the watches on a path and below it, so the page asks for the root first, and goes
 //! down towards the znode only while the list is too long for one answer.
 
+use otterkeeper_api::clients::Watch;
 use otterkeeper_core::service::path;
-
-pub(crate) struct Watch {
-    pub(crate) path: String,
-    /// As the HTTP API names it.
-    pub(crate) kind: String,
-    pub(crate) session: u64,
-    pub(crate) address: String,
-}
 
 #[derive(Default)]
 pub(crate) struct Watchers {
@@ -38,7 +31,7 @@ impl Watchers {
     pub(crate) fn take(&mut self, level: &str, watches: Vec<Watch>, more: bool, own: u64) {
         self.is_whole = level == "/" && !more;
         self.is_partial |= more && watches.last().is_some_and(|last| last.path == level);
-        let is_kept = |one: &Watch| one.session != own && (!more || one.path == level);
+        let is_kept = |one: &Watch| one.session.0 != own && (!more || one.path == level);
         self.watches.extend(watches.into_iter().filter(is_kept));
     }
 
@@ -67,8 +60,8 @@ mod tests {
         Watch {
             path: path.to_owned(),
             kind: kind.to_owned(),
-            session,
-            address: String::new(),
+            session: otterkeeper_api::Decimal(session),
+            ..Watch::default()
         }
     }
 
@@ -85,7 +78,10 @@ mod tests {
         };
         watchers.take("/", list(&first), true, 9);
         watchers.take("/ab", list(&rest), false, 9);
-        let sessions = watchers.covering("/ab").into_iter().map(|one| one.session);
+        let sessions = watchers
+            .covering("/ab")
+            .into_iter()
+            .map(|one| one.session.0);
         assert_eq!(sessions.collect::<Vec<_>>(), [1, 3]);
         assert_eq!((watchers.count("/ab"), watchers.is_partial), (None, false));
         let mut watchers = Watchers::of("/ab");

@@ -7,22 +7,29 @@ use yew::prelude::*;
 use super::{bytes, clock};
 use crate::dom;
 use crate::state::Model;
-use crate::state::live::{Chart, Live};
+use crate::state::live::{Chart, Figure, Live};
 
-/// What is plotted: the server's name for it, and the key of its name here.
-const FIGURES: [(&str, &str); 9] = [
-    ("writes", "figure-writes"),
-    ("reads", "figure-reads"),
-    ("write_ms", "figure-write-ms"),
-    ("write_p99_ms", "figure-write-p99"),
-    ("read_ms", "figure-read-ms"),
-    ("sync_ms", "figure-sync-ms"),
-    ("sync_p99_ms", "figure-sync-p99"),
-    ("sessions", "figure-sessions"),
-    ("memory_bytes", "figure-memory"),
+/// What is plotted: the key of its name, and its values.
+const FIGURES: [(&str, Figure); 9] = [
+    ("figure-writes", |all| all.writes.clone()),
+    ("figure-reads", |all| all.reads.clone()),
+    ("figure-write-ms", |all| all.write_ms.clone()),
+    ("figure-write-p99", |all| all.write_p99_ms.clone()),
+    ("figure-read-ms", |all| all.read_ms.clone()),
+    ("figure-sync-ms", |all| all.sync_ms.clone()),
+    ("figure-sync-p99", |all| all.sync_p99_ms.clone()),
+    ("figure-sessions", |all| floats(&all.sessions)),
+    ("figure-memory", |all| floats(&all.memory_bytes)),
 ];
 /// The dashes of the members' lines, in turn, so that colour is not all that tells them apart.
 const DASHES: [&str; 3] = ["none", "6 4", "1 4"];
+
+fn floats(counts: &[Option<u64>]) -> Vec<Option<f64>> {
+    counts
+        .iter()
+        .map(|count| count.map(|count| count as f64))
+        .collect()
+}
 
 pub(super) fn side(model: &Model, live: &Live) -> Html {
     let words = &model.words;
@@ -36,7 +43,7 @@ pub(super) fn side(model: &Model, live: &Live) -> Html {
         );
         html! { <p class="quote bad">{ text }</p> }
     });
-    let plots = FIGURES.map(|(name, key)| html! { <Plot {key} id={key} title={words.get(key)} is_bytes={name.ends_with("_bytes")} chart={live.figures.chart(name)} /> });
+    let plots = FIGURES.map(|(key, figure)| html! { <Plot {key} id={key} title={words.get(key)} is_bytes={key == "figure-memory"} chart={live.figures.chart(figure)} /> });
     html! { <><p class="sub">{ words.get("live-hour") }</p><div>{ for missing }</div><div>{ for plots }</div></> }
 }
 

@@ -2,6 +2,7 @@
 
 use core::ops::RangeInclusive;
 
+use otterkeeper_api::names::MemberRole;
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::raft::note::Role;
 use yew::prelude::*;
@@ -73,8 +74,8 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
 
 /// A member's role: that of its term, or that in the configuration if it has no vote.
 fn role(words: &Words, member: &Member, report: &Report) -> String {
-    match &*member.standing {
-        "learner" => words.get("live-learner"),
+    match member.standing {
+        MemberRole::Learner => words.get("live-learner"),
         _ => sentence::role(words, report.view.role),
     }
 }
@@ -242,7 +243,7 @@ fn operations(props: &PanelProps, words: &Words, live: &Live, chosen: Option<&Me
     let of_one = chosen.map(|member| {
         let id = member.id;
         let leads = member.report.as_ref().is_some_and(|one| one.view.role == Role::Leader);
-        let learner = member.standing == "learner";
+        let learner = member.standing == MemberRole::Learner;
         html! {
             <>
                 { if learner || leads { html! {} } else { plan("live-transfer", Operation::Transfer(id)) } }

@@ -1,12 +1,13 @@
 //! The browser's right side: the chosen znode's Stat, owner, watchers, ACL and quota.
 
+use otterkeeper_api::clients::Watch;
 use otterkeeper_core::base::id::Index;
 use otterkeeper_core::request::{Acl, Error, Identity, SessionStatus, Stat};
 use otterkeeper_core::service::{acl, path};
 use yew::prelude::*;
 
 use super::Page;
-use crate::state::live::{Dialog, Watch, Znodes};
+use crate::state::live::{Dialog, Znodes};
 use crate::view::icon::{self, icon};
 
 const PROMPT: &str = "M3.5 4.5 7 8l-3.5 3.5M9 11.5h3.5";
@@ -146,7 +147,7 @@ fn watchers(page: Page) -> Html {
             _ => "browser-watch-persistent",
         };
         let kind = words.with(kind, &[("path", watch.path.as_str().into())]);
-        html! { <div class="zb-client"><span class="zb-watcher">{ icon(icon::BELL) }</span><div><code>{ format!("{:#x} {}", watch.session, watch.address) }</code><small>{ kind }</small></div></div> }
+        html! { <div class="zb-client"><span class="zb-watcher">{ icon(icon::BELL) }</span><div><code>{ format!("{:#x} {}", watch.session.0, watch.address) }</code><small>{ kind }</small></div></div> }
     };
     let note = match &known.refusal {
         Some(why) => words.get(why),
