@@ -33,16 +33,13 @@ impl Credentials {
         self.certificate(&["issue", &id.to_string(), "127.0.0.1"]);
     }
 
-    /// Replaces the certificate and the key of a member.
+    /// Renews the certificate of a member.
     pub fn renew(&self, id: usize) {
-        for file in [format!("{id}.pem"), format!("{id}-key.pem")] {
-            fs::remove_file(self.0.path().join(file)).expect("it has one");
-        }
-        self.issue(id);
+        self.certificate(&["renew", &id.to_string()]);
     }
 
     /// Runs `otterkeeper certificate` on this directory.
-    fn certificate(&self, args: &[&str]) {
+    pub fn certificate(&self, args: &[&str]) {
         let (command, rest) = args.split_first().expect("a command");
         let done = otterkeeper(&[&["certificate", command, &self.path("")], rest].concat());
         assert!(done.status.success(), "{done:?}");

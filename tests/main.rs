@@ -2,7 +2,9 @@
 
 mod against;
 mod allocations;
+mod backups;
 mod busy;
+mod certificates;
 mod cluster;
 mod counting;
 mod crash;

@@ -11,6 +11,7 @@ use std::path::Path;
 use std::process::Command;
 use std::thread::sleep;
 
+use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
     Cluster, Process, binary, free_address, hello, http, limit_files, otterkeeper, signal,
     temp_folder, wait_until, word,
@@ -308,6 +309,37 @@ fn a_wrong_clock_and_an_open_port_alert() {
     let prometheus = Prometheus::start(&cluster);
     prometheus.wait_for("OtterkeeperWrongClock");
     prometheus.wait_for("OtterkeeperUnprotected");
+}
+
+#[test]
+#[ignore = "needs a built server and Prometheus: cargo xtask test --full"]
+fn expiring_certificates_and_missing_backups_alert() {
+    let credentials = Credentials::make("alerts");
+    credentials.certificate(&["renew", "1", "--days=29"]);
+    let mut flags = credentials.flags();
+    flags.push("--allow-plain=clients".into());
+    // A file is in the way of the backups.
+    flags.push(format!("--backup-dir={}", credentials.path("token")));
+    flags.push("--backup-interval=3s".into());
+    let cluster = Cluster::start_with(1, &flags.iter().map(String::as_str).collect::<Vec<_>>());
+    let prometheus = Prometheus::start(&cluster);
+    prometheus.wait_for("OtterkeeperBackupOverdue");
+    prometheus.wait_for("OtterkeeperCertificateExpires");
+    assert!(
+        !prometheus
+            .alerts()
+            .contains("OtterkeeperCertificateLastDays")
+    );
+    let renew = |days| {
+        credentials.certificate(&["renew", "1", days]);
+        signal(cluster.process(0), libc::SIGHUP);
+    };
+    renew("--days=2");
+    prometheus.wait_for("OtterkeeperCertificateLastDays");
+
+    renew("--days=31");
+    fs::remove_file(credentials.path("token")).expect("it is there");
+    wait_until("no alert fires", || prometheus.alerts(), BTreeSet::is_empty);
 }
 
 #[test]

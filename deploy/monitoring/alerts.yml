@@ -93,6 +93,25 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its log."
           action: Look at the disk of the log, or at the program that reads standard error.
+      - alert: OtterkeeperCertificateExpires
+        expr: otterkeeper_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate in {{ $labels.setting }} of {{ $labels.instance }} has less than 30 days left."
+          action: Renew it, for example with `otterkeeper certificate renew`. The server's log names it.
+      - alert: OtterkeeperCertificateLastDays
+        expr: otterkeeper_certificate_expiry_timestamp_seconds - time() < 3 * 86400
+        labels: { severity: critical }
+        annotations:
+          summary: "A certificate in {{ $labels.setting }} of {{ $labels.instance }} has expired, or will within 3 days."
+          action: Renew it now, or remove it from the file if it is no longer needed.
+      - alert: OtterkeeperBackupOverdue
+        expr: otterkeeper_backup_age_seconds > 2 * otterkeeper_backup_interval_seconds
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has no good backup from the last two intervals."
+          action: Check its log, and the room and permissions in `backup-dir`.
       - alert: OtterkeeperUnprotected
         expr: otterkeeper_unprotected == 1
         for: 1h

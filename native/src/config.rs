@@ -48,7 +48,7 @@ impl Settings {
         let Some(path) = path else { return Ok(self) };
         let text = text_file::read(path)
             .with_context(|| format!("the settings in {} cannot be read", path.display()))?;
-        let Self(mut values) = toml::from_str(&text)
+        let Self(mut values) = parse(&text)
             .with_context(|| format!("the settings in {} are not valid", path.display()))?;
         values.extend(self.0);
         Ok(Self(values))
@@ -69,7 +69,8 @@ impl Settings {
     /// The settings as a TOML file. Secrets are left out.
     pub(crate) fn to_toml(&self) -> String {
         let is_shown = |setting: &&Setting| {
-            !matches!(setting.value, Value::Secret(_)) && setting.name != "sasl-user"
+            !matches!(setting.value, Value::Secret(_))
+                && !["sasl-user", "super-digest"].contains(&setting.name)
         };
         let lines = SETTINGS.iter().filter(is_shown).filter_map(|setting| {
             let values = self.0.get(setting.name)?;
@@ -159,6 +160,16 @@ impl Settings {
     }
 }
 
+/// Parses a file. The parser's own error is not passed on, because it quotes the line, which may hold a secret.
+fn parse(text: &str) -> anyhow::Result<Settings> {
+    let table: toml::Table = toml::from_str(text).map_err(|error| {
+        let before = text.bytes().take(error.span().map_or(0, |span| span.start));
+        let line = 1 + before.filter(|byte| *byte == b'\n').count();
+        anyhow::anyhow!("line {line}: {}", error.message())
+    })?;
+    Settings::try_from(table).map_err(anyhow::Error::msg)
+}
+
 /// Adds to `wrong` what is wrong with settings that are valid each by itself.
 fn check_together(server: &Setup, wrong: &mut Vec<String>) {
     let (node, members) = (&server.node, &server.members);
@@ -183,6 +194,7 @@ fn check_together(server: &Setup, wrong: &mut Vec<String>) {
         wrong.push("--zk-advertise names an address for a port that --zk-listen turns off".into());
     }
     server.security.check(wrong);
+    wrong.extend(server.security.backups.conflict(&server.data));
     if node.election_min < node.heartbeat.times(2) {
         wrong.push(
             "--election-min-ms must be at least twice --heartbeat-ms, or followers start elections \
@@ -356,7 +368,7 @@ mod tests {
         );
         check(
             "id = 1\ndata = 'x'\nsuper-digest = 'super:test'\nenforce-auth = ['none']",
-            &["--super-digest super:test", "--enforce-auth none"],
+            &["--super-digest is not USER:HASH", "--enforce-auth none"],
         );
         check("id = 4\ndata = 'x'\njoin = true", &[]);
         check("id = 1\ndata = 'x'\nrequest-bytes = 67108864", &[]);

@@ -8,7 +8,9 @@
 
 mod accept;
 mod address;
+mod atomic_file;
 mod audit;
+mod backup;
 mod bench;
 pub mod cli;
 pub mod client;
@@ -16,6 +18,8 @@ pub mod config;
 pub mod disk;
 pub mod driver;
 mod durations;
+#[cfg_attr(not(feature = "tls"), allow(dead_code))]
+mod expiry;
 mod export_format;
 mod figures;
 pub mod files;

@@ -9,6 +9,8 @@ use otterkeeper_core::request::Identity;
 use otterkeeper_core::service::acl::SUPER;
 
 use crate::address::host_of;
+use crate::backup::Schedule;
+use crate::text_file::text_of;
 
 /// The settings that protect a server.
 #[derive(Clone, Default, Debug)]
@@ -39,6 +41,8 @@ pub struct Security {
     pub closed: Vec<Part>,
     /// What other machines can do although only some of them should.
     pub(crate) unprotected: Vec<Unprotected>,
+    /// The backups that the server makes by itself.
+    pub(crate) backups: Schedule,
 }
 
 /// Something that every program can do which reaches the server.
@@ -108,18 +112,41 @@ impl Secret {
     /// If the file cannot be read, or the secret is empty.
     pub(crate) fn read(text: &str) -> Result<Self, String> {
         let secret = match text.strip_prefix('@') {
-            Some(file) => fs::read_to_string(file).map_err(|error| format!("@{file}: {error}"))?,
-            None => text.to_owned(),
+            Some(file) => {
+                let bytes = fs::read(file).map_err(|error| format!("@{file}: {error}"))?;
+                text_of(&bytes).map_err(|why| format!("@{file}: {why}"))?;
+                Self(String::from_utf8_lossy(&bytes).into_owned())
+            }
+            None => Self(text.to_owned()),
         };
-        match secret.trim_end_matches(['\r', '\n']) {
+        match secret.text() {
             "" => Err("is empty".into()),
-            secret => Ok(Self(secret.to_owned())),
+            _ => Ok(secret),
         }
     }
 
-    /// The text. It must not reach a log or an error.
+    /// The text, without a byte-order mark and blanks around it. It must not reach a log or an error.
     pub(crate) fn text(&self) -> &str {
-        &self.0
+        self.0.trim_start_matches('\u{FEFF}').trim()
+    }
+
+    /// The text as versions up to 0.1.1 read it, whose members must still recognise this one.
+    pub(crate) fn untrimmed(&self) -> &str {
+        self.0.trim_end_matches(['\r', '\n'])
+    }
+
+    /// The text as a bearer token.
+    ///
+    /// # Errors
+    /// If an HTTP header cannot carry it.
+    pub(crate) fn token(&self) -> Result<&str, &'static str> {
+        let is_allowed = |byte: u8| byte.is_ascii_graphic() || matches!(byte, b' ' | b'\t');
+        match self.text().bytes().all(is_allowed) {
+            true => Ok(self.text()),
+            false => Err(
+                "must be one line of ASCII, because it travels in an HTTP header: `openssl rand -hex 32` makes one",
+            ),
+        }
     }
 }
 
@@ -179,6 +206,9 @@ impl Security {
 
     /// Adds to `wrong` what does not fit together.
     pub(crate) fn check(&self, wrong: &mut Vec<String>) {
+        if let Some(Err(why)) = self.admin_token.as_ref().map(Secret::token) {
+            wrong.push(format!("--admin-token {why}"));
+        }
         let has_tls = self.certificate.is_some();
         let mut demand = |holds: bool, why: &str| {
             if !holds {
@@ -258,6 +288,24 @@ mod tests {
         assert_eq!(format!("{secret:?}"), "(secret)");
         assert_eq!(empty, Err("is empty".into()));
         assert!(Secret::read("@/none").unwrap_err().starts_with("@/none: "));
+    }
+
+    #[test]
+    fn secret_files_are_read_as_editors_save_them() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("secret");
+        let read = |bytes: &[u8]| {
+            fs::write(&file, bytes).unwrap();
+            Secret::read(&format!("@{}", file.display()))
+        };
+        for saved in ["\u{FEFF}a b\r\n", "a b \t\n  \n", "\n a b\u{A0}"] {
+            assert_eq!(read(saved.as_bytes()).unwrap().token(), Ok("a b"));
+        }
+        assert_eq!(read("\u{FEFF} \n".as_bytes()), Err("is empty".into()));
+        assert!(read(b"\xFF\xFEa\0").unwrap_err().contains("UTF-16"));
+        for unfit in ["p\u{E4}ss", "two\nlines"] {
+            assert!(read(unfit.as_bytes()).unwrap().token().is_err());
+        }
     }
 
     #[test]

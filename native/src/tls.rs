@@ -1,6 +1,7 @@
 //! TLS of a server: its own certificate, the authorities that it trusts, and what the other end of a connection has
 //! proved. `gate` decides which connections need it.
 
+mod inspect;
 mod subject;
 mod verifier;
 
@@ -18,8 +19,9 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
-use self::subject::subject_of;
+pub(crate) use self::subject::subject_of;
 use self::verifier::MemberVerifier;
+use crate::expiry::{self, Validity};
 use crate::security::{ClientCertificates, Security};
 use crate::stream::{Binding, Encrypted, Proof};
 
@@ -75,25 +77,49 @@ impl Tls {
             member_authorities: security.member_authorities.clone(),
         };
         let contents = files.read()?;
-        Ok(Some(Self {
+        let validities = files.validities(&contents)?;
+        let tls = Self {
             present: RefCell::new(files.present(&contents)?),
             contents: RefCell::new(contents),
             files,
-        }))
+        };
+        tls.announce(validities);
+        Ok(Some(tls))
     }
 
-    /// Reads the files again. New connections use what they hold. Returns whether that is something new.
+    /// Why some clients will refuse the certificate of this server, if that is foreseeable.
+    pub(crate) fn flaw(&self) -> Option<String> {
+        inspect::flaw(&self.contents.borrow().certificate, &self.files.certificate)
+    }
+
+    /// Logs what is wrong with the certificates that have just come into use.
+    fn announce(&self, validities: Vec<Validity>) {
+        expiry::track(validities);
+        if let Some(flaw) = self.flaw() {
+            tracing::warn!("{flaw}");
+        }
+    }
+
+    /// Reads the files again. New connections use what they hold. Returns whether that is something new. Also repeats
+    /// the warnings about expiry when they are due.
     ///
     /// # Errors
     /// If the files cannot be used. What they held before stays in use.
     pub(crate) fn reload(&self) -> io::Result<bool> {
+        let outcome = self.replace_if_changed();
+        expiry::remind();
+        outcome
+    }
+
+    fn replace_if_changed(&self) -> io::Result<bool> {
         let contents = self.files.read()?;
         if *self.contents.borrow() == contents {
             return Ok(false);
         }
-        let present = self.files.present(&contents)?;
-        self.present.replace(present);
+        let validities = self.files.validities(&contents)?;
+        self.present.replace(self.files.present(&contents)?);
         self.contents.replace(contents);
+        self.announce(validities);
         Ok(true)
     }
 
@@ -105,7 +131,7 @@ impl Tls {
         let Present {
             acceptor, members, ..
         } = self.present.borrow().clone();
-        let stream = acceptor.accept(stream).await?;
+        let stream = acceptor.accept(stream).await.map_err(inspect::explained)?;
         let (_, session) = stream.get_ref();
         let chain = session.peer_certificates().unwrap_or_default();
         let is_member = |verifier: &Arc<dyn ClientCertVerifier>| is_trusted(chain, &**verifier);
@@ -135,7 +161,10 @@ impl Tls {
             Ok(address) => ServerName::IpAddress(address.into()),
             Err(_) => ServerName::try_from(host.to_owned()).map_err(io::Error::other)?,
         };
-        let stream = connector.connect(name, stream).await?;
+        let stream = connector
+            .connect(name, stream)
+            .await
+            .map_err(inspect::explained)?;
         let (_, session) = stream.get_ref();
         let binding = session.export_keying_material([0; 32], BINDING, None);
         let binding = binding.map_err(io::Error::other)?;
@@ -154,6 +183,23 @@ impl Files {
         })
     }
 
+    fn validities(&self, contents: &Contents) -> io::Result<Vec<Validity>> {
+        let mut all = inspect::validities(expiry::OWN, &contents.certificate, &self.certificate)?;
+        for (setting, pem, file) in [
+            ("tls-ca", &contents.authorities, &self.authorities),
+            (
+                "member-ca",
+                &contents.member_authorities,
+                &self.member_authorities,
+            ),
+        ] {
+            if let (Some(pem), Some(file)) = (pem, file) {
+                all.extend(inspect::validities(setting, pem, file)?);
+            }
+        }
+        Ok(all)
+    }
+
     fn present(&self, contents: &Contents) -> io::Result<Present> {
         let authorities = trusted(&contents.authorities, self.authorities.as_deref())?;
         let members = trusted(
@@ -162,10 +208,7 @@ impl Files {
         )?;
         let chain = || pem::certificates(&contents.certificate, &self.certificate);
         let key = || pem::private_key(&contents.key, &self.key);
-        let unfit = |error: rustls::Error| {
-            let (certificate, key) = (self.certificate.display(), self.key.display());
-            io::Error::other(format!("{certificate} cannot be used with {key}: {error}"))
-        };
+        let unfit = |error| pem::unfit(&error, &self.certificate, &self.key);
         let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
 
         let mut all = RootCertStore::empty();

@@ -18,6 +18,10 @@ impl Tls {
         }
     }
 
+    pub(crate) fn flaw(&self) -> Option<String> {
+        match *self {}
+    }
+
     pub(crate) fn reload(&self) -> io::Result<bool> {
         match *self {}
     }

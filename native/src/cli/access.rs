@@ -81,12 +81,14 @@ impl Access {
     /// The value of `Authorization` that makes the sender of a request an administrator.
     ///
     /// # Errors
-    /// If the file of the token cannot be read.
+    /// If the file of the token cannot be read, or a header cannot carry the token.
     pub(crate) fn token(&self) -> Result<Option<String>, String> {
         let Some(token) = &self.admin_token else {
             return Ok(None);
         };
-        let token = Secret::read(token).map_err(|why| format!("--admin-token {why}"))?;
-        Ok(Some(format!("Bearer {}", token.text())))
+        let header = Secret::read(token).and_then(|token| Ok(format!("Bearer {}", token.token()?)));
+        header
+            .map(Some)
+            .map_err(|why| format!("--admin-token {why}"))
     }
 }

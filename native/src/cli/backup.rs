@@ -3,14 +3,14 @@
 use core::future::poll_fn;
 use core::pin::Pin;
 use core::time::Duration;
-use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{anyhow, bail};
 use axum::body::HttpBody;
+use bytes::Bytes;
 use otterkeeper_core::raft::message::SnapshotMeta;
 use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire::Rebuild;
@@ -19,18 +19,19 @@ use super::administrator::Administrator;
 use super::http::{NoStream, stream};
 use super::progress::progress;
 use super::remote::{UNREACHABLE, print_error};
-use super::whole_file::WholeFile;
+use super::whole_file::{self, Output};
 use crate::snapshots::file;
 
 /// Save the whole state of a cluster as of one moment, for restore.
 ///
-/// The file holds everything, whatever access control lists say. It is checked before it gets its name.
+/// The file holds everything, whatever access control lists say. It is verified before it is written, and only its owner
+/// may read it.
 #[derive(clap::Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct Args {
     #[command(subcommand)]
     command: Option<Command>,
-    /// File to write. It must not exist yet.
+    /// File to write, which must not exist yet, or - for standard output.
     #[arg(value_name = "FILE", required = true)]
     file: Option<PathBuf>,
     /// Take what the first server has, even if that may be old because there is no leader.
@@ -44,7 +45,7 @@ pub(crate) struct Args {
 enum Command {
     /// Check a backup, and say what it holds.
     Verify {
-        /// The backup.
+        /// The backup, or - for standard input.
         #[arg(value_name = "FILE")]
         file: PathBuf,
     },
@@ -57,22 +58,21 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     let path = args.file.as_deref().ok_or_else(|| anyhow!("name a file"))?;
-    let unusable = || format!("{} cannot be written", path.display());
-    let mut whole = WholeFile::create(path).with_context(unusable)?;
+    let output = Output::open(path)?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
-    if let Err(code) = runtime.block_on(save(args, &mut whole))? {
-        return Ok(ExitCode::from(code));
-    }
-    let (meta, machine) = read(whole.place())?;
-    whole.keep().with_context(unusable)?;
-    writeln!(io::stdout(), "{}", contents(&meta, &machine))?;
+    let bytes = match runtime.block_on(fetch(args))? {
+        Ok(bytes) => bytes,
+        Err(code) => return Ok(ExitCode::from(code)),
+    };
+    let (meta, machine) = parse("the server's answer", bytes.clone())?;
+    output.finish(&bytes, &contents(&meta, &machine))?;
     Ok(ExitCode::SUCCESS)
 }
 
-/// Writes the answer of the first server that gives one. Without any, returns the exit code.
-async fn save(args: &Args, whole: &mut WholeFile) -> anyhow::Result<Result<(), u8>> {
+/// The answer of the first server that gives one. Without any, returns the exit code.
+async fn fetch(args: &Args) -> anyhow::Result<Result<Bytes, u8>> {
     let path = match args.old {
         true => "/api/v1/backup?old",
         false => "/api/v1/backup",
@@ -91,17 +91,18 @@ async fn save(args: &Args, whole: &mut WholeFile) -> anyhow::Result<Result<(), u
                 return Ok(Err(1));
             }
         };
-        let bar = progress(None, "bytes saved");
+        let bar = progress(None, "bytes received");
+        let mut bytes = Vec::new();
         while let Some(frame) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
             let part =
                 frame.map_err(|error| anyhow!("{server} ended the backup early: {error}"))?;
             if let Ok(part) = part.into_data() {
-                whole.file.write_all(&part)?;
+                bytes.extend_from_slice(&part);
                 bar.inc(part.len() as u64);
             }
         }
         bar.finish_and_clear();
-        return Ok(Ok(()));
+        return Ok(Ok(bytes.into()));
     }
     print_error(&format!(
         "no server makes a backup ({})",
@@ -110,15 +111,17 @@ async fn save(args: &Args, whole: &mut WholeFile) -> anyhow::Result<Result<(), u
     Ok(Err(UNREACHABLE))
 }
 
-/// Reads a backup, and makes sure that it is whole.
+/// Reads a backup from a file, or from standard input for `-`, and makes sure that it is whole.
 pub(super) fn read(path: &Path) -> anyhow::Result<(SnapshotMeta, Machine)> {
-    let name = path.display().to_string();
-    let bytes = fs::read(path).with_context(|| format!("{name} cannot be read"))?;
+    let (name, bytes) = whole_file::read(path)?;
     parse(&name, bytes)
 }
 
 /// What the bytes of a backup with this name hold.
-pub(super) fn parse(name: &str, bytes: Vec<u8>) -> anyhow::Result<(SnapshotMeta, Machine)> {
+pub(super) fn parse(
+    name: &str,
+    bytes: impl Into<Bytes>,
+) -> anyhow::Result<(SnapshotMeta, Machine)> {
     let image = match file::read(&bytes.into()) {
         Ok(image) => image,
         Err(flaw) => bail!("{name} is not a whole backup: {flaw}"),

@@ -307,6 +307,13 @@ pub(super) const EXAMPLES: &[(&str, [&str; 2])] = &[
             "certificate issue certificates ann --days 30",
         ],
     ),
+    (
+        "certificate renew",
+        [
+            "certificate renew certificates keeper1 keeper2 keeper3",
+            "certificate renew certificates authority",
+        ],
+    ),
     ("bench", ["bench -c 64 -w 16", "bench --reads 100"]),
     ("sim", ["sim --seeds 100", "sim --speed"]),
     ("replay", ["replay failure.trace", "replay --help"]),

@@ -15,7 +15,8 @@ use super::backup;
 use super::http::{NoStream, stream};
 use super::progress::progress;
 use super::remote::{Failure, Session, present_znode, print_error};
-use super::whole_file::WholeFile;
+use super::whole_file::is_standard;
+use crate::atomic_file::AtomicFile;
 use crate::export_format::End;
 use crate::zookeeper::snapshot;
 
@@ -24,7 +25,7 @@ const END_BYTES: usize = 1_000;
 /// Save a subtree as of one moment, as lines of JSON for import.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// File to write. It must not exist yet. Without it, the lines go to standard output.
+    /// File to write. It must not exist yet. Without it, or with -, the lines go to standard output.
     #[arg(short = 'o', long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// Write everything as a data directory that ZooKeeper 3.5 and later opens.
@@ -36,13 +37,24 @@ pub(crate) struct Args {
 
 pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
     if let Some(directory) = &args.zookeeper {
+        if is_standard(directory) {
+            let why = "--zookeeper writes a directory, which cannot go to standard output";
+            return Err(Failure::Usage(why.into()));
+        }
         return for_zookeeper(session, directory).await;
     }
-    let Some(file) = args.output else {
-        return save(session, &args.path, &mut io::stdout()).await;
+    let Some(file) = args.output.filter(|file| !is_standard(file)) else {
+        let saved = save(session, &args.path, &mut io::stdout()).await;
+        // Other verbs end quietly when their reader leaves, but half an export must not look like a success.
+        return saved.map_err(|failure| match failure {
+            Failure::Output(error) => {
+                cut_off(&format!("standard output cannot be written: {error}"))
+            }
+            failure => failure,
+        });
     };
     let cannot = |error: &io::Error| format!("{} cannot be written: {error}", file.display());
-    let mut whole = WholeFile::create(&file).map_err(|error| Failure::Usage(cannot(&error)))?;
+    let mut whole = AtomicFile::create(&file).map_err(|error| Failure::Usage(cannot(&error)))?;
     let saved = save(session, &args.path, &mut whole.file).await;
     let kept = saved.and_then(|()| whole.keep().map_err(Failure::Output));
     kept.map_err(|failure| match failure {
@@ -70,7 +82,7 @@ async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Fa
     let write = || {
         fs::create_dir_all(&place)?;
         let mut whole =
-            WholeFile::create(&place.join(format!("snapshot.{:x}", meta.last.index.0)))?;
+            AtomicFile::create(&place.join(format!("snapshot.{:x}", meta.last.index.0)))?;
         snapshot::write(&machine, &mut whole.file)?;
         whole.keep()
     };

@@ -3,6 +3,7 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use otterkeeper_core::service::path;
@@ -185,6 +186,7 @@ fn kept_input() -> io::Result<File> {
         .read(true)
         .write(true)
         .create_new(true)
+        .mode(0o600)
         .open(&path)?;
     std::fs::remove_file(&path)?;
     io::copy(&mut io::stdin(), &mut file)?;

@@ -3,11 +3,11 @@
 use core::future::poll_fn;
 use core::pin::Pin;
 use core::time::Duration;
-use std::io::{self, Write};
+use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use axum::body::HttpBody;
 use axum::http::Request;
 use otterkeeper_core::base::time::Time;
@@ -21,7 +21,7 @@ use super::cluster::survey::{Answer, survey};
 use super::http::{NoStream, stream_of};
 use super::progress::progress;
 use super::remote::{UNREACHABLE, print_error};
-use super::whole_file::WholeFile;
+use super::whole_file::Output;
 
 /// A member that sends nothing for this time counts as down.
 const LIMIT: Duration = Duration::from_secs(20);
@@ -41,7 +41,7 @@ enum Command {
 
 #[derive(clap::Args)]
 struct Save {
-    /// File to write. It must not exist yet.
+    /// File to write, which must not exist yet, or - for standard output.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// Add the snapshot and the log of one member, so that the page can apply them again. The file then holds what a
@@ -54,24 +54,23 @@ struct Save {
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let Command::Save(args) = &args.command;
-    let unusable = || format!("{} cannot be written", args.file.display());
-    let mut whole = WholeFile::create(&args.file).with_context(unusable)?;
+    let output = Output::open(&args.file)?;
+    let mut bytes = Vec::new();
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
-    let (saved, silent) = runtime.block_on(gather(args, &mut whole.file))?;
+    let (saved, silent) = runtime.block_on(gather(args, &mut bytes))?;
     for (server, why) in &silent {
         print_error(&format!("{server} gives no recording: {why}"));
     }
     if saved.is_empty() {
         return Ok(ExitCode::from(UNREACHABLE));
     }
-    whole.keep().with_context(unusable)?;
-    let mut out = io::stdout();
-    for Saved { recorder, first } in &saved {
+    let lines = saved.iter().map(|Saved { recorder, first }| {
         let seconds = recorder.saved.since(*first).as_ms() / 1_000;
-        writeln!(out, "member {}: the last {seconds} s", recorder.id)?;
-    }
+        format!("member {}: the last {seconds} s", recorder.id)
+    });
+    output.finish(&bytes, &lines.collect::<Vec<_>>().join("\n"))?;
     Ok(ExitCode::SUCCESS)
 }
 

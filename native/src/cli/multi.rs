@@ -14,6 +14,7 @@ use super::data::StandardInput;
 use super::delete::failed;
 use super::misused::in_a_line;
 use super::remote::{Failure, Session, znode};
+use super::whole_file::is_standard;
 use super::{create, delete, set, set_acl};
 use crate::client::culprit;
 use crate::text_file;
@@ -103,10 +104,10 @@ fn lines(args: &Args) -> Result<Vec<String>, Failure> {
     let unreadable = |what: &str, error| Failure::Usage(format!("{what} cannot be read: {error}"));
     let text = match &args.file {
         _ if !args.changes.is_empty() => args.changes.join("\n"),
-        Some(file) => {
+        Some(file) if !is_standard(file) => {
             text_file::read(file).map_err(|error| unreadable(&file.display().to_string(), error))?
         }
-        None => {
+        _ => {
             if std::io::stdin().is_terminal() {
                 eprintln!("type one change a line; Ctrl-D ends the list, and Ctrl-C gives up");
             }

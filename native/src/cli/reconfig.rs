@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use otterkeeper_core::base::id::Index;
 use otterkeeper_core::request::{Reconfig, Request, Response};
 
+use super::data::contents;
 use super::remote::{Failure, Session};
 
 /// Change the members of the cluster. The servers must have been started with --reconfig.
@@ -45,7 +46,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let members = match &args.file {
         None => args.members,
         Some(file) => {
-            let text = text_file::read(file).map_err(|error| {
+            let bytes = contents(file, session.standard_input())?;
+            let text = text_file::decode(&bytes).map_err(|error| {
                 Failure::Usage(format!("{} cannot be read: {error}", file.display()))
             })?;
             let of_members = text.lines().filter(|line| line.starts_with("server."));

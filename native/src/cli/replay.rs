@@ -16,6 +16,7 @@ use otterkeeper_core::wire::trace::{decode_trace, encode_trace};
 use serde_json::{Map, Value, json};
 
 use super::remote::print_error;
+use super::whole_file::{self, is_standard, refuse_terminal};
 
 /// Number of events between two checks whether an export is complete.
 const SLICE: u64 = 4_096;
@@ -53,10 +54,9 @@ enum Form {
 }
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
-    let file = args.file.display();
-    let bytes = std::fs::read(&args.file).with_context(|| format!("{file} cannot be read"))?;
+    let (file, bytes) = whole_file::read(&args.file)?;
     if let Some(script) = script(&bytes) {
-        return again(&args, script);
+        return again(&args, &file, script);
     }
     if args.export.is_some() {
         return Err(anyhow!(
@@ -112,8 +112,7 @@ fn script(bytes: &[u8]) -> Option<&str> {
 }
 
 /// Runs a script.
-fn again(args: &Args, script: &str) -> anyhow::Result<ExitCode> {
-    let file = args.file.display();
+fn again(args: &Args, file: &str, script: &str) -> anyhow::Result<ExitCode> {
     let sim = match play(script) {
         Ok(sim) => sim,
         Err(wrong) => {
@@ -133,8 +132,12 @@ fn again(args: &Args, script: &str) -> anyhow::Result<ExitCode> {
         );
         return Ok(ExitCode::SUCCESS);
     };
+    let output = args.output.as_ref().filter(|path| !is_standard(path));
+    if output.is_none() && matches!(form, Form::Trace) {
+        refuse_terminal()?;
+    }
     let bytes = written(form, &sim)?;
-    match &args.output {
+    match output {
         Some(path) => std::fs::write(path, bytes)
             .with_context(|| format!("cannot write to {}", path.display()))?,
         None => std::io::Write::write_all(&mut std::io::stdout().lock(), &bytes)?,

@@ -1,5 +1,6 @@
 //! `otterkeeper serve`: puts one member of a cluster together and runs it until it is stopped.
 
+mod check;
 mod ports;
 mod stop;
 
@@ -27,6 +28,7 @@ use super::place::SettingsFiles;
 use super::remote::{MISUSED, colours, print_error};
 use super::store::Store;
 use crate::audit;
+use crate::backup;
 use crate::config::{Server, Settings, Setup, unknown_variables};
 use crate::disk::Disk;
 use crate::driver::{Clock, DiskStatus, Driver, NodeHandle};
@@ -47,7 +49,7 @@ use crate::zookeeper::follower::Follower;
 pub(crate) struct Args {
     #[command(flatten)]
     files: SettingsFiles,
-    /// Only check the settings, and print them as a TOML file without secrets.
+    /// Only check the settings and the files that they name, and print the settings as a TOML file without secrets.
     #[arg(long)]
     check: bool,
     /// Set by `otterkeeper dev`: the proxy for all connections to other members.
@@ -68,13 +70,15 @@ pub(super) fn run_as_mirror(args: Args, follower: Follower) -> anyhow::Result<Ex
 
 fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitCode> {
     let (is_check, peer_proxy) = (args.check, args.peer_proxy);
-    let checked = args
-        .files
-        .below(args.settings)
-        .and_then(|(settings, notes)| {
-            let text = settings.to_toml();
-            Ok((settings.into_setup()?, notes, text))
-        });
+    let settings = args.files.below(args.settings);
+    let checked = settings.and_then(|(settings, mut notes)| {
+        let text = settings.to_toml();
+        let server = settings.into_setup()?;
+        if is_check {
+            notes.extend(check::files(&server)?);
+        }
+        Ok((server, notes, text))
+    });
     let (mut server, notes, text) = match checked {
         Ok(checked) => checked,
         Err(error) => {
@@ -260,6 +264,7 @@ fn start_node(
     let snapshots = server.data.join("snapshots");
     hub.flight().begin(server.flight_bytes, snapshots);
     spawn_local(memory::free_when_calm(hub.clone()));
+    backup::start(&server.security.backups, &cluster.id, &hub);
     Ok((driver, hub))
 }
 

@@ -67,6 +67,11 @@ fn profiles() -> PossibleValuesParser {
 }
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    let mut files = args.trace.iter().chain(&args.shrink);
+    anyhow::ensure!(
+        !files.any(|file| super::whole_file::is_standard(file)),
+        "standard output carries the results: name a file for --trace and --shrink"
+    );
     if args.speed {
         println!("{}", speed::measure());
         return Ok(ExitCode::SUCCESS);

@@ -237,9 +237,9 @@ pub const SETTINGS: &[Setting] = &[
         value: Value::Text(|server, digest| {
             let hash = digest.split_once(':').map(|(_, hash)| hash);
             if hash.is_none_or(|hash| hash.len() != 28) {
-                return Err(format!(
-                    "{digest} is not USER:HASH; `otterkeeper acl digest USER:PASSWORD` makes one"
-                ));
+                return Err(
+                    "is not USER:HASH; `otterkeeper acl digest USER:PASSWORD` makes one".into(),
+                );
             }
             server.node.super_digest = Some(digest.to_owned());
             Ok(())
@@ -720,6 +720,38 @@ pub const SETTINGS: &[Setting] = &[
         value: Value::Number(0..=u64::MAX, |server, bytes| {
             server.flight_bytes = bytes;
             server.node.notes = bytes != 0;
+        }),
+    },
+    Setting {
+        name: "backup-dir",
+        placeholder: "DIR",
+        default: Preset::Off,
+        purpose: "Directory in which this member saves a backup every --backup-interval. It is created \
+                  if it is absent.",
+        caution: "It must be outside --data, and should be on another disk. Backups hold all data, \
+                  whatever the ACLs say.",
+        value: Value::Text(|server, path| {
+            server.security.backups.directory = Some(path.into());
+            Ok(())
+        }),
+    },
+    Setting {
+        name: "backup-interval",
+        placeholder: "DURATION",
+        default: Preset::Is("24h"),
+        purpose: "Time between two backups in --backup-dir, such as `30m` or `6h`.",
+        caution: "A restore loses what was written since the last backup.",
+        value: Value::Text(|server, text| server.security.backups.set_interval(text)),
+    },
+    Setting {
+        name: "backup-keep",
+        placeholder: "NUMBER",
+        default: Preset::Is("7"),
+        purpose: "Number of its own backups that this member keeps in --backup-dir.",
+        caution: "The directory needs room for one more, because the oldest is deleted only after a \
+                  new one is verified.",
+        value: Value::Number(1..=100_000, |server, number| {
+            server.security.backups.keep = number as usize
         }),
     },
     Setting {

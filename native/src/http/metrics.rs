@@ -1,5 +1,6 @@
 //! `/metrics`, in the text format of Prometheus.
 
+mod upkeep;
 mod zookeeper;
 
 use core::fmt::{Display, Write};
@@ -36,6 +37,7 @@ pub(super) fn metrics_of(site: &Site, monitor: &Monitor, security: &Security) ->
         );
     }
     process(site, &mut metrics);
+    upkeep::put(&mut metrics);
     if let Some(hub) = site.hub.get() {
         counters(hub, &mut metrics);
         hub.with_view(|view| {

@@ -20,7 +20,7 @@ const NAMES: [(&str, &str); 9] = [
 ];
 
 /// The subject of a certificate in DER; `None` if it cannot be read.
-pub(super) fn subject_of(certificate: &[u8]) -> Option<String> {
+pub(crate) fn subject_of(certificate: &[u8]) -> Option<String> {
     let (_, certificate) = X509Certificate::from_der(certificate).ok()?;
     let mut names = Vec::new();
     for name in certificate.subject().iter() {
@@ -42,8 +42,15 @@ fn written(attribute: &AttributeTypeAndValue<'_>) -> Option<String> {
     );
     match name.filter(|_| is_text) {
         Some((_, name)) => {
-            let text = core::str::from_utf8(value.data).ok()?;
-            Some(format!("{name}={}", escaped(text)))
+            let text = match core::str::from_utf8(value.data) {
+                Ok(text) => text.to_owned(),
+                // Java reads this type as Latin-1, and so does OpenSSL.
+                Err(_) if value.tag() == Tag::TeletexString => {
+                    value.data.iter().copied().map(char::from).collect()
+                }
+                Err(_) => return None,
+            };
+            Some(format!("{name}={}", escaped(&text)))
         }
         None => {
             let mut hex = String::new();

@@ -1,0 +1,94 @@
+//! The part of `serve --check` that looks at files. It changes nothing, so it can run beside the server.
+
+use std::ffi::CString;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, absolute};
+use std::{fs, io};
+
+use anyhow::{Context, bail};
+
+use crate::config::Server;
+use crate::expiry;
+use crate::tls::Tls;
+
+/// Checks the files that a start would use, and returns the warnings that it would log about them. Secrets are read with
+/// the settings.
+///
+/// # Errors
+/// A list of every file that cannot be used.
+pub(super) fn files(server: &Server) -> anyhow::Result<Vec<String>> {
+    let (mut wrong, mut warnings) = (Vec::new(), Vec::new());
+    match Tls::load(&server.security) {
+        Ok(tls) => warnings.extend(tls.and_then(|tls| tls.flaw())),
+        Err(error) => wrong.push(error.to_string()),
+    }
+    warnings.extend(expiry::warnings());
+    let backups = server.security.backups.directory.as_deref();
+    for (flag, outcome) in [
+        ("--data", Some(data(&server.data))),
+        ("--audit-log", server.audit_log.as_deref().map(log)),
+        ("--backup-dir", backups.map(directory)),
+    ] {
+        if let Some(Err(error)) = outcome {
+            wrong.push(format!("{flag} {error:#}"));
+        }
+    }
+    if !wrong.is_empty() {
+        bail!("some files cannot be used:\n  {}", wrong.join("\n  "));
+    }
+    Ok(warnings)
+}
+
+/// An absent data directory passes, because a service manager may create it.
+fn data(path: &Path) -> anyhow::Result<()> {
+    if !path
+        .try_exists()
+        .with_context(|| path.display().to_string())?
+    {
+        return Ok(());
+    }
+    directory(path)?;
+    for entry in fs::read_dir(path)? {
+        let path = entry?.path();
+        match path.is_dir() {
+            true if path.ends_with("lost+found") => {}
+            true => data(&path)?,
+            // A running server deletes old files.
+            false => {
+                permits(&path, libc::R_OK | libc::W_OK).or_else(|error| match path.exists() {
+                    true => Err(error),
+                    false => Ok(()),
+                })?
+            }
+        }
+    }
+    Ok(())
+}
+
+fn log(file: &Path) -> anyhow::Result<()> {
+    let file = absolute(file)?;
+    match file.parent() {
+        _ if file.is_dir() => bail!("{} is a directory", file.display()),
+        Some(parent) if !file.exists() => permits(&parent.join("."), libc::W_OK),
+        _ => permits(&file, libc::W_OK),
+    }
+}
+
+/// Checks that a directory can be written, or created.
+fn directory(path: &Path) -> anyhow::Result<()> {
+    let path = absolute(path)?;
+    let nearest = path.ancestors().find(|path| path.exists()).unwrap_or(&path);
+    if !nearest.is_dir() {
+        bail!("{} is not a directory", nearest.display());
+    }
+    permits(nearest, libc::R_OK | libc::W_OK | libc::X_OK)
+}
+
+fn permits(path: &Path, mode: libc::c_int) -> anyhow::Result<()> {
+    let name = CString::new(path.as_os_str().as_bytes())?;
+    // SAFETY: the name ends with a zero and outlives the call.
+    match unsafe { libc::access(name.as_ptr(), mode) } {
+        0 => Ok(()),
+        _ => Err(io::Error::last_os_error()).with_context(|| path.display().to_string()),
+    }
+}
