@@ -5,7 +5,7 @@ COPY . .
 RUN cargo xtask dist
 
 FROM debian:bookworm-slim
-RUN useradd --uid 10001 --create-home --home-dir /data otterkeeper
+RUN groupadd --gid 10001 otterkeeper && useradd --uid 10001 --gid 10001 --create-home --home-dir /data otterkeeper
 COPY --from=build /otterkeeper/target/dist/root/usr/bin/otterkeeper /usr/bin/otterkeeper
 USER 10001
 VOLUME /data

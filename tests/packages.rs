@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use otterkeeper::config::SETTINGS;
+use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    PATIENCE, Process, binary, free_ports, http, signal, temp_folder, wait_until,
+    PATIENCE, Process, binary, free_ports, http, signal, skip, temp_folder, wait_until,
 };
 
 fn shipped(file: &str) -> String {
@@ -91,6 +92,23 @@ fn the_unit_starts_the_sample_configuration() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test --full"]
 fn the_manifest_starts_a_cluster() {
+    start_pods(&[]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test --full"]
+fn the_probes_work_when_clients_need_certificates() {
+    let credentials = Credentials::make("pods");
+    start_pods(&[
+        ("OTTERKEEPER_TLS_CERT", credentials.path("1.pem")),
+        ("OTTERKEEPER_TLS_KEY", credentials.path("1-key.pem")),
+        ("OTTERKEEPER_TLS_CA", credentials.path("authority.pem")),
+        ("OTTERKEEPER_TLS_CLIENT_AUTH", "need".into()),
+    ]);
+}
+
+/// Runs the manifest's three pods as processes with more variables, until their probes succeed.
+fn start_pods(more: &[(&str, String)]) {
     let manifest = shipped("kubernetes/otterkeeper.yaml");
     // Each value as it stands behind its name, a continued line included.
     let joined = manifest.replace("\\\n                ", "");
@@ -136,11 +154,13 @@ fn the_manifest_starts_a_cluster() {
         };
         let variables = variables.iter().map(|(name, value)| (name, local(value)));
         let name = format!("otterkeeper-{pod}");
+        let command = local(&command.replace("$HOSTNAME", &name));
         let mut shell = Command::new("sh");
         shell
-            .args(["-c", command])
+            .args(["-c", &command])
             .env_clear()
             .envs(variables)
+            .envs(more.iter().cloned())
             .env("PATH", &path)
             .env("HOSTNAME", &name);
         pods.push(Process::logged(&name, &mut shell));
@@ -160,19 +180,114 @@ fn the_manifest_starts_a_cluster() {
     }
 }
 
+/// The controls of the Pod Security Standard `restricted`, and of `baseline`, which it includes.
+#[test]
+fn the_manifest_meets_the_restricted_profile() {
+    let manifest = shipped("kubernetes/otterkeeper.yaml");
+    let (pod, container) = manifest.split_once("\n      containers:").unwrap();
+    // The lines of the block that follows a key at this depth.
+    let block = |text: &str, depth: usize, key: &str| {
+        let indent = " ".repeat(depth);
+        let (_, rest) = text.split_once(&format!("\n{indent}{key}:\n")).unwrap();
+        let lines = rest
+            .lines()
+            .map_while(|line| line.strip_prefix(&format!("{indent}  ")));
+        lines.map(str::to_owned).collect::<Vec<_>>()
+    };
+    let (of_pod, of_container) = (
+        block(pod, 6, "securityContext"),
+        block(container, 10, "securityContext"),
+    );
+    for (context, line) in [
+        (&of_pod, "runAsNonRoot: true"),
+        (&of_pod, "runAsUser: 10001"),
+        (&of_pod, "seccompProfile: { type: RuntimeDefault }"),
+        (&of_container, "allowPrivilegeEscalation: false"),
+        (&of_container, "capabilities: { drop: [ALL] }"),
+    ] {
+        assert!(context.iter().any(|own| own == line), "{line}");
+    }
+    assert_eq!(
+        manifest.matches("image:").count(),
+        1,
+        "another container needs its own context"
+    );
+    assert!(
+        block(container, 6, "volumes")
+            .iter()
+            .all(|volume| volume.contains("emptyDir"))
+    );
+    for forbidden in [
+        "hostNetwork",
+        "hostPID",
+        "hostIPC",
+        "hostPort",
+        "privileged",
+        "procMount",
+        "sysctls",
+        "seLinux",
+        "Unconfined",
+    ] {
+        assert!(!manifest.contains(forbidden), "{forbidden}");
+    }
+}
+
+#[test]
+#[ignore = "needs a built server and systemd-analyze: cargo xtask test --full"]
+fn systemd_accepts_the_unit() {
+    let scratch = temp_folder();
+    let file = scratch.path().join("otterkeeper.service");
+    let unit = shipped("otterkeeper.service");
+    let program = binary().display().to_string();
+    fs::write(&file, unit.replace("/usr/bin/otterkeeper", &program)).unwrap();
+    let analyze = |args: &[&str]| {
+        Command::new("systemd-analyze")
+            .args(args)
+            .arg(&file)
+            .output()
+    };
+    let Ok(verified) = analyze(&["verify", "--man=no"]) else {
+        return skip("there is no systemd-analyze");
+    };
+    // It only warns of a key that it does not know.
+    let complains = String::from_utf8_lossy(&verified.stderr).contains("otterkeeper");
+    assert!(verified.status.success() && !complains, "{verified:?}");
+    let rated = analyze(&["security", "--offline=true", "--threshold=20"]).unwrap();
+    assert!(rated.status.success(), "{rated:?}");
+    assert!(unit.contains("\nStartLimitIntervalSec=0\n"));
+}
+
+#[test]
+#[ignore = "needs the packages and lintian: cargo xtask test --full"]
+fn the_debian_package_follows_the_policy() {
+    let Some(package) = package(".deb") else {
+        return skip("there is no Debian package");
+    };
+    let mut lintian = Command::new("lintian");
+    lintian.args(["--fail-on=error,warning"]).arg(package);
+    let Ok(output) = lintian.output() else {
+        return skip("there is no lintian");
+    };
+    let said = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{said}");
+}
+
+/// The package whose name has this ending.
+fn package(end: &str) -> Option<PathBuf> {
+    let folder = env::var_os("OTTERKEEPER_DIST").expect("the folder of the packages");
+    let mut files = fs::read_dir(folder)
+        .unwrap()
+        .map(|file| file.unwrap().path());
+    files.find(|path| path.display().to_string().ends_with(end))
+}
+
 #[test]
 #[ignore = "needs the packages: cargo xtask test --full"]
 fn the_packages_hold_what_a_system_needs() {
-    let folder =
-        PathBuf::from(env::var_os("OTTERKEEPER_DIST").expect("the folder of the packages"));
     let listed = |end: &str, program: &str, args: &[&str]| {
-        let mut files = fs::read_dir(&folder)
-            .unwrap()
-            .map(|file| file.unwrap().path());
-        let package = files.find(|path| path.display().to_string().ends_with(end))?;
         let output = Command::new(program)
             .args(args)
-            .arg(package)
+            .arg(package(end)?)
             .output()
             .unwrap();
         Some(String::from_utf8(output.stdout).unwrap())

@@ -59,15 +59,26 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: { app: otterkeeper }
+      automountServiceAccountToken: false
+      # The variables for the services above would look like misspelt settings.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
+        runAsGroup: 10001
         fsGroup: 10001
+        # Otherwise each start opens the private files to the group.
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: otterkeeper
           image: otterkeeper:0.1.2
           # The pods are numbered from 0, the members from 1.
           command: ["/bin/sh", "-c", "exec otterkeeper serve --id $((${HOSTNAME##*-} + 1))"]
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+            readOnlyRootFilesystem: true
           env:
             - name: OTTERKEEPER_DATA
               value: /data/member
@@ -86,6 +97,7 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
             - { name: zookeeper, containerPort: 2181 }
+          # Both probes are answered without TLS, whatever the settings.
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
@@ -97,6 +109,9 @@ spec:
             requests: { cpu: 500m, memory: 512Mi }
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -142,15 +142,12 @@ fn archive(folder: &Path, root: &Path) -> Result<PathBuf> {
 fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
     let architecture = said(Command::new("dpkg").arg("--print-architecture"))?;
     let libc = said(Command::new("getconf").arg("GNU_LIBC_VERSION"))?;
+    let source = crate::root().join("deploy/debian");
+    follow_debian_policy(&source, root)?;
     let mut bytes = 0;
     for path in files(root)? {
         bytes += fs::metadata(path)?.len();
     }
-    let source = crate::root().join("deploy/debian");
-    // Debian has the text of the licence already.
-    let documents = root.join("usr/share/doc/otterkeeper");
-    fs::remove_file(documents.join("LICENSE"))?;
-    put(&source.join("copyright"), &documents.join("copyright"))?;
     let control = fs::read_to_string(source.join("control"))?
         .replace("{version}", VERSION)
         .replace("{architecture}", &architecture)
@@ -159,7 +156,9 @@ fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
         .replace("{libc}", libc.trim_start_matches("glibc "));
     let about = root.join("DEBIAN");
     copy(&source, &about)?;
-    fs::remove_file(about.join("copyright"))?;
+    for document in ["changelog", "copyright"] {
+        fs::remove_file(about.join(document))?;
+    }
     fs::write(about.join("control"), control)?;
     for path in files(&about)? {
         let is_script = fs::read(&path)?.starts_with(b"#!");
@@ -173,6 +172,32 @@ fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
         .run()?;
     fs::remove_dir_all(about)?;
     Ok(package)
+}
+
+/// Changes the files of the archive into those that Debian expects.
+fn follow_debian_policy(source: &Path, root: &Path) -> Result<()> {
+    Step::new("strip the server", "strip")
+        .args(&["--remove-section=.comment"])
+        .args(&[root.join(BINARY)])
+        .quiet()
+        .run()?;
+    let documents = root.join("usr/share/doc/otterkeeper");
+    // Debian has the text of the licence already.
+    fs::remove_file(documents.join("LICENSE"))?;
+    put(&source.join("copyright"), &documents.join("copyright"))?;
+    let changelog = fs::read_to_string(source.join("changelog"))?
+        .replace("{version}", VERSION)
+        .replace("{date}", &said(Command::new("date").arg("-uR"))?);
+    fs::write(documents.join("changelog"), changelog)?;
+    Step::new("pack the changelog", "gzip")
+        .args(&["-9n"])
+        .args(&[documents.join("changelog")])
+        .quiet()
+        .run()?;
+    for document in ["copyright", "changelog.gz"] {
+        fs::set_permissions(documents.join(document), fs::Permissions::from_mode(0o644))?;
+    }
+    Ok(())
 }
 
 /// The one line that a program prints.
