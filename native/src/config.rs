@@ -194,7 +194,7 @@ fn check_together(server: &Setup, wrong: &mut Vec<String>) {
         wrong.push("--zk-advertise names an address for a port that --zk-listen turns off".into());
     }
     server.security.check(wrong);
-    wrong.extend(server.security.backups.conflict(&server.data));
+    wrong.extend(server.backups.conflict(&server.data));
     if node.election_min < node.heartbeat.times(2) {
         wrong.push(
             "--election-min-ms must be at least twice --heartbeat-ms, or followers start elections \

@@ -9,7 +9,6 @@ use otterkeeper_core::request::Identity;
 use otterkeeper_core::service::acl::SUPER;
 
 use crate::address::host_of;
-use crate::backup::Schedule;
 use crate::text_file::text_of;
 
 /// The settings that protect a server.
@@ -41,8 +40,6 @@ pub struct Security {
     pub closed: Vec<Part>,
     /// What other machines can do although only some of them should.
     pub(crate) unprotected: Vec<Unprotected>,
-    /// The backups that the server makes by itself.
-    pub(crate) backups: Schedule,
 }
 
 /// Something that every program can do which reaches the server.

@@ -22,7 +22,7 @@ use super::access::Access;
 use super::cluster::survey::status_of;
 use super::place::{SettingsFiles, misused};
 use super::store::Store;
-use super::whole_file::WholeFile;
+use crate::atomic_file::AtomicFile;
 use crate::driver::Clock;
 use crate::export_format::writer::Frozen;
 use crate::files::Patience;
@@ -191,7 +191,7 @@ fn export(survivor: Survivor, file: &Path) -> anyhow::Result<ExitCode> {
         root,
     };
     let unwritable = || format!("{} cannot be written", file.display());
-    let mut whole = WholeFile::create(file).with_context(unwritable)?;
+    let mut whole = AtomicFile::create(file).with_context(unwritable)?;
     let written = frozen.write(|part| whole.file.write_all(&part));
     written
         .and_then(|()| whole.keep())

@@ -242,7 +242,7 @@ fn start_audit_log(server: &Server) -> anyhow::Result<()> {
 
 /// Starts the node of a member that belongs to a cluster, and its disk.
 fn start_node(
-    server: &Server,
+    server: &Setup,
     replica: ReplicaId,
     cluster: &Cluster,
     store: Store,
@@ -264,7 +264,7 @@ fn start_node(
     let snapshots = server.data.join("snapshots");
     hub.flight().begin(server.flight_bytes, snapshots);
     spawn_local(memory::free_when_calm(hub.clone()));
-    backup::start(&server.security.backups, &cluster.id, &hub);
+    backup::start(&server.backups, &cluster.id, &hub);
     Ok((driver, hub))
 }
 

@@ -9,6 +9,7 @@ use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::config::Config;
 use tracing::Level;
 
+use crate::backup::Schedule;
 use crate::driver::ClientLimits;
 use crate::security::Security;
 use crate::zk::{Users, four_letter_words};
@@ -64,6 +65,7 @@ pub(crate) struct Setup {
     pub(crate) auto_join: bool,
     /// How long a member must be silent before an empty server replaces it.
     pub(crate) replace_after: Duration,
+    pub(crate) backups: Schedule,
 }
 
 impl Setup {
@@ -73,6 +75,7 @@ impl Setup {
             advertise: None,
             auto_join: false,
             replace_after: Duration::ZERO,
+            backups: Schedule::default(),
         }
     }
 }

@@ -731,7 +731,7 @@ pub const SETTINGS: &[Setting] = &[
         caution: "It must be outside --data, and should be on another disk. Backups hold all data, \
                   whatever the ACLs say.",
         value: Value::Text(|server, path| {
-            server.security.backups.directory = Some(path.into());
+            server.backups.directory = Some(path.into());
             Ok(())
         }),
     },
@@ -741,7 +741,7 @@ pub const SETTINGS: &[Setting] = &[
         default: Preset::Is("24h"),
         purpose: "Time between two backups in --backup-dir, such as `30m` or `6h`.",
         caution: "A restore loses what was written since the last backup.",
-        value: Value::Text(|server, text| server.security.backups.set_interval(text)),
+        value: Value::Text(|server, text| server.backups.set_interval(text)),
     },
     Setting {
         name: "backup-keep",
@@ -751,7 +751,7 @@ pub const SETTINGS: &[Setting] = &[
         caution: "The directory needs room for one more, because the oldest is deleted only after a \
                   new one is verified.",
         value: Value::Number(1..=100_000, |server, number| {
-            server.security.backups.keep = number as usize
+            server.backups.keep = number as usize
         }),
     },
     Setting {

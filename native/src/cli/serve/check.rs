@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use anyhow::{Context, bail};
 
-use crate::config::Server;
+use crate::config::Setup;
 use crate::expiry;
 use crate::tls::Tls;
 
@@ -16,14 +16,14 @@ use crate::tls::Tls;
 ///
 /// # Errors
 /// A list of every file that cannot be used.
-pub(super) fn files(server: &Server) -> anyhow::Result<Vec<String>> {
+pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
     let (mut wrong, mut warnings) = (Vec::new(), Vec::new());
     match Tls::load(&server.security) {
         Ok(tls) => warnings.extend(tls.and_then(|tls| tls.flaw())),
         Err(error) => wrong.push(error.to_string()),
     }
     warnings.extend(expiry::warnings());
-    let backups = server.security.backups.directory.as_deref();
+    let backups = server.backups.directory.as_deref();
     for (flag, outcome) in [
         ("--data", Some(data(&server.data))),
         ("--audit-log", server.audit_log.as_deref().map(log)),
