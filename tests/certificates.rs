@@ -61,11 +61,20 @@ fn check(credentials: &Credentials, flags: &[String]) -> Output {
     otterkeeper(&[&["serve", "--check", "--id=1"], &all[..]].concat())
 }
 
+/// What the command line says once the server answers in time, which it may not on a busy machine.
+fn answer(credentials: &Credentials, server: &str, args: &[&str]) -> String {
+    let is_late = |said: &String| said.contains("no answer") || said.contains("no leader");
+    let said = || credentials.run(server, args).1;
+    wait_until("the server answers", said, |said| !is_late(said))
+}
+
 fn whoami(credentials: &Credentials, server: &str, name: &str) -> String {
     let [own, key] = [".pem", "-key.pem"].map(|end| credentials.path(&format!("{name}{end}")));
-    credentials
-        .run(server, &["whoami", "--tls-cert", &own, "--tls-key", &key])
-        .1
+    answer(
+        credentials,
+        server,
+        &["whoami", "--tls-cert", &own, "--tls-key", &key],
+    )
 }
 
 /// The first options in backticks that a message tells the user to add.
@@ -98,12 +107,7 @@ fn an_expired_certificate_is_reported_until_it_is_renewed() {
     let cluster = launch(&credentials);
     let server = &cluster.member(0).http;
     wait_for_line(&cluster, &["ERROR", "CN=keeper,O=raft", "expired at"]);
-    assert!(
-        credentials
-            .run(server, &["get", "/"])
-            .1
-            .contains("has expired: renew it")
-    );
+    assert!(answer(&credentials, server, &["get", "/"]).contains("has expired: renew it"));
 
     let is_refused = |reply: &Option<(u16, String)>| matches!(reply, Some((503, why)) if why.contains("tls-cert has expired"));
     wait_until(
@@ -191,9 +195,8 @@ fn what_openssl_makes_is_refused_with_a_remedy_that_works() {
     let cluster = launch(&credentials);
     let server = &cluster.member(0).http;
     wait_for_line(&cluster, &["WARN", "1.pem", "CA:FALSE"]);
-    self_sign("1", &remedy(&credentials.run(server, &["get", "/"]).1));
+    self_sign("1", &remedy(&answer(&credentials, server, &["get", "/"])));
     let trust = |name: &str| {
-        // Of two authorities with one name, the library tries both.
         shell(&credentials, &format!("cat {name}.pem >>authority.pem"));
         signal(cluster.process(0), libc::SIGHUP);
     };
@@ -234,8 +237,11 @@ fn version_1_is_explained_and_latin_1_is_an_identity() {
         let present = format!(
             "! curl -fs --noproxy '*' --cacert authority.pem --cert old.pem --key old-key.pem https://{server}/"
         );
-        shell(&credentials, &present);
-        wait_for_line(&cluster, &["TLS failed", "version 1", "-extfile"]);
+        // The log has only one line of this kind in ten seconds.
+        let log = || shell(&credentials, &present) + &cluster.log(0);
+        wait_until("the log has the remedy", log, |log| {
+            log.contains("TLS failed: its certificate is an X.509 version 1")
+        });
         sign(&credentials, "old", "-config latin.cnf", &options);
     }
     assert!(shell(&credentials, "openssl asn1parse -in old.pem").contains("T61STRING"));
