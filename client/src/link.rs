@@ -15,6 +15,7 @@ use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, client_async_with_config};
 
+pub(crate) use crate::dial::ANSWERED;
 use crate::dial::{Tls, dial};
 
 /// Time that a server has to accept a connection.
@@ -22,8 +23,6 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(2);
 /// Limit on a frame from a server: twice the largest znode.
 const REPLY_BYTES: usize = 128 << 20;
 
-/// Begins the reasons for which a server that answers did not accept a connection.
-pub(crate) const ANSWERED: &str = "it answers: ";
 /// Limit on the letters of an answer that are repeated.
 const ANSWER_LENGTH: usize = 300;
 

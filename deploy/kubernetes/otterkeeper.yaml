@@ -74,7 +74,7 @@ spec:
         - name: otterkeeper
           image: otterkeeper:0.1.2
           # The pods are numbered from 0, the members from 1.
-          command: ["/bin/sh", "-c", "exec otterkeeper serve --id $((${HOSTNAME##*-} + 1))"]
+          command: ["/bin/sh", "-c", "exec otterkeeper serve --id $((${HOSTNAME##*-} + 1)) --advertise $HOSTNAME.otterkeeper-members:8080"]
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
@@ -90,6 +90,8 @@ spec:
               value: "1=ws://otterkeeper-0.otterkeeper-members:8080,\
                 2=ws://otterkeeper-1.otterkeeper-members:8080,\
                 3=ws://otterkeeper-2.otterkeeper-members:8080"
+            - name: OTTERKEEPER_AUTO_JOIN
+              value: "true"
             - name: OTTERKEEPER_ADMIN_TOKEN
               valueFrom: { secretKeyRef: { name: otterkeeper, key: admin-token } }
             - name: OTTERKEEPER_MEMBER_SECRET

@@ -6,22 +6,17 @@
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
-use otterkeeper_core::raft::message::SnapshotMeta;
 use otterkeeper_core::request::Request;
-use otterkeeper_core::service::machine::Machine;
 use serde::Deserialize;
 
 use super::guard::{Administrator, only_administrators, proves_administration};
 use super::input::{Caller, Params, flag};
-use super::outflow::{Gone, Outflow, Slot};
+use super::outflow::Slot;
 use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, on_node};
 use super::visit::Visit;
-use crate::snapshots::file::{MAGIC, description, piece};
-
-/// Bytes that are encoded and sent at once.
-const PART_BYTES: u64 = 256 << 10;
+use crate::backup::file::encode;
 
 /// The query of the request.
 #[derive(Deserialize)]
@@ -60,24 +55,8 @@ pub(super) async fn backup(
         })
     })
     .await?;
-    let body = slot.answer(move |out| write(&meta, &machine, &out));
+    let body =
+        slot.answer(move |out| encode(&meta, &machine).try_for_each(|piece| out.send(piece)));
     let kind = [(header::CONTENT_TYPE, "application/octet-stream")];
     Ok((kind, body).into_response())
-}
-
-fn write(meta: &SnapshotMeta, machine: &Machine, out: &Outflow) -> Result<(), Gone> {
-    out.send(MAGIC.to_vec())?;
-    let mut end = MAGIC.len() as u64;
-    let mut send = |bytes: &[u8]| {
-        let piece = piece(end, bytes);
-        end += piece.len() as u64;
-        out.send(piece)
-    };
-    send(&description(meta))?;
-    let mut parts = 0_u32;
-    for (bytes, _) in machine.parts(PART_BYTES) {
-        send(&bytes)?;
-        parts += 1;
-    }
-    send(&parts.to_le_bytes())
 }

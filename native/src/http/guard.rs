@@ -35,7 +35,7 @@ pub(super) async fn check(
 }
 
 /// Whether a request for this path may come over such a connection. `/peer` has its own rules, and the probes of a
-/// container have no certificate.
+/// container need neither TLS nor a certificate.
 fn admit(security: &Security, arrival: &Arrival, path: &str) -> Result<(), &'static str> {
     let proof = &arrival.proof;
     if security.certificate.is_none() {
@@ -43,6 +43,7 @@ fn admit(security: &Security, arrival: &Arrival, path: &str) -> Result<(), &'sta
     }
     let allows_plain = match path {
         "/peer" => security.allows_plain_members,
+        "/healthz" | "/readyz" => true,
         _ => security.allows_plain_clients,
     };
     if proof.binding.is_none() && !allows_plain {
@@ -217,7 +218,7 @@ mod tests {
         check(false, "/", (true, None), false);
         check(false, "/", (false, None), false);
         check(false, "/healthz", (true, None), true);
-        check(false, "/healthz", (false, None), false);
+        check(false, "/healthz", (false, None), true);
         check(false, "/peer", (true, None), true);
         check(false, "/peer", (false, None), false);
         check(true, "/peer", (false, None), true);

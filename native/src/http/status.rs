@@ -48,6 +48,7 @@ fn outage(hub: &NodeHandle) -> Option<String> {
     }
     hub.with_view(|view| view.outage())
         .map(|why| why.to_string())
+        .or_else(crate::expiry::outage)
 }
 
 /// `GET /api/v1/status`.

@@ -6,7 +6,7 @@ use otterkeeper_core::raft::configuration::Member as Configured;
 use otterkeeper_core::raft::halt::Halt;
 
 use super::Peers;
-use super::handshake::{Hello, Refusal, VERSION};
+use super::handshake::{Hello, Refusal, SecretProof, VERSION};
 use super::lane::LaneKind;
 use super::provisional::KEEP_ONE_CLUSTER;
 use super::pulse::Mark;
@@ -43,7 +43,7 @@ impl Peers {
         }
     }
 
-    pub(super) fn hello(&self, to: NodeId, lane: LaneKind, proof: Option<String>) -> Hello {
+    pub(super) fn hello(&self, to: NodeId, lane: LaneKind, proof: SecretProof) -> Hello {
         let identity = self.0.identity.borrow();
         let hub = self.0.hub.borrow();
         let since = hub.as_ref().map_or(Index(0), |hub| {

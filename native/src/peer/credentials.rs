@@ -9,7 +9,7 @@ use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
 use super::Peers;
-use super::handshake::{Hello, Refusal};
+use super::handshake::{Hello, Refusal, SecretProof};
 use crate::security::Secret;
 use crate::stream::{Binding, Proof};
 
@@ -60,9 +60,9 @@ impl Channel {
         }
     }
 
-    fn checksum(&self, secret: &Secret, end: End) -> Hmac<Sha256> {
-        let mut checksum = Hmac::<Sha256>::new_from_slice(secret.text().as_bytes())
-            .expect("a key may have any length");
+    fn checksum(&self, secret: &str, end: End) -> Hmac<Sha256> {
+        let mut checksum =
+            Hmac::<Sha256>::new_from_slice(secret.as_bytes()).expect("a key may have any length");
         checksum.update(match end {
             End::Dials => b"dials ",
             End::Answers => b"answers ",
@@ -71,20 +71,30 @@ impl Channel {
         checksum
     }
 
+    fn proof(&self, secret: &Secret, end: End) -> SecretProof {
+        let by = |text| BASE64.encode(self.checksum(text, end).finalize().into_bytes());
+        SecretProof {
+            untrimmed: Some(by(secret.untrimmed())),
+            trimmed: (secret.text() != secret.untrimmed()).then(|| by(secret.text())),
+        }
+    }
+
     /// Whether the other end has proved the secret.
-    fn is_proved(&self, secret: &Secret, end: End, proof: &str) -> bool {
-        let proof = BASE64.decode(proof).unwrap_or_default();
-        self.checksum(secret, end).verify_slice(&proof).is_ok()
+    fn is_proved(&self, secret: &Secret, end: End, proof: &SecretProof) -> bool {
+        proof.untrimmed.iter().chain(&proof.trimmed).any(|proof| {
+            let proof = BASE64.decode(proof).unwrap_or_default();
+            let fits = |text| self.checksum(text, end).verify_slice(&proof).is_ok();
+            fits(secret.text()) || fits(secret.untrimmed())
+        })
     }
 }
 
 impl Peers {
     /// Proves the secret, if there is one. `end` is this server's.
-    pub(super) fn prove(&self, channel: &Channel, end: End) -> Option<String> {
+    pub(super) fn prove(&self, channel: &Channel, end: End) -> SecretProof {
         let gate = self.0.gate.borrow();
-        let secret = gate.security().member_secret.as_ref()?;
-        let checksum = channel.checksum(secret, end).finalize();
-        Some(BASE64.encode(checksum.into_bytes()))
+        let secret = gate.security().member_secret.as_ref();
+        secret.map_or_else(SecretProof::default, |secret| channel.proof(secret, end))
     }
 
     /// Decides whether the server that sent `hello` is one that may know the members. `end` is its own.
@@ -102,11 +112,11 @@ impl Peers {
                 r#final: false,
             })
         };
-        match (&security.member_secret, &hello.proof) {
+        match (&security.member_secret, &hello.proof.untrimmed) {
             (None, _) => {}
             (Some(_), None) if security.allows_plain_members => {}
             (Some(_), None) => return refuse("it was started without --member-secret"),
-            (Some(secret), Some(proof)) if channel.is_proved(secret, end, proof) => {}
+            (Some(secret), Some(_)) if channel.is_proved(secret, end, &hello.proof) => {}
             (Some(_), Some(_)) => return refuse("it has another --member-secret"),
         }
         if security.allows_plain_members {
@@ -130,8 +140,7 @@ mod tests {
     fn a_proof_counts_for_one_end_of_one_connection() {
         let secret = |text| Secret::read(text).unwrap();
         let channel = |key: &[u8]| Channel::dialled(key, b"nonce", Some([7; 32]));
-        let proof = channel(b"key").checksum(&secret("otter"), End::Dials);
-        let proof = BASE64.encode(proof.finalize().into_bytes());
+        let proof = channel(b"key").proof(&secret("otter"), End::Dials);
         let proved = |key: &[u8], text, end| channel(key).is_proved(&secret(text), end, &proof);
         assert!(proved(b"key", "otter", End::Dials));
         assert!(!proved(b"key", "otter", End::Answers));
@@ -139,6 +148,32 @@ mod tests {
         assert!(!proved(b"other", "otter", End::Dials));
         let plain = Channel::dialled(b"key", b"nonce", None);
         assert!(!plain.is_proved(&secret("otter"), End::Dials, &proof));
-        assert!(!plain.is_proved(&secret("otter"), End::Dials, "?"));
+        assert!(!plain.is_proved(&secret("otter"), End::Dials, &SecretProof::default()));
+    }
+
+    #[test]
+    fn blanks_around_a_secret_separate_no_members() {
+        let channel = Channel::dialled(b"key", b"nonce", None);
+        let secrets =
+            ["otter", "otter \n", "\u{FEFF}otter"].map(|text| Secret::read(text).unwrap());
+        for own in &secrets {
+            let proof = channel.proof(own, End::Dials);
+            assert!(
+                secrets
+                    .iter()
+                    .all(|other| channel.is_proved(other, End::Dials, &proof))
+            );
+        }
+        // What 0.1.1 sends and expects, given the same file.
+        let released = channel.checksum("otter ", End::Dials).finalize();
+        let released = SecretProof {
+            untrimmed: Some(BASE64.encode(released.into_bytes())),
+            trimmed: None,
+        };
+        assert!(channel.is_proved(&secrets[1], End::Dials, &released));
+        assert_eq!(
+            channel.proof(&secrets[1], End::Dials).untrimmed,
+            released.untrimmed
+        );
     }
 }

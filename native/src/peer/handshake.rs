@@ -31,6 +31,21 @@ pub(super) enum Handshake {
     },
 }
 
+/// Checksums that prove the members' secret; none if the sender has no secret.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct SecretProof {
+    /// Made with the secret as versions up to 0.1.1 read it. They know only this field.
+    #[serde(rename = "proof", default, skip_serializing_if = "Option::is_none")]
+    pub(super) untrimmed: Option<String>,
+    /// Made with the secret without a byte-order mark and blanks around it, if it has any.
+    #[serde(
+        rename = "trimmed_proof",
+        default,
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub(super) trimmed: Option<String>,
+}
+
 /// What a member says about itself.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Hello {
@@ -59,8 +74,8 @@ pub(super) struct Hello {
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub(super) answers: bool,
     /// What proves that the sender knows the secret of the members.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) proof: Option<String>,
+    #[serde(flatten)]
+    pub(super) proof: SecretProof,
     /// The process of the sender.
     #[serde(default)]
     pub(super) process: Option<Process>,

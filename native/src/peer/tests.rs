@@ -151,7 +151,7 @@ fn the_first_start_says_what_is_wrong() {
             sleep(Duration::from_millis(5)).await;
         }
         let twin = member(&scratch.path().join("twin"), 2, other, &members);
-        let hello = twin.hello(NodeId(1), LaneKind::Control, None);
+        let hello = twin.hello(NodeId(1), LaneKind::Control, Default::default());
         let refusal = one.check(&hello).unwrap_err();
         assert!(!refusal.r#final);
         assert!(
@@ -183,7 +183,7 @@ fn a_copy_of_a_running_member_is_refused() {
         while one.reached() < 1 {
             sleep(Duration::from_millis(5)).await;
         }
-        let hello = two.hello(NodeId(1), LaneKind::Control, None);
+        let hello = two.hello(NodeId(1), LaneKind::Control, Default::default());
         assert!(one.refuse_twin(&hello).is_ok());
         fs::create_dir(scratch.path().join("copy")).unwrap();
         fs::copy(
@@ -193,7 +193,7 @@ fn a_copy_of_a_running_member_is_refused() {
         .unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let copy = member(&scratch.path().join("copy"), 2, listener, &members);
-        let hello = copy.hello(NodeId(1), LaneKind::Control, None);
+        let hello = copy.hello(NodeId(1), LaneKind::Control, Default::default());
         let refusal = one.refuse_twin(&hello).unwrap_err();
         assert!(
             refusal.sentence.contains("Stop the copy"),
