@@ -189,7 +189,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
     await ahead(page, 3 * SECOND);
     const here = await moment(page);
     await page.getByTestId("share").click();
-    await page.getByTestId("notice").getByText("clipboard").waitFor();
+    await page.getByTestId("notice").getByText("Link copied").waitFor();
     const link = await page.evaluate(() => navigator.clipboard.readText());
     assert.ok(link.startsWith(home), link);
 

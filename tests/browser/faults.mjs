@@ -15,14 +15,14 @@ export function faults({ settled }) {
     const one = (id % 5) + 1;
     await page.getByTestId(`node-${one}`).click();
     for (const [fault, says] of [
-      ["fault-disk-slow", `The disk speed of node ${one} was changed`],
-      ["fault-disk-usual", `The disk speed of node ${one} was changed`],
-      ["fault-clock-fast", `The clock of node ${one} goes at 104 %`],
-      ["fault-clock-slow", `The clock of node ${one} goes at 96 %`],
-      ["fault-clock-true", `The clock of node ${one} goes at 100 %`],
-      ["fault-clock-jump", `The clock of node ${one} jumps forward by 1000 ms`],
-      ["fault-copy", `Node ${one}'s disk is copied`],
-      ["fault-put-back", `Node ${one} comes back on the old copy`],
+      ["fault-disk-slow", `Node ${one}'s disk speed was changed`],
+      ["fault-disk-usual", `Node ${one}'s disk speed was changed`],
+      ["fault-clock-fast", `Node ${one}'s clock now runs at 104%`],
+      ["fault-clock-slow", `Node ${one}'s clock now runs at 96%`],
+      ["fault-clock-true", `Node ${one}'s clock now runs at 100%`],
+      ["fault-clock-jump", `Node ${one}'s clock jumped forward by 1000 ms`],
+      ["fault-copy", `Node ${one}'s disk was copied`],
+      ["fault-put-back", `Node ${one}'s disk was replaced with the old copy`],
       ["fault-tail", `Node ${one} was killed`],
     ]) {
       await page.getByTestId(fault).click();
@@ -46,12 +46,12 @@ export function faults({ settled }) {
     const said = async (text) => page.locator(".inspect").getByText(text, { exact: true }).first().waitFor();
     for (const [fault, shows] of [
       ["fault-lossy", "30 %"], ["fault-late", "60–180 ms"], ["fault-twice", "30 %"], ["fault-shuffled", "30 %"],
-      ["fault-clog", "holds back"], ["fault-unclog", "up"], ["fault-usual", "5–15 ms"],
+      ["fault-clog", "holding messages"], ["fault-unclog", "up"], ["fault-usual", "5–15 ms"],
     ]) {
       await page.getByTestId(fault).click();
       await said(shows);
     }
-    await told(page, /The delay is now 60–180 ms. Only from 1 to 2./);
+    await told(page, /The delay is now 60–180 ms. This applies only to the link from 1 to 2./);
     assert.equal(await page.locator(".inspect").getByText("30 %", { exact: true }).count(), 0);
     await allHold(page);
     await page.close();
@@ -83,7 +83,7 @@ export function faults({ settled }) {
     const page = await settled();
     const { id } = await leader(page);
     await page.getByTestId("preset-hold").click();
-    await told(page, "20 one-way links are clogged.");
+    await told(page, "20 links now hold back every message");
     await command(page, id, "create /by-hand 1");
     await ahead(page, 0.04 * SECOND);
     const applied = async () => Number(await page.getByTestId(`node-${id}`).getAttribute("data-applied"));
@@ -116,7 +116,7 @@ export function faults({ settled }) {
     await ahead(page, SECOND);
     await told(page, "The job from client a is in the queue /queue");
     await command(page, id, `clock-rate ${id} 1040`);
-    await told(page, `The clock of node ${id} goes at 104 %`);
+    await told(page, `Node ${id}'s clock now runs at 104%`);
     await command(page, id, "kill 99");
     assert.match(await page.getByTestId("command-output").innerText(), /Unknown command "kill"/);
     await command(page, id, "help");

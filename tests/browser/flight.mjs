@@ -21,7 +21,7 @@ export function flight({ open }) {
     const line = page.getByTestId("recorded");
     await line.getByText("real servers").waitFor();
     const log = await page.getByTestId("recorded-log").innerText();
-    assert.match(log, /were applied again, and the digest that the members exchanged agrees/);
+    assert.match(log, /were replayed, and the state hash that the nodes exchanged matches/);
     assert.equal(await page.locator('[data-testid^="node-"][data-role]').count(), 3);
     const begun = await moment(page);
 

@@ -28,8 +28,8 @@ export function history({ open, settled, home }) {
     assert.equal(await page.getByTestId("order").getAttribute("data-state"), "ok");
     // Each of the two writes has its place in the order, in its bar and in words.
     assert.equal(await page.getByTestId("point").count(), 2);
-    assert.match(await page.getByTestId("call").filter({ hasText: "set /age 2" }).last().innerText(), /Number \d+ in the one order, committed at \d/);
-    assert.match(await page.getByTestId("pace").innerText(), /Half of the answers came within [\d.]+ ms, all within [\d.]+ ms/);
+    assert.match(await page.getByTestId("call").filter({ hasText: "set /age 2" }).last().innerText(), /Position \d+ in the commit order, committed at \d/);
+    assert.match(await page.getByTestId("pace").innerText(), /Median latency [\d.]+ ms, maximum [\d.]+ ms/);
     // The fault stands behind the bars, by name.
     assert.match(await page.getByTestId("history").innerHTML(), new RegExp(`node ${lonely} isolated`));
     await allHold(page);
@@ -119,14 +119,14 @@ export function history({ open, settled, home }) {
     assert.equal(await page.getByTestId("dots-history-writes").count(), 0);
     assert.deepEqual(await counts(), [2, 2]);
     assert.equal(await page.getByTestId("history-writes").getAttribute("aria-pressed"), "false");
-    assert.match(await shown.innerText(), /^2 of 3 calls are shown/);
+    assert.match(await shown.innerText(), /^Showing 2 of 3 calls/);
     await page.getByTestId("caller-2").focus();
     await press(page, "Enter");
     assert.deepEqual(await counts(), [1, 1]);
     assert.match(await calls.innerText(), /delete \/none/);
     await page.getByTestId("history-failed").click();
     assert.deepEqual(await counts(), [0, 0]);
-    assert.match(await shown.innerText(), /^0 of 3 calls are shown/);
+    assert.match(await shown.innerText(), /^Showing 0 of 3 calls/);
     // Hidden calls are judged too.
     assert.equal(await page.getByTestId("order").innerText(), said);
     for (const hidden of ["history-writes", "history-failed", "caller-2"]) await page.getByTestId(hidden).click();
@@ -134,7 +134,7 @@ export function history({ open, settled, home }) {
     await page.close();
   });
 
-  test("an answer that fits nowhere is found, and the strip leads to it", async () => {
+  test("an answer that fits no possible order is found, and the strip leads to it", async () => {
     const page = await open(`${home()}#/rule/deposed-reads`);
     for (let press = 0; press < 5; press += 1) await page.keyboard.press("]");
     await page.getByTestId("lesson-show").click();
@@ -144,11 +144,11 @@ export function history({ open, settled, home }) {
     await page.getByTestId("tab-history").click();
     assert.equal(await page.getByTestId("order").getAttribute("data-state"), "broken");
     const why = await page.getByTestId("order").innerText();
-    assert.match(why, /Client A asked "get \/x", and the answer fits nowhere among the others. What it could meet: \/x is "new", version 1\./);
+    assert.match(why, /Client A asked "get \/x", and the answer fits no possible order among the others. What it could meet: \/x is "new", version 1\./);
     await page.getByTestId("lang-ko").click();
     assert.match(await page.getByTestId("order").innerText(), /"get \/x"[^a-z]*\/x\S* "new", \S+ 1\./);
     await page.getByTestId("lang-en").click();
-    await page.locator('[data-testid="call"][data-state="misfit"]').getByText("fits nowhere").waitFor();
+    await page.locator('[data-testid="call"][data-state="misfit"]').getByText("fits no possible order").waitFor();
     const { us } = await moment(page);
     await strip.click();
     const answered = (await moment(page)).us;
@@ -163,7 +163,7 @@ export function history({ open, settled, home }) {
     const page = await settled();
     await page.getByTestId("promises").click();
     await page.getByTestId("invariant-log-matching").click();
-    await page.getByTestId("notice").getByText("same index and term are equal up to it").waitFor();
+    await page.getByTestId("notice").getByText("they are identical up to that entry").waitFor();
     await press(page, "Escape");
     await page.getByTestId("notice").waitFor({ state: "detached" });
     await page.close();

@@ -78,7 +78,7 @@ export function inspect({ settled }) {
     assert.deepEqual(cells, [1, 2, 3, 4, 5].map((node) => (node === lonely ? "2" : "0")));
     // Rows come and go.
     assert.equal(await row("peer-matched").count(), 0);
-    await page.getByText("Choose the rows").click();
+    await page.getByText("Choose rows").click();
     await page.getByTestId("row-peer-matched").check();
     await page.getByTestId("row-value-lag").uncheck();
     await drawn(page);
@@ -130,12 +130,12 @@ export function inspect({ settled }) {
     const script = Array.from({ length: 15 }, (_, place) => `client-${place + 1} at ${id}`);
     for (const line of script) await command(page, id, line);
     await ahead(page, 0.1 * SECOND);
-    assert.equal(await page.getByTestId("more-clients").getAttribute("aria-label"), "3 more clients: they are listed under Clients");
+    assert.equal(await page.getByTestId("more-clients").getAttribute("aria-label"), "3 more clients, listed under Clients");
     await press(page, "Escape");
     await page.locator("body").click({ position: { x: 1, y: 1 } });
     await press(page, "v");
     const without = page.getByTestId("diagram-without");
-    assert.match(await without.innerText(), /^\d+ more clients: drag the upper edge up/);
+    assert.match(await without.innerText(), /^\d+ more clients: enlarge the diagram/);
     // A higher diagram has room for all.
     await page.getByTestId("grip").focus();
     for (let press = 0; press < 6; press += 1) await page.keyboard.press("ArrowUp");

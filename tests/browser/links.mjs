@@ -51,14 +51,14 @@ export function links({ open, settled, home, browser }) {
       "no numbers": [with_("seed", "%00%00"), /damaged/],
       "a node that is not there": [with_("n", "3").replace(deeds, Buffer.from([1, 1, 1, 0, 9]).toString("base64url")), /damaged/],
       "too many nodes": [with_("n", "200"), /3 to 9/],
-      "years of time": [with_("t", "99999999999999"), /more than this page executes/],
-      "more events than there are": [with_("e", "99999999999"), /more than this page executes/],
+      "years of time": [with_("t", "99999999999999"), /too long to replay here/],
+      "more events than there are": [with_("e", "99999999999"), /too long to replay here/],
       "deflated nonsense": [link.replace(`&i=${deeds}`, "&z=____"), /damaged/],
       "deflated, but no base64": [link.replace(`&i=${deeds}`, "&z=%00"), /damaged/],
       "deflated and cut off": [link.replace(`&i=${deeds}`, `&z=${packed(Buffer.from(deeds, "base64url")).slice(0, 4)}`), /damaged/],
       "no deeds, deflated": [link.replace(`&i=${deeds}`, `&z=${packed(Buffer.alloc(20, 255))}`), /damaged/],
-      "a bomb": [link.replace(`&i=${deeds}`, `&z=${packed(Buffer.alloc(40 << 20))}`), /more than this page executes/],
-      enormous: [with_("i", "A".repeat(200_000)), /more than this page executes/],
+      "a bomb": [link.replace(`&i=${deeds}`, `&z=${packed(Buffer.alloc(40 << 20))}`), /too long to replay here/],
+      enormous: [with_("i", "A".repeat(200_000)), /too long to replay here/],
       "a lesson that is none": [`${home()}#/learn/${encodeURIComponent("<b>")}/1`, /lesson/i],
       "a rule that is none": [`${home()}#/rule/nothing`, /lesson/i],
     };
@@ -85,7 +85,7 @@ export function links({ open, settled, home, browser }) {
     await page.waitForFunction(() => window.otterkeeper.now() >= 3_000_000);
     const here = await moment(page);
     await page.getByTestId("share").click();
-    await page.getByTestId("notice").getByText("clipboard").waitFor();
+    await page.getByTestId("notice").getByText("Link copied").waitFor();
     const link = await page.evaluate(() => navigator.clipboard.readText());
     assert.equal(link, await page.evaluate(() => location.href));
     await page.close();
@@ -175,7 +175,7 @@ export function links({ open, settled, home, browser }) {
     const link = await good();
     const other = link.replace(/core=[0-9a-f]+/, "core=000000000000").replace(/h=([0-9a-f]{16})/, "h=0123456789abcdef");
     const page = await open(other);
-    await page.getByTestId("notice").getByText("another version of the core").waitFor();
+    await page.getByTestId("notice").getByText("a different version of Otterkeeper").waitFor();
     await page.close();
   });
 
@@ -204,7 +204,7 @@ export function links({ open, settled, home, browser }) {
       ["a core that is no name", fragment.replace(elder, "../../evil").replace("v=1", "v=2"), false],
     ]) {
       const page = await open(there + hash, own);
-      await page.getByTestId("notice").getByText(/reproduced|another version of the core|does not know|damaged/).waitFor();
+      await page.getByTestId("notice").getByText(/reproduced|a different version of Otterkeeper|does not support|damaged/).waitFor();
       const offer = page.getByTestId("elder");
       if (offered) {
         assert.equal(await offer.getAttribute("href"), `${there}cores/${elder}/index.html${hash}`, name);
@@ -221,7 +221,7 @@ export function links({ open, settled, home, browser }) {
     // This page is gone then, so nothing of it can be waited for.
     await page.keyboard.press("Enter");
     await page.waitForURL(`${there}cores/${elder}/index.html#/run?**`);
-    await page.getByTestId("notice").getByText("another version of the core").waitFor();
+    await page.getByTestId("notice").getByText("a different version of Otterkeeper").waitFor();
     // There the others lie beside it.
     assert.equal(await page.getByTestId("elder").getAttribute("href"), page.url());
     // Until its own worker is there, that of the page before is ready here too.
@@ -288,7 +288,7 @@ export function links({ open, settled, home, browser }) {
     await inside.waitForFunction((digest) => window.otterkeeper.digest() === digest, digest);
     assert.equal(await inside.getByTestId("embed").count(), 1, "it is the same page as before");
     // The same refusals as of a file that is dropped.
-    for (const [bytes, why] of [[[1, 2, 3], /damaged/], ["no bytes", /damaged/], [null, /damaged/], [5 << 20, /more than this page executes/]]) {
+    for (const [bytes, why] of [[[1, 2, 3], /damaged/], ["no bytes", /damaged/], [null, /damaged/], [5 << 20, /too long to replay here/]]) {
       const refused = await hand(bytes);
       assert.equal(refused.otterkeeper, "refused");
       assert.match(refused.why, why);

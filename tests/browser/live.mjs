@@ -78,7 +78,7 @@ export function live({ browser }) {
       const lead = await successor(old);
       await role(page, lead, "leader");
       await page.getByText("2 of 3 connected, can lose 0").waitFor();
-      await page.getByTestId("live-story").getByText(`has stopped waiting for a leader`).first().waitFor();
+      await page.getByTestId("live-story").getByText("times out and asks").first().waitFor();
       await page.locator(`#node-${old}`).click();
       await page.getByText(/No response for \d+ s/).waitFor();
       await servers.start(old);

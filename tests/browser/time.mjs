@@ -93,8 +93,8 @@ export function time({ settled }) {
     assert.equal(await lanes.count(), 3);
     const names = await lanes.evaluateAll((all) => all.map((one) => one.getAttribute("aria-label")));
     const at = (us) => (Math.floor(us / 1_000) / 1_000).toFixed(3);
-    assert.match(names[1], new RegExp(`leaves branch 1 at ${at(begun.us)}`));
-    assert.match(names[2], new RegExp(`leaves branch 2 at ${at(begun.us + 1_000_000)}`));
+    assert.match(names[1], new RegExp(`forks from branch 1 at ${at(begun.us)}`));
+    assert.match(names[2], new RegExp(`forks from branch 2 at ${at(begun.us + 1_000_000)}`));
     const present = () => lanes.evaluateAll((all) => all.filter((one) => one.getAttribute("aria-pressed") === "true").map((one) => one.dataset.testid).join());
     assert.equal(await present(), "lane-3");
     // In the middle of its time the first branch is meant at that moment.
@@ -131,7 +131,7 @@ export function time({ settled }) {
     await page.getByTestId("delete-2").click();
     await drawn(page);
     assert.equal(await lanes.count(), 2);
-    assert.match(await page.getByTestId("lane-3").getAttribute("aria-label"), new RegExp(`leaves branch 1 at ${at(begun.us)}`));
+    assert.match(await page.getByTestId("lane-3").getAttribute("aria-label"), new RegExp(`forks from branch 1 at ${at(begun.us)}`));
     await page.close();
   });
 

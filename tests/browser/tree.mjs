@@ -45,7 +45,7 @@ export function tree({ open, home }) {
     await ahead(page, 1_000_000);
     await page.getByTestId("znode:/all/123").getByText("another value").waitFor();
     await page.getByTestId("znodes-find").fill("/none");
-    await page.getByText("No path has that.").waitFor();
+    await page.getByText("No matching paths.").waitFor();
     // So much was done that a link would be cut off somewhere: a file says the same.
     const { digest } = await moment(page);
     const [file] = await Promise.all([page.waitForEvent("download"), page.getByTestId("share").click()]);
@@ -113,12 +113,12 @@ export function tree({ open, home }) {
     const { us } = await moment(page);
     assert.equal(await news.innerText(), "");
     await value("second");
-    assert.match(await news.innerText(), /^1 znode has changed since: \/all\/123\n/);
+    assert.match(await news.innerText(), /^1 znode has changed since then: \/all\/123\n/);
     assert.doesNotMatch(await page.getByTestId("znode:/all/123").innerText(), /second/);
-    assert.match(await page.locator(".znodes").innerText(), /held at 6\.0\d\d s, applied up to \d+/);
+    assert.match(await page.locator(".znodes").innerText(), /pinned at 6\.0\d\d s, applied up to \d+/);
     // Before that moment it is not held, and from there on it is.
     await page.evaluate((us) => window.otterkeeper.seek(us), us - 1_000_000);
-    await page.getByText("from there on it is shown again").waitFor();
+    await page.getByText("It reappears when you return").waitFor();
     assert.equal(await hold.isChecked(), false);
     await page.evaluate((us) => window.otterkeeper.seek(us), us + 400_000);
     await page.getByTestId("znodes-reveal").waitFor();
@@ -147,7 +147,7 @@ export function tree({ open, home }) {
     await page.getByTestId("znode:/all").click();
     assert.match(await page.getByTestId("acl").innerText(), /world\s+anyone\s+read, write, create, delete, admin/);
     await page.getByTestId("znodes-delete").click();
-    await page.getByText("Delete /all and all below it? They are 241 znodes.").waitFor();
+    await page.getByText("Delete /all and everything below it, 241 znodes in all?").waitFor();
     await page.getByTestId("znodes-delete-no").click();
     await page.getByTestId("znodes-delete").click();
     await page.getByTestId("znodes-delete-yes").click();
