@@ -7,7 +7,7 @@ import { cpus } from "node:os";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 
-import { leader, serve } from "./tab.mjs";
+import { leader, quick, says, serve } from "./tab.mjs";
 
 const { chromium } = await import(pathToFileURL(join(process.env.OTTERKEEPER_PLAYWRIGHT, "index.mjs")));
 const www = process.env.OTTERKEEPER_WWW;
@@ -53,10 +53,10 @@ async function clock(page) {
   };
 }
 
-async function open(nodes) {
+async function open(nodes, panels = "all") {
   const context = await browser.newContext({ viewport: { width: 1280, height: 860 }, locale: "en-GB" });
-  // A first visit hides the controls that are used here.
-  await context.addInitScript(() => localStorage.setItem("otterkeeper.panels", "all"));
+  // A first visit hides the controls that most scenes use.
+  await context.addInitScript((panels) => localStorage.setItem("otterkeeper.panels", panels), panels);
   const page = await context.newPage();
   page.setDefaultTimeout(600_000);
   await page.goto(home);
@@ -141,22 +141,25 @@ async function seeks(tab, when, span, count, budgets) {
 /** Plays for some seconds, and judges what frames cost. */
 async function framed({ page }, when) {
   await page.getByTestId("play").click();
-  const costs = await frames(page);
+  await page.waitForTimeout(1_000);
+  judgeFrames(await frames(() => page.waitForTimeout(8_000)), when);
   await page.getByTestId("play").click();
+}
+
+function judgeFrames(costs, when) {
   judge(`script and layout of a frame, ${when}p50`, round(part(costs.busy, 0.5)), BUSY, null, null);
   judge(`script and layout of a frame, ${when}p95`, round(part(costs.busy, 0.95)), BUSY, 10);
   judge(`script and layout of a frame, ${when}p95`, round(part(costs.real, 0.95)), "ms", null, null);
   counted += costs.real.length;
 }
 
-/** Script and layout of each frame while a loaded cluster plays. */
-async function frames(page) {
-  await page.waitForTimeout(1_000);
+/** Script and layout of each frame of a scene, and the frames per second. */
+async function frames(scene) {
   const session = await browser.newBrowserCDPSession();
   const events = [];
   session.on("Tracing.dataCollected", ({ value }) => events.push(...value));
   await session.send("Tracing.start", { traceConfig: { includedCategories: ["devtools.timeline", "disabled-by-default-devtools.timeline"] }, transferMode: "ReportEvents" });
-  await page.waitForTimeout(8_000);
+  await scene();
   const over = new Promise((done) => session.once("Tracing.tracingComplete", done));
   await session.send("Tracing.end");
   await over;
@@ -166,7 +169,7 @@ async function frames(page) {
   const costs = [];
   let end = 0;
   for (const event of work) {
-    if (event.name === "FireAnimationFrame") costs.push({ real: 0, busy: 0 });
+    if (event.name === "FireAnimationFrame") costs.push({ begun: event.ts, real: 0, busy: 0 });
     // What lies inside another piece of work is counted with it.
     if (event.ts < end || costs.length === 0) continue;
     end = event.ts + event.dur;
@@ -175,7 +178,8 @@ async function frames(page) {
     cost.busy += (event.tdur ?? event.dur) / 1_000;
   }
   const inner = costs.slice(1, -1);
-  return { real: ascending(inner.map((cost) => cost.real)), busy: ascending(inner.map((cost) => cost.busy)) };
+  const rate = (costs.length - 1) / ((costs.at(-1).begun - costs[0].begun) / SECOND);
+  return { rate, real: ascending(inner.map((cost) => cost.real)), busy: ascending(inner.map((cost) => cost.busy)) };
 }
 
 const budgets = [];
@@ -200,11 +204,25 @@ note("first moving picture");
 const pictures = ascending([await firstPicture(), await firstPicture(), await firstPicture()]);
 judge("first moving picture", Math.round(pictures[1]), "ms", 1_500);
 
+note("frames of five nodes on the first screen");
+const front = await open(5, "");
+const story = await frames(async () => {
+  for (const [button, headline] of [["write", "pull the plug"], ["kill-leader", "took over"], ["split-network", "Two leaders"], ["heal", "is the leader"]]) {
+    await front.page.getByTestId(button).click();
+    await says(front.page, headline);
+    await front.page.waitForTimeout(1_500);
+  }
+});
+judgeFrames(story, "five nodes through write, kill, split and heal, ");
+// This depends on the machine, which paints in software here, so the budget is on the frames' cost.
+judge("frames a second, five nodes", round(story.rate), "frames", null, null);
+await front.context.close();
+
 note("frames of seven nodes under load");
 const seven = await open(7);
 await load(seven.page);
-// Real time instead of a sixteenth of it.
-for (let press = 0; press < 4; press += 1) await seven.page.keyboard.press("]");
+// Real time, whatever speed the first election has left.
+await quick(seven.page, 0);
 await pass(seven, 5 * SECOND);
 await framed(seven, "");
 
