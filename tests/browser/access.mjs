@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { test } from "./suite.mjs";
-import { ahead, allHold, command, drawn, leader, press, quick } from "./tab.mjs";
+import { ahead, allHold, command, drawn, fromHeader, leader, press, quick } from "./tab.mjs";
 
 const SECOND = 1_000_000;
 export const axe = readFileSync(join(process.env.OTTERKEEPER_AXE, "axe.min.js"), "utf8");
@@ -60,7 +60,7 @@ export function access({ open, home, browser }) {
           await page.getByTestId("help-dialog").waitFor();
           found.push(...(await barriers(page, "help")));
           await press(page, "Escape");
-          await page.getByTestId("learn").click();
+          await fromHeader(page, "learn");
           await drawn(page);
           found.push(...(await barriers(page, "lessons")));
           await page.evaluate(() => { location.hash = "#/learn/cap/7"; });

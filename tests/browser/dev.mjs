@@ -49,6 +49,9 @@ export function dev({ browser }) {
     await page.getByTestId("kill-leader").getByText(`kill -9 ${pid}`).click();
     await until(() => isAlive(pid), (alive) => !alive, "the process to die");
     await says(page, "none was lost");
+    await page.getByTestId("demo-fault").getByText(new RegExp(`Node ${first.id} killed. Longest pause: \\d+ ms`)).waitFor();
+    const colours = () => page.locator(".bars i[class]").evaluateAll((bars) => new Set(bars.map((bar) => getComputedStyle(bar).backgroundColor)).size);
+    await until(colours, (count) => 2 <= count, "bars in the colours of both terms");
     await page.getByTestId("restart").click();
     await page.waitForSelector(`#node-${first.id}[data-role="follower"]`);
 

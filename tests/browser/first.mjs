@@ -95,6 +95,22 @@ export function first({ open, home, browser }) {
     await page.context().close();
   });
 
+  test("Back after a reload returns to the run that the address names", async () => {
+    const page = await visit();
+    await leader(page);
+    await page.getByTestId("kill-leader").click();
+    await page.waitForFunction(() => location.hash.startsWith("#/run?"));
+    await page.reload();
+    const dead = page.locator('[data-role="down"]');
+    await dead.waitFor();
+    await page.goBack();
+    await dead.waitFor({ state: "detached" });
+    assert.equal(new URL(page.url()).hash, "");
+    await page.goForward();
+    await dead.waitFor();
+    await page.context().close();
+  });
+
   test("a killed client stays in sight until its session has ended", async () => {
     const page = await visit(`${home()}#/learn/zookeeper/3`);
     await page.getByTestId("more").click();

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 
 import { mainTest, test } from "./suite.mjs";
-import { ahead, drawn, inSight, leader, press, says } from "./tab.mjs";
+import { ahead, drawn, fromHeader, inSight, leader, legible, press, says, until } from "./tab.mjs";
 
 const SECOND = 1_000_000;
 const ACTIONS = ["kill-leader", "split-network", "heal", "write"];
 
 export function front({ open, home, browser }) {
-  async function visit({ width = 1280, height = 800, where = "", locale = "en-GB" } = {}) {
-    const context = await browser().newContext({ viewport: { width, height }, locale, panels: "" });
+  async function visit({ width = 1280, height = 800, where = "", locale = "en-GB", ...options } = {}) {
+    const context = await browser().newContext({ viewport: { width, height }, locale, panels: "", ...options });
     return open(home() + where, context);
   }
 
@@ -30,9 +30,11 @@ export function front({ open, home, browser }) {
     await page.getByTestId("elections").getByText("died").waitFor();
 
     await filled.getByText("Split network").click();
-    // After a split vote the old leader is gone before there is a new one.
-    await says(page, /Two leaders|leads the majority/);
-    await inSight(page, [...ACTIONS, ...otters(5), "island-majority", "island-minority", "guest-c"]);
+    await says(page, "Two leaders");
+    await inSight(page, [...ACTIONS, ...otters(5), "island-majority", "island-minority", "guest-c", "bubble", "logs-committed", "logs-open"]);
+    await page.getByTestId("guest-b").getByText("stored on 3 of 5").waitFor();
+    await page.getByTestId("guest-c").getByText("only on 1 of 5").waitFor();
+    assert.match(await page.getByTestId("logs-open").innerText(), /fish. is not committed\s+Stored on 1 of 5/);
     assert.match(await page.getByTestId("island-minority").textContent(), /1 of 5/, "a dead node does not count");
     await page.locator(".entry.open").getByText("fish").first().waitFor();
     assert.equal(await page.getByTestId("split-network").isDisabled(), true);
@@ -76,25 +78,77 @@ export function front({ open, home, browser }) {
     test(`three and nine otters and the four actions stay in sight at ${width} px`, async () => {
       const page = await visit({ width, height, locale });
       for (const [nodes, button, clicks] of [[3, "nodes-fewer", 2], [9, "nodes-more", 6]]) {
-        await page.getByTestId("more").click();
+        await fromHeader(page, "more");
         if (width < 900) await page.getByTestId("tab-network").click();
         for (let click = 0; click < clicks; click += 1) await page.getByTestId(button).click();
-        await page.getByTestId("more").click();
+        await fromHeader(page, "more");
         await press(page, "Escape");
         await ahead(page, SECOND);
         await page.getByTestId("write").click();
         await ahead(page, SECOND);
         await holding(page, "kelp", nodes);
         await inSight(page, [...ACTIONS, ...otters(nodes), "headline"]);
+        if (width < 900) await legible(page, `${nodes} nodes`);
         await page.getByTestId("split-network").click();
         await ahead(page, 2 * SECOND);
         await holding(page, "crab", Math.ceil(nodes / 2));
         await holding(page, "kelp", Math.floor(nodes / 2));
         await inSight(page, [...ACTIONS, ...otters(nodes), "island-majority", "island-minority"]);
+        if (width < 900) await legible(page, `${nodes} nodes, split`);
+      }
+      await page.context().close();
+    });
+
+    test(`the menu of an otter covers no otter, with 3 to 9 nodes at ${width} px`, async () => {
+      const page = await visit({ width, height, locale, reducedMotion: "reduce" });
+      const covered = () => page.evaluate(() => {
+        const menu = document.getElementById("menu").getBoundingClientRect();
+        const isUnder = ({ left, top, right, bottom }) => left < menu.right && menu.left < right && top < menu.bottom && menu.top < bottom;
+        return [...document.querySelectorAll("#stage .node")].filter((it) => isUnder(it.getBoundingClientRect())).map((it) => it.firstChild.id);
+      });
+      // The place depends on the otters' columns, so the first, a middle and the last one stand for all.
+      const check = async (nodes, scene) => {
+        for (const id of [1, Math.ceil(nodes / 2), nodes]) {
+          await page.getByTestId(`node-${id}`).press("Enter");
+          await page.getByRole("menu", { name: String(id) }).waitFor();
+          await until(covered, (all) => all.length === 0, `a free place for menu ${id} of ${nodes}, ${scene}`);
+          await inSight(page, ["menu-kill", "menu-campaign"]);
+          await press(page, "Escape");
+        }
+      };
+      await fromHeader(page, "more");
+      if (width < 900) await page.getByTestId("tab-network").click();
+      await page.getByTestId("nodes-fewer").click();
+      for (let nodes = 3; nodes <= 9; nodes += 1) {
+        await page.getByTestId(nodes === 3 ? "nodes-fewer" : "nodes-more").click();
+        await ahead(page, 2 * SECOND);
+        await check(nodes, "with all panels");
+        await fromHeader(page, "more");
+        await check(nodes, "whole");
+        await page.getByTestId("split-network").click();
+        await drawn(page);
+        await check(nodes, "split");
+        await fromHeader(page, "more");
       }
       await page.context().close();
     });
   }
+
+  test("a phone has its header in one row, and no small print with all panels or the tree", async () => {
+    const page = await visit({ width: 390, height: 844 });
+    await ahead(page, SECOND);
+    assert.ok((await page.getByRole("banner").boundingBox()).height < 56);
+    await page.getByTestId("header-menu").click();
+    await inSight(page, ["sandbox", "nav-znodes", "learn", "rules", "more", "share", "lang-ko"]);
+    await press(page, "Escape");
+    await page.getByTestId("learn").waitFor({ state: "hidden" });
+    for (const name of ["more", "nav-znodes", "more"]) {
+      await fromHeader(page, name);
+      await drawn(page);
+      await legible(page, name);
+    }
+    await page.context().close();
+  });
 
   test("the ZooKeeper stage draws what the visitor types: a lock, its watch, and a frozen holder", async () => {
     const page = await visit();
@@ -110,6 +164,7 @@ export function front({ open, home, browser }) {
     await inSight(page, ["box:/lock", "guest-B", "guest-C", "padlock", "bell"]);
     await page.getByTestId("tree-stage").getByText("lock-1", { exact: true }).waitFor();
     assert.equal(await page.getByTestId("thread").count(), 2);
+    await page.getByTestId("tree-stage").getByText("C watches lock-0").waitFor();
     await type("b pause", 6 * SECOND);
     await page.getByTestId("guest-B").getByText("session expired", { exact: true }).waitFor();
     const token = async (name) => Number(await page.getByTestId(`guest-${name}`).getByTestId("padlock").getAttribute("data-token"));

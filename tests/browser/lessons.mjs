@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import { mainTest, test } from "./suite.mjs";
-import { leader, press, until } from "./tab.mjs";
+import { leader, legible, press, until } from "./tab.mjs";
 
 const DESK = { viewport: { width: 1280, height: 800 }, locale: "en-GB" };
 const PHONE = { viewport: { width: 390, height: 844 }, locale: "en-GB", hasTouch: true };
@@ -71,6 +71,7 @@ export function lessons({ open, home, browser }) {
           assert.ok(text.split(/\s+/).length <= WORDS, `${here}: ${text}`);
           assert.doesNotMatch(text, /lesson-|[*`[\]{…]/, here);
           assert.deepEqual(await faults(page), [], here);
+          if (device === PHONE) await legible(page, here);
           if (await page.getByTestId("print").isVisible()) break;
           await advance(page);
         }
@@ -100,6 +101,30 @@ export function lessons({ open, home, browser }) {
     await page.getByTestId("lesson-show").getByText(`Isolate node ${id}`).waitFor();
     await page.getByTestId("lesson-back").click();
     await page.waitForSelector('[data-testid="lesson-step"][data-step="heartbeat"][data-state="ready"]');
+    await page.context().close();
+  });
+
+  test("key terms have the colour of what they name, in both languages", async () => {
+    for (const [locale, term] of [["en-GB", "session"], ["ko-KR", "세션"]]) {
+      const page = await visit("#/learn/zookeeper/3", { ...DESK, locale });
+      const word = page.getByTestId("lesson-text").getByText(term, { exact: true });
+      const badge = page.getByTestId("guest-A").locator(".badge");
+      assert.equal(await word.evaluate((it) => getComputedStyle(it).color), await badge.evaluate((it) => getComputedStyle(it).fill));
+      await page.context().close();
+    }
+  });
+
+  test("a deleted znode turns dashed, and is gone by the next screen", async () => {
+    const page = await visit("#/learn/zookeeper/3", DESK);
+    await advance(page);
+    await page.getByTestId("tree-stage").getByText("tied to B\u2019s session").waitFor();
+    await advance(page);
+    await advance(page);
+    const deleted = page.getByTestId("deleted:/alive");
+    await deleted.getByText("deleted").waitFor();
+    assert.notEqual(await deleted.locator("rect").evaluate((it) => getComputedStyle(it).strokeDasharray), "none");
+    await advance(page);
+    await deleted.waitFor({ state: "detached" });
     await page.context().close();
   });
 

@@ -76,6 +76,30 @@ export async function inSight(page, names) {
   await until(() => page.evaluate(hidden, names), (left) => left.length === 0, "all to be in sight");
 }
 
+/** Clicks a button of the header, which on a narrow page lies in its drawer. */
+export async function fromHeader(page, name) {
+  if (page.viewportSize().width <= 860) await page.getByTestId("header-menu").click();
+  await page.getByTestId(name).click();
+}
+
+/** The visible texts that are smaller than 13 px on the screen. */
+function smallPrint(page) {
+  return page.evaluate(() => {
+    const [found, texts] = [[], document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT)];
+    while (texts.nextNode()) {
+      const { data, parentElement: part } = texts.currentNode;
+      if (!data.trim() || !part.checkVisibility() || part.closest("title, .sr, .gone")) continue;
+      const { a, b } = part.getScreenCTM?.() ?? { a: 1, b: 0 };
+      const size = parseFloat(getComputedStyle(part).fontSize) * Math.hypot(a, b);
+      if (size < 12.9) found.push(`${data}: ${size.toFixed(1)} px`);
+    }
+    return found;
+  });
+}
+
+/** Waits until no visible text is smaller than 13 px. The stage adapts to its room a frame after that has changed. */
+export const legible = (page, where) => until(() => smallPrint(page), (found) => found.length === 0, `legible text in ${where}`);
+
 /** Has time run at this power of two of real time, whatever happens. */
 export async function quick(page, speed = 1) {
   await page.getByTestId("speed").fill(String(speed));

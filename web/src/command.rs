@@ -251,6 +251,12 @@ pub(crate) fn label(entry: &Entry) -> String {
     }
 }
 
+/// The value in the label of a write to the otters' znode.
+pub(crate) fn otter_value(label: &str) -> Option<&str> {
+    let mut verbs = ["set /otter ", "create /otter "].into_iter();
+    verbs.find_map(|verb| label.strip_prefix(verb))
+}
+
 /// A description that fits into a box of the log table: `+/app`, `/app=1`, `-/app`.
 pub(crate) fn short(label: &str) -> String {
     let words: Vec<&str> = label.split(' ').collect();

@@ -14,7 +14,7 @@ use web_sys::Element;
 use yew::Callback;
 
 use crate::dom::element;
-use crate::geometry::{Point, between};
+use crate::geometry::{Point, at, between};
 use crate::i18n::seconds;
 use crate::layout::Aspect;
 use crate::model_handle::{ModelHandle, Part, Turns};
@@ -31,6 +31,8 @@ const DRAWN: usize = 80;
 const BURST_MS: f64 = 2_000.0;
 /// The lowest speed that counts as fast, as a power of two of real time.
 const FAST: i32 = -1;
+/// The lowest load that counts as fast, in operations per second of wall time.
+const BUSY: f64 = 6.0;
 
 /// The closure that the browser calls for each frame.
 type Next = Rc<RefCell<Option<Closure<dyn FnMut(f64)>>>>;
@@ -47,10 +49,7 @@ pub(crate) fn start(handle: ModelHandle, draw: Callback<Part>) {
         let ms = last.map_or(0.0, |last| now - last);
         last = Some(now);
         // Measured first, while the layout of the last frame is still valid.
-        if let Some(aspect) = aspect().filter(|aspect| *aspect != handle.read().aspect) {
-            handle.write().aspect = aspect;
-            handle.act(Ui::Refresh);
-        }
+        measure(&handle);
         handle.frame(ms);
         painter.paint(&mut handle.write(), now);
         let (version, rare) = (handle.read().version, rare(&handle.read()));
@@ -65,7 +64,7 @@ pub(crate) fn start(handle: ModelHandle, draw: Callback<Part>) {
 
 /// Whether the run is too fast to follow single values.
 pub(crate) fn is_fast(model: &Model) -> bool {
-    FAST <= model.speed
+    FAST <= model.speed || BUSY <= f64::from(model.sliders.2) * f64::from(model.speed).exp2()
 }
 
 /// The parts that are drawn rarely. In a fast run their values change with each drawing, and they cost most.
@@ -82,13 +81,20 @@ fn request(closure: &Next) {
     }
 }
 
-/// The shape of the stage's frame, if the page has one.
-fn aspect() -> Option<Aspect> {
-    let frame = element("stage-frame")?;
-    Some(Aspect::of(
-        frame.client_width().into(),
-        frame.client_height().into(),
-    ))
+/// Tells the model how much room the stage has, if the page has one.
+fn measure(handle: &ModelHandle) {
+    let size = |id| element(id).map(|it| at(it.client_width().into(), it.client_height().into()));
+    let Some(frame) = size("stage-frame") else {
+        return;
+    };
+    let is_narrow = handle.read().narrow;
+    let aspect = Aspect::of(frame.x, frame.y);
+    let room = is_narrow.then(|| size("stage")).flatten();
+    if (aspect, room) != (handle.read().aspect, handle.read().room) {
+        handle.write().aspect = aspect;
+        handle.write().room = room;
+        handle.act(Ui::Refresh);
+    }
 }
 
 /// Gives the two ends of a message's way on the stage, unless the stage does not show it.
@@ -120,7 +126,10 @@ fn ways(model: &Model) -> Ways {
     Box::new(move |from, to, _| {
         let thread = |client, node| {
             let (_, seat, has_card) = seated.iter().find(|(it, ..)| it.id == client)?;
-            let (node, edge) = (layout.node(node), layout.aspect.pick([100.0, 0.0, 20.0]));
+            let (node, edge) = (
+                layout.node(node),
+                layout.aspect.pick([100.0, 0.0, 20.0, 20.0]),
+            );
             Some((
                 seat.towards(node, f64::from(*has_card) * edge),
                 node.towards(*seat, 50.0),
@@ -377,14 +386,14 @@ fn timers(model: &Model) {
             .map(|member| left_of(now, member.election_timer.1, longest));
         // The arc shows what is left of the timer.
         let dash = format!("{:.2} 100", left.unwrap_or_default());
-        let _ = arc.set_attribute(
-            "visibility",
-            if left.is_some_and(|left| left > 0.0) {
-                "visible"
-            } else {
-                "hidden"
-            },
-        );
+        let visibility = match left.is_some_and(|left| left > 0.0) {
+            true => "visible",
+            false => "hidden",
+        };
+        // Setting an attribute invalidates the style even if the value is the same.
+        if arc.get_attribute("visibility").as_deref() != Some(visibility) {
+            let _ = arc.set_attribute("visibility", visibility);
+        }
         let _ = arc.set_attribute("stroke-dasharray", &dash);
     }
 }

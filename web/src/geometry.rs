@@ -49,6 +49,11 @@ pub(crate) fn between(a: Point, b: Point, part: f64) -> Point {
     }
 }
 
+/// Whether two rectangles overlap. Each is given by its middle and its size.
+pub(crate) fn overlap((a, first): (Point, Point), (b, second): (Point, Point)) -> bool {
+    2.0 * (a.x - b.x).abs() < first.x + second.x && 2.0 * (a.y - b.y).abs() < first.y + second.y
+}
+
 /// Whether the line from `a` to `b` crosses the line from `c` to `d`.
 pub(crate) fn cross(a: Point, b: Point, c: Point, d: Point) -> bool {
     let side = |p: Point, q: Point, r: Point| (q.x - p.x) * (r.y - p.y) - (q.y - p.y) * (r.x - p.x);

@@ -180,6 +180,17 @@ mod tests {
     }
 
     #[test]
+    fn every_coloured_term_is_marked_in_a_lesson() {
+        for (lang, source) in SOURCES {
+            for key in ["terms-of-nodes", "terms-of-clients", "terms-in-gold"] {
+                for term in Words::new(lang).get(key).split(", ") {
+                    assert!(source.contains(&format!("*{term}*")), "{term}");
+                }
+            }
+        }
+    }
+
+    #[test]
     fn no_korean_particle_takes_an_argument_for_granted() {
         let forms: BTreeSet<&str> = particle::particles().flat_map(|(_, forms)| forms).collect();
         for line in SOURCES[1].1.lines() {

@@ -37,7 +37,8 @@ fn read(name: &str) -> String {
 }
 
 fn write(name: &str, text: &str) {
-    if let Some(storage) = storage() {
+    // Every action comes here, and reading is much cheaper than writing.
+    if let Some(storage) = storage().filter(|_| read(name) != text) {
         let _ = storage.set_item(name, text);
     }
 }

@@ -7,7 +7,7 @@ use core::f64::consts::TAU;
 
 use otterkeeper_core::base::id::NodeId;
 
-use crate::geometry::{Point, at, between};
+use crate::geometry::{Point, at, between, overlap};
 
 /// The room that an otter needs, with its crown and its tag.
 const CELL: Point = at(126.0, 142.0);
@@ -18,6 +18,8 @@ const BELOW: f64 = 76.0;
 const REACH: f64 = 48.0;
 /// The distance of each direction of a link from the line between its nodes.
 const ASIDE: f64 = 4.5;
+/// The size of a speech bubble.
+pub(crate) const BUBBLE: Point = at(156.0, 66.0);
 /// How many clients without a card have room on each shore.
 const SEATS: usize = 12;
 
@@ -30,6 +32,8 @@ pub(crate) enum Aspect {
     Compact,
     /// Islands one above the other, and the clients' cards above and below.
     Tall,
+    /// A phone with little height: otters in close rows, islands side by side, and the clients' cards below.
+    Short,
 }
 
 impl Aspect {
@@ -37,13 +41,13 @@ impl Aspect {
     pub(crate) fn of(width: f64, height: f64) -> Self {
         match width {
             960.0.. => Self::Wide,
-            _ if width < height => Self::Tall,
+            _ if width < height.max(520.0) => Self::Tall,
             _ => Self::Compact,
         }
     }
 
-    /// Picks the value for this aspect from those for a wide, a compact and a tall frame.
-    pub(crate) const fn pick<T: Copy>(self, values: [T; 3]) -> T {
+    /// Picks the value for this aspect from those for a wide, a compact, a tall and a short frame.
+    pub(crate) const fn pick<T: Copy>(self, values: [T; 4]) -> T {
         values[self as usize]
     }
 }
@@ -100,9 +104,9 @@ impl Layout {
     /// Gives each group of nodes an island. Islands follow each other like words in centred lines of text.
     pub(crate) fn new(groups: &[Vec<NodeId>], aspect: Aspect, moved: &Moved) -> Self {
         let is_split = 1 < groups.len();
-        let label = f64::from(is_split) * aspect.pick([46.0, 26.0, 24.0]);
-        let gap = aspect.pick([130.0, 70.0, 40.0]);
-        let longest = aspect.pick([1_500.0, 1_000.0, 390.0]);
+        let label = f64::from(is_split) * aspect.pick([46.0, 26.0, 24.0, 22.0]);
+        let gap = aspect.pick([130.0, 70.0, 40.0, 12.0]);
+        let longest = aspect.pick([1_500.0, 1_000.0, 390.0, 680.0]);
         let mut rows: Vec<Vec<(Island, Vec<Point>)>> = Vec::new();
         let extent = |row: &[(Island, Vec<Point>)]| {
             let sizes = row.iter().map(|(island, _)| island.size);
@@ -121,8 +125,11 @@ impl Layout {
         let all = extents.iter().fold(at(0.0, -gap), |all, row| {
             at(all.x.max(row.x), all.y + gap + row.y)
         });
-        let shore = aspect.pick([at(500.0, 8.0), at(80.0, 8.0), at(0.0, 88.0)]);
-        let least = aspect.pick([at(1_280.0, 416.0), at(600.0, 370.0), at(390.0, 480.0)]);
+        let shore = aspect.pick([at(500.0, 8.0), at(80.0, 8.0), at(0.0, 88.0), at(0.0, 40.0)]);
+        let least = at(
+            aspect.pick([1_280.0, 600.0, 390.0, 390.0]),
+            aspect.pick([416.0, 370.0, 480.0, 0.0]),
+        );
         let mut layout = Self {
             aspect,
             size: at(least.x.max(all.x + shore.x), least.y.max(all.y + shore.y)),
@@ -130,7 +137,7 @@ impl Layout {
             channels: Vec::new(),
             nodes: Vec::new(),
         };
-        let mut top = -all.y / 2.0;
+        let mut top = -all.y / 2.0 - f64::from(aspect == Aspect::Short) * shore.y / 2.0;
         for (place, (row, extent)) in rows.into_iter().zip(extents).enumerate() {
             let channel = |middle, is_upright, length| Channel {
                 middle,
@@ -206,6 +213,19 @@ impl Layout {
         (a.towards(b, REACH).plus(x, y), end.plus(x, y))
     }
 
+    /// The middle of a speech bubble below or above an otter, if there is room for one.
+    pub(crate) fn bubble(&self, id: NodeId) -> Option<Point> {
+        let is_free = |spot: &Point| {
+            let mut otters = self.nodes.iter().map(|(_, otter)| otter.plus(0.0, -12.0));
+            spot.y.abs() + BUBBLE.y / 2.0 + 20.0 < self.size.y / 2.0
+                && !otters.any(|otter| overlap((*spot, BUBBLE), (otter, CELL)))
+        };
+        let sides = [0.0, -34.0, 34.0];
+        let spots = [110.0, -132.0].map(|y| sides.map(|x| self.node(id).plus(x, y)));
+        let found = spots.into_iter().flatten().find(is_free);
+        found.filter(|_| self.aspect == Aspect::Wide)
+    }
+
     /// The shore that is closer to a node: 0 is the left or upper one.
     pub(crate) fn shore(&self, id: NodeId) -> usize {
         let island = self.islands.iter().find(|one| one.nodes.contains(&id));
@@ -213,7 +233,7 @@ impl Layout {
             Some(island) if self.is_split() => island.middle,
             _ => self.node(id),
         };
-        usize::from(1.0 < self.aspect.pick([spot.x, spot.x, spot.y]))
+        usize::from(1.0 < self.aspect.pick([spot.x, spot.x, spot.y, spot.x]))
     }
 
     /// The middle of a client's card, if the shore has room for that many.
@@ -225,11 +245,15 @@ impl Layout {
             Aspect::Wide => Some(at(side * (x - 120.0), place as f64 * 150.0 - 60.0)),
             Aspect::Compact => None,
             Aspect::Tall => Some(at(96.0 - place as f64 * 192.0, side * (y - 21.0))),
+            Aspect::Short => (place == 0).then(|| at(side * 96.0, y - 20.0)),
         }
     }
 
     /// The position of a client without a card, if the shore has room for that many.
     pub(crate) fn seat(&self, shore: usize, place: usize) -> Option<Point> {
+        if self.aspect == Aspect::Short {
+            return (place == 0).then(|| self.beyond_seats(shore).plus(0.0, 22.0));
+        }
         // The first ones sit in the middle.
         let row = place.div_ceil(2) as f64 * ((place % 2) as f64 * 2.0 - 1.0);
         let has_room = place < SEATS && self.aspect != Aspect::Tall;
@@ -244,6 +268,7 @@ impl Layout {
             Aspect::Wide => at(side * (x - 238.0), -164.0),
             Aspect::Compact => at(side * (x - 20.0), -164.0),
             Aspect::Tall => at(x - 20.0, side * (y - 54.0)),
+            Aspect::Short => at(side * (x - 16.0), 14.0 - y),
         }
     }
 }
@@ -252,21 +277,25 @@ impl Layout {
 fn island(nodes: &[NodeId], aspect: Aspect, is_split: bool) -> (Island, Vec<Point>) {
     let count = nodes.len();
     let spots = match (count, is_split) {
-        (..=3, true) if aspect == Aspect::Tall => {
-            let spot = |place| at(place as f64 * CELL.x, 0.0);
-            (0..count).map(spot).collect()
+        (_, true) if aspect == Aspect::Short => rows(count, 2, CELL.x * count.div_ceil(2) as f64),
+        (3..=5, false) if aspect == Aspect::Short => rows(count, 2, CELL.x * 3.0),
+        (6.., _) | (_, true) if matches!(aspect, Aspect::Tall | Aspect::Short) => {
+            rows(count, count.div_ceil(3), CELL.x * count.min(3) as f64)
         }
         (..=1, _) => vec![Point::default()],
         (2, true) => vec![at(0.0, 0.0), at(112.0, CELL.y)],
-        (2, false) => vec![at(0.0, 0.0), at(aspect.pick([380.0, 300.0, 220.0]), 0.0)],
+        (2, false) => vec![
+            at(0.0, 0.0),
+            at(aspect.pick([380.0, 300.0, 220.0, 220.0]), 0.0),
+        ],
         (3, true) => circle(3, at(100.0, 96.0)),
         (_, true) => circle(
             count,
-            aspect.pick([150.0, 130.0, 128.0].map(|x| at(x, 100.0))),
+            at(if aspect == Aspect::Wide { 150.0 } else { 130.0 }, 100.0),
         ),
         _ => {
-            let radii = [at(250.0, 104.0), at(190.0, 104.0), at(128.0, 118.0)];
-            circle(count, aspect.pick(radii))
+            let x = aspect.pick([250.0, 190.0, 128.0, 128.0]);
+            circle(count, at(x, aspect.pick([104.0, 104.0, 118.0, 118.0])))
         }
     };
     let corner = |pick: fn(f64, f64) -> f64| {
@@ -274,8 +303,8 @@ fn island(nodes: &[NodeId], aspect: Aspect, is_split: bool) -> (Island, Vec<Poin
         spots.reduce(|a, b| at(pick(a.x, b.x), pick(a.y, b.y)))
     };
     let [first, last] = [f64::min, f64::max].map(|pick| corner(pick).unwrap_or_default());
-    let rim = aspect.pick([if is_split { 56.0 } else { 100.0 }, 40.0, 6.0]);
-    let least = aspect.pick([230.0, 150.0, 132.0]);
+    let rim = aspect.pick([if is_split { 56.0 } else { 100.0 }, 40.0, 6.0, 0.0]);
+    let least = aspect.pick([230.0, 150.0, 132.0, 126.0]);
     let island = Island {
         nodes: nodes.to_vec(),
         middle: Point::default(),
@@ -287,6 +316,16 @@ fn island(nodes: &[NodeId], aspect: Aspect, is_split: bool) -> (Island, Vec<Poin
     let middle = between(first, last, 0.5).plus(0.0, (BELOW - ABOVE) / 2.0);
     let spots = spots.iter().map(|spot| spot.plus(-middle.x, -middle.y));
     (island, spots.collect())
+}
+
+/// Places in so many rows of this width. The upper rows are the emptier ones.
+fn rows(count: usize, rows: usize, width: f64) -> Vec<Point> {
+    let row = |row: usize| {
+        let length = (count + row) / rows;
+        let x = move |place: usize| (place as f64 + 0.5) * width / length as f64;
+        (0..length).map(move |place| at(x(place), row as f64 * CELL.y))
+    };
+    (0..rows).flat_map(row).collect()
 }
 
 /// Places at equal distances along an ellipse, clockwise from the top. The ellipse grows until no two otters touch.
@@ -316,7 +355,7 @@ fn circle(count: usize, mut radii: Point) -> Vec<Point> {
 }
 
 fn touch(a: Point, b: Point) -> bool {
-    (a.x - b.x).abs() < CELL.x - 1.0 && (a.y - b.y).abs() < CELL.y - 1.0
+    overlap((a, CELL), (b, CELL.plus(-2.0, -2.0)))
 }
 
 #[cfg(test)]
@@ -340,7 +379,7 @@ mod tests {
     fn in_any_grouping_otters_stand_apart_and_on_their_island() {
         let all: Vec<_> = (1..=9).flat_map(|nodes| groupings(nodes, 9)).collect();
         assert_eq!(all.len(), 96);
-        for aspect in [Aspect::Wide, Aspect::Compact, Aspect::Tall] {
+        for aspect in [Aspect::Wide, Aspect::Compact, Aspect::Tall, Aspect::Short] {
             for groups in &all {
                 let layout = Layout::new(groups, aspect, &Moved::default());
                 let case = format!("{aspect:?} {groups:?}");

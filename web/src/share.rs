@@ -110,6 +110,9 @@ fn open_place(model: &mut Model, place: &str) {
     }
     if matches!(place, "" | "#/" | address::PLAYGROUND | address::TREE) {
         model.tree_stage = place == address::TREE;
+        if !model.shows_live() {
+            model.return_to_first_run();
+        }
     }
     if let "#/learn" | "#/rule" = place {
         let rules = place == "#/rule";

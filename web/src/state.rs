@@ -5,6 +5,8 @@ mod action;
 mod bookmark;
 mod branches;
 mod console;
+mod copies;
+mod deleted;
 mod dev;
 mod diagram;
 mod gone;
@@ -20,8 +22,10 @@ mod mirror;
 mod news;
 mod pace;
 mod panels;
+mod places;
 mod recall;
 mod recorded;
+mod rehearsal;
 mod replay;
 mod run;
 mod script_lines;
@@ -35,6 +39,7 @@ mod view_state;
 mod visitor;
 mod weight;
 
+use core::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use otterkeeper_core::base::id::{NodeId, Term};
@@ -47,6 +52,7 @@ pub(crate) use self::action::{
     Action, Client, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui, Work,
 };
 pub(crate) use self::bookmark::Bookmark;
+pub(crate) use self::copies::Copies;
 pub(crate) use self::dev::{Demo, Dev};
 pub(crate) use self::gone::GoneClient;
 pub(crate) use self::guests::{Guest, Outcome};
@@ -57,15 +63,16 @@ pub(crate) use self::lesson::{CLIENT_NAMES, LessonProgress, NODE_NAMES, Phase};
 use self::live::Live;
 pub(crate) use self::majority::{is_up, together, votes};
 pub(crate) use self::message_trace::MessageTrace;
-pub(crate) use self::news::{Deed, Election, Move};
+pub(crate) use self::news::{Chronicle, Deed, Election, Move};
 pub(crate) use self::panels::{HeldTree, Panels};
 pub(crate) use self::recorded::Recorded;
 pub(crate) use self::run::{Branch, Fork, Run};
 pub(crate) use self::until::Until;
 pub(crate) use self::weight::{is_heartbeat, is_in_journal, weight};
 use crate::command::Line;
+use crate::geometry::Point;
 use crate::i18n::{Lang, Words};
-use crate::layout::{Aspect, Layout, Moved};
+use crate::layout::{Aspect, Moved};
 use crate::shared_run::SharedRun;
 use crate::view_state::{Selection, Tab};
 
@@ -135,11 +142,18 @@ pub(crate) struct Model {
     pub(crate) narrow: bool,
     /// The shape of the stage's frame.
     pub(crate) aspect: Aspect,
+    /// The size of the stage's picture in pixels, on a narrow page.
+    pub(crate) room: Option<Point>,
+    placed: RefCell<Option<places::Placed>>,
+    chronicled: RefCell<news::Chronicled>,
+    deleted: deleted::Deleted,
     /// Whether the sandbox shows the ZooKeeper stage, and not the raft.
     pub(crate) tree_stage: bool,
     /// Whether time stops while there are two leaders, and whether it has stopped there.
     stops_at_two_leaders: bool,
     is_held: bool,
+    /// The client that writes on the majority side of the last split.
+    split_writer: Option<ClientId>,
     /// The node whose menu is open.
     pub(crate) menu: Option<NodeId>,
     /// Whether all invariants are listed.
@@ -180,6 +194,8 @@ pub(crate) struct Model {
     pub(crate) opened_with: Option<usize>,
     /// Whether this is the run that every visit begins with.
     pub(crate) is_first_run: bool,
+    /// The number of nodes and the seed of that run.
+    first_run: (u8, u64),
     /// The lesson under way.
     pub(crate) lesson: Option<LessonProgress>,
     /// The node whose tree is shown and that gets the commands.
@@ -245,9 +261,14 @@ impl Model {
             more: false,
             narrow: false,
             aspect: Aspect::Wide,
+            room: None,
+            placed: RefCell::default(),
+            chronicled: RefCell::default(),
+            deleted: deleted::Deleted::default(),
             tree_stage: false,
             stops_at_two_leaders: false,
             is_held: false,
+            split_writer: None,
             menu: None,
             promises: false,
             others: BTreeSet::new(),
@@ -271,6 +292,7 @@ impl Model {
             plays_on: false,
             opened_with: None,
             is_first_run: true,
+            first_run: (nodes, seed),
             lesson: None,
             at: NodeId(1),
             client: None,
@@ -295,6 +317,16 @@ impl Model {
         model.panels.renew();
         model.run_to_first_election();
         model
+    }
+
+    /// Goes back to the sandbox that every visit begins with.
+    pub(crate) fn return_to_first_run(&mut self) {
+        self.update_lesson(Learn::Leave);
+        if !self.is_first_run || !self.run.interventions().is_empty() {
+            self.reset(Run::new(self.first_run.0, self.first_run.1));
+            self.run_to_first_election();
+            self.is_first_run = true;
+        }
     }
 
     fn sim(&self) -> &Sim {
@@ -357,6 +389,7 @@ impl Model {
         self.work(ms);
         if self.playing {
             self.play(ms);
+            self.deleted.age(ms);
             self.after_change();
         }
         self.judge_when_due(ms);
@@ -428,6 +461,9 @@ impl Model {
             action,
             Action::Intervene(_) | Action::Client(Client::Write(_) | Client::Command(_))
         );
+        if matches!(action, Action::Learn(_)) {
+            self.deleted = deleted::Deleted::default();
+        }
         let done = self.run.interventions().len();
         if !matches!(action, Action::Ui(_)) && core::mem::take(&mut self.is_held) {
             // The page stopped time by itself, so it also lets it go on.
@@ -502,6 +538,7 @@ impl Model {
     /// Brings all that follows from the run up to its present moment.
     fn after_change(&mut self) {
         self.mirror_logs();
+        self.note_deleted();
         self.update_ghost();
         self.recall_message();
         self.check_lesson();
@@ -525,11 +562,6 @@ impl Model {
             true => vec![self.cluster().members()],
             false => majority::islands(self.cluster()),
         }
-    }
-
-    /// The places on the Raft stage.
-    pub(crate) fn layout(&self) -> Layout {
-        Layout::new(&self.islands(), self.aspect, &self.moved)
     }
 
     /// Whether the stage shows the tree and its clients, and not the raft.
@@ -564,6 +596,8 @@ impl Model {
         self.sliders = (0, 15, 0);
         self.lost_entries.clear();
         self.mirror.clear();
+        self.chronicled = RefCell::default();
+        self.deleted = deleted::Deleted::default();
         self.presses.clear();
         self.undone.clear();
         self.judged = Judged::default();

@@ -1,7 +1,7 @@
 //! Where things stand on the ZooKeeper stage: the tree hangs from a small raft, and the clients wait beyond it. A wide frame
 //! has the tree spread out above a row of clients, a tall one an outline beside a column.
 
-use otterkeeper_core::service::tree::{Tree, Znode};
+use otterkeeper_core::service::tree::Tree;
 
 use super::Aspect;
 use crate::geometry::{Point, at};
@@ -37,15 +37,20 @@ pub(crate) struct TreeLayout {
 }
 
 impl TreeLayout {
-    pub(crate) fn new(tree: Option<&Tree>, cards: usize, aspect: Aspect) -> Self {
+    /// The `deleted` znodes keep their places, unless that leaves a living one without room.
+    pub(crate) fn new(tree: Option<&Tree>, deleted: &[&str], cards: usize, aspect: Aspect) -> Self {
         let is_tall = aspect == Aspect::Tall;
         let mut walk = Walk {
             is_tall,
+            deleted,
             boxes: Vec::new(),
             leaves: 0,
         };
         if let Some(tree) = tree {
             walk.children(tree, "/", 0);
+        }
+        if !deleted.is_empty() && walk.boxes.iter().any(|one| one.path.is_empty()) {
+            return Self::new(tree, &[], cards, aspect);
         }
         let (mut boxes, leaves) = (walk.boxes, walk.leaves as f64);
         let lowest = boxes.iter().map(|one| one.middle.y).fold(110.0, f64::max);
@@ -57,7 +62,7 @@ impl TreeLayout {
             }
             false => {
                 let width = (leaves * 152.0 + 80.0).max(count * 252.0 + 20.0);
-                let least = aspect.pick([1_280.0, 640.0, 0.0]);
+                let least = aspect.pick([1_280.0, 640.0, 0.0, 0.0]);
                 let size = at(width.max(least), (lowest + 250.0).max(500.0));
                 (size, at(228.0, 86.0), -76.0 * (leaves - 1.0))
             }
@@ -115,19 +120,20 @@ impl TreeLayout {
 }
 
 /// Places znodes relative to the raft and to the first leaf.
-struct Walk {
+struct Walk<'a> {
     is_tall: bool,
+    deleted: &'a [&'a str],
     boxes: Vec<Box>,
     leaves: usize,
 }
 
-impl Walk {
+impl Walk<'_> {
     /// Places what is below a znode, and returns the indexes of its children's boxes.
     fn children(&mut self, tree: &Tree, path: &str, depth: usize) -> Vec<usize> {
         // Sorting all of a large directory several times a second would take too long.
         const SORTED: usize = 200;
         let children = tree.children(path).filter(|it| it.path() != "/zookeeper");
-        let mut children: Vec<Znode<'_>> = children.take(SORTED).collect();
+        let mut children: Vec<&str> = children.take(SORTED).map(|it| it.path()).collect();
         let unsorted = match (children.len(), tree.get(path)) {
             (SORTED, Some(znode)) => {
                 let all = usize::try_from(znode.stat().num_children).unwrap_or_default();
@@ -135,7 +141,9 @@ impl Walk {
             }
             _ => 0,
         };
-        children.sort_by_key(|child| sequence(child.name()).map(|(_, number)| number));
+        let is_child = |child: &&&str| split(child).0 == path.trim_end_matches('/');
+        children.extend(self.deleted.iter().filter(is_child));
+        children.sort_by_key(|child| (sequence(split(child).1).map(|it| it.1), *child));
         let mut placed = Vec::new();
         for (place, child) in children.iter().enumerate() {
             let used = if self.is_tall {
@@ -147,7 +155,7 @@ impl Walk {
             let is_count = depth == DEPTH || 1 < left && (4 <= place || 7 <= used);
             let (path, name) = match is_count {
                 true => (String::new(), format!("+{left}")),
-                false => (child.path().to_owned(), short(child.name(), depth)),
+                false => ((*child).to_owned(), short(split(child).1, depth)),
             };
             placed.push(self.place(tree, path, name, depth));
             if is_count {
@@ -183,6 +191,11 @@ impl Walk {
         }
         index
     }
+}
+
+/// The parent of a path, which is empty for the root, and its name.
+fn split(path: &str) -> (&str, &str) {
+    path.rsplit_once('/').unwrap_or_default()
 }
 
 /// What comes before the number of a sequential znode, and that number.
@@ -236,7 +249,7 @@ mod tests {
         }
         model.update(Travel::To(Span::from_ms(3_000)));
         for (aspect, jobs) in [(Aspect::Wide, 4), (Aspect::Tall, 1)] {
-            let layout = TreeLayout::new(model.newest_tree(), 3, aspect);
+            let layout = TreeLayout::new(model.newest_tree(), &[], 3, aspect);
             let names: Vec<&str> = layout.boxes.iter().map(|one| &*one.name).collect();
             assert_eq!(names[..7], ["/a", "b", "c", "d", "+1", "/q", "job-0"]);
             assert_eq!(names[6 + jobs..], [format!("+{}", 12 - jobs)]);

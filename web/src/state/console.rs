@@ -115,7 +115,21 @@ impl Model {
     }
 
     fn write_as(&mut self, client: ClientId, node: NodeId, value: Option<String>) {
-        let (path, value) = (OTTER.to_owned(), value.unwrap_or_else(|| self.next_word()));
+        let value = value.unwrap_or_else(|| self.next_word());
+        self.act(vec![self.write_of(client, node, value)]);
+    }
+
+    /// A write for each of these clients, with the next values.
+    pub(super) fn first_writes(&self, clients: &[ClientId]) -> Vec<Intervention> {
+        let numbers = self.otter_writers().count()..;
+        let writes = clients.iter().zip(numbers).filter_map(|(client, number)| {
+            Some(self.write_of(*client, self.client_view(*client)?.node?, word(number)))
+        });
+        writes.collect()
+    }
+
+    fn write_of(&self, client: ClientId, node: NodeId, value: String) -> Intervention {
+        let path = OTTER.to_owned();
         let tree = self.cluster().tree(node).or_else(|| self.newest_tree());
         let exists = tree.is_some_and(|tree| tree.get(OTTER).is_some());
         let is_busy = self.client_view(client).is_some_and(|it| 0 < it.pending);
@@ -129,14 +143,14 @@ impl Model {
             false => command::create(path, &value, CreateMode::Persistent),
         };
         let request = Request::Write(op);
-        self.act(vec![Intervention::Client { client, request }]);
+        Intervention::Client { client, request }
     }
 
     /// Replaces the page's idle clients with one for each side, which knows only the nodes of that side. Opening a session
-    /// takes a majority, so time passes until both have one. False if they get none.
-    pub(super) fn open_clients(&mut self, sides: &[Vec<NodeId>; 2]) -> bool {
+    /// takes a majority, so time passes until both have one. Returns them, unless they get none.
+    pub(super) fn open_clients(&mut self, sides: &[Vec<NodeId>; 2]) -> Vec<ClientId> {
         if self.leader().is_none() {
-            return false;
+            return Vec::new();
         }
         let idle = self.own_clients().filter(|guest| self.is_idle(guest.id));
         let idle: Vec<ClientId> = idle.map(|guest| guest.id).collect();
@@ -161,11 +175,12 @@ impl Model {
         for _ in 0..OPENING_EVENTS {
             let is_attached = |id: &ClientId| self.client_view(*id).is_some_and(|it| it.attached);
             let is_ready = opened.iter().all(is_attached) && !idle.iter().any(is_attached);
-            if is_ready || !self.run.step() {
-                return is_ready;
+            if is_ready {
+                return opened;
             }
+            self.run.step();
         }
-        false
+        Vec::new()
     }
 
     /// Whether closing a client's session would change nothing else.

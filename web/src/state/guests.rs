@@ -148,7 +148,12 @@ impl Model {
         guests.retain(|guest| guest.id.0 < WORKLOAD);
         guests.truncate(CARDS);
         let cards = guests.len() + self.cluster().stores().take(2).count();
-        let layout = TreeLayout::new(self.newest_tree(), cards, self.aspect);
+        let layout = TreeLayout::new(
+            self.newest_tree(),
+            &self.deleted.paths(),
+            cards,
+            self.aspect,
+        );
         (layout, guests)
     }
 

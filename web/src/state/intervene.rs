@@ -5,6 +5,7 @@ use otterkeeper_core::base::time::Span;
 use otterkeeper_core::scenario;
 use otterkeeper_core::sim::{FlightId, Intervention};
 
+use super::rehearsal::rehearse;
 use super::{Intervene, Model, votes};
 use crate::layout::Moved;
 use crate::view_state::Selection;
@@ -97,14 +98,18 @@ impl Model {
             Intervene::Split => self.cut(between(&self.sides(leader))),
             Intervene::SplitNetwork => {
                 let sides = self.sides(leader);
-                let has_clients = self.open_clients(&sides);
+                let clients = self.open_clients(&sides);
                 (self.stops_at_two_leaders, self.moved) = (true, Moved::default());
-                self.act(self.cut(between(&sides)));
-                // The old leader steps down too soon for a visitor to get a write into its log.
-                if has_clients {
-                    self.write(None);
+                self.split_writer = clients.first().copied();
+                let mut split = self.cut(between(&sides));
+                if let [writer, _] = clients[..] {
+                    // The old leader steps down too soon for a visitor to get a write into its log.
+                    split.extend(self.first_writes(&clients));
+                    let (wait, hurried) = rehearse(self.sim(), &split, &sides[0], writer);
+                    split.extend(hurried);
+                    self.run.advance(Span(self.run.now().0 + wait.0), u64::MAX);
                 }
-                Vec::new()
+                split
             }
             Intervene::KillLeader => one(leader.map(Intervention::Kill)),
             Intervene::Recover => self.repairs(),

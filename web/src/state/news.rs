@@ -34,6 +34,8 @@ pub(crate) struct Chronicle {
     pub(crate) elections: Vec<Election>,
     /// The last deed.
     last: Option<Deed>,
+    /// The last deed that broke something, and when in ms.
+    pub(crate) fault: Option<(Deed, u64)>,
     /// What may cause the next election.
     cause: Option<(Deed, u64)>,
     /// Whether the network has been cut at all.
@@ -50,6 +52,9 @@ impl Chronicle {
         }
         self.was_cut |= deed == Deed::Cut;
         self.last = Some(deed);
+        if deed != Deed::Healed {
+            self.fault = Some((deed, at));
+        }
     }
 
     pub(crate) fn elected(&mut self, term: Term, winner: NodeId, at: u64) {
@@ -89,6 +94,14 @@ impl Chronicle {
     }
 }
 
+/// The chronicle of a branch up to an event. The journal is long, and several parts of the page ask at every drawing.
+#[derive(Default)]
+pub(super) struct Chronicled {
+    branch: usize,
+    event: u64,
+    chronicle: Chronicle,
+}
+
 /// One of the four actions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Move {
@@ -114,11 +127,18 @@ impl Model {
         if let Some(dev) = self.shown_dev() {
             return dev.chronicle.clone();
         }
-        let mut chronicle = Chronicle::default();
-        for event in self.run.journal() {
-            chronicle.read(event, self.run.since_start(event.time).as_ms());
+        let mut known = self.chronicled.borrow_mut();
+        if known.branch != self.run.branch || self.events() < known.event {
+            *known = Chronicled::default();
         }
-        chronicle
+        let journal = self.run.journal();
+        for event in &journal[journal.partition_point(|event| event.number <= known.event)..] {
+            let at = self.run.since_start(event.time).as_ms();
+            known.chronicle.read(event, at);
+            known.event = event.number;
+        }
+        known.branch = self.run.branch;
+        known.chronicle.clone()
     }
 
     /// A leader whose term is over, if it does not know that yet.
@@ -141,13 +161,15 @@ impl Model {
             return false;
         };
         let until_next = self.run.next_event().map(|next| next.since(cluster.now()));
-        let steps_down =
-            old.election_timer.1 <= cluster.clock(old.id) + until_next.unwrap_or_default();
-        let mut calls = self
-            .guests()
-            .into_iter()
-            .filter_map(|it| self.last_call(it.id));
-        steps_down || calls.any(|(_, outcome)| outcome == Outcome::Accepted)
+        let is_due = old.election_timer.1 <= cluster.clock(old.id) + until_next.unwrap_or_default();
+        // The first quorum check after a split may still count replies from before it.
+        let steps_down = is_due && {
+            let mut next = self.sim().clone();
+            next.step_event();
+            next.node(old.id).is_none_or(|it| it.role() != Role::Leader)
+        };
+        let call = self.split_writer.and_then(|id| self.last_call(id));
+        steps_down || call.is_some_and(|(_, outcome)| outcome == Outcome::Accepted)
     }
 
     pub(crate) fn headline(&self) -> Headline {
@@ -335,18 +357,55 @@ mod tests {
     }
 
     #[test]
-    fn a_split_usually_stops_at_two_leaders() {
-        let stops = |seed: &u64| {
-            let mut model = Model::new(5, *seed, Lang::En);
-            model.update(Travel::To(Span::from_ms(1_000 + seed * 7)));
+    fn a_split_stops_at_two_leaders_for_every_seed() {
+        for seed in 0..60 {
+            let mut model = Model::new([5, 3, 5, 4, 7, 9][seed as usize % 6], seed, Lang::En);
+            model.update(Travel::To(Span::from_ms(1_500 + seed * 7)));
             model.update(Intervene::SplitNetwork);
             model.update(Travel::Play(true));
-            (0..1_000).for_each(|_| model.frame(16.0));
-            !model.playing && model.old_leader().is_some()
+            (0..2_000).for_each(|_| model.frame(16.0));
+            assert!(!model.playing && model.old_leader().is_some(), "{seed}");
+            let calls = outcomes(&mut model).into_iter().map(|(_, outcome)| outcome);
+            let expected = [Outcome::Accepted, Outcome::Waiting];
+            assert_eq!(calls.collect::<Vec<_>>(), expected, "{seed}");
+        }
+    }
+
+    #[test]
+    fn a_split_right_after_a_takeover_stops_at_the_confirmed_write() {
+        for seed in 0..20 {
+            let mut model = Model::new(5, seed, Lang::En);
+            watch(&mut model, "pull the plug");
+            model.update(Client::Write(None));
+            outcomes(&mut model);
+            model.update(Intervene::KillLeader);
+            watch(&mut model, "took over");
+            model.update(Intervene::SplitNetwork);
+            (0..2_000).for_each(|_| model.frame(16.0));
+            let leader = model.leader().filter(|_| model.old_leader().is_some());
+            let write = model.newest_write(leader.as_slice());
+            let write = write.map(|it| (it.value, it.count, it.is_committed));
+            assert_eq!(write, Some(("crab".to_owned(), 3, true)), "{seed}");
+        }
+    }
+
+    #[test]
+    fn the_chronicle_follows_rewinds_and_branches() {
+        let mut model = Model::new(5, 42, Lang::En);
+        let mut elections_at = |ms, kills| {
+            if kills {
+                model.update(Intervene::KillLeader);
+            }
+            model.update(Travel::To(Span::from_ms(ms)));
+            model.chronicle().elections.len()
         };
-        // After long timeouts or a split vote, the old leader has stepped down. With any sides, 20 stop.
-        let stopped = (0..30).filter(stops).count();
-        assert!(24 <= stopped, "{stopped} of 30");
+        assert_eq!(elections_at(1_000, false), 1);
+        assert_eq!(elections_at(3_000, true), 2);
+        assert_eq!(elections_at(900, false), 1);
+        assert_eq!(elections_at(3_000, false), 2);
+        model.update(Travel::Undo);
+        model.update(Travel::To(Span::from_ms(9_000)));
+        assert_eq!(model.chronicle().elections.len(), 1);
     }
 
     #[test]

@@ -80,6 +80,7 @@ impl Model {
         self.diagram.left_edge = None;
         self.lost_entries.clear();
         self.mirror.clear();
+        self.deleted = super::deleted::Deleted::default();
         self.selected_message = None;
         if let Some(Selection::Message(id)) = self.selection
             && self.cluster().flight(id).is_none()

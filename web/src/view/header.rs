@@ -8,10 +8,14 @@ use crate::state::{Learn, Model, Timeline, Ui};
 use crate::view::export::ExportMenu;
 use crate::view::field::Field;
 use crate::view::icon::{self, icon};
-use crate::{address, share};
+use crate::{address, dom, share};
+
+/// The id of the button that opens the drawer of a narrow page.
+const DRAWER: &str = "header-menu";
 
 #[component]
 pub(crate) fn Header(props: &PanelProps) -> Html {
+    let is_open = use_state(|| false);
     let model = props.handle.read();
     let words = &model.words;
     let is_real = model.is_real();
@@ -32,17 +36,39 @@ pub(crate) fn Header(props: &PanelProps) -> Html {
         Lang::En => (Lang::Ko, "\u{d55c}\u{ad6d}\u{c5b4}"),
         Lang::Ko => (Lang::En, "English"),
     };
-    html! {
-        <header class="top">
-            <h1 class="brand">{ icon::mark() }<span>{ "Otterkeeper" }</span></h1>
-            <nav class="places">
-                { places(props, &model, is_real.then_some(home)) }
-                { for (!is_real).then(|| html! { <button class="panels" data-testid="more" aria-pressed={model.more.to_string()} title={words.get("more-what")} onclick={props.handle.on(Ui::ToggleMore)}>{ words.get("more") }</button> }) }
-            </nav>
-            <span class="grow"></span>
-            { for switch }
+    let brand = html! { <h1 class="brand">{ icon::mark() }<span>{ "Otterkeeper" }</span></h1> };
+    let nav = html! {
+        <nav class="places">
+            { places(props, &model, is_real.then_some(home)) }
+            { for (!is_real).then(|| html! { <button class="panels" data-testid="more" aria-pressed={model.more.to_string()} title={words.get("more-what")} onclick={props.handle.on(Ui::ToggleMore)}>{ words.get("more") }</button> }) }
+        </nav>
+    };
+    let tools = html! {
+        <>
             { for (!is_real).then(|| of_simulation(props, &model)) }
             <button class="btn quiet" lang={other.tag()} data-testid={format!("lang-{}", other.tag())} title={words.get("language")} onclick={props.handle.on(Ui::Language(other))}>{ name }</button>
+        </>
+    };
+    if !props.narrow {
+        return html! { <header class="top">{ brand }{ nav }<span class="grow"></span>{ for switch }{ tools }</header> };
+    }
+    // A phone has room for one row, and the rest is in a drawer.
+    let (toggled, clicked, pressed) = (is_open.clone(), is_open.clone(), is_open.clone());
+    let close = move |_: MouseEvent| {
+        clicked.set(false);
+        dom::focus(DRAWER);
+    };
+    let onkeydown = move |event: KeyboardEvent| {
+        if *pressed && event.key() == "Escape" {
+            pressed.set(false);
+            dom::focus(DRAWER);
+        }
+    };
+    html! {
+        <header class="top" {onkeydown}>
+            { brand }<span class="grow"></span>{ for switch }
+            <button class="btn icon quiet" id={DRAWER} data-testid={DRAWER} aria-label={words.get("header-menu")} aria-expanded={is_open.to_string()} onclick={move |_| toggled.set(!*toggled)}>{ icon(icon::MENU) }</button>
+            <div class="drawer" hidden={!*is_open} onclick={close}><div>{ nav }{ tools }</div></div>
         </header>
     }
 }

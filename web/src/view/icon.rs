@@ -12,6 +12,7 @@ pub(crate) const NEXT: &str = "M6 3.5 10.5 8 6 12.5";
 pub(crate) const BACK: &str = "M10 3.5 5.5 8 10 12.5";
 pub(crate) const START: &str = "M11.5 3.5 7 8l4.5 4.5M4.5 3.5v9";
 pub(crate) const NEWEST: &str = "M4.5 3.5 9 8l-4.5 4.5M11.5 3.5v9";
+pub(crate) const MENU: &str = "M2 4h12M2 8h12M2 12h12";
 pub(crate) const MINUS: &str = "M4 8h8";
 pub(crate) const PLUS: &str = "M4 8h8M8 4v8";
 pub(crate) const TICK: &str = "M3 8.5 6.5 12 13 4.5";

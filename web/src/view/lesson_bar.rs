@@ -55,7 +55,7 @@ fn styled(model: &Model, text: &str) -> Html {
     let pieces = markup::pieces(&model.words, text).into_iter();
     let pieces = pieces.map(|(piece, text)| match piece {
         Piece::Plain => html! { { text } },
-        Piece::Term => html! { <dfn>{ text }</dfn> },
+        Piece::Term => html! { <dfn class={colour_of(model, text)}>{ text }</dfn> },
         Piece::Code => html! { <code>{ text }</code> },
         Piece::Client => html! { <b class="of-client">{ text }</b> },
         Piece::Node(id) => {
@@ -65,6 +65,25 @@ fn styled(model: &Model, text: &str) -> Html {
         }
     });
     pieces.collect()
+}
+
+/// The class that gives a term the colour of what it names on the stage, if that has one.
+fn colour_of(model: &Model, term: &str) -> Option<String> {
+    let is_in = |key| model.words.get(key).split(", ").any(|word| word == term);
+    let cluster = model.cluster();
+    if is_in("terms-of-nodes") {
+        let members = cluster.members().into_iter();
+        let newest = members
+            .filter_map(|id| Some(cluster.member(id)?.term.0))
+            .max();
+        return Some(format!("t{}", newest? % 8));
+    }
+    let mut others = [
+        ("terms-of-clients", "of-client"),
+        ("terms-in-gold", "in-gold"),
+    ]
+    .into_iter();
+    others.find_map(|(key, class)| is_in(key).then(|| class.to_owned()))
 }
 
 fn steps(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html {

@@ -9,7 +9,7 @@ use yew::prelude::*;
 use crate::command;
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::sentence;
-use crate::state::{Model, Ui};
+use crate::state::{Copies, Model, Ui};
 use crate::view::icon::{self, icon};
 use crate::view::stage::form;
 use crate::view_state::Selection;
@@ -35,7 +35,6 @@ enum Cell {
 
 #[derive(Clone, PartialEq)]
 struct Box {
-    index: u64,
     cell: Cell,
     /// Whether this is the commit index of the node.
     edge: bool,
@@ -52,6 +51,7 @@ struct Row {
     boxes: Vec<Box>,
     /// The states of a box in words: in the snapshot, not committed, waiting for the disk, committed, on disk.
     states: [AttrValue; 5],
+    caption: Option<Html>,
 }
 
 #[component]
@@ -65,9 +65,20 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
     let furthest = last.saturating_sub(COLUMNS);
     let back = model.log_back.min(furthest);
     let first = furthest - back + 1;
+    // A split groups the rows by side, and gives each side a caption.
+    let sides = if model.more {
+        vec![ids]
+    } else {
+        model.islands()
+    };
+    let has_captions = 1 < sides.len() && !props.narrow;
     let columns: Vec<u64> = match model.more {
         true => (first..first + COLUMNS).collect(),
-        false => writes(&model, last, if props.narrow { 3 } else { 6 }),
+        false => writes(
+            &model,
+            last,
+            if props.narrow || has_captions { 3 } else { 6 },
+        ),
     };
     let states = [
         words.get("log-snapshot"),
@@ -77,26 +88,11 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
         words.get("log-on-disk"),
     ]
     .map(AttrValue::from);
-    let rows = ids.into_iter().map(|id| {
+    let rows = sides
+        .iter()
+        .flat_map(|side| side.iter().map(move |id| (*id, side)));
+    let rows = rows.map(|(id, side)| {
         let member = cluster.member(id);
-        let boxes = columns.iter().map(|&index| {
-            let lost = model
-                .lost_entries
-                .iter()
-                .find(|lost| lost.node == id && lost.index == index);
-            let cell = cell(&model, id, member, index);
-            Box {
-                index,
-                cell,
-                edge: member.is_some_and(|member| member.commit.0 == index),
-                lost: lost.map(|lost| (lost.term.0, lost.label.clone())),
-            }
-        });
-        // Where one node has a write, another may have an entry of its own leader.
-        let boxes = boxes.filter(|it| match &it.cell {
-            Cell::Entry { label, .. } => model.more || is_write(label) || it.lost.is_some(),
-            _ => true,
-        });
         let row = Row {
             handle: props.handle.clone(),
             id,
@@ -107,8 +103,11 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
                 None => words.get("role-down").into(),
             },
             selected: model.selection == Some(Selection::Node(id)),
-            boxes: boxes.collect(),
+            boxes: boxes(&model, id, &columns),
             states: states.clone(),
+            caption: (has_captions && id == side[0])
+                .then(|| caption(&model, side))
+                .flatten(),
         };
         html! { <LogRow key={id.0} ..row /> }
     });
@@ -119,7 +118,7 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
     let head = model.more.then(|| html! {
         <thead><tr>
             <th class="pager">{ pager(4, "log-older", icon::BACK, back >= furthest) }{ pager(-4, "log-newer", icon::NEXT, back == 0) }{ words.get("log") }</th>
-            { for columns.iter().map(|index| html! { <th key={*index} scope="col">{ index }</th> }) }
+            { for columns.iter().map(|index| html! { <th scope="col">{ index }</th> }) }
         </tr></thead>
     });
     let title = (!model.more).then(|| html! {
@@ -132,6 +131,58 @@ pub(crate) fn Logs(props: &PanelProps) -> Html {
             { for title }<table>{ for head }<tbody>{ rows }</tbody></table>
         </section>
     }
+}
+
+/// The boxes of a node's row, one for each column.
+fn boxes(model: &Model, id: NodeId, columns: &[u64]) -> Vec<Box> {
+    let member = model.cluster().member(id);
+    let boxes = columns.iter().map(|&index| {
+        let mut lost = model.lost_entries.iter();
+        let lost = lost.find(|lost| lost.node == id && lost.index == index);
+        Box {
+            cell: cell(model, id, member, index),
+            edge: member.is_some_and(|member| member.commit.0 == index),
+            lost: lost.map(|lost| (lost.term.0, lost.label.clone())),
+        }
+    });
+    // Where one node has a write, another may have an entry of its own leader.
+    let boxes = boxes.filter(|it| match &it.cell {
+        Cell::Entry { label, .. } => model.more || is_write(label) || it.lost.is_some(),
+        _ => true,
+    });
+    let blank = Box {
+        cell: Cell::Empty,
+        edge: false,
+        lost: None,
+    };
+    boxes
+        .chain(core::iter::repeat(blank))
+        .take(columns.len())
+        .collect()
+}
+
+/// What became of the newest write on one side of a split.
+fn caption(model: &Model, side: &[NodeId]) -> Option<Html> {
+    let Copies {
+        value,
+        count,
+        is_committed,
+    } = model.newest_write(side)?;
+    let (key, class) = match is_committed {
+        true => ("logs-committed", "fine"),
+        false => ("logs-open", "waits"),
+    };
+    let all = model.cluster().members().len() as u64;
+    let words = [
+        ("value", value.into()),
+        ("n", count.into()),
+        ("all", all.into()),
+    ];
+    Some(html! {
+        <td class={classes!("caption", class)} rowspan={side.len().to_string()} data-testid={key}>
+            <b>{ model.words.with(key, &words) }</b>{ " " }<span>{ model.words.with("logs-copies", &words) }</span>
+        </td>
+    })
 }
 
 /// The last indexes at which some node has a client's write, or has just lost one.
@@ -160,9 +211,7 @@ fn is_write(label: &str) -> bool {
 
 /// A write to the otters' znode is its value alone.
 fn short(label: &str) -> String {
-    let mut verbs = ["set /otter ", "create /otter "].into_iter();
-    let value = verbs.find_map(|verb| label.strip_prefix(verb));
-    value.map_or_else(|| command::short(label), str::to_owned)
+    command::otter_value(label).map_or_else(|| command::short(label), str::to_owned)
 }
 
 /// What the log of a node has at an index.
@@ -197,6 +246,7 @@ fn cell(model: &Model, id: NodeId, member: Option<MemberView>, index: u64) -> Ce
 
 #[component]
 fn LogRow(row: &Row) -> Html {
+    // Cells have no keys: under load all indexes change between two drawings, and reusing the elements is much cheaper.
     let cells = row.boxes.iter().map(|cell| {
         let inside = match &cell.cell {
             Cell::Empty => html! {},
@@ -216,12 +266,12 @@ fn LogRow(row: &Row) -> Html {
             None => html! {},
             Some((term, label)) => html! { <div class="entry lost" title={label.clone()}><b>{ term }</b><span>{ short(label) }</span></div> },
         };
-        html! { <td key={cell.index} class={classes!(cell.edge.then_some("edge"))}>{ inside }{ lost }</td> }
+        html! { <td class={classes!(cell.edge.then_some("edge"))}>{ inside }{ lost }</td> }
     });
     html! {
         <tr class={classes!(row.form, row.selected.then_some("sel"))}>
             <th scope="row"><button class="rowname" onclick={row.handle.on(Ui::Select(Some(Selection::Node(row.id))))}><b>{ row.id.0 }</b>{ row.role.clone() }</button></th>
-            { for cells }
+            <>{ for cells }</>{ for row.caption.clone() }
         </tr>
     }
 }

@@ -1,4 +1,4 @@
-//! The menu of a node, beside the node: what can be done to it, each with a line that says what that means.
+//! The menu of a node, clear of all otters: what can be done to it, each with a line that says what that means.
 
 use otterkeeper_core::base::id::NodeId;
 use yew::prelude::*;
@@ -8,10 +8,12 @@ use crate::model_handle::ModelHandle;
 use crate::sentence;
 use crate::state::{Action, Intervene, Model, Ui};
 
-/// The size of the menu in pixels, for its place beside the node.
+/// The size of the menu in pixels, where it stands beside the otters.
 const WIDTH: f64 = 264.0;
 const HEIGHT: f64 = 330.0;
 const GAP: f64 = 8.0;
+/// The least height at which the menu can be used, where it lies below the otters.
+const LEAST: f64 = 120.0;
 
 struct Entry {
     id: &'static str,
@@ -55,8 +57,9 @@ pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
         "menu-title",
         &[("node", id.0.into()), ("role", role.into())],
     );
+    let (class, style) = place(model, id).unzip();
     html! {
-        <div class="node-menu" id="menu" role="menu" aria-label={title.clone()} style={place(id)}>
+        <div class={classes!("node-menu", class)} id="menu" role="menu" aria-label={title.clone()} {style}>
             <h3>{ title }<button class="close" aria-label={words.get("close")} onclick={handle.on(Ui::Menu(None))}>{ "\u{d7}" }</button></h3>
             { for first.into_iter().map(button) }
             { for (!rest.is_empty()).then(|| html! { <details><summary>{ words.get("menu-more") }</summary>{ for rest.into_iter().map(button) }</details> }) }
@@ -120,19 +123,39 @@ fn entries(model: &Model, id: NodeId) -> (Vec<Entry>, Vec<Entry>) {
     (first, rest)
 }
 
-/// The place beside the node: on its outer side, where it covers no other node, if that has room.
-fn place(id: NodeId) -> Option<String> {
-    let stage = element("stage-frame")?.get_bounding_client_rect();
-    let node = element(&format!("node-{id}"))?.get_bounding_client_rect();
-    let right = node.right() - stage.left() + GAP;
-    let left = node.left() - stage.left() - GAP - WIDTH;
-    let is_on_the_left = node.left() + node.right() + GAP < stage.left() + stage.right();
-    let left = match stage.width() < right + WIDTH || is_on_the_left && 0.0 <= left {
-        true => left.max(GAP),
-        false => right,
+/// The class and the style that put the menu where it covers no otter: in the free column of the window that is closest to
+/// its node, or else below them all.
+fn place(model: &Model, id: NodeId) -> Option<(&'static str, String)> {
+    let window = element("app")?.get_bounding_client_rect();
+    // An otter's labels are beside it in the markup.
+    let bounds = |id| {
+        let otter = element(&format!("node-{id}"))?.parent_element()?;
+        Some(otter.get_bounding_client_rect())
     };
-    let top = (node.top() - stage.top())
-        .min(stage.height() - HEIGHT)
-        .max(GAP);
-    Some(format!("left:{left:.0}px;top:{top:.0}px"))
+    let node = bounds(id)?;
+    let members = model.cluster().members().into_iter();
+    let otters: Vec<_> = members.filter_map(bounds).collect();
+    let is_free = |left: &f64| {
+        let right = left + WIDTH;
+        let is_clear = otters
+            .iter()
+            .all(|it| it.right() <= *left || right <= it.left());
+        is_clear && 0.0 <= *left && right <= window.width()
+    };
+    let distance = |left: &f64| (2.0 * left + WIDTH - node.left() - node.right()).abs();
+    let columns = otters
+        .iter()
+        .flat_map(|it| [it.right() + GAP, it.left() - GAP - WIDTH]);
+    let closest = columns
+        .filter(is_free)
+        .min_by(|a, b| distance(a).total_cmp(&distance(b)));
+    let Some(left) = closest else {
+        let lowest = otters.iter().map(|it| it.bottom()).fold(0.0, f64::max);
+        let height = (window.height() - lowest - 2.0 * GAP).max(LEAST);
+        return Some(("below", format!("max-height:{height:.0}px")));
+    };
+    let top = node.top().min(window.height() - HEIGHT).max(GAP);
+    let height = window.height() - top - GAP;
+    let style = format!("left:{left:.0}px;top:{top:.0}px;max-height:{height:.0}px");
+    Some(("beside", style))
 }

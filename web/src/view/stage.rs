@@ -1,6 +1,7 @@
 //! The stage: a headline above the picture of the raft or of the tree. The frame loop draws messages, bursts and timer arcs
 //! into the elements that stay empty here.
 
+mod bubble;
 mod guests;
 mod links;
 mod notices;
@@ -49,16 +50,18 @@ pub(crate) fn RaftStage(props: &PanelProps) -> Html {
     let layout = model.layout();
     let listeners = (!model.is_real()).then(|| hands::listeners(handle, &layout, &grip));
     let [down, moved, up] = listeners.map_or([None, None, None], |all| all.map(Some));
+    let shrinkage = model.shrinkage(layout.size);
     let otters = layout.nodes.iter().map(|(id, spot)| {
-        html! { <Otter key={id.0} ..OtterProps::of(handle, &model, *id, *spot) /> }
+        html! { <Otter key={id.0} ..OtterProps::of(handle, &model, *id, *spot, model.is_small(&layout)) /> }
     });
     html! {
-        <svg class="stage" id="stage" viewBox={view_box(layout.size)} role="group" aria-label={model.words.get("stage")}
+        <svg class="stage" id="stage" viewBox={view_box(layout.size)} style={least_text(shrinkage)} role="group" aria-label={model.words.get("stage")}
             data-islands={layout.islands.len().to_string()} onpointerdown={down} onpointermove={moved} onpointerup={up}>
             { raft::scenery(&model, &layout) }
             <g class="links">{ links::links(handle, &model, &layout) }</g>
             { guests::guests(handle, &model, &layout) }
             <g class="nodes">{ for otters }</g>
+            { for bubble::bubble(&model, &layout) }
             { messages(handle, &model) }
             { ghosts(&model, &layout) }
             <path class="stroke" id="stroke" d="" />
@@ -69,6 +72,11 @@ pub(crate) fn RaftStage(props: &PanelProps) -> Html {
 fn view_box(size: Point) -> String {
     let Point { x, y } = size;
     format!("{:.0} {:.0} {x:.0} {y:.0}", -x / 2.0, -y / 2.0)
+}
+
+/// The style that keeps all text at 13 px or more in a picture that is shrunk by this factor.
+fn least_text(shrinkage: f64) -> String {
+    format!("--least:{:.2}px", 13.0 * shrinkage)
 }
 
 /// The layers that the frame loop draws into. One listener serves all messages.

@@ -5,7 +5,10 @@ use yew::prelude::*;
 use crate::address;
 use crate::i18n::{Word, Words};
 use crate::model_handle::PanelProps;
-use crate::state::{Client, Demo};
+use crate::state::{Chronicle, Client, Deed, Demo};
+
+/// The time that one bar stands for, in ms.
+const BAR_MS: u64 = 500;
 
 #[component]
 pub(super) fn Chart(props: &PanelProps) -> Html {
@@ -23,7 +26,7 @@ pub(super) fn Chart(props: &PanelProps) -> Html {
         ),
         Some(demo) => (
             html! { <><span data-testid="demo-count">{ count(words, demo) }</span>{ switch }</> },
-            bars(words, demo),
+            bars(words, demo, &model.chronicle()),
         ),
     };
     html! {
@@ -44,18 +47,41 @@ fn count(words: &Words, demo: &Demo) -> String {
     words.with(key, &[("n", demo.confirmed.into()), ("lost", lost.into())])
 }
 
-fn bars(words: &Words, demo: &Demo) -> Html {
+/// Marks the last fault, while it lies within the chart. Its pause is known once the writes have been read back.
+fn fault(words: &Words, demo: &Demo, chronicle: &Chronicle, now: u64) -> Option<Html> {
+    let (deed, at) = chronicle.fault?;
+    let span = demo.rate.len() as u64 * BAR_MS;
+    let percent = (span.checked_sub(now.saturating_sub(at))? * 100).checked_div(span)?;
+    let what = match deed {
+        Deed::Killed(id) => words.with("demo-killed", &[("node", id.0.into())]),
+        Deed::Froze(id) => words.with("demo-froze", &[("node", id.0.into())]),
+        Deed::Cut | Deed::Healed => words.get("demo-cut"),
+    };
+    let gap = demo
+        .gap_ms
+        .map(|ms| words.with("demo-gap", &[("ms", ms.into())]));
+    Some(html! {
+        <p class="fault" style={format!("--at:{percent}%")}><span data-testid="demo-fault">{ what }{ " " }{ for gap }</span></p>
+    })
+}
+
+/// Each bar has the colour of the term that the page knew of at its time.
+fn bars(words: &Words, demo: &Demo, chronicle: &Chronicle) -> Html {
+    let now = js_sys::Date::now() as u64;
     let most = demo.rate.iter().copied().max().unwrap_or(0).max(1);
-    let bars = demo.rate.iter().map(|count| {
+    let bars = demo.rate.iter().enumerate().map(|(place, count)| {
+        let end = now.saturating_sub((demo.rate.len() - 1 - place) as u64 * BAR_MS);
+        let election = chronicle.elections.iter().rfind(|it| it.at <= end);
+        let class = election.map(|it| format!("t{}", it.term.0 % 8));
         let title = words.with("demo-rate", &[("n", Word::Number(count * 2))]);
-        html! { <i {title} style={format!("height:{}%", count * 100 / most)}></i> }
+        html! { <i {class} {title} style={format!("height:{}%", count * 100 / most)}></i> }
     });
     let ago = |seconds: usize| words.with("elections-ago", &[("s", (seconds as u64).into())]);
     let span = demo.rate.len() / 2;
     html! {
         <div class="plot-of-writes" role="img" aria-label={words.get("demo")}>
             <div class="scale"><span>{ most * 2 }</span><span>{ 0 }</span></div>
-            <div class="bars">{ for bars }</div>
+            <div class="bars"><>{ for bars }</>{ for fault(words, demo, chronicle, now) }</div>
             <div class="axis"><span>{ ago(span) }</span><span>{ ago(span / 2) }</span><span>{ words.get("demo-now") }</span></div>
         </div>
     }

@@ -30,8 +30,8 @@ pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Ht
         }
         let inside = match (has_card, layout.aspect) {
             (false, _) => diamond(&name),
-            (true, Aspect::Tall) => chip(words, &name, call),
-            (true, _) => card(words, *guest, &name, call),
+            (true, Aspect::Tall | Aspect::Short) => chip(words, &name, call, model.is_small(layout)),
+            (true, _) => card(model, *guest, &name, call),
         };
         let class = classes!("guest", guest.is_gone.then_some("is-gone"));
         let id = if guest.is_gone { "gone-client".into() } else { format!("guest-{name}") };
@@ -77,7 +77,22 @@ fn diamond(name: &str) -> Html {
     html! { <><path class="diamond" d="M0-13 13 0 0 13-13 0Z" />{ for initial }</> }
 }
 
-fn card(words: &Words, guest: Guest, name: &str, call: Option<(String, Outcome)>) -> Html {
+/// On how many nodes a client's write is stored, if it is the newest one that its node has.
+fn copies(model: &Model, guest: Guest, call: &str, outcome: &Outcome) -> Option<String> {
+    let write = model.newest_write(&[guest.home])?;
+    let all = model.cluster().members().len() as u64;
+    let key = match (outcome, write.is_committed) {
+        _ if call.strip_prefix("set ") != Some(&write.value) => return None,
+        (Outcome::Accepted, true) => "card-stored",
+        (Outcome::Waiting, false) if 2 * write.count <= all => "card-stuck",
+        _ => return None,
+    };
+    let numbers = [("n", write.count.into()), ("all", all.into())];
+    Some(model.words.with(key, &numbers))
+}
+
+fn card(model: &Model, guest: Guest, name: &str, call: Option<(String, Outcome)>) -> Html {
+    let words = &model.words;
     let via = match guest {
         Guest { is_gone: true, .. } => "role-killed",
         Guest {
@@ -89,14 +104,15 @@ fn card(words: &Words, guest: Guest, name: &str, call: Option<(String, Outcome)>
         let (class, verdict) = verdict(words, &outcome);
         html! {
             <g class={classes!("result", class)}>
-                { plate("tint", at(0.0, 25.0), at(176.0, 60.0), 9) }
-                { text("verdict", at(-77.0, 20.0), clipped(&verdict, 18)) }
-                { text("small code", at(-77.0, 43.0), clipped(&call, 19)) }
+                { plate("tint", at(0.0, 32.0), at(176.0, 74.0), 9) }
+                { text("small code", at(-77.0, 15.0), clipped(&call, 19)) }
+                { text("verdict", at(-77.0, 38.0), clipped(&verdict, 18)) }
+                { text("small", at(-77.0, 58.0), copies(model, guest, &call, &outcome).unwrap_or_default()) }
             </g>
         }
     });
     let (middle, size) = match result {
-        Some(_) => (at(0.0, 0.0), at(192.0, 126.0)),
+        Some(_) => (at(0.0, 7.0), at(192.0, 140.0)),
         None => (at(0.0, -22.0), at(192.0, 82.0)),
     };
     let top = if result.is_some() { -34.0 } else { -22.0 };
@@ -111,7 +127,7 @@ fn card(words: &Words, guest: Guest, name: &str, call: Option<(String, Outcome)>
     }
 }
 
-fn chip(words: &Words, name: &str, call: Option<(String, Outcome)>) -> Html {
+fn chip(words: &Words, name: &str, call: Option<(String, Outcome)>, is_small: bool) -> Html {
     let said = match call {
         None => text(
             "small",
@@ -120,8 +136,9 @@ fn chip(words: &Words, name: &str, call: Option<(String, Outcome)>) -> Html {
         ),
         Some((call, outcome)) => {
             let (class, verdict) = verdict(words, &outcome);
-            let call = text("small code", at(-54.0, -3.0), clipped(&call, 18));
-            html! { <g class={classes!("result", class)}>{ call }{ text("verdict short", at(-54.0, 13.0), clipped(&verdict, 19)) }</g> }
+            let call = (!is_small).then(|| text("small code", at(-54.0, -3.0), clipped(&call, 18)));
+            let (y, columns) = if is_small { (7.0, 12) } else { (13.0, 19) };
+            html! { <g class={classes!("result", class)}>{ for call }{ text("verdict short", at(-54.0, y), clipped(&verdict, columns)) }</g> }
         }
     };
     html! { <>{ plate("plate", at(0.0, 0.0), at(184.0, 38.0), 11) }{ badge(at(-74.0, 0.0), 26.0, name) }{ said }</> }

@@ -42,6 +42,8 @@ pub(super) struct OtterProps {
     /// Whether the lesson speaks of this node.
     is_marked: bool,
     is_dragged: bool,
+    /// Whether the picture is so small that the labels, which do not shrink, have to be shorter.
+    is_small: bool,
     has_timer: bool,
     can_restart: bool,
     /// The value that the visitor has chosen to see for all nodes.
@@ -50,7 +52,13 @@ pub(super) struct OtterProps {
 }
 
 impl OtterProps {
-    pub(super) fn of(handle: &ModelHandle, model: &Model, id: NodeId, spot: Point) -> Self {
+    pub(super) fn of(
+        handle: &ModelHandle,
+        model: &Model,
+        id: NodeId,
+        spot: Point,
+        is_small: bool,
+    ) -> Self {
         let cluster = model.cluster();
         let (member, disk) = (cluster.member(id), cluster.disk(id));
         let votes = cluster.votes(id).into_iter();
@@ -103,6 +111,7 @@ impl OtterProps {
                 .as_ref()
                 .is_some_and(|it| it.moment == Some(id)),
             is_dragged: model.moved.of(id.0) != (0.0, 0.0),
+            is_small,
             has_timer: !is_real && member.is_some_and(|it| it.role != Role::Leader),
             can_restart: member.is_none() && !is_watched && !model.embedded,
             said,
@@ -231,7 +240,9 @@ pub(super) fn head(form: &str, is_outdated: bool) -> Html {
 fn labels(words: &Words, otter: &OtterProps) -> Html {
     let held = match otter.held.as_deref() {
         None => text("held none", at(0.0, 3.0), "\u{2013}"),
-        Some(value) if value.len() <= 5 => text("held", at(0.0, 4.0), value),
+        Some(value) if value.len() <= 5 || otter.is_small => {
+            text("held", at(0.0, 4.0), clipped(value, 5))
+        }
         Some(value) => text("held long", at(0.0, 2.0), clipped(value, 8)),
     };
     // The tag has room for the long name of this role, and the body has not.
@@ -239,8 +250,12 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
         "role-pre-candidate" => "role-polling",
         role => role,
     };
-    let state =
-        (otter.form != "down").then(|| words.with("otter-term", &[("term", otter.term.into())]));
+    let state = (otter.form != "down").then(|| match otter.is_small {
+        true => format!("t{}", otter.term),
+        false => words.with("otter-term", &[("term", otter.term.into())]),
+    });
+    // Most otters are followers, so that word is the one to go.
+    let role = (!otter.is_small || role != "role-follower").then(|| words.get(role));
     let tag = html! { <><tspan class="strong">{ words.with("otter-name", &[("node", otter.id.0.into())]) }</tspan>{ " " }<tspan class="term">{ for state }</tspan></> };
     let middle = (otter.ballots.len() as f64 - 1.0) / 2.0;
     let ballots = otter.ballots.iter().enumerate().map(|(place, got)| {
@@ -250,8 +265,8 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
         <g class="labels" aria-hidden="true">
             { plate("slate", at(0.0, -2.0), at(72.0, 33.0), 15) }{ held }
             <path class="paws" d="M-35-16.500l4 3M35-16.500l-4 3" />
-            { text("role", at(0.0, 30.0), words.get(role)) }
-            { plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 58.0), tag) }
+            { text("role", at(0.0, 30.0), role.unwrap_or_default()) }
+            { plate("plate", at(0.0, 54.0), at(122.0, 24.0), 12) }{ text("tag-text", at(0.0, 54.0), tag) }
             <g>{ for ballots }</g>
             { disk(otter) }
             { for otter.said.clone().map(|said| text("said", at(0.0, 81.0), said)) }

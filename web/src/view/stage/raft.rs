@@ -43,7 +43,7 @@ pub(super) fn scenery(model: &Model, layout: &Layout) -> Html {
             { waves(layout.size) }{ for shoal }
             <g class="channels">{ for layout.channels.iter().map(channel) }</g>
             <g>{ for islands }</g>
-            <g class="sides">{ for labels.map(|island| label(model, island, layout.aspect)) }</g>
+            <g class="sides">{ for labels.map(|island| label(model, island, layout)) }</g>
         </g>
     }
 }
@@ -133,7 +133,8 @@ fn channel(channel: &Channel) -> Html {
 }
 
 /// Whether an island has a majority. Only nodes that run and may vote count.
-fn label(model: &Model, island: &Island, aspect: Aspect) -> Html {
+fn label(model: &Model, island: &Island, layout: &Layout) -> Html {
+    let (aspect, shrinkage) = (layout.aspect, model.shrinkage(layout.size));
     let (cluster, words) = (model.cluster(), &model.words);
     let all = cluster.members().len();
     let up = island
@@ -149,11 +150,14 @@ fn label(model: &Model, island: &Island, aspect: Aspect) -> Html {
         "island-count",
         &[("up", (up as u64).into()), ("all", (all as u64).into())],
     );
-    let has_room = 190.0 + 14.0 * all as f64 <= island.size.x;
+    let has_room = (190.0 + 14.0 * all as f64) * shrinkage <= island.size.x;
     let dots = has_room.then(|| "\u{25cf}".repeat(up) + &"\u{25cb}".repeat(all - up));
-    let top = island.middle.plus(0.0, -island.size.y / 2.0 - 9.0);
+    let top = island.middle.plus(
+        0.0,
+        -island.size.y / 2.0 - aspect.pick([9.0, 9.0, 9.0, 6.0]),
+    );
     let is_wide = aspect == Aspect::Wide;
-    let title = html! { <><tspan class={is_wide.then_some("large")}>{ words.get(name) }</tspan>{ " " }<tspan class="count">{ for dots }{ " " }{ count }</tspan></> };
+    let title = html! { <><tspan class={aspect.pick(["large", "", "", "least"])}>{ words.get(name) }</tspan>{ " " }<tspan class={classes!("count", (aspect == Aspect::Short).then_some("least"))}>{ for dots }{ " " }{ count }</tspan></> };
     html! {
         <g data-testid={name}>
             { text("side", top.plus(0.0, if is_wide { -21.0 } else { 0.0 }), title) }

@@ -4,10 +4,30 @@ use yew::prelude::*;
 
 use crate::geometry::Point;
 
-/// At most so many columns of a text. A character that is not ASCII counts twice, as Hangul is that wide.
+/// The columns that a character takes. Hangul and the scripts after it in Unicode are twice as wide.
+fn width(letter: char) -> usize {
+    1 + usize::from('\u{2e80}' <= letter)
+}
+
+pub(super) fn columns_of(text: &str) -> usize {
+    text.chars().map(width).sum()
+}
+
+/// A text in lines of at most so many columns, broken between words.
+pub(super) fn wrapped(text: &str, columns: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        match lines.last_mut() {
+            Some(line) if columns_of(line) + columns_of(word) < columns => line.extend([" ", word]),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}
+
+/// At most so many columns of a text.
 pub(super) fn clipped(text: &str, columns: usize) -> String {
-    let width = |letter: char| 2 - usize::from(letter.is_ascii());
-    if text.chars().map(width).sum::<usize>() <= columns {
+    if columns_of(text) <= columns {
         return text.to_owned();
     }
     let mut used = 0;
@@ -32,6 +52,11 @@ pub(super) fn plate(class: &'static str, middle: Point, size: Point, radius: u8)
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn lines_break_between_words() {
+        assert_eq!(wrapped("an old sea otter", 6), ["an old", "sea", "otter"]);
+    }
 
     #[test]
     fn a_text_that_is_cut_says_so() {

@@ -2,20 +2,22 @@
 //! from the simulated state.
 
 mod cards;
+mod tags;
 
 use otterkeeper_core::request::CreateMode;
 use otterkeeper_core::service::tree::Znode;
 use yew::prelude::*;
 
+use self::tags::Tags;
 use super::otter::{form, head, hue};
 use super::raft::{Logs, waves};
 use super::text::{clipped, plate, text};
-use super::{messages, view_box};
-use crate::command;
+use super::{least_text, messages, view_box};
 use crate::geometry::{Point, at};
 use crate::layout::tree::{Box, TreeLayout};
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::state::{Model, Ui};
+use crate::{command, sentence};
 
 #[component]
 pub(super) fn TreeStage(props: &PanelProps) -> Html {
@@ -23,26 +25,41 @@ pub(super) fn TreeStage(props: &PanelProps) -> Html {
     let (layout, guests) = model.tree_layout();
     let boxes = layout.boxes.iter().map(|one| znode(&model, &layout, one));
     let (mut threads, mut marks) = (Vec::new(), Vec::new());
-    let size = layout.box_size;
+    let (size, mut tags) = (layout.box_size, Tags::new(&layout));
     for (guest, card) in guests.iter().zip(&layout.cards) {
+        let say = |key, name: &str| {
+            let client = sentence::client_name(guest.id).into();
+            model.words.with(
+                key,
+                &[("client", client), ("name", clipped(name, 13).into())],
+            )
+        };
         let session = model.session_of(guest.id);
         let tree = model.newest_tree().zip(session);
         let owned = tree.into_iter().flat_map(|(tree, id)| tree.ephemerals(id));
-        for path in owned.take(8) {
+        for (place, path) in owned.take(8).enumerate() {
             let edge = if layout.is_tall {
                 at(size.x / 2.0, 0.0)
             } else {
                 at(0.0, size.y / 2.0)
             };
             let knot = layout.znode(path).plus(edge.x, edge.y);
-            threads.push(html! { <path class="thread" data-testid="thread" d={curve(&layout, knot, *card, 0.0)} /> });
+            let way = curve(&layout, knot, *card, 0.0);
+            if place == 0 {
+                tags.hang("tied", way, say("tree-tied", ""));
+            }
+            threads.push(html! { <path class="thread" data-testid="thread" d={drawn(way)} /> });
             marks.push(html! { <circle class="knot" r="5" transform={knot.translate()} /> });
         }
         for path in model.watched_by(guest.id).into_iter().take(8) {
             let spot = layout
                 .znode(&path)
                 .plus(size.x / 2.0 - 4.0, size.y / 2.0 - 4.0);
-            threads.push(html! { <path class="watching" d={curve(&layout, spot, *card, 18.0)} /> });
+            let way = curve(&layout, spot, *card, 18.0);
+            if let Some(one) = layout.boxes.iter().find(|one| one.path == path) {
+                tags.hang("watches", way, say("tree-watches", &one.name));
+            }
+            threads.push(html! { <path class="watching" d={drawn(way)} /> });
             marks.push(html! {
                 <g class="bell" data-testid="bell" transform={spot.translate()}>
                     <title>{ path }</title><circle r="14" /><path d="M-6.500 4.500c1.400-1.400 1.700-3 1.700-6a4.800 4.800 0 0 1 9.600 0c0 3 .3 4.600 1.700 6zM-1.700 7q1.700 1.400 3.400 0" />
@@ -58,10 +75,10 @@ pub(super) fn TreeStage(props: &PanelProps) -> Html {
         )
     });
     html! {
-        <svg class="stage" id="stage" data-testid="tree-stage" viewBox={view_box(layout.size)} role="group" aria-label={model.words.get("tree-stage")}>
+        <svg class="stage" id="stage" data-testid="tree-stage" viewBox={view_box(layout.size)} style={least_text(model.shrinkage(layout.size))} role="group" aria-label={model.words.get("tree-stage")}>
             { waves(layout.size) }{ plate("shoal", layout.shallows.0, layout.shallows.1, 44) }
             <path class="bough" d={layout.boxes.iter().map(|one| bough(&layout, one)).collect::<String>()} />
-            <g>{ threads }</g>{ small_raft(handle, &model, &layout) }<g>{ for boxes }</g>{ for empty }<g>{ marks }</g>
+            <g>{ threads }</g>{ small_raft(handle, &model, &layout) }<g>{ for boxes }</g>{ for empty }<g>{ marks }</g><g>{ tags.shown }</g>
             { cards::cards(handle, &model, &layout, &guests) }
             { messages(handle, &model) }
         </svg>
@@ -85,13 +102,21 @@ fn bough(layout: &TreeLayout, child: &Box) -> String {
 }
 
 /// The way from a znode to a client's card, which it meets `aside` from the middle of the closest edge.
-fn curve(layout: &TreeLayout, from: Point, card: Point, aside: f64) -> String {
+fn curve(layout: &TreeLayout, from: Point, card: Point, aside: f64) -> [Point; 4] {
     let size = layout.card_size;
     let (to, pull) = match layout.is_tall {
         true => (card.plus(-size.x / 2.0, aside), at(22.0, 0.0)),
         false => (card.plus(aside, -size.y / 2.0), at(0.0, 56.0)),
     };
-    let (a, b) = (from.plus(pull.x, pull.y), to.plus(-pull.x, -pull.y));
+    [
+        from,
+        from.plus(pull.x, pull.y),
+        to.plus(-pull.x, -pull.y),
+        to,
+    ]
+}
+
+fn drawn([from, a, b, to]: [Point; 4]) -> String {
     format!("M{}C{} {} {}", from.pair(), a.pair(), b.pair(), to.pair())
 }
 
@@ -104,15 +129,19 @@ fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
             CreateMode::Ephemeral | CreateMode::EphemeralSequential
         )
     };
+    let is_deleted = found.is_none() && !one.path.is_empty();
     let class = classes!(
         "znode",
         found.is_some_and(is_ephemeral).then_some("ephemeral"),
-        found.is_none().then_some("count")
+        one.path.is_empty().then_some("count"),
+        is_deleted.then_some("deleted")
     );
     let data = found
         .and_then(|znode| znode.data())
         .filter(|data| !data.is_empty());
     let data = data.map(|data| cards::named(&command::show(data.get(..64).or(Some(data)))));
+    let data = data.or_else(|| is_deleted.then(|| model.words.get("tree-deleted")));
+    let kind = if is_deleted { "deleted" } else { "box" };
     let name = text(
         "name",
         at(0.0, if data.is_some() { -3.0 } else { 5.0 }),
@@ -124,7 +153,7 @@ fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
         one.path.clone()
     };
     html! {
-        <g {key} {class} data-testid={format!("box:{}", one.path)} transform={one.middle.translate()}>
+        <g {key} {class} data-testid={format!("{kind}:{}", one.path)} transform={one.middle.translate()}>
             <title>{ &one.path }</title>{ plate("plate", at(0.0, 0.0), layout.box_size, 12) }{ name }
             { for data.map(|data| text("small mid", at(0.0, 14.0), clipped(&data, 15))) }
         </g>
@@ -141,10 +170,16 @@ fn small_raft(handle: &ModelHandle, model: &Model, layout: &TreeLayout) -> Html 
     } else {
         50.0
     };
+    let x = |place: usize| (place as f64 - (count - 1.0) / 2.0) * apart;
+    // The numbers of smaller otters stand below the raft.
+    let has_room = 50.0 <= apart;
+    let numbers = ids.iter().enumerate().filter(|_| !has_room);
+    let numbers =
+        numbers.map(|(place, id)| text("small mid", at(x(place), 42.0), id.0.to_string()));
     let otters = ids.iter().enumerate().map(|(place, id)| {
         let member = cluster.member(*id);
         let role = member.map_or("down", |member| form(member.role));
-        let spot = at((place as f64 - (count - 1.0) / 2.0) * apart, 2.0);
+        let spot = at(x(place), 2.0);
         let label = words.with("otter-name", &[("node", id.0.into())]);
         let (held, id) = (handle.clone(), *id);
         let onkeydown = Callback::from(move |event: KeyboardEvent| {
@@ -157,7 +192,7 @@ fn small_raft(handle: &ModelHandle, model: &Model, layout: &TreeLayout) -> Html 
                 <g id={format!("node-{id}")} data-testid={format!("node-{id}")} data-role={role} data-term={member.map(|it| it.term.0.to_string())} tabindex="0" role="button" aria-label={label} onclick={handle.on(Ui::Menu(Some(id)))} {onkeydown}>
                     <circle class="halo" r="44" /><circle class="body" cy="10" r="30" />
                     <g transform="translate(0 -24)">{ head(role, role == "leader" && model.leader() != Some(id)) }</g>
-                    { text("number", at(0.0, 28.0), id.0.to_string()) }
+                    { for has_room.then(|| text("number", at(0.0, 28.0), id.0.to_string())) }
                 </g>
             </g>
         }
@@ -169,7 +204,7 @@ fn small_raft(handle: &ModelHandle, model: &Model, layout: &TreeLayout) -> Html 
     html! {
         <g transform={layout.raft.translate()}>
             <g class="slim" transform="translate(0 4)"><Logs size={at(width, 48.0)} thickness=12.0 broken={[false; 2]} /></g>
-            <g>{ for otters }</g>{ for caption }
+            <g>{ for otters }</g><g>{ for numbers }</g>{ for caption }
         </g>
     }
 }
