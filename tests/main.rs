@@ -8,6 +8,7 @@ mod certificates;
 mod cluster;
 mod counting;
 mod crash;
+mod doctor;
 mod documentation;
 mod explore;
 mod export;

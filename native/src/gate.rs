@@ -4,6 +4,7 @@
 use core::net::SocketAddr;
 use core::time::Duration;
 use std::io::{self, ErrorKind};
+use std::os::fd::AsRawFd;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -13,6 +14,7 @@ use tokio::time::timeout;
 use crate::address::host_of;
 use crate::incidents::{Incident, note};
 use crate::peer_proxy;
+use crate::plain::Plain;
 use crate::security::{ClientCertificates, Security};
 use crate::stream::{Binding, Proof, Stream};
 use crate::tls::Tls;
@@ -35,6 +37,7 @@ pub(crate) struct Gate {
     turns: Rc<Turns>,
     /// The proxy for all connections to other members, with which `otterkeeper dev` splits its cluster.
     proxy: Option<SocketAddr>,
+    plain: Plain,
 }
 
 impl Gate {
@@ -48,6 +51,7 @@ impl Gate {
             security: Arc::new(security),
             turns: Turns::new(HANDSHAKE_STEPS),
             proxy,
+            plain: Plain::default(),
         }))
     }
 
@@ -58,11 +62,16 @@ impl Gate {
             tls: None,
             turns: Turns::new(HANDSHAKE_STEPS),
             proxy: None,
+            plain: Plain::default(),
         })
     }
 
     pub(crate) const fn security(&self) -> &Arc<Security> {
         &self.security
+    }
+
+    pub(crate) const fn plain(&self) -> &Plain {
+        &self.plain
     }
 
     /// Lets a connection in, with TLS if it begins so. `None` if it has ended.
@@ -78,7 +87,10 @@ impl Gate {
                     let (stream, proof) = self.turns.run(tls.accept(stream)).await?;
                     Ok((Stream::Encrypted(stream), proof))
                 }
-                _ => Ok((Stream::Plain(stream), Proof::default())),
+                _ => {
+                    let _listed = Box::new(self.plain.list(address, stream.as_raw_fd()));
+                    Ok((Stream::Tolerated { stream, _listed }, Proof::default()))
+                }
             }
         };
         // In a box, or the task of each connection would keep kilobytes of room for a handshake.

@@ -44,6 +44,8 @@ pub(crate) enum Question {
     Figures,
     /// Its clients.
     Sessions(SessionFilter),
+    /// Its clients and members without TLS. An older version would ignore a field in the filter, and list all.
+    Plain(SessionFilter),
     /// What they watch.
     Watches(WatchFilter),
     /// That the leader transfers its leadership, to this member or to any.
@@ -72,6 +74,7 @@ async fn answer(peers: Peers, figures: Rc<RefCell<Figures>>, question: Value) ->
         Ok(Question::Report) => json!(report::of_member(&peers)),
         Ok(Question::Figures) => json!(figures.borrow().samples()),
         Ok(Question::Sessions(filter)) => clients::own_sessions(&peers, filter).await,
+        Ok(Question::Plain(filter)) => clients::own_plain(&peers, filter).await,
         Ok(Question::Watches(filter)) => clients::own_watches(&peers, filter).await,
         Ok(Question::Transfer(to)) => {
             let Some(node) = peers.node() else {

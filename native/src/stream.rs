@@ -9,6 +9,8 @@ use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
+use crate::plain::Listed;
+
 /// A number that both ends of a connection with TLS know, and no other connection has.
 pub(crate) type Binding = [u8; 32];
 
@@ -30,13 +32,18 @@ impl<T: AsyncRead + AsyncWrite + AsRawFd + Unpin + Send> Encrypted for T {}
 
 pub(crate) enum Stream {
     Plain(TcpStream),
+    /// Without TLS, although this server has a certificate.
+    Tolerated {
+        stream: TcpStream,
+        _listed: Box<Listed>,
+    },
     Encrypted(Box<dyn Encrypted>),
 }
 
 impl AsRawFd for Stream {
     fn as_raw_fd(&self) -> RawFd {
         match self {
-            Self::Plain(stream) => stream.as_raw_fd(),
+            Self::Plain(stream) | Self::Tolerated { stream, .. } => stream.as_raw_fd(),
             Self::Encrypted(stream) => stream.as_raw_fd(),
         }
     }
@@ -49,7 +56,9 @@ impl AsyncRead for Stream {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Self::Plain(stream) => Pin::new(stream).poll_read(cx, buffer),
+            Self::Plain(stream) | Self::Tolerated { stream, .. } => {
+                Pin::new(stream).poll_read(cx, buffer)
+            }
             Self::Encrypted(stream) => Pin::new(stream).poll_read(cx, buffer),
         }
     }
@@ -62,7 +71,9 @@ impl AsyncWrite for Stream {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         match self.get_mut() {
-            Self::Plain(stream) => Pin::new(stream).poll_write(cx, bytes),
+            Self::Plain(stream) | Self::Tolerated { stream, .. } => {
+                Pin::new(stream).poll_write(cx, bytes)
+            }
             Self::Encrypted(stream) => Pin::new(stream).poll_write(cx, bytes),
         }
     }
@@ -73,28 +84,32 @@ impl AsyncWrite for Stream {
         parts: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         match self.get_mut() {
-            Self::Plain(stream) => Pin::new(stream).poll_write_vectored(cx, parts),
+            Self::Plain(stream) | Self::Tolerated { stream, .. } => {
+                Pin::new(stream).poll_write_vectored(cx, parts)
+            }
             Self::Encrypted(stream) => Pin::new(stream).poll_write_vectored(cx, parts),
         }
     }
 
     fn is_write_vectored(&self) -> bool {
         match self {
-            Self::Plain(stream) => stream.is_write_vectored(),
+            Self::Plain(stream) | Self::Tolerated { stream, .. } => stream.is_write_vectored(),
             Self::Encrypted(stream) => stream.is_write_vectored(),
         }
     }
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Self::Plain(stream) => Pin::new(stream).poll_flush(cx),
+            Self::Plain(stream) | Self::Tolerated { stream, .. } => Pin::new(stream).poll_flush(cx),
             Self::Encrypted(stream) => Pin::new(stream).poll_flush(cx),
         }
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Self::Plain(stream) => Pin::new(stream).poll_shutdown(cx),
+            Self::Plain(stream) | Self::Tolerated { stream, .. } => {
+                Pin::new(stream).poll_shutdown(cx)
+            }
             Self::Encrypted(stream) => Pin::new(stream).poll_shutdown(cx),
         }
     }

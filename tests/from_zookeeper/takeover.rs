@@ -11,7 +11,8 @@ use std::sync::{Arc, Mutex};
 use std::thread::{sleep, spawn};
 
 use otterkeeper_tests::process::{
-    Cluster, Process, binary, free_address, free_ports, signal, wait_for_success, wait_until, word,
+    Cluster, Process, binary, free_address, free_ports, otterkeeper, signal, wait_for_success,
+    wait_until, word,
 };
 use zookeeper_client::{Acls, Client, CreateMode, Error};
 
@@ -185,6 +186,24 @@ fn a_mirror_takes_over_without_losing_a_write() {
 
     let here = runtime.block_on(read_all(&last));
     compare(&acknowledged, there, here);
+}
+
+#[test]
+#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+fn doctor_says_whether_a_mirror_is_fed() {
+    let mut zookeeper = ZooKeeper::start_with(3, Lives::Short, &[]);
+    let doors = [free_address(), free_address(), free_address()];
+    let folder = zookeeper.data(0).with_file_name("mirror");
+    let (_mirror, http) = start_mirror(&folder, &zookeeper, &doors.each_ref().map(String::as_str));
+    let doctor = || {
+        String::from_utf8_lossy(&otterkeeper(&["doctor", "--server", &http]).stdout).into_owned()
+    };
+    let fed = format!("mirror of ZooKeeper, fed by {http}");
+    wait_until("the mirror is fed", doctor, |said| said.contains(&fed));
+    (0..3).for_each(|at| zookeeper.kill(at));
+    wait_until("nothing feeds it", doctor, |said| {
+        said.contains("no member that answers feeds it")
+    });
 }
 
 /// Waits until a server answers `isro` with this mode.

@@ -270,7 +270,7 @@ fn the_cluster_is_seen_and_changed() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn reports_match_the_description_in_every_state() {
-    let mut cluster = Cluster::prepare(3, &[]);
+    let mut cluster = Cluster::prepare(3, &["--allow-plain=members"]);
     let server = &*cluster.member(0).http.clone();
     let get = |path: &str| check(server, &format!("GET /api/v1/{path}"), &[], b"", 200).json();
     cluster.run(0);
@@ -286,6 +286,8 @@ fn reports_match_the_description_in_every_state() {
     let has_watch = |reply: &Value| reply["watches"][0]["path"] == "/";
     wait_until("the watch is listed", || get("watches"), has_watch);
     assert_eq!(get("sessions")["sessions"][0]["member"], 1);
+    assert_eq!(get("sessions?plain")["sessions"][0]["member"], 1);
+    assert_eq!(get("status")["warnings"][0]["kind"], "allow_plain");
     assert_eq!(get("figures?member=2")["id"], 2);
     assert_eq!(get("leader")["leads"], true);
     for number in 0..3 {

@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::Decimal;
+use crate::decimal::Decimal;
+use crate::query::flag;
 
 /// The largest `limit` that a query may have.
 pub const LONGEST_LIST: usize = 1_000;
@@ -25,6 +26,9 @@ pub struct SessionsQuery {
     pub address: Option<String>,
     /// Only sessions that this member serves.
     pub member: Option<u64>,
+    /// Only clients that are connected without TLS.
+    #[serde(default, deserialize_with = "flag")]
+    pub plain: bool,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -56,6 +60,9 @@ pub struct Sessions {
     pub next: Option<String>,
     /// The members whose clients are not known.
     pub missing: Vec<u64>,
+    /// With `plain`: the members that are connected to another member only because it has `--allow-plain members`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub plain_members: Option<Vec<u64>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

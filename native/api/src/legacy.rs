@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Decimal;
 use crate::names::{MemberRole, State, Stream};
-use crate::status::Summary;
+use crate::status::{Summary, Warning};
 
 /// The status of a member. A [`WaitingStatus`] can be read as this too.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -37,6 +37,8 @@ pub struct WaitingStatus {
     pub waits_for: Option<String>,
     pub peers_reached: usize,
     pub other_members: Vec<Address>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Warning>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

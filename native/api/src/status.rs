@@ -26,6 +26,9 @@ pub struct WaitingStatus {
     pub waits_for: Option<String>,
     /// How many other members this server is connected to.
     pub peers_reached: usize,
+    /// What an operator should look into. Absent if there is nothing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Warning>,
 }
 
 /// The state of a server that is `running` or `removed`.
@@ -83,4 +86,39 @@ pub struct Summary {
     pub disk_nearly_full: bool,
     /// Whether clients may only read and delete, because the disks of too many members are nearly full.
     pub only_deletes: bool,
+    /// Present while the cluster is a read-only mirror of a ZooKeeper ensemble.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mirror: Option<Mirror>,
+    /// What an operator should look into. Absent if there is nothing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Warning>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Mirror {
+    /// Whether this member is following ZooKeeper and feeding its changes into the cluster.
+    pub feeding: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Warning {
+    /// A fixed name for programs, such as `allow_plain`.
+    pub kind: String,
+    /// What is wrong and what to do, for people.
+    pub message: String,
+}
+
+impl Warning {
+    /// The kind of warning that a server has while it accepts unprotected connections.
+    pub const ALLOW_PLAIN: &str = "allow_plain";
+
+    #[must_use]
+    pub fn new(kind: &str, message: impl Into<String>) -> Self {
+        let (kind, message) = (kind.to_owned(), message.into());
+        Self { kind, message }
+    }
 }

@@ -12,10 +12,10 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use comfy_table::{Table, presets};
-use otterkeeper_api::names::State;
+use otterkeeper_api::names::{MemberRole, State};
 use serde_json::{Value, json};
 
-use self::survey::{Answer, Answers, statuses, survey};
+use self::survey::{Answer, Answers, NoStatus, refusals, statuses, survey};
 use super::config;
 use super::remote::{Remote, Servers, UNREACHABLE, print_error};
 
@@ -92,6 +92,8 @@ pub(crate) fn status(Status { servers, json }: Status) -> anyhow::Result<ExitCod
         if let Some(sentence) = verdict(&answers) {
             print_error(&sentence);
         }
+    } else if let Some(refusals) = refusals(&answers) {
+        print_error(&refusals);
     } else {
         let reasons: Vec<String> = answers
             .iter()
@@ -109,10 +111,10 @@ pub(crate) fn status(Status { servers, json }: Status) -> anyhow::Result<ExitCod
     })
 }
 
-fn as_json((server, answer): (&String, &Result<Answer, String>)) -> Value {
+fn as_json((server, answer): (&String, &Result<Answer, NoStatus>)) -> Value {
     match answer {
         Ok(answer) => json!({ "server": server, "status": answer.json }),
-        Err(why) => json!({ "server": server, "error": why }),
+        Err(why) => json!({ "server": server, "error": why.to_string() }),
     }
 }
 
@@ -120,17 +122,29 @@ fn table(answers: &Answers) -> Table {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING);
     table.set_header([
-        "ID", "SERVER", "ROLE", "TERM", "COMMIT", "APPLIED", "ZNODES", "SESSIONS",
+        "ID", "SERVER", "ROLE", "TERM", "COMMIT", "APPLIED", "ZNODES", "SESSIONS", "LEVEL",
     ]);
     for (server, answer) in answers {
-        let Ok(Answer { status, .. }) = answer else {
-            table.add_row(["?", server, "down", "", "", "", "", ""]);
-            continue;
+        let status = match answer {
+            Ok(answer) => &answer.status,
+            Err(why) => {
+                let state = match why {
+                    NoStatus::Down(_) => "down",
+                    NoStatus::Refused(_) => "no access",
+                };
+                table.add_row(["?", server, state]);
+                continue;
+            }
         };
         let summary = &status.summary;
-        let role = match summary.state {
-            State::Running => summary.role.as_str(),
-            state => state.as_str(),
+        let own = status
+            .members
+            .iter()
+            .find(|member| Some(member.id) == summary.id);
+        let role = match (summary.state, own.map(|member| member.standing)) {
+            (State::Running, Some(learner @ MemberRole::Learner)) => learner.as_str(),
+            (State::Running, _) => summary.role.as_str(),
+            (state, _) => state.as_str(),
         };
         let Some(id) = summary.id else {
             table.add_row(["", server, role]);
@@ -145,6 +159,10 @@ fn table(answers: &Answers) -> Table {
             summary.applied.to_string(),
             summary.znodes.to_string(),
             summary.sessions.to_string(),
+            summary
+                .feature_level
+                .map(|level| level.to_string())
+                .unwrap_or_default(),
         ]);
     }
     table
@@ -176,19 +194,27 @@ pub(super) fn verdict(answers: &Answers) -> Option<String> {
     {
         return Some(format!("the cluster has not been formed: {sentence}"));
     }
-    if statuses(answers).all(|(_, status)| status.summary.leader.is_none()) {
+    let refusals = refusals(answers);
+    // A server that refuses may be the leader, and its reason may be why the others know none.
+    if refusals.is_none() && statuses(answers).all(|(_, status)| status.summary.leader.is_none()) {
         return Some(
             "there is no leader: a majority of the members must run and reach each other".into(),
         );
     }
-    let down = answers.iter().filter(|(_, answer)| answer.is_err());
+    let down = answers
+        .iter()
+        .filter(|(_, answer)| matches!(answer, Err(NoStatus::Down(_))));
     let down: Vec<&str> = down.map(|(server, _)| &**server).collect();
-    (!down.is_empty()).then(|| {
+    let down = (!down.is_empty()).then(|| {
         format!(
             "a member cannot be reached ({}): check its process and its network",
             down.join(", ")
         )
-    })
+    });
+    refusals
+        .into_iter()
+        .chain(down)
+        .reduce(|first, second| format!("{first}; {second}"))
 }
 
 #[cfg(test)]
@@ -216,10 +242,45 @@ mod tests {
             &[json!({ "cluster": "a", "leader": null })],
             Some("no leader"),
         );
+        let expired = json!("the certificate has expired");
+        check(
+            &[
+                json!({ "leader": null }),
+                expired.clone(),
+                expired,
+                Value::Null,
+            ],
+            Some(
+                "status of h:2, h:3: the certificate has expired; a member cannot be reached (h:4)",
+            ),
+        );
         let waits = "the first start needs all members, and waits for member 3 at h:3";
         check(
             &[json!({ "state": "forming", "waits_for": waits })],
             Some(waits),
         );
+    }
+
+    #[test]
+    fn the_table_shows_learners_and_the_feature_level() {
+        let members = json!([{ "id": 1, "standing": "voter" }, { "id": 2, "standing": "learner" }]);
+        let of = |id| json!({ "id": id, "state": "running", "role": "follower", "members": members, "feature_level": 3 });
+        let table = table(&survey::answers_of(&[
+            of(1),
+            of(2),
+            json!("it wants TLS"),
+            Value::Null,
+        ]))
+        .to_string();
+        let rows = table
+            .lines()
+            .map(|row| Vec::from_iter(row.split_whitespace()).join(" "));
+        let expected = [
+            "1 h:1 follower 0 0 0 0 0 3",
+            "2 h:2 learner 0 0 0 0 0 3",
+            "? h:3 no access",
+            "? h:4 down",
+        ];
+        assert_eq!(Vec::from_iter(rows)[1..], expected);
     }
 }

@@ -1,5 +1,7 @@
 //! `doctor`: says what is wrong with a cluster or will be, and what to do.
 
+mod plain;
+
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -8,7 +10,7 @@ use otterkeeper_api::legacy::{Member, Status};
 use otterkeeper_api::names::{Role, State};
 use serde_json::json;
 
-use super::cluster::survey::{Answers, statuses, survey};
+use super::cluster::survey::{Answers, NoStatus, refusals, statuses, survey};
 use super::cluster::verdict;
 use super::remote::{Servers, UNREACHABLE};
 
@@ -42,7 +44,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         .enable_all()
         .build()?;
     let answers = runtime.block_on(survey(&args.servers));
-    let findings = examine(&answers);
+    let mut findings = examine(&answers);
+    findings.extend(runtime.block_on(plain::examine(&args.servers.access, &answers)));
     for (level, text) in &findings {
         let word = match level {
             Level::Good => "ok",
@@ -71,10 +74,12 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
 fn examine(answers: &Answers) -> Vec<Finding> {
     if answers.values().all(Result::is_err) {
         let servers: Vec<&str> = answers.keys().map(String::as_str).collect();
-        let text = format!(
-            "no server can be reached ({}): start one, or name one with --server HOST:PORT",
-            servers.join(", ")
-        );
+        let text = refusals(answers).unwrap_or_else(|| {
+            format!(
+                "no server can be reached ({}): start one, or name one with --server HOST:PORT",
+                servers.join(", ")
+            )
+        });
         return vec![(Level::Problem, text)];
     }
     let mut findings = Vec::new();
@@ -94,7 +99,13 @@ fn examine(answers: &Answers) -> Vec<Finding> {
             ),
         ));
         findings.extend(running.iter().filter_map(|other| cut_off(*other)));
-        findings.extend(quorum(status, &running));
+        // A server that refuses may well be a voter that runs.
+        if !answers
+            .values()
+            .any(|answer| matches!(answer, Err(NoStatus::Refused(_))))
+        {
+            findings.extend(quorum(status, &running));
+        }
         findings.extend(running.iter().filter_map(|other| lag(status, *other)));
     }
     for (server, status) in &running {
@@ -110,6 +121,8 @@ fn examine(answers: &Answers) -> Vec<Finding> {
     findings.extend(versions(&running));
     findings.extend(leader.and_then(|(_, status)| feature_level(status, &running)));
     findings.extend(leader.and_then(|(_, status)| quotas(status)));
+    findings.extend(mirror(&running));
+    findings.extend(statuses(answers).flat_map(warnings));
     findings
 }
 
@@ -227,6 +240,34 @@ fn versions(running: &[(&String, &Status)]) -> Option<Finding> {
     })
 }
 
+/// Whether the cluster is a mirror of ZooKeeper, and which members keep it up to date.
+fn mirror(running: &[(&String, &Status)]) -> Option<Finding> {
+    let mirrors = running
+        .iter()
+        .filter_map(|(server, status)| Some((server.as_str(), status.summary.mirror.as_ref()?)));
+    mirrors.clone().next()?;
+    let feeders = mirrors.filter(|(_, mirror)| mirror.feeding);
+    let feeders = Vec::from_iter(feeders.map(|(server, _)| server)).join(", ");
+    let text = "the cluster is a read-only mirror of ZooKeeper";
+    Some(match feeders.is_empty() {
+        false => (Level::Good, format!("{text}, fed by {feeders}")),
+        true => (
+            Level::Warning,
+            format!(
+                "{text}, and no member that answers feeds it: run one with `otterkeeper mirror`, and check that it reaches ZooKeeper's leader"
+            ),
+        ),
+    })
+}
+
+/// What a server itself warns of.
+fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
+    let warnings = status.summary.warnings.iter();
+    warnings
+        .map(|warning| (Level::Warning, format!("{server}: {}", warning.message)))
+        .collect()
+}
+
 /// Subtrees that hold more than their quota.
 fn quotas(leader: &Status) -> Option<Finding> {
     let over = &leader.summary.quotas_exceeded;
@@ -305,6 +346,38 @@ mod tests {
             ],
         );
         check(&[Value::Null], &[(Level::Problem, "no server")]);
+    }
+
+    #[test]
+    fn mirrors_refusals_and_warnings_are_named() {
+        let mut all = [
+            member(1, "leader"),
+            member(2, "follower"),
+            member(3, "follower"),
+        ];
+        let (leads, spare) = ((Level::Good, "leads"), (Level::Good, "1 more"));
+        all[0]["mirror"] = json!({ "feeding": false });
+        check(
+            &all,
+            &[
+                leads,
+                spare,
+                (Level::Warning, "no member that answers feeds it"),
+            ],
+        );
+        all[1]["mirror"] = json!({ "feeding": true });
+        all[1]["warnings"] = json!([{ "kind": "of_a_newer_version", "message": "look here" }]);
+        all[2] = json!("it wants TLS");
+        let refused = (Level::Problem, "status of h:3: it wants TLS");
+        check(
+            &all,
+            &[
+                refused,
+                leads,
+                (Level::Good, "fed by h:2"),
+                (Level::Warning, "h:2: look here"),
+            ],
+        );
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! member that serves a client knows its address and its watches.
 
 use core::net::{IpAddr, SocketAddr};
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use otterkeeper_api::{Decimal, clients as api};
 use otterkeeper_core::base::id::{NodeId, SessionId};
@@ -64,6 +64,16 @@ impl<T> Default for Found<T> {
     }
 }
 
+/// A member's answer about its sessions.
+#[derive(Default, Serialize, Deserialize)]
+struct Served {
+    #[serde(flatten)]
+    found: Found<Session>,
+    /// If it was asked for connections without TLS: the members that have one to it.
+    #[serde(default)]
+    plain_members: Vec<u64>,
+}
+
 /// A session, as far as one member knows it.
 #[derive(Serialize, Deserialize)]
 struct Session {
@@ -82,16 +92,17 @@ struct Watch {
 }
 
 /// The sessions of the cluster that the filter lets pass, in the order of their numbers; with `member`, only those that it
-/// serves.
+/// serves; with `plain`, only those without TLS.
 pub(crate) async fn sessions(
     peers: &Peers,
     filter: SessionFilter,
     member: Option<NodeId>,
+    plain: bool,
 ) -> api::Sessions {
     let limit = filter.limit;
     let asked = member.map_or_else(|| members(peers), |member| vec![member]);
     // Without such a filter, sessions whose clients are away are listed too.
-    let mut found = match member.is_none() && filter.address.is_none() {
+    let mut found = match member.is_none() && filter.address.is_none() && !plain {
         true => {
             let (after, limit) = (filter.after, filter.limit);
             search(peers, move |present| present.replicated(after, limit)).await
@@ -103,11 +114,17 @@ pub(crate) async fn sessions(
     let all = found.items.drain(..);
     let mut all: BTreeMap<u64, (Session, Option<NodeId>)> =
         all.map(|session| (session.id, (session, None))).collect();
-    let (parts, missing) = ask_all(peers, asked, &Question::Sessions(filter)).await;
+    let question = match plain {
+        true => Question::Plain(filter),
+        false => Question::Sessions(filter),
+    };
+    let (parts, missing) = ask_all(peers, asked, &question).await;
+    let mut plain_members = BTreeSet::new();
     for (member, part) in parts {
-        let part: Found<Session> = serde_json::from_value(part).unwrap_or_default();
-        more |= part.more;
-        let served = part.items.into_iter();
+        let part: Served = serde_json::from_value(part).unwrap_or_default();
+        plain_members.extend(part.plain_members);
+        more |= part.found.more;
+        let served = part.found.items.into_iter();
         all.extend(served.map(|session| (session.id, (session, Some(member)))));
     }
     more |= limit < all.len();
@@ -119,6 +136,7 @@ pub(crate) async fn sessions(
         more,
         next,
         missing: numbers(&missing),
+        plain_members: plain.then(|| plain_members.into_iter().collect()),
     }
 }
 
@@ -191,8 +209,29 @@ fn members(peers: &Peers) -> Vec<NodeId> {
 
 /// The sessions that this member serves.
 pub(super) async fn own_sessions(peers: &Peers, filter: SessionFilter) -> Value {
-    let found = search(peers, move |present| present.served(&filter)).await;
+    let found = search(peers, move |present| present.served(&filter, None)).await;
     found.map_or(Value::Null, |found| json!(found))
+}
+
+/// The sessions that this member serves without TLS, and the members that only `--allow-plain` lets in.
+pub(super) async fn own_plain(peers: &Peers, filter: SessionFilter) -> Value {
+    let gate = peers.gate();
+    // Without a certificate, no client has TLS.
+    let has_tls = gate.security().certificate.is_some();
+    let addresses = has_tls.then(|| gate.plain().addresses());
+    let mut members = gate.plain().members();
+    members.retain(|id| peers.is_connected(*id));
+    let plain_members = numbers(&members);
+    let found = search(peers, move |present| {
+        present.served(&filter, addresses.as_ref())
+    })
+    .await;
+    found.map_or(Value::Null, |found| {
+        json!(Served {
+            found,
+            plain_members
+        })
+    })
 }
 
 /// What the clients of this member watch.
@@ -234,9 +273,16 @@ impl Present {
         first(sessions, limit)
     }
 
-    fn served(&self, filter: &SessionFilter) -> Found<Session> {
+    /// The sessions of this member; with `addresses`, only those whose clients are there.
+    fn served(
+        &self,
+        filter: &SessionFilter,
+        addresses: Option<&BTreeSet<String>>,
+    ) -> Found<Session> {
         let connections = self.connections.iter().filter(|connection| {
-            filter.after < connection.session.0 && is_from(&connection.address, &filter.address)
+            filter.after < connection.session.0
+                && is_from(&connection.address, &filter.address)
+                && addresses.is_none_or(|addresses| addresses.contains(&connection.address))
         });
         let mut connections: Vec<&ConnView> = connections.collect();
         connections.sort_unstable_by_key(|connection| connection.session);

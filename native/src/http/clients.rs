@@ -24,7 +24,7 @@ use crate::gather::{self, SessionFilter, WatchFilter, WatchPlace};
 /// Limit on the searches at the same time.
 static SEARCHES: Semaphore = Semaphore::const_new(8);
 
-/// `GET /api/v1/sessions?limit=100&after=ID&address=IP&member=2`.
+/// `GET /api/v1/sessions?limit=100&after=ID&address=IP&member=2&plain`.
 pub(super) async fn sessions(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
@@ -36,7 +36,7 @@ pub(super) async fn sessions(
         limit: checked(query.limit)?,
         address: address_of(query.address)?,
     };
-    let member = query.member.map(NodeId);
+    let (member, plain) = (query.member.map(NodeId), query.plain);
     let _search = admit(&site, &arrival, &headers, "cons").await?;
     let found = on_node(&site, &headers, move |site, hub| {
         Box::pin(async move {
@@ -47,7 +47,7 @@ pub(super) async fn sessions(
                 let why = format!("{id} is not a member");
                 return Err(Refusal::new(StatusCode::NOT_FOUND, "NO_MEMBER", why));
             }
-            Ok(gather::sessions(&site.peers, filter, member).await)
+            Ok(gather::sessions(&site.peers, filter, member, plain).await)
         })
     });
     found.await.map(Json)

@@ -5,7 +5,7 @@ use axum::extract::{Extension, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::names::State as ServerState;
-use otterkeeper_api::status::{MemberStatus, Status, Summary, WaitingStatus};
+use otterkeeper_api::status::{MemberStatus, Mirror, Status, Summary, WaitingStatus};
 use otterkeeper_api::{Decimal, legacy};
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::config::FEATURE_LEVEL;
@@ -18,6 +18,8 @@ use super::refusal::Refusal;
 use super::site::{Site, SiteHandle, is_removed, running};
 use crate::driver::NodeHandle;
 use crate::gather::{role_name, standing_name, state_without_node, stream_name};
+use crate::warnings;
+use crate::zookeeper::follower::is_feeding;
 
 /// Limit on the subtrees that the status names.
 const SUBTREES_LISTED: usize = 100;
@@ -61,6 +63,7 @@ pub(super) async fn show(State(site): State<SiteHandle>) -> Result<Json<Status>,
                 version: env!("CARGO_PKG_VERSION").to_owned(),
                 waits_for: site.peers.waits_for(),
                 peers_reached: site.peers.reached(),
+                warnings: warnings::current(&site.peers),
             }),
         })
     })
@@ -113,6 +116,10 @@ fn summary(site: &Site, hub: &NodeHandle, view: View<'_>) -> Summary {
         quotas_exceeded: quotas_exceeded(machine.tree()),
         disk_nearly_full,
         only_deletes,
+        mirror: machine.is_mirror().then(|| Mirror {
+            feeding: is_feeding(),
+        }),
+        warnings: warnings::current(&site.peers),
     }
 }
 
@@ -145,6 +152,7 @@ pub(super) async fn show_older(
                 state: state_without_node(&site.peers),
                 waits_for: site.peers.waits_for(),
                 peers_reached: site.peers.reached(),
+                warnings: warnings::current(&site.peers),
                 other_members,
             })
             .into_response(),

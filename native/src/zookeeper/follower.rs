@@ -27,6 +27,13 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// How long a port may take to answer.
 const PATIENCE: Duration = Duration::from_secs(2);
 
+static IS_FEEDING: AtomicBool = AtomicBool::new(false);
+
+/// Whether this process is connected to ZooKeeper's leader and brings its changes into the cluster.
+pub(crate) fn is_feeding() -> bool {
+    IS_FEEDING.load(Ordering::Relaxed)
+}
+
 /// A copy of a running ZooKeeper, and the way to its leader.
 pub(crate) struct Follower {
     pub(crate) mirror: Mirror,
@@ -79,6 +86,7 @@ impl Follower {
                 }
             }
         }
+        IS_FEEDING.store(false, Ordering::Relaxed);
         let ended = following.join();
         ended.map_err(|_| anyhow!("the thread that follows ZooKeeper has panicked"))?
     }
@@ -90,6 +98,7 @@ impl Follower {
         let mut ready_at = None;
         follow(&mut self.mirror, servers, |mirror, server| {
             cluster.bring_up(&mut mirror.tree)?;
+            IS_FEEDING.store(true, Ordering::Relaxed);
             let is_wanted = wanted.load(Ordering::Relaxed);
             if told.is_none_or(|at| PERIOD <= at.elapsed()) {
                 told = Some(Instant::now());
@@ -139,6 +148,7 @@ fn follow(
                 Ok(()) => return Ok(()),
                 Err(error) => reasons.push(format!("{address}: {error}")),
             }
+            IS_FEEDING.store(false, Ordering::Relaxed);
         }
         say(&format!(
             "no server can be followed ({})",

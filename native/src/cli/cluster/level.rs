@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use super::super::remote::UNREACHABLE;
 use super::operator::Operator;
-use super::survey::{leader_of, said, survey};
+use super::survey::{leader_of, no_leader, said, survey};
 use crate::cli::http::exchange_within;
 
 /// More than the leader takes to ask all members and commit the entry.
@@ -21,8 +21,7 @@ pub(super) fn raise(operator: &Operator) -> anyhow::Result<ExitCode> {
 async fn ask(operator: &Operator) -> anyhow::Result<ExitCode> {
     let answers = survey(&operator.servers).await;
     let Some((leader, Ok(answer))) = leader_of(&answers).map(|it| (it, &answers[it])) else {
-        let why = "no leader can be reached: see `otterkeeper cluster status`";
-        return operator.failed(UNREACHABLE, why);
+        return operator.failed(UNREACHABLE, &no_leader(&answers));
     };
     let summary = &answer.status.summary;
     let Some(level) = summary.newest_feature_level else {

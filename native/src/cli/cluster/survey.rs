@@ -1,5 +1,7 @@
 //! The search for all members of a cluster and their leader.
 
+use core::fmt;
+use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use otterkeeper_api::ErrorReply;
@@ -7,13 +9,38 @@ use otterkeeper_api::legacy::Status;
 use otterkeeper_api::names::Role;
 use serde::Deserialize;
 use serde_json::Value;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 
 use crate::cli::access::Access;
-use crate::cli::http::{NOT_OTTERKEEPER, exchange};
+use crate::cli::http::{NOT_OTTERKEEPER, exchange_within};
 use crate::cli::remote::Servers;
 
+/// A server that takes longer to reply counts as down.
+const LIMIT: Duration = Duration::from_secs(2);
+
 /// Status of each member, or why there is none, by the address of the member.
-pub(in crate::cli) type Answers = BTreeMap<String, Result<Answer, String>>;
+pub(in crate::cli) type Answers = BTreeMap<String, Result<Answer, NoStatus>>;
+
+/// Why there is no status from a server.
+#[derive(Clone, Debug)]
+pub(in crate::cli) enum NoStatus {
+    /// Nothing listens at its address, or nothing replies.
+    Down(String),
+    /// It runs, but wants TLS or a token, for example, or its certificate is not accepted.
+    Refused(String),
+}
+
+impl fmt::Display for NoStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::Down(why) | Self::Refused(why)) = self;
+        f.write_str(why)
+    }
+}
+
+fn not_otterkeeper(_: serde_json::Error) -> NoStatus {
+    NoStatus::Refused(NOT_OTTERKEEPER.to_owned())
+}
 
 /// The status of one member.
 pub(in crate::cli) struct Answer {
@@ -23,8 +50,8 @@ pub(in crate::cli) struct Answer {
 }
 
 impl Answer {
-    pub(in crate::cli) fn read(json: Value) -> Result<Self, String> {
-        let status = Status::deserialize(&json).map_err(|_| NOT_OTTERKEEPER)?;
+    pub(in crate::cli) fn read(json: Value) -> Result<Self, NoStatus> {
+        let status = Status::deserialize(&json).map_err(not_otterkeeper)?;
         Ok(Self { status, json })
     }
 
@@ -65,15 +92,43 @@ pub(in crate::cli) async fn survey(Servers { server, access }: &Servers) -> Answ
 }
 
 /// Status of one member.
-pub(in crate::cli) async fn status_of(access: &Access, server: &str) -> Result<Value, String> {
-    let (code, body) = exchange(access, server, "GET", "/api/status").await?;
-    if code != 200 && !body.trim().is_empty() {
-        return Err(format!("it answers: {}", said(&body)));
+pub(in crate::cli) async fn status_of(access: &Access, server: &str) -> Result<Value, NoStatus> {
+    let ask = async {
+        match exchange_within(2 * LIMIT, access, server, ("GET", "/api/status"), &[]).await {
+            Ok(reply) => Ok(reply),
+            // If the port is open, what failed came after that, such as the TLS handshake.
+            Err(why) if TcpStream::connect(server).await.is_ok() => Err(NoStatus::Refused(why)),
+            Err(why) => Err(NoStatus::Down(why)),
+        }
+    };
+    let reply = timeout(LIMIT, ask).await;
+    let (code, body) = reply.map_err(|_| NoStatus::Down("no reply in time".to_owned()))??;
+    let why = match code {
+        200 => return serde_json::from_str(&body).map_err(not_otterkeeper),
+        _ if body.trim().is_empty() => format!("it replies with HTTP status {code}"),
+        _ => format!("it answers: {}", said(&body)),
+    };
+    Err(NoStatus::Refused(why))
+}
+
+/// Names the servers that run but give no status, with their reasons. `None` if there is no such server.
+pub(in crate::cli) fn refusals(answers: &Answers) -> Option<String> {
+    let mut servers = BTreeMap::<&str, Vec<&str>>::new();
+    for (server, answer) in answers {
+        if let Err(NoStatus::Refused(why)) = answer {
+            servers.entry(why).or_default().push(server);
+        }
     }
-    if code != 200 {
-        return Err(format!("it replies with HTTP status {code}"));
-    }
-    serde_json::from_str(&body).map_err(|_| NOT_OTTERKEEPER.to_owned())
+    let sentences = servers
+        .iter()
+        .map(|(why, servers)| format!("cannot get the status of {}: {why}", servers.join(", ")));
+    (!servers.is_empty()).then(|| Vec::from_iter(sentences).join("; "))
+}
+
+/// Why no leader is among these answers.
+pub(super) fn no_leader(answers: &Answers) -> String {
+    let absent = || "no leader can be reached: see `otterkeeper cluster status`".to_owned();
+    refusals(answers).unwrap_or_else(absent)
 }
 
 /// The sentence in an answer that refuses a request, in plain text or in JSON.
@@ -97,12 +152,13 @@ pub(super) fn leader_of(answers: &Answers) -> Option<&String> {
     answers.find_map(|(server, answer)| answer.as_ref().ok()?.leads().then_some(server))
 }
 
-/// The answers of the servers `h:1`, `h:2` and so on. Null stands for one that is down.
+/// The answers of the servers `h:1`, `h:2` and so on. Null stands for one that is down, and a string for a refusal.
 #[cfg(test)]
 pub(in crate::cli) fn answers_of(members: &[Value]) -> Answers {
     let answer = |(port, status): (u16, &Value)| {
         let answer = match status {
-            Value::Null => Err("refused".to_owned()),
+            Value::Null => Err(NoStatus::Down("connection refused".to_owned())),
+            Value::String(why) => Err(NoStatus::Refused(why.clone())),
             status => Answer::read(status.clone()),
         };
         (format!("h:{port}"), answer)

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use super::super::remote::UNREACHABLE;
 use super::operator::Operator;
-use super::survey::{leader_of, said, survey};
+use super::survey::{leader_of, no_leader, said, survey};
 use crate::cli::http::exchange;
 
 #[derive(clap::Args)]
@@ -36,8 +36,7 @@ async fn ask(
 ) -> anyhow::Result<ExitCode> {
     let answers = survey(&operator.servers).await;
     let Some(leader) = leader_of(&answers) else {
-        let why = "no leader can be reached: see `otterkeeper cluster status`";
-        return operator.failed(UNREACHABLE, why);
+        return operator.failed(UNREACHABLE, &no_leader(&answers));
     };
     let answer = answers[leader].as_ref().ok();
     if let Some(to) = to

@@ -13,6 +13,7 @@ use tokio::task::spawn_local;
 use crate::audit;
 use crate::config::Server;
 use crate::gate::Gate;
+use crate::warnings;
 use crate::zk::four_letter_words::Conf;
 
 /// The open ports of a server.
@@ -33,8 +34,8 @@ impl Ports {
         let gate = Gate::new(server.security.clone(), peer_proxy)
             .map_err(|error| anyhow!("the certificates cannot be used: {error}"))?;
         keep_files_fresh(Rc::clone(&gate))?;
-        for unprotected in &server.security.unprotected {
-            tracing::warn!("{}", unprotected.sentence());
+        for warning in warnings::of_settings(&server.security) {
+            tracing::warn!("{}", warning.message);
         }
         Ok(Self {
             gate,

@@ -1,0 +1,114 @@
+//! What `doctor` and the `cluster` commands say of protected servers.
+
+use std::process::Command;
+
+use otterkeeper_tests::credentials::Credentials;
+use otterkeeper_tests::process::{Cluster, Process, binary, http, otterkeeper, wait_until};
+
+/// The exit code of the command line, and all that it prints.
+fn run(args: &[&[&str]]) -> (Option<i32>, String) {
+    let output = otterkeeper(&args.concat());
+    let said = [output.stdout, output.stderr].concat();
+    (
+        output.status.code(),
+        String::from_utf8(said).expect("it is text"),
+    )
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_server_that_refuses_is_not_called_absent() {
+    let (credentials, strangers) = (Credentials::make("refuses"), Credentials::make("strangers"));
+    let mut cluster = Cluster::prepare(1, &[]);
+    cluster.set_flags([credentials.flags(), vec!["--admin-only=status".into()]].concat());
+    cluster.run(0);
+    credentials.wait(&cluster, 0);
+    let server = ["--server", &cluster.member(0).http];
+    let (trusted, untrusted) = (
+        credentials.path("authority.pem"),
+        strangers.path("authority.pem"),
+    );
+    for (access, cause) in [
+        (&[][..], "takes TLS alone"),
+        (&["--tls-ca", &untrusted], "certificate"),
+        (&["--tls-ca", &trusted], "--admin-token"),
+    ] {
+        for command in [
+            "doctor",
+            "cluster status",
+            "cluster transfer",
+            "cluster raise-level",
+            "cluster remove 1",
+        ] {
+            let words: Vec<&str> = command.split(' ').collect();
+            let (code, said) = run(&[&words, &server, access]);
+            let is_wrong = ["start one", "no leader"]
+                .iter()
+                .any(|words| said.contains(words));
+            assert!(
+                code == Some(3) && said.contains(cause) && !is_wrong,
+                "{command}: {said}"
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn doctor_names_who_still_connects_without_tls() {
+    let credentials = Credentials::make("plain");
+    let both = [
+        credentials.flags(),
+        vec!["--allow-plain=clients,members".into()],
+    ]
+    .concat();
+    let mut cluster = Cluster::prepare(3, &[]);
+    cluster.run(2);
+    cluster.set_flags(both);
+    (0..2).for_each(|number| cluster.run(number));
+    cluster.wait_all();
+    let first = &*cluster.member(0).http.clone();
+    let token = format!("--admin-token=@{}", credentials.path("token"));
+    let doctor = |token: &[&str]| run(&[&["doctor", "--server", first], token]).1;
+    let watch = |access: &[&str]| {
+        let mut watch = Command::new(binary());
+        Process::logged(
+            "a client",
+            watch.args(["watch", "/", "--server", first]).args(access),
+        )
+    };
+    let plain = watch(&[]);
+    let _encrypted = watch(&["--tls-ca", &credentials.path("authority.pem")]);
+    let status = || http(first, "GET", "/api/v1/status").expect("it answers").1;
+    wait_until("both clients watch", status, |status| {
+        status.contains(r#""watches":2"#)
+    });
+
+    let said = wait_until(
+        "member 3 is named",
+        || doctor(&[&token]),
+        |said| said.contains("or the secret: member 3\n"),
+    );
+    assert!(
+        said.contains("clients are still connected without TLS: 127.0.0.1:"),
+        "{said}"
+    );
+    assert_eq!(said.matches(" at member ").count(), 1, "{said}");
+    assert_eq!(said.matches(": --allow-plain lets").count(), 4, "{said}");
+    assert_eq!(cluster.log(0).matches("--allow-plain lets").count(), 2);
+
+    let said = doctor(&[]);
+    assert!(
+        said.contains("--admin-token") && !said.contains("are still connected"),
+        "{said}"
+    );
+
+    drop(plain);
+    cluster.stop(2);
+    cluster.run(2);
+    wait_until(
+        "nothing is left",
+        || doctor(&[&token]),
+        |said| said.contains("no session or member depends on --allow-plain"),
+    );
+}
