@@ -14,6 +14,8 @@ use std::thread;
 use std::time::Instant;
 
 use tracing::Level;
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::prelude::*;
 
 /// Limit on the lines that wait to be written. Further ones are lost.
 const WAITING_LINES: usize = 10_000;
@@ -32,9 +34,11 @@ pub(crate) fn start(level: Level, json: bool, colours: bool) -> io::Result<LastL
         .with_writer(|| writer.clone())
         .with_max_level(level)
         .with_target(false);
+    // Libraries log what passes through them, such as whole WebSocket frames with passwords and data.
+    let own = Targets::new().with_target(env!("CARGO_CRATE_NAME"), level);
     match json {
-        true => lines.json().flatten_event(true).init(),
-        false => lines.with_ansi(colours).init(),
+        true => lines.json().flatten_event(true).finish().with(own).init(),
+        false => lines.with_ansi(colours).finish().with(own).init(),
     }
     // The standard library's hook would wait for standard error.
     std::panic::set_hook(Box::new(|panic| {
