@@ -17,6 +17,9 @@ use crate::wal::reusable_bytes;
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
+/// Checks in a row that must find the reserve free to end a shortage, if little else is.
+const STEADY_CHECKS: u32 = 5;
+
 /// Bytes that are worth a snapshot when the disk is nearly full.
 const WORTH_A_SNAPSHOT: u64 = 16 << 20;
 
@@ -30,16 +33,12 @@ pub(crate) struct Reserve {
 }
 
 impl Reserve {
-    /// Whether the disk has room, which it had before or not. The next snapshot must fit too: without it the log cannot
-    /// become shorter. After a shortage a quarter more is needed, so that a server does not change its mind every second. A
-    /// disk that does not say how full it is has room.
-    fn is_left(&self, had_room: bool, znodes: u64) -> bool {
-        let wanted = match had_room {
-            true => self.bytes.saturating_add(znodes),
-            false => self.bytes.saturating_add(znodes + self.bytes / 4),
-        };
-        let free = free_bytes(&self.data);
-        free.is_none_or(|free| wanted <= free.saturating_add(reusable_bytes()))
+    /// The bytes beyond the reserve and the next snapshot, without which the log cannot become shorter; `None` if those do
+    /// not fit. A disk that does not say how full it is has room.
+    fn spare(&self, znodes: u64) -> Option<u64> {
+        let free = free_bytes(&self.data).unwrap_or(u64::MAX);
+        let free = free.saturating_add(reusable_bytes());
+        free.checked_sub(self.bytes.saturating_add(znodes))
     }
 
     /// Whether a snapshot fits that would free many bytes. What clients have deleted is on the disk until then: in the
@@ -56,6 +55,25 @@ impl Reserve {
         let freed = log + saved.znodes.saturating_sub(znodes);
         let wanted = znodes + znodes / 4 + BESIDE_ZNODES;
         WORTH_A_SNAPSHOT < freed && free_bytes(&self.data).is_some_and(|free| wanted <= free)
+    }
+}
+
+/// Decides when a shortage is over, so that a server does not change its mind every second.
+#[derive(Default)]
+struct Shortage {
+    checks_left: u32,
+}
+
+impl Shortage {
+    /// Whether the disk lacks room after this check. A shortage ends at once with a quarter more than the reserve. A small
+    /// disk may never have that much, so it also ends when the reserve has stayed free for a while.
+    fn check(&mut self, spare: Option<u64>, reserve: u64) -> bool {
+        self.checks_left = match spare {
+            None => STEADY_CHECKS,
+            Some(spare) if reserve / 4 <= spare => 0,
+            Some(_) => self.checks_left.saturating_sub(1),
+        };
+        self.checks_left != 0
     }
 }
 
@@ -84,11 +102,11 @@ impl Peers {
 
     /// Watches the room on the disks for as long as it is polled.
     pub(crate) async fn watch_room(self, hub: NodeHandle, reserve: Reserve) {
-        let mut saved = Saved::default();
+        let (mut saved, mut shortage) = (Saved::default(), Shortage::default());
         loop {
             let was_low = self.0.room.own_is_low.get();
             let znodes = hub.with_view(|view| view.machine().tree().data_bytes());
-            let is_low = !reserve.is_left(!was_low, znodes);
+            let is_low = shortage.check(reserve.spare(znodes), reserve.bytes);
             self.0.room.own_is_low.set(is_low);
             if is_low && !was_low {
                 tracing::warn!(
@@ -154,5 +172,25 @@ impl Peers {
         };
         let members = self.0.members.borrow();
         members.voters().filter(has_room).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Shortage;
+
+    #[test]
+    fn a_shortage_ends_with_ample_room_or_with_steady_room() {
+        let mut shortage = Shortage::default();
+        let mut check = |spare| shortage.check(spare, 100);
+        assert_eq!(
+            [Some(1), None, Some(25)].map(&mut check),
+            [false, true, false]
+        );
+        assert_eq!([None, Some(24), Some(24), None].map(&mut check), [true; 4]);
+        assert_eq!(
+            [Some(24); 5].map(&mut check),
+            [true, true, true, true, false]
+        );
     }
 }
