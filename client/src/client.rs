@@ -12,10 +12,11 @@ use otterkeeper_core::request::{
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::error::{CLOSED, ClientError, UNEXPECTED, culprit};
+use crate::error::{CLOSED, ClientError, UNEXPECTED, culprit, why};
 use crate::events::Events;
+use crate::link::ANSWERED;
 use crate::options::ConnectOptions;
-use crate::task::{Asker, Attachment, Order, Task, Trial};
+use crate::task::{Asker, Attachment, Order, Setback, Task, Trial};
 
 /// Time that closing a session has, before it is left to expire.
 const CLOSE_LIMIT: Duration = Duration::from_secs(3);
@@ -52,7 +53,9 @@ impl Client {
     /// Opens a session.
     ///
     /// # Errors
-    /// If no server can be reached, or none has a leader in time ([`ConnectOptions::connect_timeout`]).
+    /// At once if each server is unreachable or refuses the client, for example because it needs TLS, is at its limit of
+    /// connections, has a full disk or belongs to a mirror. Otherwise if none has a leader in time
+    /// ([`ConnectOptions::connect_timeout`]).
     pub async fn connect(options: ConnectOptions) -> Result<Self, ClientError> {
         if options.servers.is_empty() {
             return Err(ClientError::Unreachable(Vec::new()));
@@ -91,6 +94,22 @@ impl Client {
     #[must_use]
     pub fn session(&self) -> SessionId {
         self.attachment().session
+    }
+
+    /// The cause that the server gave when it last refused a request of this session with this error, as a sentence for
+    /// people. `QuotaExceeded`, for example, stands for a hard quota, a full disk, or too many watches or ephemeral znodes.
+    ///
+    /// `None` if the error has only one cause, or the server is older than 0.1.2.
+    #[must_use]
+    pub fn cause(&self, error: Error) -> Option<String> {
+        let (refused, cause) = self.attachment().refusal?;
+        (refused == error).then_some(cause)
+    }
+
+    /// The cause that a server gave when the latest connection ended or was refused, as a sentence for people.
+    #[must_use]
+    pub fn disconnect_cause(&self) -> Option<String> {
+        self.attachment().disconnect
     }
 
     fn attachment(&self) -> Attachment {
@@ -379,27 +398,32 @@ async fn first_session(
     limit: Duration,
 ) -> Result<(), ClientError> {
     let limit = Instant::now() + limit;
-    let mut unreachable: Vec<(String, String)> = Vec::new();
-    let mut leaderless: Vec<String> = Vec::new();
-    loop {
-        match timeout_at(limit, tried.recv()).await {
-            Ok(Some(Ok(()))) => return Ok(()),
-            Ok(Some(Err((server, Some(why))))) => {
-                if !unreachable.iter().any(|(known, _)| *known == server) {
-                    unreachable.push((server, why));
-                }
-            }
-            Ok(Some(Err((server, None)))) => {
-                if !leaderless.contains(&server) {
-                    leaderless.push(server);
-                }
-            }
-            Ok(None) => return Err(CLOSED),
-            Err(_) => break,
+    // The latest setback at each server, in the order of the first attempts.
+    let mut setbacks: Vec<(String, Setback)> = Vec::new();
+    while let Ok(trial) = timeout_at(limit, tried.recv()).await {
+        let Err((server, setback)) = trial.ok_or(CLOSED)? else {
+            return Ok(());
+        };
+        match setbacks.iter_mut().find(|(known, _)| *known == server) {
+            Some((_, known)) => *known = setback,
+            None => setbacks.push((server, setback)),
         }
-        let is_unreachable = |server| unreachable.iter().any(|(known, _)| known == server);
-        if leaderless.is_empty() && servers.iter().all(is_unreachable) {
+        let is_unreachable = |server: &String| {
+            let mut all = setbacks.iter();
+            all.any(|(known, it)| known == server && matches!(it, Setback::Unreachable(_)))
+        };
+        if servers.iter().all(is_unreachable) {
             break;
+        }
+    }
+    let (mut unreachable, mut leaderless) = (Vec::new(), Vec::new());
+    for (server, setback) in setbacks {
+        match setback {
+            Setback::Unreachable(why) => unreachable.push((server, why)),
+            Setback::Lagging(reason) => {
+                unreachable.push((server, format!("{ANSWERED}{}", why(Some(reason)))));
+            }
+            Setback::Leaderless => leaderless.push(server),
         }
     }
     Err(match (leaderless.is_empty(), unreachable.is_empty()) {

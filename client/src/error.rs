@@ -23,7 +23,8 @@ pub enum ClientError {
     Unanswered(&'static str),
     /// The session expired before the request was sent. Nothing was changed.
     Expired,
-    /// The server replied with this error about the znode at this path.
+    /// The server replied with this error about the znode at this path. If the error has several possible causes,
+    /// [`Client::cause`](crate::Client::cause) names the one that applies.
     Refused(Error, String),
 }
 
@@ -49,6 +50,10 @@ pub enum ErrorKind<'a> {
         path: &'a str,
     },
 }
+
+/// The cause with which a mirror refuses clients that may write. Clients recognise a mirror by this text.
+pub const MIRROR: &str =
+    "this cluster mirrors a ZooKeeper, and serves only reads until it takes over";
 
 pub(crate) const CLOSED: ClientError = ClientError::Lost("the client is closed");
 pub(crate) const UNEXPECTED: ClientError =
@@ -79,6 +84,14 @@ impl ClientError {
     pub fn is_answered(&self) -> bool {
         let answered = |(_, why): &(String, String)| why.starts_with(ANSWERED);
         matches!(self, Self::Unreachable(tried) if tried.iter().any(answered))
+    }
+
+    /// Whether one of the servers that did not accept a connection belongs to a mirror.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_mirror(&self) -> bool {
+        let mirror = |(_, why): &(String, String)| why.ends_with(MIRROR);
+        matches!(self, Self::Unreachable(tried) if tried.iter().any(mirror))
     }
 }
 
@@ -199,7 +212,9 @@ pub fn explain(error: Error, path: &str) -> String {
         }
         Error::ReconfigDisabled => "clients may not change the members".into(),
         Error::QuotaExceeded => {
-            format!("{path} would exceed a hard quota, or the disks of the servers are nearly full")
+            format!(
+                "{path}: a hard quota or a limit on watches or ephemeral znodes is reached, or the servers' disks are nearly full"
+            )
         }
         Error::MarshallingError => format!("{path}: the request is longer than the servers accept"),
         Error::NoWatcher => format!("there is no such watch at {path}"),

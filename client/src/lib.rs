@@ -91,7 +91,7 @@ pub use self::dial::pem;
 pub use self::earlier::*;
 pub use self::error::{ClientError, ErrorKind};
 #[doc(hidden)]
-pub use self::error::{culprit, explain, why};
+pub use self::error::{MIRROR, culprit, explain, why};
 pub use self::events::{Events, SessionEvent};
 pub use self::lock::LockGuard;
 pub use self::options::ConnectOptions;

@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::error::ProtocolError;
 use tokio_tungstenite::tungstenite::http::Response;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, client_async_with_config};
 
@@ -28,15 +29,17 @@ const ANSWER_LENGTH: usize = 300;
 
 /// What a connection reports.
 pub(crate) enum Arrival {
-    Frame(ServerFrame),
+    /// A frame, with the cause that the server gave for it.
+    Frame(ServerFrame, Option<String>),
     /// The connection ended, or the server sent bytes that are no frame.
     End,
-    /// The connection could not be opened, for this reason.
+    /// The connection could not be opened, or the server turned it away, for this reason.
     Unreachable(String),
 }
 
 /// The handle of a connection. Dropping it closes the connection after the frames that were sent.
 pub(crate) struct Link {
+    pub(crate) number: u64,
     server: String,
     /// Frames to send. The channel has no limit of its own, because the core limits the open requests
     /// (`ClientConfig::calls`).
@@ -62,6 +65,7 @@ impl Link {
             let _ = arrivals.send((number, end)).await;
         });
         Self {
+            number,
             server: server.to_owned(),
             frames,
         }
@@ -88,6 +92,7 @@ async fn carry(
     arrivals: &mpsc::Sender<(u64, Arrival)>,
 ) -> Arrival {
     let (mut sink, mut stream) = socket.split();
+    let mut cause = None;
     loop {
         tokio::select! {
             biased;
@@ -96,9 +101,13 @@ async fn carry(
                     let Ok(frame) = decode_server(&bytes) else {
                         return Arrival::End;
                     };
-                    if arrivals.send((number, Arrival::Frame(frame))).await.is_err() {
+                    if arrivals.send((number, Arrival::Frame(frame, cause.take()))).await.is_err() {
                         return Arrival::End;
                     }
+                }
+                Some(Ok(Message::Text(text))) => cause = Some(shortened(&text)),
+                Some(Ok(Message::Close(Some(close)))) if close.code == CloseCode::Again => {
+                    return Arrival::Unreachable(format!("{ANSWERED}{}", shortened(&close.reason)));
                 }
                 Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => {
                     // The WebSocket library has queued the answer to a ping; the flush sends it.
@@ -136,7 +145,8 @@ async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, String> {
         let limits = WebSocketConfig::default()
             .max_message_size(Some(REPLY_BYTES))
             .max_frame_size(Some(REPLY_BYTES));
-        client_async_with_config(format!("ws://{server}/ws"), stream, Some(limits)).await
+        // Servers of earlier versions ignore the query.
+        client_async_with_config(format!("ws://{server}/ws?causes"), stream, Some(limits)).await
     };
     match timeout(CONNECT_LIMIT, open).await {
         Ok(Ok((socket, _))) => Ok(socket),
@@ -152,12 +162,16 @@ async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, String> {
 /// The sentence with which a server refuses a connection, or else the status.
 fn refusal(answer: &Response<Option<Vec<u8>>>) -> String {
     let text = String::from_utf8_lossy(answer.body().as_deref().unwrap_or_default());
-    let text: String = text.trim().chars().take(ANSWER_LENGTH).collect();
+    let text = shortened(&text);
     // A proxy may answer with a page.
     match text.is_empty() || text.starts_with('<') {
         true => format!("{ANSWERED}{}", answer.status()),
         false => format!("{ANSWERED}{text}"),
     }
+}
+
+fn shortened(text: &str) -> String {
+    text.trim().chars().take(ANSWER_LENGTH).collect()
 }
 
 /// The text of the innermost error, which is the most precise and the shortest.

@@ -10,14 +10,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use otterkeeper_core::base::id::SessionId;
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_core::request::{Op, Request, Response};
+use otterkeeper_core::request::{CloseReason, Error, Op, Reply, Request, Response};
 use otterkeeper_core::wire::client::ServerFrame;
 use tokio::sync::mpsc::error::SendError;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 
 use crate::dial::Tls;
-use crate::link::{Arrival, Link};
+use crate::link::{ANSWERED, Arrival, Link};
 use crate::platform::steady_time;
 
 /// Tokio's timers stand still while the machine sleeps. So the task looks at its clock at least this often, and learns
@@ -32,6 +32,10 @@ const ARRIVALS: usize = 256;
 pub(crate) struct Attachment {
     pub(crate) server: String,
     pub(crate) session: SessionId,
+    /// The latest error that the server gave a cause for, and that cause.
+    pub(crate) refusal: Option<(Error, String)>,
+    /// The cause that the server gave for the end of the latest connection.
+    pub(crate) disconnect: Option<String>,
 }
 
 /// An order of a handle.
@@ -52,9 +56,19 @@ pub(crate) enum Asker {
     Recipe(mpsc::UnboundedSender<Event>),
 }
 
-/// The result of an attempt to open the first session. An error names the server, and says why it could not be
-/// reached; without a reason it was reached but did not attach the session.
-pub(crate) type Trial = Result<(), (String, Option<String>)>;
+/// The result of an attempt to open the first session. An error names the server.
+pub(crate) type Trial = Result<(), (String, Setback)>;
+
+/// Why a server opened no session.
+#[derive(Debug)]
+pub(crate) enum Setback {
+    /// It cannot be reached, or refuses the client for a cause that an election does not mend.
+    Unreachable(String),
+    /// It is catching up, or installing a snapshot.
+    Lagging(CloseReason),
+    /// It has no leader, or gave no reason.
+    Leaderless,
+}
 
 pub(crate) struct Task {
     core: Client,
@@ -154,17 +168,31 @@ impl Task {
     }
 
     fn arrived(&mut self, link: u64, arrival: Arrival) {
+        // The core ignores earlier connections, and their causes must not be taken for the present one's.
+        if self
+            .link
+            .as_ref()
+            .is_none_or(|present| present.number != link)
+        {
+            return;
+        }
         let input = match arrival {
-            Arrival::Frame(ServerFrame::Reply { id, reply }) => Input::Reply {
-                link,
-                tag: id,
-                reply,
-            },
-            Arrival::Frame(ServerFrame::Event(event)) => Input::Watch { link, event },
-            Arrival::Frame(ServerFrame::Bye(reason)) => Input::Ended {
-                link,
-                reason: Some(reason),
-            },
+            Arrival::Frame(ServerFrame::Reply { id, reply }, cause) => {
+                self.note_refusal(&reply, cause);
+                Input::Reply {
+                    link,
+                    tag: id,
+                    reply,
+                }
+            }
+            Arrival::Frame(ServerFrame::Event(event), _) => Input::Watch { link, event },
+            Arrival::Frame(ServerFrame::Bye(reason), cause) => {
+                self.unreachable = cause.map(|cause| format!("{ANSWERED}{cause}"));
+                Input::Ended {
+                    link,
+                    reason: Some(reason),
+                }
+            }
             Arrival::End => Input::Ended { link, reason: None },
             Arrival::Unreachable(why) => {
                 self.unreachable = Some(why);
@@ -172,6 +200,21 @@ impl Task {
             }
         };
         self.input(input);
+    }
+
+    /// Keeps the cause of an error. The same error without a cause, as within a multi, makes an earlier cause obsolete.
+    fn note_refusal(&self, reply: &Reply, cause: Option<String>) {
+        let results = match &reply.result {
+            Ok(Response::Multi(results)) => results,
+            result => core::slice::from_ref(result),
+        };
+        for &error in results.iter().filter_map(|result| result.as_ref().err()) {
+            let refusal = &mut self.lock_attachment().refusal;
+            match &cause {
+                Some(cause) => *refusal = Some((error, cause.clone())),
+                None => drop(refusal.take_if(|(earlier, _)| *earlier == error)),
+            }
+        }
     }
 
     fn input(&mut self, input: Input) {
@@ -220,20 +263,16 @@ impl Task {
             Event::Connected {
                 server, session, ..
             } => {
-                let attachment = Attachment {
-                    server: self.servers[*server as usize].clone(),
-                    session: *session,
-                };
-                *self.lock_attachment() = attachment;
+                let mut attachment = self.lock_attachment();
+                attachment
+                    .server
+                    .clone_from(&self.servers[*server as usize]);
+                attachment.session = *session;
+                drop(attachment);
                 self.tried(Ok(()));
                 self.trials = None;
             }
-            Event::Disconnected { .. } => {
-                let why = self.unreachable.take();
-                if let Some(link) = self.link.take() {
-                    self.tried(Err((link.server().to_owned(), why)));
-                }
-            }
+            Event::Disconnected { reason } => self.disconnected(*reason),
             Event::Expired { .. } | Event::Closed { .. } => {
                 self.lock_attachment().session = self.core.session();
             }
@@ -245,6 +284,22 @@ impl Task {
         }
         self.listeners
             .retain(|listener| listener.send(event.clone()).is_ok());
+    }
+
+    fn disconnected(&mut self, reason: Option<CloseReason>) {
+        let why = self.unreachable.take();
+        let cause = why.as_deref().and_then(|why| why.strip_prefix(ANSWERED));
+        self.lock_attachment().disconnect = cause.map(str::to_owned);
+        let setback = match (why, reason) {
+            (Some(why), _) => Setback::Unreachable(why),
+            (None, Some(reason @ (CloseReason::Behind | CloseReason::SnapshotInstalled))) => {
+                Setback::Lagging(reason)
+            }
+            (None, _) => Setback::Leaderless,
+        };
+        if let Some(link) = self.link.take() {
+            self.tried(Err((link.server().to_owned(), setback)));
+        }
     }
 
     fn lock_attachment(&self) -> MutexGuard<'_, Attachment> {

@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 use std::time::SystemTime;
 
 use otterkeeper_core::base::id::SessionId;
-use otterkeeper_core::request::{Change, CreateMode, Identity, Op, Request};
+use otterkeeper_core::request::{Change, CreateMode, Identity, Op, Reply, Request, Response};
 use otterkeeper_core::service::acl;
 
 use crate::logging::LineWriter;
@@ -45,97 +45,122 @@ pub(crate) fn lost_lines() -> u64 {
     LOG.get().map_or(0, LineWriter::lost)
 }
 
-/// A change that a client has asked for.
-pub(crate) struct Audited(Vec<Changed>);
+/// The changes that a client has asked for, by their place in the request. A check in a multi is `None`.
+pub(crate) struct Audited(Vec<Option<Changed>>);
 
 struct Changed {
     operation: &'static str,
     path: String,
-    /// What ZooKeeper's lines say beside the path.
-    more: String,
+    /// The field that ZooKeeper's lines have after the path.
+    detail: Option<(&'static str, String)>,
+}
+
+impl Changed {
+    fn of(op: &Op) -> Option<Self> {
+        let (operation, detail) = match op {
+            Op::Create { mode, .. } => ("create", Some(("znode_type", type_of(*mode).into()))),
+            Op::Delete { .. } => ("delete", None),
+            Op::SetData { .. } => ("setData", None),
+            Op::SetAcl { acl, .. } => ("setAcl", Some(("acl", acl::text(&acl::masked(acl))))),
+            Op::Check { .. } => return None,
+        };
+        Some(Self {
+            operation,
+            path: op.path().to_owned(),
+            detail,
+        })
+    }
 }
 
 impl Audited {
     /// The changes of a request; `None` if it has none, or nothing is audited.
     pub(crate) fn of(request: &Request) -> Option<Self> {
         LOG.get()?;
-        let changed = |op: &Op| {
-            let (operation, more) = match op {
-                Op::Create { mode, .. } => ("create", format!("\tznode_type={}", type_of(*mode))),
-                Op::Delete { .. } => ("delete", String::new()),
-                Op::SetData { .. } => ("setData", String::new()),
-                Op::SetAcl { acl, .. } => {
-                    ("setAcl", format!("\tacl={}", acl::text(&acl::masked(acl))))
-                }
-                Op::Check { .. } => return None,
-            };
-            Some(Changed {
-                operation,
-                path: op.path().to_owned(),
-                more,
-            })
-        };
-        let all = |ops: &[Op]| ops.iter().filter_map(changed).collect();
-        let changes: Vec<Changed> = match request {
-            Request::Write(op) => changed(op).into_iter().collect(),
+        let all = |ops: &[Op]| ops.iter().map(Changed::of).collect();
+        Some(Self(match request {
+            Request::Write(op) => vec![Changed::of(op)],
             Request::Multi(ops) => all(ops),
             Request::Once(once) => match &once.change {
-                Change::One(op) => changed(op).into_iter().collect(),
+                Change::One(op) => vec![Changed::of(op)],
                 Change::All(ops) => all(ops),
             },
-            Request::Reconfig(_) => vec![Changed {
+            Request::Reconfig(_) => vec![Some(Changed {
                 operation: "reconfig",
                 path: "/zookeeper/config".into(),
-                more: String::new(),
-            }],
-            _ => Vec::new(),
-        };
-        (!changes.is_empty()).then_some(Self(changes))
+                detail: None,
+            })],
+            _ => return None,
+        }))
     }
 
     /// Writes a line for each change.
-    pub(crate) fn record(self, session: SessionId, ids: &[Identity], succeeded: bool) {
+    pub(crate) fn record(self, session: SessionId, ids: &[Identity], reply: &Reply) {
+        let session = format!("{:#x}", session.0);
         let ip = ids.iter().find(|id| id.scheme == "ip");
         let ip = ip.map_or("", |id| &id.id);
         let users: Vec<&str> = ids.iter().map(acl::user).collect();
         let users = users.join(",");
-        let result = if succeeded { "success" } else { "failure" };
-        for Changed {
-            operation,
-            path,
-            more,
-        } in self.0
-        {
-            write_line(&format!(
-                "session={:#x}\tuser={users}\tip={ip}\toperation={operation}\tznode={path}{more}\tresult={result}",
-                session.0
-            ));
+        let results = match &reply.result {
+            Ok(Response::Multi(results)) => results,
+            result => core::slice::from_ref(result),
+        };
+        let succeeded = results.iter().all(Result::is_ok);
+        for (place, changed) in self.0.iter().enumerate() {
+            let Some(changed) = changed else { continue };
+            // Only the reply has the number of a sequential znode.
+            let path = match results.get(place) {
+                Some(Ok(Response::Created { path, .. })) => path,
+                _ => &changed.path,
+            };
+            let mut fields = vec![
+                ("session", &*session),
+                ("user", &users),
+                ("ip", ip),
+                ("operation", changed.operation),
+                ("znode", path),
+            ];
+            fields.extend(changed.detail.iter().map(|(key, value)| (*key, &**value)));
+            fields.push(("result", if succeeded { "success" } else { "failure" }));
+            write_line(&fields);
         }
     }
 }
 
-/// Writes what an administrator asks for over HTTP, and whether that is permitted.
-pub(crate) fn record_request(address: &str, request: &str, is_permitted: bool) {
-    let result = if is_permitted { "invoked" } else { "failure" };
-    write_line(&format!(
-        "ip={address}\toperation={request}\tresult={result}"
-    ));
+/// What an administrator asks for over HTTP.
+pub(crate) struct AdminRequest {
+    pub(crate) users: Vec<String>,
+    pub(crate) ip: String,
+    pub(crate) operation: String,
 }
 
-fn write_line(text: &str) {
+impl AdminRequest {
+    /// Writes a line with this result.
+    pub(crate) fn record(&self, result: &str) {
+        // As in the lines of clients, the address is the first identity.
+        let users = [core::slice::from_ref(&self.ip), &self.users].concat();
+        write_line(&[
+            ("user", &users.join(",")),
+            ("ip", &self.ip),
+            ("operation", &self.operation),
+            ("result", result),
+        ]);
+    }
+}
+
+fn write_line(fields: &[(&str, &str)]) {
     let Some(mut log) = LOG.get().cloned() else {
         return;
     };
-    // What a client has written must not begin another line.
     let mut line = humantime::format_rfc3339_millis(SystemTime::now()).to_string();
-    line.push(' ');
-    for letter in text.chars() {
-        match letter {
-            '\t' => line.push(letter),
-            letter if letter.is_control() => {
-                let _ = write!(line, "\\u{{{:x}}}", u32::from(letter));
+    for (place, (key, value)) in fields.iter().enumerate() {
+        let separator = if place == 0 { ' ' } else { '\t' };
+        let _ = write!(line, "{separator}{key}=");
+        // A client's text must not begin another field or line. Some readers end lines at Unicode's separators too.
+        for letter in value.chars() {
+            match letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}') {
+                true => line.extend(letter.escape_unicode()),
+                false => line.push(letter),
             }
-            letter => line.push(letter),
         }
     }
     line.push('\n');

@@ -70,6 +70,7 @@ mod sim;
 mod stat;
 mod store;
 mod sync;
+mod terminal;
 mod time_spans;
 mod tree;
 mod verb;

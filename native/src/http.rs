@@ -28,7 +28,7 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
-use axum::extract::{Path, Request, State, WebSocketUpgrade};
+use axum::extract::{Path, RawQuery, Request, State, WebSocketUpgrade};
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
@@ -48,7 +48,8 @@ use crate::peer::{self, Channel, NONCE};
 use crate::ws;
 use crate::zk::Monitor;
 
-pub(crate) use self::api::{no_route, wrong_method};
+pub(crate) use self::api::no_route;
+pub(crate) use self::guard::wrong_method;
 pub(crate) use self::input::from_json;
 pub(crate) use self::page::file as page_file;
 use self::port::{Arrival, SILENCE_LIMIT};
@@ -71,6 +72,7 @@ pub(crate) async fn serve_behind(
 ) {
     let (handle, mut calls) = SiteHandle::new(Arc::clone(gate.security()));
     let (stage, wishes) = cluster::Stage::new();
+    // Each route needs a row in `access.rs`, or the guard refuses it.
     let router = api::router(site.request_bytes)
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(status::ready))
@@ -101,7 +103,6 @@ pub(crate) async fn serve_behind(
             "/{*path}",
             get(async |Path(path): Path<String>, headers: HeaderMap| page::file(&path, &headers)),
         )
-        .method_not_allowed_fallback(wrong_method)
         .layer(Extension(stage))
         .layer(from_fn_with_state(handle.clone(), guard::check))
         .with_state(handle);
@@ -198,6 +199,7 @@ async fn member(
 async fn client(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
+    RawQuery(query): RawQuery,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
     headers: HeaderMap,
 ) -> Response {
@@ -217,6 +219,7 @@ async fn client(
         text_of(&headers, header::ORIGIN),
     );
     let ids = site.security.identities(arrival.proof.subject.as_deref());
+    let wants_causes = query.as_deref() == Some("causes");
     let site_again = site.clone();
     let checked = site.get(move |site| {
         running(site)?;
@@ -236,6 +239,7 @@ async fn client(
                             hub.clone(),
                             address,
                             ids,
+                            wants_causes,
                         ));
                     }
                 };

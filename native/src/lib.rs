@@ -7,11 +7,13 @@
 //! to a cluster need only the package `otterkeeper-client`.
 
 mod accept;
+mod access;
 mod address;
 mod atomic_file;
 mod audit;
 mod backup;
 mod bench;
+mod cause;
 pub mod cli;
 pub mod client;
 pub mod config;

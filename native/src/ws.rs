@@ -69,6 +69,8 @@ use tokio_tungstenite::tungstenite;
 
 use self::decoded::Decoded;
 use self::outbox::{Encoding, Outbox, Sink, length_of};
+use crate::access::Access;
+use crate::cause::{Asked, TOO_MANY_CLIENTS};
 use crate::driver::NodeHandle;
 use crate::incidents::{Incident, client_is_ahead, note};
 use crate::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
@@ -88,41 +90,45 @@ pub(crate) const fn message_limit(request_bytes: u32) -> usize {
 
 /// Serves one client until its connection ends.
 pub async fn serve(socket: WebSocket, hub: NodeHandle, address: String) {
-    serve_known((socket, None), hub, address, Vec::new()).await;
+    serve_known((socket, None), hub, address, Vec::new(), false).await;
 }
 
-/// Serves one client that has these identities already. The WebSocket comes with its TCP socket, if that is known.
+/// Serves one client that has these identities already. The WebSocket comes with its TCP socket, if that is known. A
+/// client that `wants_causes` gets the cause of a refusal in a text frame before the binary one.
 pub(crate) async fn serve_known(
     (mut socket, tcp): (WebSocket, Option<RawFd>),
     hub: NodeHandle,
     address: String,
     ids: Vec<Identity>,
+    wants_causes: bool,
 ) {
     let _served = hub.serving();
     let request_bytes = hub.with_view(|view| view.config().request_bytes);
     if hub.is_crowded(&address) {
-        let why = "its address has as many clients as --connections-per-address permits";
+        let why =
+            "the client's address has as many connections as --connections-per-address permits";
         note(Incident::CrowdedAddress, || {
             format!("turned away {address}: {why}")
         });
         return part(&mut socket, close_code::AGAIN, why.into()).await;
     }
     let out = Rc::new(RefCell::new(Outbox::new(hub.flow())));
+    if wants_causes {
+        // A node with an outage hangs up before the first frame can choose the encoding.
+        out.borrow_mut().encoding = Encoding::Binary;
+    }
     let wake = Rc::new(Notify::new());
     let sink = Box::new(Sink {
         out: Rc::clone(&out),
         wake: Rc::clone(&wake),
+        hub: hub.clone(),
+        wants_causes,
     });
     let Ok(id) = hub.open(address.clone(), sink) else {
         note(Incident::TooManyConnections, || {
             format!("turned away {address}: there are as many clients as --connections permits")
         });
-        return part(
-            &mut socket,
-            close_code::AGAIN,
-            "too many connections".into(),
-        )
-        .await;
+        return part(&mut socket, close_code::AGAIN, TOO_MANY_CLIENTS.into()).await;
     };
     for identity in ids {
         hub.identify(id, identity);
@@ -408,7 +414,8 @@ impl Client {
 
     fn request(&mut self, id: u64, request: Request, length: usize) {
         let mut out = self.out.borrow_mut();
-        let is_first = out.session_ms.is_none() && !matches!(request, Request::Connect(_));
+        let access = Access::of_operation(&request);
+        let is_first = out.session_ms.is_none() && access != Access::Connect;
         if is_first && out.encoding == Encoding::Json && out.closing.is_none() {
             let error = JsonError {
                 id: Some(id),
@@ -420,6 +427,7 @@ impl Client {
         }
         let reply_bytes = self.hub.reply_bytes(&request);
         out.window.ask(length, reply_bytes);
+        out.asked.push_back(Asked::new(&self.hub, &request));
         let large = out.window.limits().large;
         if large <= length || out.too_long.is_empty() {
             out.too_long = self.hub.too_long();
@@ -429,10 +437,7 @@ impl Client {
             self.seen = connect.last_zxid;
         }
         drop(out);
-        let is_write = matches!(
-            request,
-            Request::Write(_) | Request::Multi(_) | Request::Once(_)
-        );
+        let is_write = access == Access::Write;
         let wait = match reply_bytes {
             Some(bytes) if large <= bytes => Some(Wait::Turn(bytes)),
             _ => (is_write && large <= length).then_some(Wait::Room(length)),

@@ -22,6 +22,7 @@ pub use four_letter_words as words;
 use core::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::BytesMut;
@@ -169,7 +170,7 @@ pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor:
                 });
             }
             let ids = gate.security().identities(proof.subject.as_deref());
-            conn::run(server, stream, address, ids).await;
+            conn::run(server, Arc::clone(gate.security()), stream, address, ids).await;
         });
     }
 }

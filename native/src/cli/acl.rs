@@ -54,9 +54,9 @@ fn secret(text: &str) -> Result<String, String> {
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args.command {
-        Command::Get { remote, get } => {
-            remote.run(async |session| get_acl::run(get, session).await)
-        }
+        Command::Get { remote, get } => remote
+            .for_reading()
+            .run(async |session| get_acl::run(get, session).await),
         Command::Set { remote, set } => {
             remote.run(async |session| set_acl::run(set, session).await)
         }

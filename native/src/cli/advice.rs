@@ -2,11 +2,14 @@
 
 use otterkeeper_core::request::Error;
 
-use crate::client::{self, ClientError};
+use crate::client::{self, Client, ClientError};
 
 /// The text of a server's error about the znode at `path`, with advice.
 pub(super) fn explain(error: Error, path: &str) -> String {
-    let text = client::explain(error, path);
+    advise(client::explain(error, path), error, path)
+}
+
+fn advise(text: String, error: Error, path: &str) -> String {
     let advice = match error {
         Error::BadVersion => "read it again, or leave out -v",
         Error::NotEmpty => &format!("or delete all with `deleteall {path}`"),
@@ -18,13 +21,22 @@ pub(super) fn explain(error: Error, path: &str) -> String {
         Error::ReconfigDisabled => {
             "start the servers with --reconfig, or use `otterkeeper cluster`"
         }
-        Error::QuotaExceeded => {
+        Error::QuotaExceeded if text.contains("hard quota") => {
             "see `otterkeeper quota get` of the znodes above it, and `otterkeeper doctor`"
         }
         Error::MarshallingError => "see --request-bytes of `otterkeeper serve`",
+        Error::SessionClosedRequireSaslAuth => "the servers have --enforce-auth: see --auth",
         _ => return text,
     };
     format!("{text}; {advice}")
+}
+
+/// As `explain`, with the cause that the server has given to this client, if any.
+pub(super) fn explain_for(client: &Client, error: Error, path: &str) -> String {
+    match client.cause(error) {
+        Some(cause) => advise(format!("{path}: {cause}"), error, path),
+        None => explain(error, path),
+    }
 }
 
 /// The text of a client's error, with advice.

@@ -10,6 +10,7 @@ use similar::TextDiff;
 use super::export::lines_of;
 use super::export_file::ExportFile;
 use super::remote::{Failure, Session, present_znode};
+use super::terminal::inline;
 use crate::export_format::{Line, ZnodeLine};
 
 /// Compare data, ACLs and kinds of the znodes in two subtrees. The exit code is 1 if they differ.
@@ -111,8 +112,8 @@ fn difference(old: (&str, &ZnodeLine), new: (&str, &ZnodeLine)) -> Option<String
     if old.acl != new.acl {
         lines.push(format!(
             "the ACL of {old_name} is {}, and that of {new_name} is {}",
-            acl::text(&old.acl),
-            acl::text(&new.acl)
+            inline(&acl::text(&old.acl)),
+            inline(&acl::text(&new.acl))
         ));
     }
     (!lines.is_empty()).then(|| lines.join("\n"))

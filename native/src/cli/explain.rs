@@ -10,6 +10,7 @@ use otterkeeper_core::request::{
 };
 
 use super::remote::{Failure, Session, present_znode};
+use super::terminal::inline;
 
 /// Show who changed a znode last and when, or why a session ended.
 #[derive(clap::Args)]
@@ -39,7 +40,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         Explained::Znode { mode, last, since } => {
             session.print(kind(&name, mode))?;
             match last {
-                Some(record) => session.print(last_change(&record)),
+                Some(record) => session.print(inline(&last_change(&record))),
                 None => session.print(format_args!(
                     "no change since zxid {:#x}; the server has no older records",
                     since.0

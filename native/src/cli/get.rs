@@ -50,15 +50,15 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
             session.print(BASE64.encode(data))?;
         } else if args.hex {
             session.print_bytes(dump(data).as_bytes())?;
-        } else if !args.raw && session.shows_text() && !is_text(data) {
+        } else if args.raw {
+            session.print_raw(data)?;
+        } else if session.shows_text() && !is_text(data) {
             let why = "the data is binary, and a terminal could take it for commands: use -x, -b or --raw";
             print_error(why);
             return Err(Failure::Reported(1));
         } else {
             session.print_bytes(data)?;
-            if !args.raw {
-                session.print("")?;
-            }
+            session.print("")?;
         }
         if args.stat {
             session.print_stat(&stat)?;

@@ -4,6 +4,7 @@ use otterkeeper_core::request::{ReadKind, Response};
 use otterkeeper_core::service::acl;
 
 use super::remote::{Failure, Session, present_znode};
+use super::terminal::inline;
 
 /// Show the ACL of a znode.
 #[derive(clap::Args)]
@@ -19,7 +20,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let read = session.read(ReadKind::Acl, &args.path, false);
     if let Response::Acl { acl, stat } = read.await? {
         for entry in acl.chunks(1) {
-            session.print(acl::text(entry))?;
+            session.print(inline(&acl::text(entry)))?;
         }
         if args.stat {
             session.print_stat(&stat)?;

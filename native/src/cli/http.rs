@@ -5,7 +5,7 @@ use std::io;
 
 use axum::body::{Body, to_bytes};
 use axum::http::request::Builder;
-use axum::http::{Request, header};
+use axum::http::{Request, StatusCode, header};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use hyper::body::Incoming;
@@ -125,10 +125,24 @@ pub(super) async fn stream_of(
         return Ok(response.into_body());
     }
     let text = to_bytes(Body::new(response.into_body()), REFUSAL_BYTES).await;
-    match serde_json::from_slice(&text.unwrap_or_default()) {
+    let text = text.unwrap_or_default();
+    match serde_json::from_slice(&text) {
         Ok(Refusal { error, message }) => Err(NoStream::Refused { error, message }),
-        Err(_) => Err(NoStream::Lost(format!(
-            "it answers {code}: it may be of an older version, so use its own otterkeeper"
-        ))),
+        Err(_) => Err(NoStream::Lost(plain_refusal(code, &text))),
+    }
+}
+
+/// What an answer without JSON means. Only a route that is missing points to an older version.
+fn plain_refusal(code: StatusCode, body: &[u8]) -> String {
+    let text = String::from_utf8_lossy(body);
+    match (code, text.lines().next()) {
+        (StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED, _) => {
+            format!("it answers {code}: it may be of an older version, so use its own otterkeeper")
+        }
+        // A proxy may answer with a page.
+        (_, Some(line)) if !line.is_empty() && !line.starts_with('<') => {
+            format!("it answers: {line}")
+        }
+        _ => format!("it answers {code}"),
     }
 }

@@ -45,7 +45,9 @@ enum Command {
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     match args.command {
-        Command::Get { remote, get } => remote.run(async |session| list(get, session).await),
+        Command::Get { remote, get } => remote
+            .for_reading()
+            .run(async |session| list(get, session).await),
         Command::Set { remote, set: args } => remote.run(async |session| set(args, session).await),
         Command::Delete {
             remote,

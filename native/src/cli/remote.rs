@@ -18,10 +18,11 @@ use otterkeeper_core::wire::json;
 use serde_json::{Value, json};
 
 use super::access::Access;
-use super::advice::{explain, explain_client};
+use super::advice::{explain, explain_client, explain_for};
 use super::data::StandardInput;
 pub(crate) use super::failure::Failure;
 use super::signals::end_by;
+use super::terminal::{for_stderr, stdout};
 use super::time_spans::or_milliseconds;
 use crate::address::host_port;
 use crate::client::{Client, ClientError, ConnectOptions, Events, SessionEvent, culprit, why};
@@ -81,7 +82,7 @@ pub(crate) struct Remote {
         value_parser = auth
     )]
     auth: Vec<Auth>,
-    /// Whether the command takes what a server without a leader has.
+    /// Whether the command takes what a mirror, or a server without a leader, has.
     #[arg(skip)]
     pub(crate) may_read_old: bool,
     /// Whether the session is served by such a server.
@@ -97,6 +98,12 @@ struct Auth {
 }
 
 impl Remote {
+    /// Marks the command as one that only reads.
+    pub(crate) const fn for_reading(mut self) -> Self {
+        self.may_read_old = true;
+        self
+    }
+
     /// Opens a session, runs `work` with it and closes it. Prints an error as one line.
     pub(crate) fn run(
         self,
@@ -118,6 +125,7 @@ impl Remote {
                 added: Vec::new(),
             };
             let outcome = work(&mut session).await;
+            let outcome = outcome.map_err(|failure| session.with_cause(failure));
             // Closing the session would need a new connection.
             if !matches!(outcome, Err(Failure::Client(_))) {
                 session.client.close().await;
@@ -143,13 +151,18 @@ impl Remote {
             options = options.tls(tls);
         }
         let client = match Client::connect(options.clone()).await {
-            Err(ClientError::Leaderless(_)) if self.may_read_old => {
+            Err(error)
+                if self.may_read_old
+                    && (matches!(error, ClientError::Leaderless(_)) || error.is_answered()) =>
+            {
                 let client = Client::connect(options.read_only(true)).await?;
                 self.reads_old.set(true);
-                eprintln!(
-                    "there is no leader: what {} has may be old",
-                    client.server()
-                );
+                let why = match &error {
+                    ClientError::Leaderless(_) => "there is no leader",
+                    _ if error.is_mirror() => "this cluster mirrors a ZooKeeper",
+                    _ => "no server takes writes",
+                };
+                eprintln!("{why}: what {} has may be old", client.server());
                 client
             }
             connected => connected?,
@@ -200,7 +213,7 @@ impl Remote {
                     };
                     let line = json!({ "error": name, "message": explain_client(error) });
                     // If standard output is closed, the exit code still reports the error.
-                    let _ = writeln!(io::stdout(), "{line}");
+                    let _ = writeln!(stdout(), "{line}");
                 } else {
                     print_error(&explain_client(error));
                 }
@@ -222,7 +235,7 @@ impl Remote {
         if self.is_json() {
             let line = json!({ "error": error.name(), "message": why });
             // If standard output is closed, the exit code still reports the error.
-            let _ = writeln!(io::stdout(), "{line}");
+            let _ = writeln!(stdout(), "{line}");
         } else {
             print_error(why);
         }
@@ -256,6 +269,7 @@ pub(crate) fn print_error(text: &str) {
     } else {
         ("", "")
     };
+    let text = for_stderr(text);
     // The exit code tells of the error too.
     let _ = writeln!(io::stderr(), "{red}otterkeeper:{plain} {text}");
 }
@@ -325,7 +339,26 @@ impl Session<'_> {
 
     /// Prints an error, and ignores its exit code.
     pub(crate) fn report(&self, failure: &Failure) {
-        let _ = self.remote.report(failure);
+        match failure {
+            Failure::Refused { error, path } => {
+                self.remote
+                    .print_refusal(*error, &self.explain(*error, path));
+            }
+            failure => drop(self.remote.report(failure)),
+        }
+    }
+
+    /// The text of the server's error about the znode at `path`, with its cause or with advice.
+    pub(crate) fn explain(&self, error: Error, path: &str) -> String {
+        explain_for(&self.client, error, path)
+    }
+
+    /// Prints a refusal while the client still knows its cause. Other failures are passed on.
+    fn with_cause(&self, failure: Failure) -> Failure {
+        match failure {
+            Failure::Refused { error, path } => self.refuse(error, &self.explain(error, &path)),
+            failure => failure,
+        }
     }
 
     /// Closes the session. A shell can open another one by `reconnect`.
@@ -462,7 +495,7 @@ impl Session<'_> {
         line["error"] = error.name().into();
         line["message"] = why.into();
         // If standard output is closed, the exit code still reports the error.
-        let _ = writeln!(io::stdout(), "{line}");
+        let _ = writeln!(stdout(), "{line}");
         Failure::Reported(FAILED)
     }
 
@@ -495,10 +528,15 @@ impl Session<'_> {
     fn print_reply(&mut self, reply: &Reply) -> Result<(), Failure> {
         self.number += 1;
         if self.remote.is_json() {
-            let line = json::encode_reply(self.number, reply);
+            let line = match reply.result {
+                Err(error) if let Some(cause) = self.client.cause(error) => {
+                    json::encode_error(self.number, error, &cause)
+                }
+                _ => json::encode_reply(self.number, reply),
+            };
             match self.remote.json {
-                true => writeln!(io::stdout(), "{line}")?,
-                false => writeln!(io::stdout(), "{}", without_envelope(&line))?,
+                true => writeln!(stdout(), "{line}")?,
+                false => writeln!(stdout(), "{}", without_envelope(&line))?,
             }
         }
         Ok(())
@@ -575,10 +613,9 @@ impl Session<'_> {
             SessionEvent::Disconnected { reason }
                 if !core::mem::replace(&mut self.is_lost, true) =>
             {
-                eprintln!(
-                    "the connection was lost: {}; connecting again",
-                    why(*reason)
-                );
+                let cause = self.client.disconnect_cause();
+                let why = for_stderr(cause.as_deref().unwrap_or(why(*reason)));
+                eprintln!("the connection was lost: {why}; connecting again");
             }
             SessionEvent::Connected { .. } if core::mem::take(&mut self.is_lost) => {
                 eprintln!("connected to {}", self.client.server());
@@ -599,7 +636,7 @@ impl Session<'_> {
         json: &Value,
     ) -> Result<(), Failure> {
         match self.remote.is_json() {
-            true => writeln!(io::stdout(), "{json}")?,
+            true => writeln!(stdout(), "{json}")?,
             false => self.print(line)?,
         }
         Ok(())
@@ -610,10 +647,18 @@ impl Session<'_> {
         !self.remote.is_json() && io::stdout().is_terminal()
     }
 
-    /// Prints bytes without changes, unless the output is JSON.
+    /// Prints bytes, unless the output is JSON. A terminal gets control characters escaped.
     pub(crate) fn print_bytes(&self, bytes: &[u8]) -> Result<(), Failure> {
+        self.print_to(stdout(), bytes)
+    }
+
+    /// As `print_bytes`, but a terminal gets the exact bytes too.
+    pub(crate) fn print_raw(&self, bytes: &[u8]) -> Result<(), Failure> {
+        self.print_to(io::stdout(), bytes)
+    }
+
+    fn print_to(&self, mut out: impl Write, bytes: &[u8]) -> Result<(), Failure> {
         if !self.remote.is_json() {
-            let mut out = io::stdout().lock();
             out.write_all(bytes)?;
             out.flush()?;
         }
@@ -638,7 +683,7 @@ impl Session<'_> {
 
     /// Prints a watch event.
     pub(crate) fn print_event(&self, event: &WatchEvent) -> Result<(), Failure> {
-        writeln!(io::stdout(), "{}", self.event_text(event))?;
+        writeln!(stdout(), "{}", self.event_text(event))?;
         Ok(())
     }
 
@@ -657,7 +702,7 @@ impl Session<'_> {
 
     /// Prints that events of a watch were missed.
     pub(crate) fn print_missed(&self, path: &str) -> Result<(), Failure> {
-        writeln!(io::stdout(), "{}", self.missed_text(path))?;
+        writeln!(stdout(), "{}", self.missed_text(path))?;
         Ok(())
     }
 

@@ -7,7 +7,7 @@ use std::time::Instant;
 use otterkeeper_core::base::id::ConnId;
 use otterkeeper_core::config::SHORT_REQUEST_BYTES;
 use otterkeeper_core::node::{Node, Output};
-use otterkeeper_core::request::{Error, Reply, Response};
+use otterkeeper_core::request::{Error, Reply};
 
 use super::builder::{Builder, Built};
 use super::config_znode;
@@ -156,10 +156,6 @@ pub(super) fn too_long(node: &Node) -> String {
 
 /// Writes what a client has changed, or tried to change, to the audit log.
 fn record(audited: Audited, conn: ConnId, reply: &Reply, node: &Node) {
-    let succeeded = match &reply.result {
-        Ok(Response::Multi(results)) => results.iter().all(Result::is_ok),
-        result => result.is_ok(),
-    };
     let (session, ids) = node.view().client(conn).unwrap_or_default();
-    audited.record(session, ids, succeeded);
+    audited.record(session, ids, reply);
 }

@@ -99,6 +99,8 @@ pub(super) struct Shared {
     /// Whether this server stops.
     pub(super) is_leaving: Cell<bool>,
     pub(super) flight: FlightRecorder,
+    /// What the node was last told about room on the disks.
+    has_room: Cell<bool>,
 }
 
 /// Inputs for the next steps.
@@ -224,6 +226,7 @@ impl NodeHandle {
             next_warning: Cell::new(Time(0)),
             is_leaving: Cell::new(false),
             flight: FlightRecorder::default(),
+            has_room: Cell::new(true),
         }))
     }
 
@@ -395,8 +398,14 @@ impl NodeHandle {
         self.queue(conn, input);
     }
 
+    /// Whether the members' disks have room for more data of clients.
+    pub(crate) fn has_room(&self) -> bool {
+        self.0.has_room.get()
+    }
+
     /// Says whether the members' disks have room for more data of clients.
     pub(crate) fn set_room(&self, is_left: bool) {
+        self.0.has_room.set(is_left);
         let room = Input::Room { is_left };
         self.0.queues.borrow_mut().clients.push(room);
         self.0.disk.bell.notify_one();

@@ -34,7 +34,7 @@ pub(super) fn router(request_bytes: u32) -> Router<SiteHandle> {
         .layer(DefaultBodyLimit::max(body_limit))
 }
 
-/// The routes that the description has, by their paths there.
+/// The routes that the description has, by their paths there. Each needs a row in `access.rs`.
 fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 17] {
     [
         ("/api/v1", get(describe)),
@@ -85,16 +85,6 @@ pub(crate) async fn no_route(request: Request) -> Refusal {
     Refusal::new(StatusCode::NOT_FOUND, "NO_ROUTE", why)
 }
 
-/// The answer to a method that a path does not have. The header `Allow` names those that it has.
-pub(crate) async fn wrong_method(request: Request) -> Refusal {
-    let why = format!(
-        "{} does not take {}: see the header Allow",
-        request.uri().path(),
-        request.method()
-    );
-    Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "WRONG_METHOD", why)
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -107,8 +97,10 @@ mod tests {
     use hyper_util::service::TowerToHyperService;
     use serde_json::Value;
 
+    use super::super::guard::wrong_method;
     use super::super::port::Arrival;
     use super::*;
+    use crate::access::Access;
     use crate::stream::Proof;
 
     /// The operations of the description, as `GET /api/v1/status`.
@@ -152,6 +144,8 @@ mod tests {
                 let reply = runtime.block_on(service.call(request.unwrap())).unwrap();
                 assert_ne!(reply.status(), StatusCode::NOT_FOUND, "{method} {path}");
                 if reply.status() != StatusCode::METHOD_NOT_ALLOWED {
+                    let access = Access::of_route(method.as_str(), path, &[]);
+                    assert!(access.is_some(), "access.rs lacks {method} {path}");
                     served.insert((method.to_string(), path.to_owned()));
                 }
             }

@@ -1,7 +1,7 @@
 //! `POST /api/v1/backup` answers with the whole replicated state of one moment: a file for `otterkeeper restore`.
 //!
-//! It holds everything, also what access control lists hide and the secret behind session passwords. So it is for
-//! administrators, or for all if nothing guards administration and no list hides anything. The request changes nothing, but it is a POST for the same reason as that of an export.
+//! It holds everything, also what access control lists hide and the secret behind session passwords. The request
+//! changes nothing, but it is a POST for the same reason as that of an export.
 
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};
@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use otterkeeper_core::request::Request;
 use serde::Deserialize;
 
-use super::guard::{Administrator, only_administrators, proves_administration};
+use super::guard::Clearance;
 use super::input::{Caller, Params, flag};
 use super::outflow::Slot;
 use super::port::Arrival;
@@ -28,7 +28,7 @@ pub(super) struct BackupQuery {
 }
 
 pub(super) async fn backup(
-    _: Administrator,
+    Extension(clearance): Extension<Clearance>,
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
     Params(BackupQuery { old }): Params<BackupQuery>,
@@ -36,8 +36,6 @@ pub(super) async fn backup(
 ) -> Result<Response, Refusal> {
     let slot = Slot::take()?;
     let caller = Caller::new(&site, &arrival, &headers)?;
-    let may_see_all = site.security.guards_administration()
-        || proves_administration(&site, &arrival, &headers).await?;
     let (meta, machine) = on_node(&site, &headers, move |_, hub| {
         Box::pin(async move {
             if !old {
@@ -48,9 +46,7 @@ pub(super) async fn backup(
                 visit.end().await;
             }
             let (meta, machine) = hub.with_view(|view| view.frozen());
-            if !may_see_all && !machine.hides_nothing() {
-                return Err(only_administrators());
-            }
+            clearance.covers(&machine)?;
             Ok((meta, machine))
         })
     })

@@ -8,38 +8,18 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value, json};
 
-use super::guard::proves_administration;
+use super::guard::{is_administrator, permit};
 use super::port::Arrival;
 use super::refusal::Refusal;
-use super::site::SiteHandle;
+use super::site::{SiteHandle, may_read};
+use crate::access::{Access, WORDS};
 use crate::zk::Monitor;
 use crate::zk::four_letter_words::{Connection, Facts, VERSION};
 
-/// The names of a command, the first one as ZooKeeper lists it, and the four-letter word that says the same.
-const COMMANDS: [(&[&str], &str); 15] = [
-    (&["configuration", "conf", "config"], "conf"),
-    (&["connections", "cons"], "cons"),
-    (&["connection_stat_reset", "crst"], "crst"),
-    (&["dirs"], "dirs"),
-    (&["dump"], "dump"),
-    (&["environment", "env", "envi"], "envi"),
-    (&["hash"], "hash"),
-    (&["is_read_only", "isro"], "isro"),
-    (&["monitor", "mntr"], "mntr"),
-    (&["ruok"], "ruok"),
-    (&["server_stats", "srvr"], "srvr"),
-    (&["stats", "stat"], "stat"),
-    (&["stat_reset", "srst"], "srst"),
-    (&["watches", "wchc"], "wchc"),
-    (&["watches_by_path", "wchp"], "wchp"),
-];
-
 /// `GET /commands` lists the commands.
 pub(super) async fn list() -> Response {
-    let links = COMMANDS.iter().map(|(names, _)| {
-        let name = names[0];
-        format!("<a href=\"/commands/{name}\">{name}</a>\n<br/>\n")
-    });
+    let names = WORDS.iter().filter_map(|(_, names, _)| names.first());
+    let links = names.map(|name| format!("<a href=\"/commands/{name}\">{name}</a>\n<br/>\n"));
     axum::response::Html(links.collect::<String>()).into_response()
 }
 
@@ -50,14 +30,20 @@ pub(super) async fn run(
     Path(command): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
-    let known = COMMANDS
+    let known = WORDS
         .iter()
-        .find(|(names, _)| names.contains(&&*command));
-    let Some((names, word)) = known else {
+        .find(|(_, names, _)| names.contains(&&*command));
+    let Some((word, names, access)) = known else {
         let answer = json!({ "command": command, "error": format!("Unknown command: {command}") });
         return Ok((StatusCode::NOT_FOUND, Json(answer)).into_response());
     };
-    let may_see_all = proves_administration(&site, &arrival, &headers).await?;
+    if let Access::Clients(_) = access {
+        // Only `four-letter-words` opens these to others, and that is checked below, in ZooKeeper's JSON.
+        may_read(&headers, &site.get(|site| site.host_names.clone()).await?)?;
+    } else {
+        permit(*access, &site, &arrival, &headers).await?;
+    }
+    let may_see_all = is_administrator(&site, &arrival, &headers).await?;
     let answer = site.monitor(move |monitor| {
         if !may_see_all && !monitor.allows(word) {
             return Err(format!("{word} is not allowed by --four-letter-words"));
@@ -78,7 +64,8 @@ pub(super) async fn run(
 
 /// What a command says, by ZooKeeper's names.
 fn fields(word: &str, facts: &Facts, monitor: &Monitor) -> Map<String, Value> {
-    let connections = || facts.connections.iter().map(connection).collect::<Vec<_>>();
+    let connections =
+        |show: fn(&Connection) -> Value| facts.connections.iter().map(show).collect::<Vec<_>>();
     let read_only = facts.mode == Some("read-only");
     let value = match word {
         "mntr" => {
@@ -101,7 +88,7 @@ fn fields(word: &str, facts: &Facts, monitor: &Monitor) -> Map<String, Value> {
             json!({ "datadir_size": snapshots, "logdir_size": log })
         }
         "hash" => json!({ "zxid": facts.zxid, "digest": format!("{:x}", facts.digest) }),
-        "cons" => json!({ "connections": connections(), "secure_connections": [] }),
+        "cons" => json!({ "connections": connections(connection), "secure_connections": [] }),
         "conf" => json!({
             "client_port": facts.conf.client_port,
             "data_dir": facts.conf.data,
@@ -145,7 +132,7 @@ fn fields(word: &str, facts: &Facts, monitor: &Monitor) -> Map<String, Value> {
                 "node_count": facts.znodes,
             });
             if word == "stat" {
-                stats["connections"] = connections().into();
+                stats["connections"] = connections(brief).into();
             }
             stats
         }
@@ -170,6 +157,17 @@ fn server_stats(facts: &Facts) -> Value {
         "num_alive_client_connections": facts.connections.len(),
         "last_processed_zxid": facts.zxid,
         "uptime": facts.uptime_ms,
+    })
+}
+
+/// What the word `stat` shows of a connection, which is nothing about its session.
+fn brief(connection: &Connection) -> Value {
+    json!({
+        "remote_socket_address": connection.address,
+        "interest_ops": u8::from(!connection.paused),
+        "outstanding_requests": connection.queued,
+        "packets_received": connection.received,
+        "packets_sent": connection.sent,
     })
 }
 

@@ -17,10 +17,9 @@ use otterkeeper_core::wire::flight::{begin, put_piece};
 use serde::Deserialize;
 use tokio::task::spawn_blocking;
 
-use super::guard::{Administrator, only_administrators, proves_administration};
+use super::guard::Clearance;
 use super::input::{Params, flag};
 use super::outflow::{Gone, Outflow, Slot};
-use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, may_read, running};
 use crate::snapshots;
@@ -47,24 +46,20 @@ struct Log {
 }
 
 pub(super) async fn flight(
-    _: Administrator,
+    Extension(clearance): Extension<Clearance>,
     State(site): State<SiteHandle>,
-    Extension(arrival): Extension<Arrival>,
     Params(FlightQuery { data }): Params<FlightQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
     let slot = Slot::take()?;
-    let may_see_all = !data
-        || site.security.guards_administration()
-        || proves_administration(&site, &arrival, &headers).await?;
     for _ in 0..ATTEMPTS {
         let headers = headers.clone();
         let taken = site.get(move |site| {
             may_read(&headers, &site.host_names)?;
             let hub = running(site)?;
             hub.with_view(|view| {
-                if !may_see_all && !view.machine().hides_nothing() {
-                    return Err(only_administrators());
+                if data {
+                    clearance.covers(view.machine())?;
                 }
                 let recording = hub.flight().pieces(view).ok_or_else(nothing)?;
                 Ok((recording, data.then(|| Log::of(view))))

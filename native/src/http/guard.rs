@@ -1,49 +1,102 @@
-//! What a request must bring: TLS, a certificate, and for some requests the rights of an administrator. An administrator
-//! has the token, or a certificate that the settings name, or may write `/zookeeper/config`, as ZooKeeper has it for its
-//! `reconfig`.
+//! Applies the access table to HTTP requests, before their handlers run. An administrator has the token, or a certificate
+//! that the settings name, or may write `/zookeeper/config`, as ZooKeeper has it for its `reconfig`.
 
-use axum::extract::{Extension, FromRequestParts, Request, State};
+use axum::extract::{Extension, FromRequestParts, MatchedPath, Query, Request, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use otterkeeper_core::service::machine::Machine;
 use sha2::{Digest, Sha256};
 
 use super::input::Caller;
 use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, running};
-use crate::audit::record_request;
-use crate::security::{ClientCertificates, Part, Security};
+use crate::access::Access;
+use crate::audit::AdminRequest;
+use crate::security::{ClientCertificates, Security};
 
-/// Refuses requests that the settings do not let in.
+/// Runs the handler of a request only if the access table and the settings permit it.
 pub(super) async fn check(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Response {
-    let path = request.uri().path();
-    if let Err(why) = admit(&site.security, &arrival, path) {
+    let route = request.extensions().get().map_or("", MatchedPath::as_str);
+    let access = Access::of_route(request.method().as_str(), route, &flags(&request));
+    if let Err(why) = admit(&site.security, &arrival, access) {
         return (StatusCode::BAD_REQUEST, format!("{why}\n")).into_response();
     }
-    let is_closed = part_of(path).is_some_and(|part| site.security.closed.contains(&part));
-    if is_closed && let Err(refusal) = is_administrator(&site, &arrival, request.headers()).await {
-        return refusal.into_response();
+    let Some(access) = access else {
+        return match Access::has_route(route) {
+            true => wrong_method(request).await.into_response(),
+            false => undeclared(route).into_response(),
+        };
+    };
+    let is_audited = matches!(access, Access::Administration | Access::Everything);
+    let audit = is_audited.then(|| AdminRequest {
+        users: users(&site, &arrival, request.headers()),
+        ip: arrival.address.ip().to_string(),
+        operation: format!("{} {}", request.method(), request.uri()),
+    });
+    let record = |result| audit.iter().for_each(|audit| audit.record(result));
+    match permit(access, &site, &arrival, request.headers()).await {
+        Ok(clearance) => request.extensions_mut().insert(clearance),
+        Err(refusal) => {
+            record("failure");
+            return refusal.into_response();
+        }
+    };
+    // A change goes on if its client hangs up or this server stops, and then this line is the only one.
+    record("invoked");
+    let response = next.run(request).await;
+    match response.status() {
+        status if status.is_success() => record("success"),
+        // The leader logs the outcome.
+        status if status.is_redirection() => {}
+        _ => record("failure"),
     }
-    next.run(request).await
+    response
 }
 
-/// Whether a request for this path may come over such a connection. `/peer` has its own rules, and the probes of a
-/// container need neither TLS nor a certificate.
-fn admit(security: &Security, arrival: &Arrival, path: &str) -> Result<(), &'static str> {
+/// The names of a request's parameters, except those that are turned off.
+fn flags(request: &Request) -> Vec<String> {
+    let query = Query::<Vec<(String, String)>>::try_from_uri(request.uri());
+    let parameters = query.map(|query| query.0).unwrap_or_default().into_iter();
+    let set = parameters.filter(|(_, value)| value != "false");
+    set.map(|(name, _)| name).collect()
+}
+
+/// The answer to a method that a path does not have. The header `Allow` names those that it has.
+pub(crate) async fn wrong_method(request: Request) -> Refusal {
+    let why = format!(
+        "{} does not take {}: see the header Allow",
+        request.uri().path(),
+        request.method()
+    );
+    Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "WRONG_METHOD", why)
+}
+
+fn undeclared(route: &str) -> Refusal {
+    let why = format!("the route {route:?} has no row in the access table");
+    Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why)
+}
+
+/// Whether a request with this access may come over such a connection.
+fn admit(
+    security: &Security,
+    arrival: &Arrival,
+    access: Option<Access>,
+) -> Result<(), &'static str> {
     let proof = &arrival.proof;
     if security.certificate.is_none() {
         return Ok(());
     }
-    let allows_plain = match path {
-        "/peer" => security.allows_plain_members,
-        "/healthz" | "/readyz" => true,
+    let allows_plain = match access {
+        Some(Access::Peer) => security.allows_plain_members,
+        Some(Access::Health) => true,
         _ => security.allows_plain_clients,
     };
     if proof.binding.is_none() && !allows_plain {
@@ -53,7 +106,7 @@ fn admit(security: &Security, arrival: &Arrival, path: &str) -> Result<(), &'sta
     }
     let needs = security.client_certificates == ClientCertificates::Need
         && proof.binding.is_some()
-        && !matches!(path, "/peer" | "/healthz" | "/readyz");
+        && !matches!(access, Some(Access::Peer | Access::Health));
     match needs && proof.subject.is_none() {
         true => Err(
             "this port asks for the certificate of a client: see --tls-cert of the command line",
@@ -62,40 +115,63 @@ fn admit(security: &Security, arrival: &Arrival, path: &str) -> Result<(), &'sta
     }
 }
 
-/// The part of the port that a path belongs to, if it can be closed.
-fn part_of(path: &str) -> Option<Part> {
-    match path {
-        "/metrics" => Some(Part::Metrics),
-        "/api/status" | "/api/v1/status" | "/api/v1/cluster" | "/api/v1/figures" => {
-            Some(Part::Status)
+/// What a permitted request may see. Handlers get it as an extension.
+#[derive(Clone, Copy)]
+pub(super) struct Clearance {
+    ignores_acls: bool,
+}
+
+impl Clearance {
+    /// Checks that the request may have all of this state, which can be newer than the one that the guard saw.
+    pub(super) fn covers(self, machine: &Machine) -> Result<(), Refusal> {
+        match self.ignores_acls || machine.hides_nothing() {
+            true => Ok(()),
+            false => Err(only_administrators()),
         }
-        "/healthz" | "/readyz" | "/peer" | "/ws" => None,
-        path if path.starts_with("/api/v1/members") || path.starts_with("/api/v1/leader") => {
-            Some(Part::Status)
-        }
-        path if path.starts_with("/api") || path.starts_with("/commands") => None,
-        _ => Some(Part::Page),
     }
 }
 
-/// The proof, in the arguments of a handler, that the sender of a request is an administrator.
+/// Checks that the sender of a request has this access.
+pub(super) async fn permit(
+    access: Access,
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<Clearance, Refusal> {
+    let is_closed = |part| site.security.closed.contains(&part);
+    match access {
+        Access::Everything => return may_see_everything(site, arrival, headers).await,
+        Access::Administration => may_administer(site, arrival, headers).await?,
+        Access::Page | Access::Metrics | Access::Status => {
+            if access.part().is_some_and(is_closed) {
+                may_administer(site, arrival, headers).await?;
+            }
+        }
+        Access::Clients(word) => may_see_clients(word, site, arrival, headers).await?,
+        Access::Health | Access::Description => {}
+        // The handler asks again with the access of the command.
+        Access::Command => {}
+        // The node checks these, as it does on the ZooKeeper port.
+        Access::Connect | Access::Session | Access::Read | Access::Write | Access::Reconfig => {}
+        Access::Peer => {}
+    }
+    Ok(Clearance {
+        ignores_acls: false,
+    })
+}
+
+/// A handler's argument that does nothing: the access table guards its route.
 pub(super) struct Administrator;
 
 impl FromRequestParts<SiteHandle> for Administrator {
     type Rejection = Refusal;
 
-    async fn from_request_parts(parts: &mut Parts, site: &SiteHandle) -> Result<Self, Refusal> {
-        let arrival = parts.extensions.get::<Arrival>().cloned();
-        let arrival = arrival.ok_or_else(super::site::stopping)?;
-        let outcome = is_administrator(site, &arrival, &parts.headers).await;
-        let request = format!("{} {}", parts.method, parts.uri);
-        let address = arrival.address.ip().to_string();
-        record_request(&address, &request, outcome.is_ok());
-        outcome.map(|()| Self)
+    async fn from_request_parts(_: &mut Parts, _: &SiteHandle) -> Result<Self, Refusal> {
+        Ok(Self)
     }
 }
 
-async fn is_administrator(
+async fn may_administer(
     site: &SiteHandle,
     arrival: &Arrival,
     headers: &HeaderMap,
@@ -115,7 +191,18 @@ async fn is_administrator(
     }
 }
 
-pub(super) fn only_administrators() -> Refusal {
+/// Whether the sender of a request has proved to be an administrator, or is one by the port that it uses.
+pub(super) async fn is_administrator(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<bool, Refusal> {
+    Ok(proves_administration(site, arrival, headers).await?
+        || site.security.guards_administration()
+            && may_administer(site, arrival, headers).await.is_ok())
+}
+
+fn only_administrators() -> Refusal {
     let why = "only administrators may do that: give the servers' --admin-token, or the user of --super-digest";
     Refusal::new(StatusCode::UNAUTHORIZED, "AUTH_FAILED", why)
 }
@@ -146,20 +233,72 @@ pub(super) async fn proves_administration(
     .await?
 }
 
+async fn may_see_everything(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<Clearance, Refusal> {
+    may_administer(site, arrival, headers).await?;
+    let clearance = Clearance {
+        ignores_acls: is_administrator(site, arrival, headers).await?,
+    };
+    if clearance.ignores_acls {
+        return Ok(clearance);
+    }
+    let caller = Caller::new(site, arrival, headers)?;
+    site.get(move |site| {
+        running(site)?.with_view(|view| {
+            // This applies `enforce-auth`.
+            view.identities(&caller.address, &caller.verified, &caller.proofs)
+                .map_err(|error| Refusal::of(error, "the header Authorization"))?;
+            clearance.covers(view.machine()).map(|()| clearance)
+        })
+    })
+    .await?
+}
+
+async fn may_see_clients(
+    word: &'static str,
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<(), Refusal> {
+    if site.monitor(move |monitor| monitor.allows(word)).await?
+        || proves_administration(site, arrival, headers).await?
+    {
+        return Ok(());
+    }
+    match may_see_everything(site, arrival, headers).await {
+        Ok(_) => Ok(()),
+        Err(refusal) if refusal.code.is_server_error() => Err(refusal),
+        Err(_) => {
+            let why = format!(
+                "only administrators may see this: give the servers' --admin-token, or allow {word} by --four-letter-words"
+            );
+            Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why))
+        }
+    }
+}
+
 /// Whether the sender of a request may take a backup, and so may see everything.
 pub(super) async fn may_back_up(
     site: &SiteHandle,
     arrival: &Arrival,
     headers: &HeaderMap,
 ) -> Result<bool, Refusal> {
-    if is_administrator(site, arrival, headers).await.is_err() {
-        return Ok(false);
-    }
-    if site.security.guards_administration() {
-        return Ok(true);
-    }
-    site.get(|site| Ok(running(site)?.with_view(|view| view.machine().hides_nothing())))
-        .await?
+    Ok(may_see_everything(site, arrival, headers).await.is_ok())
+}
+
+/// The names under which the audit log lists the sender of a request.
+fn users(site: &SiteHandle, arrival: &Arrival, headers: &HeaderMap) -> Vec<String> {
+    let token = has_token(&site.security, headers).then_some("admin-token");
+    let proofs = Caller::new(site, arrival, headers).map_or_else(|_| Vec::new(), |it| it.proofs);
+    // A proof without a colon may be a password alone.
+    let digests = proofs.iter().filter(|(scheme, _)| scheme == "digest");
+    let digests = digests.filter_map(|(_, proof)| Some(proof.split_once(':')?.0));
+    let names = arrival.proof.subject.as_deref().into_iter();
+    let names = names.chain(token).chain(digests);
+    names.map(str::to_owned).collect()
 }
 
 /// Whether a request has the token of the administrators.
@@ -180,6 +319,13 @@ fn has_token(security: &Security, headers: &HeaderMap) -> bool {
 #[cfg(test)]
 mod tests {
     use std::path::PathBuf;
+
+    use axum::Router;
+    use axum::body::Body;
+    use axum::middleware::from_fn_with_state;
+    use axum::routing::get;
+    use hyper::service::Service;
+    use hyper_util::service::TowerToHyperService;
 
     use super::*;
     use crate::security::Secret;
@@ -211,7 +357,7 @@ mod tests {
         let mut check = |plain_members, path, connection: (bool, Option<&str>), admitted| {
             security.allows_plain_members = plain_members;
             let arrival = arrival(connection.0, connection.1);
-            let outcome = admit(&security, &arrival, path);
+            let outcome = admit(&security, &arrival, Access::of_route("GET", path, &[]));
             assert_eq!(outcome.is_ok(), admitted, "{path} {connection:?}");
         };
         check(false, "/", (true, Some("CN=ann")), true);
@@ -245,12 +391,23 @@ mod tests {
     }
 
     #[test]
-    fn every_path_belongs_somewhere() {
-        assert_eq!(part_of("/"), Some(Part::Page));
-        assert_eq!(part_of("/app.wasm"), Some(Part::Page));
-        assert_eq!(part_of("/api/v1/members/4"), Some(Part::Status));
-        assert_eq!(part_of("/api/v1/cluster"), Some(Part::Status));
-        assert_eq!(part_of("/api/v1/znodes/app"), None);
-        assert_eq!(part_of("/ws"), None);
+    fn a_handler_without_a_row_never_runs() {
+        let (site, _) = SiteHandle::new(Default::default());
+        let router = Router::new()
+            .route("/healthz", get(async || "").post(async || ""))
+            .route("/forgotten", get(async || ""))
+            .layer(from_fn_with_state(site, check))
+            .layer(Extension(arrival(false, None)));
+        let service = TowerToHyperService::new(router);
+        let runtime = tokio::runtime::LocalRuntime::new().unwrap();
+        for (method, path, status) in [
+            ("GET", "/healthz", 200),
+            ("POST", "/healthz", 405),
+            ("GET", "/forgotten", 403),
+        ] {
+            let request = Request::builder().method(method).uri(path);
+            let reply = service.call(request.body(Body::empty()).unwrap());
+            assert_eq!(runtime.block_on(reply).unwrap().status(), status, "{path}");
+        }
     }
 }

@@ -12,6 +12,7 @@ use tokio::time::timeout;
 
 use super::input::Caller;
 use super::refusal::Refusal;
+use crate::cause::{self, Asked, TOO_MANY_CLIENTS};
 use crate::driver::{ClientSink, NodeHandle};
 
 /// Time in which the cluster must answer one request.
@@ -53,7 +54,7 @@ impl Visit {
         let (sender, replies) = mpsc::unbounded_channel();
         let conn = hub
             .open(address, Box::new(Sink(sender)))
-            .map_err(|_| Refusal::unavailable("this server has as many clients as it takes"))?;
+            .map_err(|_| Refusal::unavailable(TOO_MANY_CLIENTS))?;
         for identity in verified {
             hub.identify(conn, identity);
         }
@@ -79,9 +80,17 @@ impl Visit {
 
     /// Sends a request and waits for its reply.
     pub(super) async fn call(&mut self, request: Request) -> Result<Reply, Refusal> {
+        let asked = Asked::new(&self.hub, &request);
+        let is_connect = matches!(request, Request::Connect(_));
         self.hub.request(self.conn, 0, request);
         match timeout(REPLY_LIMIT, self.replies.recv()).await {
-            Ok(Some(Ok(reply))) => Ok(reply),
+            Ok(Some(Ok(reply))) => self.explained(asked, reply),
+            // Later in the session, a change may have been made.
+            Ok(Some(Err(reason)))
+                if is_connect && let Some(cause) = cause::of_close(&self.hub, reason) =>
+            {
+                Err(Refusal::unavailable(cause))
+            }
             Ok(Some(Err(CloseReason::Leaderless))) => Err(Refusal::unavailable(
                 "there is no leader: a majority of the members must run and reach each other",
             )),
@@ -96,6 +105,18 @@ impl Visit {
                 "the cluster did not answer in time: a change may have been made, so look before you repeat it",
             )),
         }
+    }
+
+    /// The reply, or a refusal that names the limit that the request has met.
+    fn explained(&self, asked: Asked, reply: Reply) -> Result<Reply, Refusal> {
+        if let Err(error) = reply.result
+            && let Some(message) = asked.cause(&self.hub, error)
+        {
+            let mut refusal = Refusal::of(error, "");
+            refusal.message = message;
+            return Err(refusal);
+        }
+        Ok(reply)
     }
 
     /// Closes the session, and waits until that has been done.

@@ -1,6 +1,7 @@
 //! The half of a connection that the node talks to: it turns replies and events into frames, and counts what is open.
 
 use core::cell::RefCell;
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 use axum::extract::ws::Message;
@@ -13,7 +14,8 @@ use otterkeeper_core::wire::json;
 use tokio::sync::Notify;
 
 use super::PONG;
-use crate::driver::{ClientSink, Encoder};
+use crate::cause::{self, Asked};
+use crate::driver::{ClientSink, Encoder, NodeHandle};
 
 /// Encoding of the frames on one connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,6 +30,8 @@ pub(super) struct Outbox {
     pub(super) frames: Vec<Message>,
     pub(super) bytes: usize,
     pub(super) window: Window,
+    /// The requests that have no reply yet, in order.
+    pub(super) asked: VecDeque<Asked>,
     /// Whether a frame has waited for the thread that built it, so that the lease is checked again.
     pub(super) has_waited: bool,
     /// Whether `connect` has no reply yet. Nothing is read until then, because the node takes no other request.
@@ -52,6 +56,7 @@ impl Outbox {
             frames: Vec::new(),
             bytes: 0,
             window: Window::new(limits),
+            asked: VecDeque::new(),
             has_waited: false,
             connecting: false,
             session_ms: None,
@@ -95,6 +100,31 @@ pub(super) fn length_of(message: &Message) -> usize {
 pub(super) struct Sink {
     pub(super) out: Rc<RefCell<Outbox>>,
     pub(super) wake: Rc<Notify>,
+    pub(super) hub: NodeHandle,
+    /// Whether the client takes text frames among binary ones. Clients of earlier versions hang up on them.
+    pub(super) wants_causes: bool,
+}
+
+impl Sink {
+    /// Sends the cause of the next binary frame, which has no room for it.
+    fn announce(&self, out: &mut Outbox, cause: Option<&str>) {
+        if let Some(cause) = cause.filter(|_| self.wants_causes && out.encoding == Encoding::Binary)
+        {
+            out.push(Message::Text(cause.into()));
+        }
+    }
+}
+
+/// A `bye` in JSON, with its cause as `message`.
+fn bye(reason: CloseReason, cause: Option<&str>) -> String {
+    let plain = json::encode_bye(reason);
+    match (cause, serde_json::from_str::<serde_json::Value>(&plain)) {
+        (Some(cause), Ok(mut bye)) => {
+            bye["message"] = cause.into();
+            bye.to_string()
+        }
+        _ => plain,
+    }
 }
 
 impl ClientSink for Sink {
@@ -108,11 +138,15 @@ impl ClientSink for Sink {
         if let Ok(Response::Connected { timeout_ms, .. }) = &reply.result {
             out.session_ms = Some(*timeout_ms);
         }
-        let refusal = (reply.result == Err(Error::MarshallingError))
-            .then(|| format!("the request is {}", out.too_long));
-        let json = || match &refusal {
-            Some(why) => json::encode_error(tag, Error::MarshallingError, why),
-            None => json::encode_reply(tag, &reply),
+        let cause = match (&reply.result, out.asked.pop_front()) {
+            (Err(Error::MarshallingError), _) => Some(format!("the request is {}", out.too_long)),
+            (Err(error), Some(asked)) => asked.cause(&self.hub, *error),
+            _ => None,
+        };
+        self.announce(&mut out, cause.as_deref());
+        let json = || match (&reply.result, &cause) {
+            (Err(error), Some(cause)) => json::encode_error(tag, *error, cause),
+            _ => json::encode_reply(tag, &reply),
         };
         let length = out.push_frame(json, || ServerFrame::Reply {
             id: tag,
@@ -138,6 +172,7 @@ impl ClientSink for Sink {
         };
         out.zxid = out.zxid.max(zxid);
         out.has_waited = true;
+        out.asked.pop_front();
         let length = out.push(message);
         out.window.answer(length);
     }
@@ -145,6 +180,7 @@ impl ClientSink for Sink {
     /// The only such replies are refusals of invalid paths, and their bytes are the sentence for people.
     fn ready_reply(&mut self, tag: u64, sentence: Bytes) {
         let mut out = self.out.borrow_mut();
+        out.asked.pop_front();
         let (zxid, result) = (out.zxid, Err(Error::BadArguments));
         let message = String::from_utf8_lossy(&sentence);
         let length = out.push_frame(
@@ -166,7 +202,9 @@ impl ClientSink for Sink {
 
     fn hangup(&mut self, reason: CloseReason) {
         let mut out = self.out.borrow_mut();
-        out.push_frame(|| json::encode_bye(reason), || ServerFrame::Bye(reason));
+        let cause = cause::of_close(&self.hub, reason);
+        self.announce(&mut out, cause);
+        out.push_frame(|| bye(reason, cause), || ServerFrame::Bye(reason));
         out.closing = Some(reason);
         self.wake.notify_one();
     }

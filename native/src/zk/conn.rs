@@ -14,6 +14,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::os::fd::AsRawFd;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::{Buf, Bytes, BytesMut};
@@ -34,6 +35,7 @@ use super::{Server, four_letter_words};
 use crate::accept::turned_away;
 use crate::incidents::{Incident, client_is_ahead, note};
 use crate::open_files::{Purpose, has_room};
+use crate::security::Security;
 use crate::socket::Socket;
 use crate::stream::Stream;
 
@@ -76,13 +78,20 @@ impl From<super::jute::Malformed> for End {
 }
 
 /// Serves one connection to its end. Its client has these identities already.
-pub(super) async fn run(server: Rc<Server>, stream: Stream, address: String, ids: Vec<Identity>) {
+pub(super) async fn run(
+    server: Rc<Server>,
+    security: Arc<Security>,
+    stream: Stream,
+    address: String,
+    ids: Vec<Identity>,
+) {
     let _served = server.hub.serving();
     let login = server.hub.limits().login;
     let out = Rc::new(RefCell::new(Outbox::new(server.hub.flow())));
     Socket(stream.as_raw_fd()).buffer_little(0);
     let mut conn = Connection {
         server,
+        security,
         stream,
         address,
         ids,
@@ -123,6 +132,7 @@ pub(super) async fn run(server: Rc<Server>, stream: Stream, address: String, ids
 
 struct Connection {
     server: Rc<Server>,
+    security: Arc<Security>,
     stream: Stream,
     address: String,
     /// The identities of the client that are known before it speaks.
@@ -353,11 +363,14 @@ impl Connection {
     }
 
     fn say(&mut self, word: &str) {
-        if self.server.words.has(word) {
-            self.server.reset(word);
-        }
-        let text =
-            four_letter_words::answer_whole(word, &self.server.words, || self.server.facts(word));
+        let server = &self.server;
+        let refusal = four_letter_words::refusal(word, &self.security, &self.ids);
+        let text = refusal.unwrap_or_else(|| {
+            if server.words.has(word) {
+                server.reset(word);
+            }
+            four_letter_words::answer_whole(word, &server.words, || server.facts(word))
+        });
         let mut out = self.out.borrow_mut();
         out.buffer.bytes.extend_from_slice(text.as_bytes());
         out.phase = Phase::Closing;

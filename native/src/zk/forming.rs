@@ -15,6 +15,7 @@ use super::gather::host_name;
 use crate::accept::next_connection;
 use crate::gate::Gate;
 use crate::open_files::Purpose;
+use crate::security::Security;
 use crate::stream::Stream;
 
 /// Answers four-letter words, and closes all other connections.
@@ -32,13 +33,18 @@ pub(crate) async fn serve_words(
             if let Some((stream, proof)) = entered
                 && gate.admit_client(&proof).is_ok()
             {
-                serve_one(stream, words).await;
+                serve_one(stream, &words, gate.security(), proof.subject.as_deref()).await;
             }
         });
     }
 }
 
-async fn serve_one(mut stream: Stream, words: Rc<Allowed>) {
+async fn serve_one(
+    mut stream: Stream,
+    words: &Allowed,
+    security: &Security,
+    subject: Option<&str>,
+) {
     let mut first = [0; 4];
     let read = timeout(HANDSHAKE_LIMIT, stream.read_exact(&mut first)).await;
     if !matches!(read, Ok(Ok(_))) {
@@ -55,7 +61,8 @@ async fn serve_one(mut stream: Stream, words: Rc<Allowed>) {
                 },
             )
         };
-        let text = four_letter_words::answer_whole(word, &words, facts);
+        let refusal = four_letter_words::refusal(word, security, &security.identities(subject));
+        let text = refusal.unwrap_or_else(|| four_letter_words::answer_whole(word, words, facts));
         // A client that is gone needs no answer.
         let _ = stream.write_all(text.as_bytes()).await;
         linger(stream).await;

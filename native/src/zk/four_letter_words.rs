@@ -3,6 +3,12 @@
 
 use core::fmt::{self, Write};
 
+use otterkeeper_core::request::Identity;
+use otterkeeper_core::service::acl::SUPER;
+
+use crate::access::Access;
+use crate::security::Security;
+
 mod facts;
 mod listing;
 
@@ -78,8 +84,19 @@ impl Allowed {
     /// Whether the server answers this word.
     #[must_use]
     pub fn has(&self, word: &str) -> bool {
-        ALL.contains(&word) && self.0.iter().any(|one| one == word)
+        Access::of_word(word).is_some() && self.0.iter().any(|one| one == word)
     }
+}
+
+/// The refusal of a word that `admin-only` keeps from a client with these verified identities. On this port only a
+/// certificate makes an administrator, and not even that if administration has a port of its own.
+pub(super) fn refusal(word: &str, security: &Security, ids: &[Identity]) -> Option<String> {
+    let part = Access::of_word(word)?.part()?;
+    let is_administrator =
+        security.admin_listen.is_none() && ids.iter().any(|id| id.scheme == SUPER);
+    (security.closed.contains(&part) && !is_administrator).then(|| {
+        format!("{word} is not executed because --admin-only reserves it for administrators.\n")
+    })
 }
 
 /// The reply to a word, from these facts alone.
@@ -339,6 +356,13 @@ mod tests {
             answer("srvr", &Allowed::default(), idle),
             format!("{NOT_SERVING}\n")
         );
+    }
+
+    #[test]
+    fn every_word_has_a_row_in_the_access_table() {
+        let mut rows: Vec<&str> = crate::access::WORDS.iter().map(|row| row.0).collect();
+        rows.sort_unstable();
+        assert_eq!(rows, ALL);
     }
 
     #[test]
