@@ -1,9 +1,11 @@
 //! The one test binary of the workspace.
 
+mod access;
 mod against;
 mod allocations;
 mod backups;
 mod busy;
+mod causes;
 mod certificates;
 mod cluster;
 mod counting;

@@ -162,6 +162,11 @@ mod disks {
         wait_for_success(&["set", "/", "new", "--server", &cluster.member(1).http]);
         let is_full = |(code, why): &(u16, String)| *code == 503 && why.contains("disk is full");
         wait_until("it is not ready", || readiness(&cluster, 0), is_full);
+        let create = ["create", "/a", "--server", &cluster.member(0).http];
+        let said = || String::from_utf8_lossy(&otterkeeper(&create).stderr).into_owned();
+        wait_until("a client is told why", said, |said| {
+            said.contains("disk is full")
+        });
         std::fs::write(&switch, "healthy").expect("there is room");
         cluster.wait(0);
     }

@@ -242,6 +242,48 @@ fn binary_data_is_kept_from_a_terminal() {
     assert_eq!(terminal.ends(), Some(1));
 }
 
+/// Another client chooses names, ACLs and data, and must not control the terminal through them.
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn other_clients_text_is_escaped_on_a_terminal_and_exact_in_a_pipe() {
+    const CODES: &str = "\x1b]0;title\x07\u{9b}2J";
+    let cluster = Cluster::start(1);
+    let server: &str = &cluster.member(0).http;
+    let run = |args: &[&str]| {
+        let output = otterkeeper(&[args, &["--server", server]].concat());
+        String::from_utf8(output.stdout).expect("it is text")
+    };
+    let eve = format!("--auth=digest:eve{CODES}\nforged:password");
+    run(&["create", "/plain", "text"]);
+    run(&["create", "/evil", CODES, &eve]);
+    run(&["acl", "set", "/evil", "world:anyone:r,auth::a", &eve]);
+    run(&["queue", "put", "/queue", CODES]);
+    for args in [
+        &["explain", "/evil"][..],
+        &["acl", "get", "/evil"],
+        &["diff", "/plain", "/evil"],
+        &["get", "/evil", "--json"],
+        &["export", "/evil"],
+        &["queue", "peek", "/queue"],
+    ] {
+        let mut command = Command::new(binary());
+        command.args(args).args(["--server", server]);
+        let mut terminal = Terminal::run(command);
+        let shown = terminal.shows(r"\u009b2J");
+        assert!(!shown.contains("\x1b]"), "{args:?}: {shown:?}");
+        // Reads to the end of the output.
+        terminal.appears("\0", PATIENCE);
+        for raw in ["\x1b]", "\x07", "\u{9b}", "\nforged"] {
+            assert!(
+                !terminal.unread.contains(raw),
+                "{args:?}: {:?}",
+                terminal.unread
+            );
+        }
+        assert!(run(args).contains("\u{9b}2J"), "{args:?}");
+    }
+}
+
 /// A command under a lock has the terminal, and the keys of the shell work as for any other command.
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]

@@ -44,7 +44,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         return for_zookeeper(session, directory).await;
     }
     let Some(file) = args.output.filter(|file| !is_standard(file)) else {
-        let saved = save(session, &args.path, &mut io::stdout()).await;
+        let saved = save(session, &args.path, &mut super::terminal::stdout()).await;
         // Other verbs end quietly when their reader leaves, but half an export must not look like a success.
         return saved.map_err(|failure| match failure {
             Failure::Output(error) => {

@@ -15,7 +15,6 @@ use serde_json::json;
 
 use self::batch::{Batch, LOOKUPS, Tally, Znode, existing};
 use self::catch_up::catch_up;
-use super::advice::explain;
 use super::export_file::{Contents, ExportFile, is_of_system};
 use super::progress::progress;
 use super::quota;
@@ -106,7 +105,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
                     "the ACL of {path} or of its parent does not permit this: authenticate as a super user with --auth"
                 ),
                 Error::NoNode => format!("the parent of {path} does not exist"),
-                error => explain(error, &path),
+                error => session.explain(error, &path),
             };
             Err(session.refuse(error, &format!("{why}; {rest}")))
         }

@@ -153,6 +153,7 @@ impl Guarded {
                 () = &mut silence, if !is_told => {
                     is_told = true;
                     let holder = holder(session, &path).await.unwrap_or_default();
+                    let holder = super::terminal::for_stderr(&holder);
                     eprintln!("waiting for {path}{holder}; Ctrl-C ends this command");
                 }
                 () = sleep_until(limit.unwrap_or_else(Instant::now)), if limit.is_some() => {

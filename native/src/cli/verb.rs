@@ -58,7 +58,14 @@ impl Verb {
     pub(crate) const fn only_reads(&self) -> bool {
         matches!(
             self,
-            Self::Get(_) | Self::Ls(_) | Self::Tree(_) | Self::Stat(_) | Self::Export(_)
+            Self::Get(_)
+                | Self::Ls(_)
+                | Self::Tree(_)
+                | Self::Stat(_)
+                | Self::Export(_)
+                | Self::Diff(_)
+                | Self::GetAcl(_)
+                | Self::Listquota(_)
         )
     }
 

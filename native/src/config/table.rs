@@ -420,7 +420,7 @@ pub const SETTINGS: &[Setting] = &[
         name: "admin-only",
         placeholder: "WORD",
         default: Preset::Off,
-        purpose: "Parts of the HTTP port that only administrators see: metrics, page or status.",
+        purpose: "What only administrators see, over HTTP and by four-letter words: metrics, page or status.",
         caution: "Monitoring then needs the token too.",
         value: Value::List(|server, word| {
             server.security.closed.push(match word {

@@ -6,7 +6,7 @@
 use core::net::{IpAddr, SocketAddr};
 
 use axum::Json;
-use axum::extract::{Extension, State};
+use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use otterkeeper_api::clients::{LONGEST_LIST, Sessions, SessionsQuery, Watches, WatchesQuery};
 use otterkeeper_core::base::id::NodeId;
@@ -14,9 +14,7 @@ use otterkeeper_core::request::Error;
 use otterkeeper_core::service::path;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::guard::{may_back_up, proves_administration};
 use super::input::Params;
-use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, may_read, on_node};
 use crate::gather::{self, SessionFilter, WatchFilter, WatchPlace};
@@ -27,7 +25,6 @@ static SEARCHES: Semaphore = Semaphore::const_new(8);
 /// `GET /api/v1/sessions?limit=100&after=ID&address=IP&member=2&plain`.
 pub(super) async fn sessions(
     State(site): State<SiteHandle>,
-    Extension(arrival): Extension<Arrival>,
     Params(query): Params<SessionsQuery>,
     headers: HeaderMap,
 ) -> Result<Json<Sessions>, Refusal> {
@@ -37,7 +34,7 @@ pub(super) async fn sessions(
         address: address_of(query.address)?,
     };
     let (member, plain) = (query.member.map(NodeId), query.plain);
-    let _search = admit(&site, &arrival, &headers, "cons").await?;
+    let _search = admit(&site, &headers).await?;
     let found = on_node(&site, &headers, move |site, hub| {
         Box::pin(async move {
             let is_member = |id| hub.with_view(|view| view.configuration().member(id).is_some());
@@ -56,7 +53,6 @@ pub(super) async fn sessions(
 /// `GET /api/v1/watches?limit=100&after=NEXT&path=/app&session=3&address=IP`.
 pub(super) async fn watches(
     State(site): State<SiteHandle>,
-    Extension(arrival): Extension<Arrival>,
     Params(query): Params<WatchesQuery>,
     headers: HeaderMap,
 ) -> Result<Json<Watches>, Refusal> {
@@ -79,32 +75,20 @@ pub(super) async fn watches(
         session: session_of(query.session)?,
         address: address_of(query.address)?,
     };
-    let _search = admit(&site, &arrival, &headers, "wchp").await?;
+    let _search = admit(&site, &headers).await?;
     let found = on_node(&site, &headers, move |site, _| {
         Box::pin(async move { Ok(gather::watches(&site.peers, filter).await) })
     });
     found.await.map(Json)
 }
 
-/// Checks that the sender of a request may see clients as this four-letter word shows them.
+/// Checks the name that a browser uses, and takes a place among the searches.
 async fn admit(
     site: &SiteHandle,
-    arrival: &Arrival,
     headers: &HeaderMap,
-    word: &'static str,
 ) -> Result<SemaphorePermit<'static>, Refusal> {
     let names = site.get(|site| site.host_names.clone()).await?;
     may_read(headers, &names)?;
-    let is_open = site.monitor(move |monitor| monitor.allows(word)).await?;
-    if !is_open
-        && !proves_administration(site, arrival, headers).await?
-        && !may_back_up(site, arrival, headers).await?
-    {
-        let why = format!(
-            "only administrators may see this: give the servers' --admin-token, or allow {word} by --four-letter-words"
-        );
-        return Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why));
-    }
     SEARCHES.try_acquire().map_err(|_| {
         let why = "as many searches as this server makes at a time are under way: try again later";
         Refusal::unavailable(why)

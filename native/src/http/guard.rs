@@ -1,8 +1,7 @@
 //! Applies the access table to HTTP requests, before their handlers run. An administrator has the token, or a certificate
 //! that the settings name, or may write `/zookeeper/config`, as ZooKeeper has it for its `reconfig`.
 
-use axum::extract::{Extension, FromRequestParts, MatchedPath, Query, Request, State};
-use axum::http::request::Parts;
+use axum::extract::{Extension, MatchedPath, Query, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
@@ -160,17 +159,6 @@ pub(super) async fn permit(
     })
 }
 
-/// A handler's argument that does nothing: the access table guards its route.
-pub(super) struct Administrator;
-
-impl FromRequestParts<SiteHandle> for Administrator {
-    type Rejection = Refusal;
-
-    async fn from_request_parts(_: &mut Parts, _: &SiteHandle) -> Result<Self, Refusal> {
-        Ok(Self)
-    }
-}
-
 async fn may_administer(
     site: &SiteHandle,
     arrival: &Arrival,
@@ -208,7 +196,7 @@ fn only_administrators() -> Refusal {
 }
 
 /// Whether the sender of a request has proved to be an administrator.
-pub(super) async fn proves_administration(
+async fn proves_administration(
     site: &SiteHandle,
     arrival: &Arrival,
     headers: &HeaderMap,
@@ -278,15 +266,6 @@ async fn may_see_clients(
             Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why))
         }
     }
-}
-
-/// Whether the sender of a request may take a backup, and so may see everything.
-pub(super) async fn may_back_up(
-    site: &SiteHandle,
-    arrival: &Arrival,
-    headers: &HeaderMap,
-) -> Result<bool, Refusal> {
-    Ok(may_see_everything(site, arrival, headers).await.is_ok())
 }
 
 /// The names under which the audit log lists the sender of a request.

@@ -11,7 +11,6 @@ use otterkeeper_core::config::FEATURE_LEVEL;
 use otterkeeper_core::node::{Admin, View};
 use otterkeeper_core::raft::configuration::Member;
 
-use super::guard::Administrator;
 use super::input::from_json;
 use super::members;
 use super::port::Arrival;
@@ -35,7 +34,6 @@ fn leader<'a>(view: &View<'a>) -> Result<&'a Member, Refusal> {
 /// `POST /api/v1/leader` with `{"id": 2}` transfers the leadership. The response comes when the transfer has ended. Only
 /// the leader can do it, so other members name its address.
 pub(super) async fn transfer(
-    _: Administrator,
     state: State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
     headers: HeaderMap,
@@ -68,7 +66,6 @@ pub(super) async fn transfer(
 
 /// `DELETE /api/v1/leader` cancels a leadership transfer.
 pub(super) async fn cancel(
-    _: Administrator,
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
     headers: HeaderMap,
@@ -82,7 +79,6 @@ pub(super) async fn cancel(
 
 /// `POST /api/v1/feature-level` raises the cluster's feature level to the newest that the leader supports.
 pub(super) async fn raise_level(
-    _: Administrator,
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
     headers: HeaderMap,
@@ -134,7 +130,6 @@ async fn elsewhere(
 
 /// `POST /api/transfer?to=2` does what `transfer` does, at the leader alone.
 pub(super) async fn transfer_by_query(
-    _: Administrator,
     State(site): State<SiteHandle>,
     Query(NextLeader { id }): Query<NextLeader>,
     headers: HeaderMap,
@@ -144,11 +139,7 @@ pub(super) async fn transfer_by_query(
 }
 
 /// `DELETE /api/transfer` does what `cancel` does, at the leader alone.
-pub(super) async fn cancel_in_text(
-    _: Administrator,
-    State(site): State<SiteHandle>,
-    headers: HeaderMap,
-) -> Response {
+pub(super) async fn cancel_in_text(State(site): State<SiteHandle>, headers: HeaderMap) -> Response {
     in_text(request(&site, &headers, Admin::CancelTransfer).await)
 }
 

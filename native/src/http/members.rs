@@ -15,7 +15,6 @@ use otterkeeper_core::node::{Admin, Reconfigure, View};
 use otterkeeper_core::raft::configuration::{Change, Member, MemberRole};
 use tokio::time::{Instant, sleep};
 
-use super::guard::Administrator;
 use super::input::{Params, from_json};
 use super::refusal::Refusal;
 use super::site::{Site, SiteHandle, in_text, on_node, running};
@@ -83,7 +82,6 @@ pub(super) fn in_json(view: &View<'_>, member: &Member) -> api::Member {
 /// `PUT /api/v1/members/4` with `{"url": "ws://HOST:PORT"}` adds a voter, or with `"learner": true` a learner. The
 /// response comes when the change is complete: a new voter must catch up with the log first.
 pub(super) async fn put(
-    _: Administrator,
     state: State<SiteHandle>,
     Path(id): Path<u64>,
     headers: HeaderMap,
@@ -103,7 +101,6 @@ pub(super) async fn put(
 
 /// `POST /api/v1/members/4/promote` turns a learner into a voter.
 pub(super) async fn promote(
-    _: Administrator,
     state: State<SiteHandle>,
     Path(id): Path<u64>,
     Params(ForceQuery { force }): Params<ForceQuery>,
@@ -123,7 +120,6 @@ pub(super) async fn promote(
 
 /// `POST /api/v1/members/3/replace` swaps in the empty server that waits under the number of a member.
 pub(super) async fn replace(
-    _: Administrator,
     state: State<SiteHandle>,
     Path(id): Path<u64>,
     headers: HeaderMap,
@@ -137,7 +133,6 @@ pub(super) async fn replace(
 
 /// `DELETE /api/v1/members/4` removes a member. A leader that is removed leads until the change is complete.
 pub(super) async fn delete(
-    _: Administrator,
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
     Params(ForceQuery { force }): Params<ForceQuery>,
@@ -152,7 +147,6 @@ pub(super) async fn delete(
 
 /// `POST /api/members/4?url=ws://HOST:PORT` does what `put` does, and without `url` what `promote` does.
 pub(super) async fn set_by_query(
-    _: Administrator,
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
     Query(wanted): Query<NewMember>,
@@ -166,7 +160,6 @@ pub(super) async fn set_by_query(
 
 /// `DELETE /api/members/4` does what `delete` does.
 pub(super) async fn remove_by_query(
-    _: Administrator,
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
     Query(ForceQuery { force }): Query<ForceQuery>,

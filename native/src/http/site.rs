@@ -203,7 +203,11 @@ pub(super) fn may_enter(
         authority.eq_ignore_ascii_case(host)
     };
     if !same(origin) {
-        let why = "pages of other sites may not connect to this server";
+        let why = format!(
+            "pages of other sites may not connect to this server: the request has Origin {origin} but Host {host}. A \
+             proxy must pass the browser's Host on, in nginx by `proxy_set_header Host $http_host`, and --host-name \
+             must have that name"
+        );
         return Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why));
     }
     Ok(())
@@ -222,7 +226,8 @@ pub(super) fn may_read(headers: &HeaderMap, names: &[String]) -> Result<(), Refu
 }
 
 fn unknown_name() -> Refusal {
-    let why = "this server is not known by that name: add it with --host-name";
+    let why = "this server is not known by that name: add it with --host-name. A proxy must pass the browser's Host on, \
+               in nginx by `proxy_set_header Host $http_host`";
     Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why)
 }
 
@@ -274,6 +279,14 @@ mod tests {
             false,
         );
         check(None, None, false);
+    }
+
+    #[test]
+    fn a_proxy_that_replaces_the_host_is_told_the_remedy() {
+        for host in ["127.0.0.1:8080", "upstream"] {
+            let refusal = may_enter(Some(host), Some("https://keeper.example"), &[]).unwrap_err();
+            assert!(refusal.message.contains("Host $http_host"), "{host}");
+        }
     }
 
     #[test]

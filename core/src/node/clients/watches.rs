@@ -1,5 +1,6 @@
 //! Methods of [`Clients`] for requests about watches, and for reads that may register one.
 
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 
 use super::{Clients, may_see};
@@ -88,6 +89,29 @@ impl Clients {
         }
     }
 
+    /// Refuses to restore any of these watches if all of them would exceed the connection's limit.
+    fn check_restored_watches(
+        &self,
+        conn: ConnId,
+        had: &SetWatches,
+        replica: &Replica,
+    ) -> Result<(), Error> {
+        let count_new = |kind, lists: &[&[String]]| {
+            let paths = lists.iter().copied().flatten();
+            let new = paths.filter(|path| !self.watches.has(conn, kind, path));
+            new.collect::<BTreeSet<_>>().len()
+        };
+        let new = count_new(WatchKind::Data, &[&had.data, &had.exist])
+            + count_new(WatchKind::Children, &[&had.child])
+            + count_new(WatchKind::Persistent, &[&had.persistent])
+            + count_new(WatchKind::Recursive, &[&had.recursive]);
+        let limit = replica.config.watches_per_connection as usize;
+        match limit != 0 && limit < self.watches.count_of(conn) + new {
+            true => Err(Error::QuotaExceeded),
+            false => Ok(()),
+        }
+    }
+
     /// Answers a request from the state and the watches of this node.
     pub(super) fn answer_local(
         &mut self,
@@ -117,6 +141,7 @@ impl Clients {
                 Ok(Response::Watching { complete })
             }
             Request::SetWatches(had) => {
+                self.check_restored_watches(conn, &had, replica)?;
                 self.restore_one_shot_watches(conn, &had, replica);
                 let complete = self.restore_persistent_watches(conn, &had, replica);
                 Ok(Response::WatchesSet { complete })

@@ -694,3 +694,25 @@ fn a_page_ends_where_an_answer_would_be_too_long() {
     }
     assert_eq!((all.len(), pages), (30, 3));
 }
+
+#[test]
+fn restored_watches_obey_the_limit() {
+    let mut alone = Alone::with(|config| config.watches_per_connection = 3);
+    let (conn, ..) = alone.open();
+    watch(&mut alone, conn, "exists /a");
+    let mut restore = |exist: &[&str], recursive: &[&str]| {
+        let paths = |paths: &[&str]| paths.iter().map(|&path| path.into()).collect();
+        let had = SetWatches {
+            exist: paths(exist),
+            recursive: paths(recursive),
+            ..SetWatches::default()
+        };
+        let refusal = alone.ask(conn, Request::SetWatches(had)).err();
+        (refusal, alone.node.view().watches().len())
+    };
+    let refused = Some(Error::QuotaExceeded);
+    assert_eq!(restore(&["/b", "/c"], &["/d"]), (refused, 1));
+    // A watch counts once, however often it is named.
+    assert_eq!(restore(&["/a", "/b", "/b"], &["/d"]), (None, 3));
+    assert_eq!(restore(&["/c"], &[]), (refused, 3));
+}
