@@ -113,7 +113,7 @@ impl Part {
     /// The least time between two drawings, in ms.
     const fn pause(self, rare: bool) -> f64 {
         match self {
-            _ if rare => 420.0,
+            _ if rare => 700.0,
             Self::Stage => 90.0,
             Self::Logs | Self::Right | Self::Diagram => 180.0,
             Self::Story | Self::Time => 240.0,
