@@ -24,7 +24,7 @@ export function history({ open, settled, home }) {
     const behind = page.getByTestId("behind");
     assert.equal(await behind.getAttribute("data-n"), "1");
     assert.match(await behind.innerText(), /1 of 2 local reads .* up to 1\d\d ms behind/);
-    assert.match(await page.getByTestId("call").first().innerText(), /Allowed: 1\d\d ms behind "set \/age 2" of/);
+    assert.match(await page.getByTestId("call").first().innerText(), /Allowed: 1\d\d ms behind "set \/age 2" from/);
     assert.equal(await page.getByTestId("order").getAttribute("data-state"), "ok");
     // Each of the two writes has its place in the order, in its bar and in words.
     assert.equal(await page.getByTestId("point").count(), 2);
