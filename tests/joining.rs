@@ -74,7 +74,10 @@ fn a_lost_volume_heals_and_a_new_server_joins_but_no_removed_one() {
     (0..3).for_each(|number| cluster.stop(number));
     cluster.run_all();
     wait_for_log(&cluster, "an operator removed this number");
-    assert_eq!(status(&cluster, 3)["state"], "joining");
+    wait_for_status(&cluster, 3, "state", &json!("joining"));
+    let doctor = otterkeeper(&["doctor", "--server", &cluster.member(0).http]);
+    let said = String::from_utf8_lossy(&doctor.stdout);
+    assert!(said.contains("the empty server 4 at"), "{said}");
     at(&cluster, 0, &["cluster", "add"]);
     cluster.wait(3);
 }
@@ -83,16 +86,24 @@ fn a_lost_volume_heals_and_a_new_server_joins_but_no_removed_one() {
 #[ignore = "needs a built server: cargo xtask test"]
 fn an_empty_server_does_not_displace_a_member_that_runs() {
     let mut cluster = Cluster::start_with(3, &AUTO_JOIN);
+    // An empty server does not greet the member with its own number.
+    let id = (cluster.wait_for_leader() as u64 + 1) % 3 + 1;
     let before = status(&cluster, 2)["configuration"].clone();
     let (data, flags) = (cluster.folder().join("twin"), AUTO_JOIN.map(str::to_owned));
-    let twin = cluster.add(3);
+    let twin = cluster.add(id);
     twin.data = data;
     let advertise = format!("--advertise={}", twin.http);
     cluster.set_flags([&flags[..], &[advertise]].concat());
     cluster.run(3);
     wait_for_log(&cluster, "has not been silent for long enough");
     sleep(A_WHILE);
-    let refused = otterkeeper(&["cluster", "replace", "3", "--server", &cluster.servers()]);
+    let refused = otterkeeper(&[
+        "cluster",
+        "replace",
+        &id.to_string(),
+        "--server",
+        &cluster.servers(),
+    ]);
     assert!(
         String::from_utf8_lossy(&refused.stderr).contains("still runs"),
         "{refused:?}"

@@ -12,6 +12,10 @@ use crate::wal::waits_for_room;
 pub(crate) const TOO_MANY_CLIENTS: &str =
     "this server has as many clients as --connections permits";
 
+/// Why a restored, recovered or imported cluster refuses clients.
+const PROVISIONAL: &str =
+    "this new cluster serves once `otterkeeper cluster add` has added a majority of its peer list";
+
 /// What must be remembered of a request to explain its refusal.
 #[derive(Clone, Copy)]
 pub(crate) struct Asked {
@@ -108,6 +112,7 @@ pub(crate) fn of_close(hub: &NodeHandle, reason: CloseReason) -> Option<&'static
     }
     hub.with_view(|view| match view.outage() {
         Some(_) if waits_for_room() => Some("this server's disk is full"),
+        Some(Outage::Provisional) => Some(PROVISIONAL),
         Some(Outage::DiskStalled) => Some("this server's disk does not complete writes"),
         _ if reason == CloseReason::Leaderless && view.machine().is_mirror() => Some(MIRROR),
         _ => None,

@@ -75,6 +75,7 @@ use self::handshake::Process;
 use self::lane::{Lane, LaneKind};
 use self::last_append::LastAppend;
 pub use self::link::frame_limits;
+pub(crate) use self::provisional::KEEP_ONE_CLUSTER;
 use self::pulse::Mark;
 pub(crate) use self::question::NotAsked;
 use self::question::{Answerer, Questions};

@@ -2,12 +2,25 @@
 
 use otterkeeper_api::status::Warning;
 
+use crate::driver::NodeHandle;
 use crate::peer::Peers;
 use crate::security::Security;
+use crate::{backup, expiry};
 
 /// Everything that this server warns of at the moment.
 pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
-    of_settings(peers.gate().security())
+    let mut warnings = of_settings(peers.gate().security());
+    let of_kind = |kind| move |message: String| Warning::new(kind, &message);
+    warnings.extend(expiry::warnings().into_iter().map(of_kind("certificate")));
+    warnings.extend(backup::warning().map(of_kind("backup")));
+    // The leader speaks for all members.
+    let leads = |hub: NodeHandle| hub.with_view(|view| view.leader() == Some(view.id()));
+    if peers.node().is_some_and(leads) {
+        let applicants = peers.applicants();
+        let advice = applicants.iter().map(|it| peers.advice_on(it));
+        warnings.extend(advice.map(of_kind("waiting_server")));
+    }
+    warnings
 }
 
 /// The warnings that follow from the settings alone. They are also logged at start.

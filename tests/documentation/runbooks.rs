@@ -208,7 +208,7 @@ fn a_member_without_a_leader_is_read() {
     [2, 3].into_iter().for_each(|id| machines.stop(id));
     machines.follow("read-without-a-leader");
     let saved = fs::read_to_string(machines.home().join("saved.jsonl")).expect("it was saved");
-    assert!(saved.contains("/writes/1"), "{saved}");
+    assert!(saved.contains("writes/1"), "{saved}");
     machines.type_in("# On machines 2 and 3\nsystemctl start otterkeeper");
     assert_eq!(clients.finish(&machines).missing, Vec::<u64>::new());
 }

@@ -223,6 +223,8 @@ fn the_cluster_is_seen_and_changed() {
     at("DELETE /api/v1/members/77", b"", 404);
     at("POST /api/v1/members/77/promote", b"", 404);
     at("POST /api/v1/members/1/promote", b"", 409);
+    at("POST /api/v1/members/77/replace", b"", 404);
+    at("POST /api/v1/members/1/replace", b"", 409);
     at("PUT /api/v1/members/7", b"{\"url\": \"foo\"}", 400);
     at(
         "PUT /api/v1/members/7",

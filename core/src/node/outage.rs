@@ -50,8 +50,7 @@ impl fmt::Display for Outage {
             Self::Behind => "this member has not caught up with the leader",
             Self::Unconfirmed => "the leader does not confirm this member's keepalives",
             Self::Provisional => {
-                "this new cluster waits for a majority of its peer list: start the other servers with empty data \
-                 directories, then run `otterkeeper cluster add`"
+                "this new cluster waits until `otterkeeper cluster add` has added a majority of its peer list"
             }
         })
     }

@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 use self::survey::{Answer, Answers, NoStatus, refusals, statuses, survey};
 use super::config;
 use super::remote::{Remote, Servers, UNREACHABLE, print_error};
+use crate::peer::KEEP_ONE_CLUSTER;
 
 /// Show the state of the cluster, transfer the leadership, or change the members.
 #[derive(clap::Args)]
@@ -182,8 +183,7 @@ pub(super) fn verdict(answers: &Answers) -> Option<String> {
             .map(|servers| servers.join(", "))
             .collect();
         return Some(format!(
-            "these servers are {} clusters, and not one ({}): keep one of them, start the other servers with --join \
-             and an empty data directory, and add them with `otterkeeper cluster add`",
+            "these servers are {} clusters, and not one ({}): {KEEP_ONE_CLUSTER}",
             clusters.len(),
             clusters.join("; ")
         ));
@@ -194,12 +194,19 @@ pub(super) fn verdict(answers: &Answers) -> Option<String> {
     {
         return Some(format!("the cluster has not been formed: {sentence}"));
     }
+    let mut members = statuses(answers).filter(|(_, status)| status.summary.cluster.is_some());
+    if let Some(sentence) = members.find_map(|(_, status)| status.waits_for.clone()) {
+        return Some(sentence);
+    }
     let refusals = refusals(answers);
     // A server that refuses may be the leader, and its reason may be why the others know none.
     if refusals.is_none() && statuses(answers).all(|(_, status)| status.summary.leader.is_none()) {
-        return Some(
-            "there is no leader: a majority of the members must run and reach each other".into(),
-        );
+        let empty =
+            statuses(answers).find_map(|(server, it)| Some((server, it.waits_for.as_ref()?)));
+        let empty = empty.map_or_else(String::new, |(server, why)| format!(". {server}: {why}"));
+        return Some(format!(
+            "there is no leader: a majority of the members must run and reach each other{empty}"
+        ));
     }
     let down = answers
         .iter()

@@ -214,8 +214,9 @@ fn peers_of(
         )
     });
     match &advice {
-        Some(advice) if server.is_alone => bail!("{advice}"),
-        _ => warn_if_alone(server, &identity),
+        Some(advice) if server.members.len() == 1 && !server.joins => bail!("{advice}"),
+        Some(advice) => tracing::warn!("{advice}"),
+        None => warn_if_alone(server, &identity),
     }
     let joins = server.joins || advice.is_some();
     let peers = Peers::new(identity, data, &server.members, joins, clients);

@@ -27,7 +27,7 @@ pub(crate) struct Applicant {
     has_auto_join: bool,
     greeted_at: Instant,
     /// Why `auto-join` has not taken it in yet.
-    pub(crate) obstacle: Option<String>,
+    obstacle: Option<String>,
 }
 
 impl Peers {
@@ -40,7 +40,6 @@ impl Peers {
             standing: MemberRole::Voter,
         };
         let mut applicants = self.0.applicants.borrow_mut();
-        applicants.retain(|it| it.greeted_at.elapsed() < FORGET_AFTER);
         let is_same =
             |it: &Applicant| (it.member.id, &it.member.address) == (member.id, &member.address);
         let before = applicants
@@ -56,22 +55,39 @@ impl Peers {
             });
             applicants.sort_by_key(|it| it.member.id);
         }
+        drop(applicants);
+        self.forget_old_applicants();
     }
 
     /// The servers that wait, in the order of their numbers.
     pub(crate) fn applicants(&self) -> Vec<Applicant> {
+        self.forget_old_applicants();
+        self.0.applicants.borrow().clone()
+    }
+
+    /// Forgets the servers that have become members, or stopped greeting.
+    pub(super) fn forget_old_applicants(&self) {
         let members = self.0.members.borrow();
-        let waits = |it: &&Applicant| {
+        self.0.applicants.borrow_mut().retain(|it| {
             let known = members.member(it.member.id).map(|member| member.replica);
             it.greeted_at.elapsed() < FORGET_AFTER && known != Some(it.member.replica)
+        });
+    }
+
+    /// What an operator can do about an applicant.
+    pub(crate) fn advice_on(&self, applicant: &Applicant) -> String {
+        let Member { id, address, .. } = &applicant.member;
+        let command = match self.0.members.borrow().member(*id) {
+            Some(_) => format!("replace {id}"),
+            None => "add".into(),
         };
-        self.0
-            .applicants
-            .borrow()
-            .iter()
-            .filter(waits)
-            .cloned()
-            .collect()
+        let at = if address.is_empty() { "" } else { " at " };
+        let obstacle = applicant.obstacle.as_ref();
+        let obstacle =
+            obstacle.map_or_else(String::new, |why| format!(" (auto-join does not: {why})"));
+        format!(
+            "the empty server {id}{at}{address} waits: `otterkeeper cluster {command}` takes it in{obstacle}"
+        )
     }
 
     /// The empty server that can take the place of a member: at the address that it advertises, or else at the member's.

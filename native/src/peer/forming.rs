@@ -109,8 +109,7 @@ impl Peers {
         while self.cluster().is_none() || self.is_provisional() {
             let mut known = self.0.listed.clone();
             if self.cluster().is_none() {
-                let contacts = self.addresses().into_iter();
-                contacts.for_each(|(id, address)| drop(known.entry(id).or_insert(address)));
+                known = self.addresses().into_iter().chain(known).collect();
             }
             known.remove(&self.own_id());
             let greet = async |(id, address): (&NodeId, &String)| {

@@ -50,6 +50,7 @@ impl Peers {
             return; // The log holds no configuration yet.
         }
         let before = self.0.members.replace(configuration.clone());
+        self.forget_old_applicants();
         self.compare_addresses(&before, configuration);
         if !configuration.is_joint() {
             let logged = self.0.logged.replace(configuration.clone());
@@ -96,13 +97,20 @@ fn differences(before: &Configuration, after: &Configuration) -> Vec<String> {
             MemberRole::Learner => "learner",
             _ => "voter",
         };
+        // The first member of a restored cluster has no address yet.
+        let at = if member.address.is_empty() {
+            ""
+        } else {
+            " at "
+        };
         let joins = format!(
-            "member {id} is in the cluster, as a {role} at {}",
+            "member {id} is in the cluster, as a {role}{at}{}",
             member.address
         );
         match before.member(id) {
             None => Some(joins),
             Some(had) if had.replica != member.replica => Some(joins),
+            Some(had) if had.address.is_empty() && !member.address.is_empty() => Some(joins),
             Some(had) if had.standing != member.standing => {
                 Some(format!("member {id} is a {role}"))
             }

@@ -140,6 +140,5 @@ impl Clients {
 /// Whether a client is served reads although this node can do no more. A client with a session is not, because this node
 /// cannot know whether the session still lives.
 fn may_read_only(connect: &Connect, replica: &Replica) -> bool {
-    let is_reader = connect.read_only && connect.session == SessionId(0);
-    is_reader && serves_readers(replica) && !replica.is_provisional
+    serves_readers(replica) && connect.read_only && connect.session == SessionId(0)
 }

@@ -118,7 +118,7 @@ impl Clients {
 /// Whether clients that are content with reads are served when this node can do no more. Those of a mirror always are, so
 /// that its znodes can be compared with ZooKeeper's.
 pub(super) fn serves_readers(replica: &Replica) -> bool {
-    replica.config.read_only_mode || replica.machine.is_mirror()
+    (replica.config.read_only_mode || replica.machine.is_mirror()) && !replica.is_provisional
 }
 
 #[cfg(test)]

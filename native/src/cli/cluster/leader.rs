@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::super::remote::UNREACHABLE;
 use super::operator::Operator;
-use super::survey::{leader_of, said, statuses, survey};
+use super::survey::{leader_of, no_leader, said, statuses, survey};
 use crate::cli::access::Access;
 use crate::cli::http::{NOT_OTTERKEEPER, exchange_within};
 
@@ -55,8 +55,7 @@ impl<'a> Leader<'a> {
                 });
             }
             if statuses(&answers).next().is_none() || until < Instant::now() {
-                let why = "no leader can be reached: see `otterkeeper cluster status`";
-                return Err(Failed(UNREACHABLE, why.into()));
+                return Err(Failed(UNREACHABLE, no_leader(&answers)));
             }
             sleep(Duration::from_millis(100)).await;
         }
