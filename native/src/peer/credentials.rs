@@ -112,23 +112,27 @@ impl Peers {
                 r#final: false,
             })
         };
+        let mut lacks_secret = false;
         match (&security.member_secret, &hello.proof.untrimmed) {
             (None, _) => {}
-            (Some(_), None) if security.allows_plain_members => {}
+            (Some(_), None) if security.allows_plain_members => lacks_secret = true,
             (Some(_), None) => return refuse("it was started without --member-secret"),
             (Some(secret), Some(_)) if channel.is_proved(secret, end, &hello.proof) => {}
             (Some(_), Some(_)) => return refuse("it has another --member-secret"),
         }
-        if security.allows_plain_members {
-            return Ok(());
+        let outcome = if security.member_authorities.is_some() && !channel.has_certificate {
+            refuse("it has no certificate of an authority in --member-ca")
+        } else if security.certificate.is_some() && !channel.is_encrypted {
+            refuse("it came without TLS: see --allow-plain")
+        } else {
+            Ok(())
+        };
+        if !security.allows_plain_members {
+            return outcome;
         }
-        if security.member_authorities.is_some() && !channel.has_certificate {
-            return refuse("it has no certificate of an authority in --member-ca");
-        }
-        match security.certificate.is_some() && !channel.is_encrypted {
-            true => refuse("it came without TLS: see --allow-plain"),
-            false => Ok(()),
-        }
+        let is_protected = outcome.is_ok() && !lacks_secret;
+        gate.plain().note_handshake(hello.from, is_protected);
+        Ok(())
     }
 }
 
