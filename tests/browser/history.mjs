@@ -144,7 +144,7 @@ export function history({ open, settled, home }) {
     await page.getByTestId("tab-history").click();
     assert.equal(await page.getByTestId("order").getAttribute("data-state"), "broken");
     const why = await page.getByTestId("order").innerText();
-    assert.match(why, /Client A asked "get \/x", and the answer fits no possible order among the others. What it could meet: \/x is "new", version 1\./);
+    assert.match(why, /The reply to "get \/x" from client A fits no possible order. Possible states at that point: \/x is "new", version 1\./);
     await page.getByTestId("lang-ko").click();
     assert.match(await page.getByTestId("order").innerText(), /"get \/x"[^a-z]*\/x\S* "new", \S+ 1\./);
     await page.getByTestId("lang-en").click();
