@@ -210,6 +210,8 @@ const story = await frames(async () => {
   for (const [button, headline] of [["write", "pull the plug"], ["kill-leader", "took over"], ["split-network", "Two leaders"], ["heal", "is the leader"]]) {
     await front.page.getByTestId(button).click();
     await says(front.page, headline);
+    // Time stops by itself at the two leaders, and healing lets it go on.
+    if (button === "split-network") await front.page.locator('[data-testid="play"][aria-pressed="false"]').waitFor();
     await front.page.waitForTimeout(1_500);
   }
 });
