@@ -157,7 +157,9 @@ impl Model {
     /// one is about to step down.
     pub(super) fn is_climax(&self) -> bool {
         let cluster = self.cluster();
-        let Some(old) = self.old_leader().and_then(|id| cluster.member(id)) else {
+        // A visitor who has healed the network already does not want time to stop.
+        let old = self.old_leader().filter(|_| 1 < self.islands().len());
+        let Some(old) = old.and_then(|id| cluster.member(id)) else {
             return false;
         };
         let until_next = self.run.next_event().map(|next| next.since(cluster.now()));
