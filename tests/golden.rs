@@ -109,7 +109,13 @@ fn golden_bytes_altered_do_no_harm() {
             }
             let mut other_version = sample.to_vec();
             other_version[0] = 2;
-            assert_eq!(try_bytes(&kind, &other_version), Err(WireError::Version(2)));
+            if kind.name == "part" {
+                // Version 2 exists, and must list removed members.
+                assert_eq!(try_bytes(&kind, &other_version), Err(WireError::Malformed));
+                other_version[0] = 3;
+            }
+            let unknown = WireError::Version(other_version[0]);
+            assert_eq!(try_bytes(&kind, &other_version), Err(unknown));
         }
     }
 }

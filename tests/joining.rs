@@ -5,7 +5,9 @@ use core::time::Duration;
 use std::fs;
 use std::thread::sleep;
 
-use otterkeeper_tests::process::{Cluster, http, otterkeeper, wait_for_success, wait_until, word};
+use otterkeeper_tests::process::{
+    Cluster, free_address, http, otterkeeper, wait_for_success, wait_until, word,
+};
 use serde_json::{Value, json};
 
 const AUTO_JOIN: [&str; 3] = [
@@ -210,4 +212,61 @@ fn no_empty_tree_is_served_beside_zookeepers_data() {
                 .for_each(|number| wait_for_status(&cluster, number, "state", &json!("joining"))),
         }
     }
+}
+
+/// The cluster has outgrown its peer list, so it keeps its quorum although a majority of the list is gone.
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_restored_cluster_does_not_grow_beside_the_old_one() {
+    let mut cluster = Cluster::start_with(3, &AUTO_JOIN);
+    for number in [3, 4] {
+        cluster.add(number as u64 + 1);
+        cluster.run(number);
+    }
+    wait_for_status(&cluster, 2, "voters", &json!([1, 2, 3, 4, 5]));
+    wait_for_status(&cluster, 2, "change_pending", &json!(false));
+    let file = cluster.folder().join("backup").display().to_string();
+    at(&cluster, 2, &["backup", &file]);
+    (0..2).for_each(|number| lose(&mut cluster, number));
+    wait_for_success(&[
+        "restore",
+        &file,
+        "--id=1",
+        "--data",
+        &cluster.data(0).display().to_string(),
+    ]);
+    cluster.run(0);
+    cluster.wait_until_up(0);
+    cluster.member_mut(1).http = free_address();
+    cluster.member_mut(1).joins = true;
+    cluster.run(1);
+    cluster.wait_until_up(1);
+    let url = format!("ws://{}", cluster.member(1).http);
+    let refusal = |number: usize, args: &[&str]| {
+        let output = otterkeeper(&[args, &["--server", &cluster.member(number).http]].concat());
+        assert!(!output.status.success(), "{output:?}");
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+    };
+    let said = refusal(0, &["cluster", "add", "2", &url]);
+    assert!(said.contains("keep one of them"), "{said}");
+    let server = &cluster.member(0).http;
+    let (code, why) = http(server, "POST", &format!("/api/members/2?url={url}")).expect("it runs");
+    assert!(
+        code == 409 && why.contains("has served clients still run"),
+        "{why}"
+    );
+    // Asked at the old cluster, no command changes the new one.
+    for args in [
+        &["cluster", "remove", "2"][..],
+        &["cluster", "transfer"],
+        &["doctor"],
+    ] {
+        let said = refusal(2, args);
+        assert!(
+            said.contains(&format!("{server}: restored or recovered")),
+            "{said}"
+        );
+    }
+    assert_eq!(status(&cluster, 0)["voters"], json!([1]));
+    at(&cluster, 2, &["create", "/served"]);
 }

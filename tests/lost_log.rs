@@ -38,7 +38,7 @@ fn assert_refused(cluster: &mut Cluster, cause: &str) {
         assert!(!serves, "it serves although {cause}");
         assert!(!cluster.ends(0));
         let said = cluster.log(0).split_off(before);
-        assert!(said.contains("add it again"), "{said}");
+        assert!(said.contains("otterkeeper cluster replace"), "{said}");
         assert!(said.contains("restore a backup"), "{said}");
     }
 }

@@ -225,6 +225,33 @@ fn a_check_compares_directories_and_changes_nothing() {
     assert!(before == [0, 1].map(|number| files(&cluster.data(number))));
 }
 
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_check_of_the_settings_reads_the_members_files() {
+    let mut cluster = Cluster::start(1);
+    let data = cluster.data(0);
+    let check = |id| {
+        let output = otterkeeper(&[
+            "serve",
+            "--check",
+            "--id",
+            id,
+            "--data",
+            &data.display().to_string(),
+        ]);
+        (
+            output.status.success(),
+            String::from_utf8_lossy(&output.stderr).into_owned(),
+        )
+    };
+    assert!(check("1").0);
+    assert!(check("2").1.contains("it belongs to member 1"));
+    cluster.stop(0);
+    assert!(check("1").0);
+    fs::remove_dir_all(data.join("log")).expect("it has a log");
+    assert!(check("1").1.contains("the log is damaged"));
+}
+
 /// A member that wants TLS or a token refuses to say who it is.
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]

@@ -25,7 +25,7 @@ fn logging_to(log: impl Into<Stdio>) -> Cluster {
 
 /// Whether a write was refused for lack of disk space.
 fn lacks_room(output: &Output) -> bool {
-    String::from_utf8_lossy(&output.stderr).contains("disks of the servers are nearly full")
+    String::from_utf8_lossy(&output.stderr).contains("disks are nearly full")
 }
 
 #[test]

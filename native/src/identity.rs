@@ -166,6 +166,24 @@ pub struct Identity {
 }
 
 impl Identity {
+    /// Reads the identity with which member `node` would start in a directory, and changes nothing there. `None` if the
+    /// directory has none yet.
+    pub(crate) fn for_start(path: &Path, node: NodeId) -> io::Result<Option<Self>> {
+        if path.join(UNFINISHED).exists() {
+            let sentence = "a restore or an import into it was interrupted: run that command again";
+            return Err(io::Error::other(sentence));
+        }
+        match Self::read(path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                refuse_nested(path).map(|()| None)
+            }
+            Ok(Self { node: other, .. }) if other != node => Err(io::Error::other(format!(
+                "it belongs to member {other}, but this is member {node}"
+            ))),
+            read => read.map(Some),
+        }
+    }
+
     /// Reads the identity in the directory of a stopped member, and changes nothing there.
     pub(crate) fn of_stopped(path: &Path) -> io::Result<Self> {
         if !path.join("identity").try_exists()? {
@@ -249,23 +267,9 @@ impl DataDir {
     /// # Errors
     /// If the file cannot be read or written, or if the directory belongs to another member.
     pub fn identity(&self, node: NodeId) -> io::Result<Identity> {
-        if self.path.join(UNFINISHED).exists() {
-            let sentence = "a restore or an import into it was interrupted: run that command again";
-            return Err(io::Error::other(sentence));
-        }
-        let identity = match Identity::read(&self.path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                return self.draw_identity(node);
-            }
-            read => read?,
+        let Some(identity) = Identity::for_start(&self.path, node)? else {
+            return self.draw_identity(node);
         };
-        if identity.node != node {
-            let sentence = format!(
-                "it belongs to member {}, but this is member {node}",
-                identity.node
-            );
-            return Err(io::Error::other(sentence));
-        }
         // The last server may have ended between the change of the name and its sync.
         File::open(&self.path)?.sync_all()?;
         Ok(identity)

@@ -76,6 +76,7 @@ use self::lane::{Lane, LaneKind};
 use self::last_append::LastAppend;
 pub use self::link::frame_limits;
 pub(crate) use self::provisional::KEEP_ONE_CLUSTER;
+use self::provisional::Rivals;
 use self::pulse::Mark;
 pub(crate) use self::question::NotAsked;
 use self::question::{Answerer, Questions};
@@ -117,8 +118,7 @@ struct Shared {
     applicants: RefCell<Vec<Applicant>>,
     /// The members of which a majority must join before clients are served; empty once the cluster is established.
     awaited: RefCell<Vec<NodeId>>,
-    /// The listed servers that belong to another cluster, while this one is provisional.
-    rivals: RefCell<Vec<NodeId>>,
+    rivals: Rivals,
     /// The feature level that the cluster was formed with, or that a peer has reported; 0 if it is unknown.
     level: Cell<u32>,
     peers: RefCell<BTreeMap<NodeId, Rc<Peer>>>,
@@ -210,7 +210,7 @@ impl Peers {
             auto_join: Cell::default(),
             applicants: RefCell::default(),
             awaited: RefCell::new(awaited),
-            rivals: RefCell::default(),
+            rivals: Rivals::default(),
             level: Cell::default(),
             members: RefCell::default(),
             logged: RefCell::default(),

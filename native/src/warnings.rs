@@ -2,7 +2,6 @@
 
 use otterkeeper_api::status::Warning;
 
-use crate::driver::NodeHandle;
 use crate::peer::Peers;
 use crate::security::Security;
 use crate::{backup, expiry};
@@ -13,13 +12,14 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
     let of_kind = |kind| move |message: String| Warning::new(kind, &message);
     warnings.extend(expiry::warnings().into_iter().map(of_kind("certificate")));
     warnings.extend(backup::warning().map(of_kind("backup")));
-    // The leader speaks for all members.
-    let leads = |hub: NodeHandle| hub.with_view(|view| view.leader() == Some(view.id()));
-    if peers.node().is_some_and(leads) {
-        let applicants = peers.applicants();
-        let advice = applicants.iter().map(|it| peers.advice_on(it));
-        warnings.extend(advice.map(of_kind("waiting_server")));
-    }
+    // The leader speaks for all members, but a server with the leader's own number greets only the others.
+    let leader = peers
+        .node()
+        .and_then(|hub| hub.with_view(|view| view.leader()));
+    let mut applicants = peers.applicants();
+    applicants.retain(|it| [Some(peers.own_id()), Some(it.member.id)].contains(&leader));
+    let advice = applicants.iter().map(|it| peers.advice_on(it));
+    warnings.extend(advice.map(of_kind("waiting_server")));
     warnings
 }
 

@@ -155,7 +155,7 @@ export async function allHold(page) {
   // The broken ones are always shown; one line stands for all others.
   const broken = await page.locator('[data-testid^="invariant-"][data-state="broken"]').evaluateAll((all) => all.map((one) => one.dataset.testid));
   assert.deepEqual(broken, []);
-  assert.match(await page.getByTestId("promises").innerText(), /31/);
+  assert.match(await page.getByTestId("promises").innerText(), /30/);
 }
 
 const TYPES = {

@@ -19,6 +19,8 @@ use tempfile::TempDir;
 use super::markdown::Block;
 use super::{pages, root};
 
+/// Marks the blocks that `runbooks` follows.
+const RUNBOOK: &str = "tests/documentation/runbooks.rs follows it";
 /// Seconds that one block may take.
 const LIMIT: &str = "60";
 /// Seconds after which commands are interrupted that run until Ctrl-C.
@@ -81,7 +83,7 @@ fn other_commands_are_understood() {
     for page in pages() {
         let blocks = page.blocks().into_iter();
         let blocks = blocks
-            .filter(|block| block.not_run.is_some())
+            .filter(|block| block.not_run.as_ref().is_some_and(|why| why != RUNBOOK))
             .map(|block| block.text);
         let is_command = |code: &String| {
             ["otterkeeper ", "cargo "]

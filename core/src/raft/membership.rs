@@ -265,7 +265,7 @@ impl Raft {
                 format!("member {id} starts for the first time: the leader takes it in shortly")
             }
             Some(_) => format!(
-                "member {id} comes with another data directory than it had, and has forgotten what it promised: remove member {id} from the cluster, then add it again"
+                "member {id} comes with another data directory than it had, and has forgotten what it promised: run `otterkeeper cluster replace {id}`"
             ),
             None => format!("{id} is not a member of this cluster: add it first"),
         })

@@ -189,12 +189,17 @@ impl Rebuild {
     /// # Errors
     /// If the bytes are damaged, or the part cannot follow the previous one.
     pub fn add(&mut self, part: &[u8]) -> Result<(), WireError> {
-        let newer = |_| body(format::SNAPSHOT_WITH_REMOVALS, part);
-        let mut rest = body(format::SNAPSHOT, part).or_else(newer)?;
+        let newer = body(format::SNAPSHOT_WITH_REMOVALS, part);
+        let mut rest = newer.or_else(|_| body(format::SNAPSHOT, part))?;
+        let mut has_removals = false;
         while let Some((&kind, item)) = rest.split_first() {
+            has_removals |= kind == REMOVED;
             rest = self.item(kind, item)?;
         }
-        Ok(())
+        match has_removals == newer.is_ok() {
+            true => Ok(()),
+            false => Err(WireError::Malformed),
+        }
     }
 
     /// The state machine after the last part.
@@ -236,7 +241,10 @@ impl Rebuild {
                 Ok(rest)
             }
             (REMOVED, Some(_)) if machine.tree.count() == 0 => {
-                let (removed, rest) = take(bytes)?;
+                let (removed, rest) = take::<Vec<_>>(bytes)?;
+                if removed.is_empty() {
+                    return Err(WireError::Malformed);
+                }
                 Arc::make_mut(&mut machine.members).removed = removed;
                 Ok(rest)
             }

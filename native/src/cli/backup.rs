@@ -122,8 +122,12 @@ pub(super) fn parse(
     name: &str,
     bytes: impl Into<Bytes>,
 ) -> anyhow::Result<(SnapshotMeta, Machine)> {
-    let image = match file::read(&bytes.into()) {
+    let bytes = bytes.into();
+    let image = match file::read(&bytes) {
         Ok(image) => image,
+        Err(_) if bytes.starts_with(&[0x1F, 0x8B]) => {
+            bail!("{name} is compressed: pipe it through `gunzip`, and give `-` as the file")
+        }
         Err(flaw) => bail!("{name} is not a whole backup: {flaw}"),
     };
     let mut rebuild = Rebuild::new();

@@ -7,7 +7,6 @@ mod operator;
 pub(super) mod survey;
 mod transfer;
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
@@ -18,7 +17,6 @@ use serde_json::{Value, json};
 use self::survey::{Answer, Answers, NoStatus, refusals, statuses, survey};
 use super::config;
 use super::remote::{Remote, Servers, UNREACHABLE, print_error};
-use crate::peer::KEEP_ONE_CLUSTER;
 
 /// Show the state of the cluster, transfer the leadership, or change the members.
 #[derive(clap::Args)]
@@ -171,22 +169,8 @@ fn table(answers: &Answers) -> Table {
 
 /// What is wrong with the cluster, if anything.
 pub(super) fn verdict(answers: &Answers) -> Option<String> {
-    let mut clusters = BTreeMap::<String, Vec<&str>>::new();
-    for (server, status) in statuses(answers) {
-        if let Some(cluster) = &status.summary.cluster {
-            clusters.entry(cluster.to_owned()).or_default().push(server);
-        }
-    }
-    if 1 < clusters.len() {
-        let clusters: Vec<String> = clusters
-            .values()
-            .map(|servers| servers.join(", "))
-            .collect();
-        return Some(format!(
-            "these servers are {} clusters, and not one ({}): {KEEP_ONE_CLUSTER}",
-            clusters.len(),
-            clusters.join("; ")
-        ));
+    if let Some(sentence) = survey::several_clusters(answers) {
+        return Some(sentence);
     }
     let waiting = statuses(answers).find(|(_, status)| status.summary.state == State::Forming);
     if let Some((_, status)) = waiting
@@ -242,7 +226,7 @@ mod tests {
         check(&[of("a"), of("a")], None);
         check(
             &[of("a"), of("b"), of("a")],
-            Some("2 clusters, and not one (h:1, h:3; h:2)"),
+            Some("2 clusters, and not one (h:1, h:3: serving clients; h:2: serving clients)"),
         );
         check(&[of("a"), Value::Null], Some("cannot be reached (h:2)"));
         check(

@@ -10,7 +10,7 @@ use otterkeeper_api::legacy::{Member, Status};
 use otterkeeper_api::names::{Role, State};
 use serde_json::json;
 
-use super::cluster::survey::{Answers, NoStatus, refusals, statuses, survey};
+use super::cluster::survey::{Answers, NoStatus, refusals, several_clusters, statuses, survey};
 use super::cluster::verdict;
 use super::remote::{Servers, UNREACHABLE};
 
@@ -80,6 +80,10 @@ fn examine(answers: &Answers) -> Vec<Finding> {
                 servers.join(", ")
             )
         });
+        return vec![(Level::Problem, text)];
+    }
+    // Comparing the members of two clusters would only mislead.
+    if let Some(text) = several_clusters(answers) {
         return vec![(Level::Problem, text)];
     }
     let mut findings = Vec::new();
@@ -155,6 +159,7 @@ fn quorum(leader: &Status, running: &[(&String, &Status)]) -> Vec<Finding> {
             Level::Warning,
             "there is one voter: if it fails, so does the cluster, so add two more members".into(),
         ),
+        (0, all) if up == all => (Level::Warning, text),
         (0, _) => (
             Level::Warning,
             format!("{text}: bring the others back soon"),

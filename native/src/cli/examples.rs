@@ -184,10 +184,7 @@ pub(super) const EXAMPLES: &[(&str, [&str; 2])] = &[
             "serve --config server.toml",
         ],
     ),
-    (
-        "cluster",
-        ["cluster status", "cluster add 4 ws://10.0.0.4:8080"],
-    ),
+    ("cluster", ["cluster status", "cluster add"]),
     (
         "cluster status",
         ["cluster status", "cluster status --json"],
@@ -205,9 +202,13 @@ pub(super) const EXAMPLES: &[(&str, [&str; 2])] = &[
     ),
     (
         "cluster add",
+        ["cluster add", "cluster add 4 ws://10.0.0.4:8080 --learner"],
+    ),
+    (
+        "cluster replace",
         [
-            "cluster add 4 ws://10.0.0.4:8080",
-            "cluster add 4 ws://10.0.0.4:8080 --learner",
+            "cluster replace 3",
+            "cluster replace --server 10.0.0.1:8080 3",
         ],
     ),
     (
@@ -239,8 +240,8 @@ pub(super) const EXAMPLES: &[(&str, [&str; 2])] = &[
     (
         "recover",
         [
-            "recover --id 1 --data /var/lib/otterkeeper",
-            "recover --help",
+            "recover --check --data /mnt/first --data /mnt/second",
+            "recover --config /etc/otterkeeper/otterkeeper.toml",
         ],
     ),
     (
@@ -269,7 +270,7 @@ pub(super) const EXAMPLES: &[(&str, [&str; 2])] = &[
         "restore",
         [
             "restore monday.backup --id 1 --data /var/lib/otterkeeper",
-            "restore --help",
+            "restore monday.backup --config /etc/otterkeeper/otterkeeper.toml",
         ],
     ),
     (

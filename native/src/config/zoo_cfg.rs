@@ -202,6 +202,8 @@ impl ZooCfg {
         if !cfg.settings.contains_key("zk-listen") {
             let host = host.unwrap_or_else(|| "0.0.0.0".into());
             cfg.set("zk-listen", format!("{host}:{clients}"));
+        } else if let Some(host) = host {
+            cfg.listen_for_clients_at(&host);
         }
         cfg.add_certificates(&mut values, (port.is_some(), secure), &mut wrong);
         for (key, value) in values {
@@ -394,6 +396,17 @@ impl ZooCfg {
             }
         }
     }
+
+    /// Applies `clientPortAddress` to a member whose own line names no host for clients.
+    fn listen_for_clients_at(&mut self, host: &str) {
+        let own = self
+            .settings
+            .get("zk-listen")
+            .and_then(|values| values.first());
+        if let Some(port) = own.and_then(|own| own.strip_prefix("0.0.0.0:")) {
+            self.set("zk-listen", format!("{host}:{port}"));
+        }
+    }
 }
 
 impl ZooServer {
@@ -516,6 +529,19 @@ mod tests {
         assert_eq!(found, expected);
         assert_eq!(cfg.notes.len(), 2, "{:?}", cfg.notes);
         assert_eq!(cfg.servers[&1].clients, "0.0.0.0:2182");
+    }
+
+    #[test]
+    fn a_member_listens_for_clients_only_where_zookeeper_would() {
+        let listens = |own: &str| {
+            let text = format!(
+                "dataDir=/none\nclientPort=2182\nclientPortAddress=127.0.0.1\nserver.1=a:1:2\nserver.2=b:1:2{own}"
+            );
+            read(&text).unwrap().settings["zk-listen"].concat()
+        };
+        assert_eq!(listens(""), "127.0.0.1:2182");
+        assert_eq!(listens(";2182"), "127.0.0.1:2182");
+        assert_eq!(listens(";10.0.0.2:2182"), "10.0.0.2:2182");
     }
 
     #[test]

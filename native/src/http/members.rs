@@ -294,6 +294,10 @@ async fn new_member(
             None => Ok(()),
         }
     })?;
+    site.peers
+        .check_no_rival()
+        .await
+        .map_err(Refusal::conflict)?;
     let met = site.peers.meet(id, &address).await;
     let met = met.map_err(Refusal::conflict)?;
     Ok(Member {

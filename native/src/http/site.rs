@@ -158,7 +158,7 @@ pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
     }
     match hub.with_view(is_removed) {
         true => Err(Refusal::unavailable(
-            "this server was removed from its cluster",
+            "this server was removed from its cluster: stop it, or move its data directory aside to add it anew",
         )),
         false => Ok(hub),
     }
@@ -174,7 +174,10 @@ pub(super) fn is_removed(view: View<'_>) -> bool {
 fn not_formed(site: &Site) -> String {
     let waits_for = site.peers.waits_for();
     let what = waits_for.unwrap_or_else(|| "the cluster is about to be formed".to_owned());
-    format!("the cluster has not been formed yet: {what}")
+    match site.peers.is_joining() {
+        true => what,
+        false => format!("the cluster has not been formed yet: {what}"),
+    }
 }
 
 pub(super) fn text_of(headers: &HeaderMap, name: header::HeaderName) -> Option<String> {

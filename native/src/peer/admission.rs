@@ -108,6 +108,7 @@ impl Peers {
                 hello.to
             ));
         }
+        self.note_rival(hello);
         self.compare_levels(hello).or_else(wait)?;
         match (&identity.cluster, &hello.cluster) {
             (Some(ours), Some(theirs)) if ours.id != theirs.id => wait(format!(

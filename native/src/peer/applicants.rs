@@ -4,6 +4,7 @@
 use core::time::Duration;
 use std::time::Instant;
 
+use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::node::{Admin, Objection};
 use otterkeeper_core::raft::configuration::{Member, MemberRole};
@@ -28,6 +29,12 @@ pub(crate) struct Applicant {
     greeted_at: Instant,
     /// Why `auto-join` has not taken it in yet.
     obstacle: Option<String>,
+}
+
+fn still_runs(id: NodeId) -> String {
+    format!(
+        "member {id} still runs with its data directory: give the empty server another --id, unless you mean to retire that disk"
+    )
 }
 
 impl Peers {
@@ -78,6 +85,12 @@ impl Peers {
     pub(crate) fn advice_on(&self, applicant: &Applicant) -> String {
         let Member { id, address, .. } = &applicant.member;
         let command = match self.0.members.borrow().member(*id) {
+            Some(old) if self.runs(old) => {
+                return format!(
+                    "an empty server waits at {address}, but {}",
+                    still_runs(*id)
+                );
+            }
             Some(_) => format!("replace {id}"),
             None => "add".into(),
         };
@@ -90,23 +103,26 @@ impl Peers {
         )
     }
 
+    /// Whether the very replica that `member` names is connected, or is this one.
+    fn runs(&self, member: &Member) -> bool {
+        let is_connected = self.peer(member.id).is_some_and(|peer| {
+            let replica = peer.replica.borrow();
+            peer.is_up()
+                && replica
+                    .as_ref()
+                    .is_some_and(|it| it.number() == member.replica)
+        });
+        is_connected || member.id == self.own_id()
+    }
+
     /// The empty server that can take the place of a member: at the address that it advertises, or else at the member's.
     ///
     /// # Errors
     /// If the member still runs, or no such server answers.
     pub(crate) async fn successor_of(&self, old: &Member) -> Result<Member, String> {
         let id = old.id;
-        let still_runs =
-            || format!("member {id} still runs with its data directory: stop it first");
-        let is_connected = self.peer(id).is_some_and(|peer| {
-            let replica = peer.replica.borrow();
-            peer.is_up()
-                && replica
-                    .as_ref()
-                    .is_some_and(|it| it.number() == old.replica)
-        });
-        if is_connected || id == self.own_id() {
-            return Err(still_runs());
+        if self.runs(old) {
+            return Err(still_runs(id));
         }
         let mut applicants = self.applicants();
         applicants.retain(|it| it.member.id == id && !it.member.address.is_empty());
@@ -121,7 +137,7 @@ impl Peers {
         };
         let met = self.meet(id, &address).await?;
         if met.replica.number() == old.replica {
-            return Err(still_runs());
+            return Err(still_runs(id));
         }
         Ok(Member {
             replica: met.replica.number(),
@@ -190,6 +206,7 @@ impl Peers {
         if address.is_empty() {
             return Err("it advertises no address: set --advertise".into());
         }
+        self.check_no_rival().await?;
         // A greeting shows only that the server reaches this member, and not the reverse.
         if self.meet(*id, address).await?.replica.number() != *replica {
             return Err(format!("another server answers at {address}"));

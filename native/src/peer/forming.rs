@@ -113,18 +113,19 @@ impl Peers {
             }
             known.remove(&self.own_id());
             let greet = async |(id, address): (&NodeId, &String)| {
-                let hello = self.greet(*id, address).await.ok()?;
-                self.greeted(&hello);
-                Some(hello)
+                if let Ok(hello) = self.greet(*id, address).await {
+                    self.greeted(&hello);
+                }
             };
-            let answers = join_all(known.iter().map(greet)).await;
-            self.note_rivals(answers.iter().flatten());
+            join_all(known.iter().map(greet)).await;
+            self.0.rivals.has_looked.set(self.cluster().is_some());
             sleep(GREET_EVERY).await;
         }
     }
 
     /// Learns from the greeting of a recognised server, or from its reply to one.
     pub(super) fn greeted(&self, hello: &Hello) {
+        self.note_rival(hello);
         match (self.cluster(), &hello.cluster) {
             // Whether this server joins or waits shows in its identity.
             (None, Some(_)) => drop(self.check(hello)),

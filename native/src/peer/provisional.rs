@@ -1,7 +1,10 @@
 //! A cluster that `restore`, `recover` or an import has made. It serves no clients until a majority of its peer list has joined
 //! it. Each server belongs to one cluster, so of several clusters with the same list at most one ever serves.
 
+use core::cell::{Cell, RefCell};
 use core::time::Duration;
+use std::collections::BTreeMap;
+use std::time::Instant;
 
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::node::Notice;
@@ -13,10 +16,30 @@ use super::handshake::Hello;
 use crate::driver::NodeHandle;
 
 const CHECK_EVERY: Duration = Duration::from_millis(10);
+/// A rival is forgotten after this time without a handshake. An unlisted one dials at least every three seconds.
+const FORGET_AFTER: Duration = Duration::from_secs(4);
 
 /// The way out of two clusters that were meant to be one.
-pub(crate) const KEEP_ONE_CLUSTER: &str = "keep one of them. Stop the servers of the other, move their data directories aside, \
+pub(crate) const KEEP_ONE_CLUSTER: &str = "keep one of them. Stop all other servers, move their data directories aside, \
     start them again, and run `otterkeeper cluster add`";
+
+/// The members of other clusters that a provisional one has met.
+#[derive(Default)]
+pub(super) struct Rivals {
+    met: RefCell<BTreeMap<NodeId, Rival>>,
+    /// Whether each listed server has been greeted once.
+    pub(super) has_looked: Cell<bool>,
+}
+
+struct Rival {
+    is_established: bool,
+    met_at: Instant,
+}
+
+fn list(ids: &[NodeId]) -> String {
+    let ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
+    ids.join(", ")
+}
 
 impl Peers {
     pub(super) fn is_provisional(&self) -> bool {
@@ -70,39 +93,69 @@ impl Peers {
         Ok(())
     }
 
-    /// Notes which of the servers that have answered a greeting belong to another cluster.
-    pub(super) fn note_rivals<'a>(&self, answers: impl Iterator<Item = &'a Hello>) {
-        let Some(ours) = self.cluster() else { return };
-        let is_rival = |hello: &&Hello| {
-            hello
-                .cluster
-                .as_ref()
-                .is_some_and(|theirs| theirs.id.to_string() != ours)
-        };
-        let rivals: Vec<NodeId> = answers.filter(is_rival).map(|hello| hello.from).collect();
-        if self.0.rivals.replace(rivals.clone()) != rivals
+    /// Notes the sender of `hello` if it belongs to another cluster.
+    pub(super) fn note_rival(&self, hello: &Hello) {
+        let theirs = hello.cluster.as_ref().map(|cluster| cluster.id.to_string());
+        if !self.is_provisional() || self.cluster().is_none() {
+            return;
+        }
+        let before = self.rivals(|_| true);
+        let mut rivals = self.0.rivals.met.borrow_mut();
+        rivals.remove(&hello.from);
+        if theirs.is_some() && theirs != self.cluster() {
+            let (is_established, met_at) = (hello.awaited.is_empty(), Instant::now());
+            rivals.insert(
+                hello.from,
+                Rival {
+                    is_established,
+                    met_at,
+                },
+            );
+        }
+        drop(rivals);
+        if before != self.rivals(|_| true)
             && let Some(sentence) = self.waits_for_majority()
         {
             tracing::warn!("{sentence}");
         }
     }
 
+    fn rivals(&self, counts: fn(&Rival) -> bool) -> Vec<NodeId> {
+        let rivals = self.0.rivals.met.borrow();
+        let lately = rivals
+            .iter()
+            .filter(|(_, it)| it.met_at.elapsed() < FORGET_AFTER && counts(it));
+        lately.map(|(id, _)| *id).collect()
+    }
+
+    /// Keeps a provisional cluster from growing beside an established one. That one may have more members than the peer list
+    /// names, and so keep its quorum even if this cluster wins a majority of the list.
+    ///
+    /// # Errors
+    /// Which members of another cluster still run.
+    pub(crate) async fn check_no_rival(&self) -> Result<(), String> {
+        while self.is_provisional() && !self.0.rivals.has_looked.get() {
+            sleep(CHECK_EVERY).await;
+        }
+        match self.rivals(|it| it.is_established) {
+            running if self.is_provisional() && !running.is_empty() => Err(format!(
+                "members of a cluster that has served clients still run ({}), and this one is new: {KEEP_ONE_CLUSTER}",
+                list(&running)
+            )),
+            _ => Ok(()),
+        }
+    }
+
     /// What an operator must do before a provisional cluster serves.
     pub(super) fn waits_for_majority(&self) -> Option<String> {
-        let (awaited, rivals) = (self.0.awaited.borrow(), self.0.rivals.borrow());
-        let list = |ids: &[NodeId]| {
-            ids.iter()
-                .map(NodeId::to_string)
-                .collect::<Vec<_>>()
-                .join(", ")
-        };
+        let (awaited, rivals) = (self.0.awaited.borrow(), self.rivals(|_| true));
         let remedy = match rivals.is_empty() {
             true => {
                 "Start the others with empty data directories, and run `otterkeeper cluster add`"
                     .to_owned()
             }
             false => format!(
-                "Some of them ({}) belong to another cluster: {KEEP_ONE_CLUSTER}",
+                "Some servers ({}) belong to another cluster: {KEEP_ONE_CLUSTER}",
                 list(&rivals)
             ),
         };

@@ -89,7 +89,7 @@ fn empty_members_form_one_cluster_and_an_unknown_replica_waits() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let unknown = member(&scratch.path().join("unknown"), 3, listener, &members);
         let is_noted = async {
-            while all.iter().any(|peers| peers.applicants().is_empty()) {
+            while all[..2].iter().any(|peers| peers.applicants().is_empty()) {
                 sleep(Duration::from_millis(5)).await;
             }
         };

@@ -1,7 +1,13 @@
 //! Hides secrets among the arguments of this process, which other users of the machine can see.
 
 /// Options whose values are secrets.
-const SECRETS: [&str; 4] = ["--auth", "--sasl-user", "--admin-token", "--member-secret"];
+const SECRETS: [&str; 5] = [
+    "--auth",
+    "--sasl-user",
+    "--admin-token",
+    "--member-secret",
+    "--super-digest",
+];
 
 /// Overwrites the secrets. Only Linux says where the arguments are; elsewhere they stay.
 pub(crate) fn hide_secrets() {

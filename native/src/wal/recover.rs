@@ -31,7 +31,7 @@ impl fmt::Display for WalError {
             Self::Damaged(what) => write!(
                 f,
                 "the log is damaged ({what}); nothing was changed. Do not delete single files: this member could \
-                 forget a vote or an entry that it acknowledged. Keep the directory as it is, {START_ANEW}. \
+                 forget a vote or an entry that it acknowledged. To replace this member, {START_ANEW}. \
                  If there is no other member, restore a backup"
             ),
         }

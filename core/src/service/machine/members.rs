@@ -147,3 +147,71 @@ impl Members {
         removed.fold(digest, |digest, id| hash::of_words(&[digest, id.0]))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::id::ReplicaId;
+    use crate::raft::configuration::Change;
+    use crate::service::command::{Command, Origin};
+    use crate::wire::snapshot::Rebuild;
+
+    fn voters(ids: &[u64]) -> Configuration {
+        let members = Configuration::of_voters(ids.iter().copied().map(NodeId));
+        let with_replica = |member: &Member| Member {
+            replica: ReplicaId(member.id.0.into()),
+            ..member.clone()
+        };
+        Configuration::new(members.members().iter().map(with_replica).collect())
+    }
+
+    /// The state after the members have changed from 1, 2 and 3 to each of these, as read back from its snapshot, and the
+    /// snapshot's format version.
+    fn after(features: u32, changes: &[&[u64]]) -> (Machine, u8) {
+        let mut machine = Machine::new();
+        let init = Command::Init {
+            members: voters(&[1, 2, 3]),
+            secret: [7; 32],
+            features,
+            max_depth: 10,
+        };
+        machine.apply(Index(1), Time(0), &init, &mut Vec::new());
+        for (index, ids) in (2..).map(Index).zip(changes) {
+            let change = Change::Replace(voters(ids).members().into());
+            let asker = Asker::Operator(Origin {
+                node: NodeId(1),
+                incarnation: 1,
+                ticket: index.0,
+            });
+            machine.reconfigure(index, asker, None, Some(&change), true);
+            machine.configured((index, 0), &voters(ids), &mut Vec::new());
+        }
+        let (part, _) = machine.part(&[], u64::MAX);
+        let mut rebuild = Rebuild::new();
+        rebuild.add(&part).unwrap();
+        (rebuild.finish().unwrap(), part[0])
+    }
+
+    #[test]
+    fn removals_are_remembered_from_level_3_on_until_the_member_returns() {
+        let removed = |features, changes| {
+            let (machine, version) = after(features, changes);
+            (machine.members().removed.clone(), version)
+        };
+        assert_eq!(removed(2, &[&[1, 2]]), (vec![], 1));
+        assert_eq!(
+            removed(3, &[&[1, 2], &[1]]),
+            (vec![NodeId(2), NodeId(3)], 2)
+        );
+        assert_eq!(removed(3, &[&[1], &[1, 3]]), (vec![NodeId(2)], 2));
+        assert_eq!(removed(3, &[&[1, 2], &[1, 2, 3]]), (vec![], 1));
+    }
+
+    #[test]
+    fn the_members_that_a_restore_leaves_out_do_not_count_as_removed() {
+        let (machine, _) = after(3, &[&[1, 2]]);
+        let own = voters(&[1]).members()[0].clone();
+        let restored = machine.taken_over_by(own, Index(9), Time(0));
+        assert_eq!(restored.members().removed, [NodeId(3)]);
+    }
+}

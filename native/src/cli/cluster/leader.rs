@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::super::remote::UNREACHABLE;
 use super::operator::Operator;
-use super::survey::{leader_of, no_leader, said, statuses, survey};
+use super::survey::{leader_of, no_leader, said, several_clusters, statuses, survey};
 use crate::cli::access::Access;
 use crate::cli::http::{NOT_OTTERKEEPER, exchange_within};
 
@@ -53,6 +53,9 @@ impl<'a> Leader<'a> {
                     server: server.clone(),
                     waits_for: status.and_then(|(_, status)| status.waits_for.clone()),
                 });
+            }
+            if let Some(why) = several_clusters(&answers) {
+                return Err(Failed(1, why));
             }
             if statuses(&answers).next().is_none() || until < Instant::now() {
                 return Err(Failed(UNREACHABLE, no_leader(&answers)));

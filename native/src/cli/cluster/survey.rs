@@ -15,6 +15,7 @@ use tokio::time::timeout;
 use crate::cli::access::Access;
 use crate::cli::http::{NOT_OTTERKEEPER, exchange_within};
 use crate::cli::remote::Servers;
+use crate::peer::KEEP_ONE_CLUSTER;
 
 /// A server that takes longer to reply counts as down.
 const LIMIT: Duration = Duration::from_secs(2);
@@ -128,7 +129,38 @@ pub(in crate::cli) fn refusals(answers: &Answers) -> Option<String> {
 /// Why no leader is among these answers.
 pub(super) fn no_leader(answers: &Answers) -> String {
     let absent = || "no leader can be reached: see `otterkeeper cluster status`".to_owned();
-    refusals(answers).unwrap_or_else(absent)
+    let known = several_clusters(answers).or_else(|| refusals(answers));
+    known.unwrap_or_else(absent)
+}
+
+/// Describes the clusters among these servers, if they are more than one.
+pub(in crate::cli) fn several_clusters(answers: &Answers) -> Option<String> {
+    let mut clusters = BTreeMap::<&str, Vec<(&String, &Status)>>::new();
+    for (server, status) in statuses(answers) {
+        if let Some(cluster) = &status.summary.cluster {
+            clusters.entry(cluster).or_default().push((server, status));
+        }
+    }
+    let describe = |members: &Vec<(&String, &Status)>| {
+        let servers: Vec<&str> = members.iter().map(|(server, _)| server.as_str()).collect();
+        let any = |holds: fn(&Status) -> bool| members.iter().any(|(_, status)| holds(status));
+        let state = if any(|it| it.waits_for.is_some()) {
+            "restored or recovered, has never served"
+        } else if any(|it| it.summary.leader.is_some()) {
+            "serving clients"
+        } else {
+            "without a leader"
+        };
+        format!("{}: {state}", servers.join(", "))
+    };
+    let clusters: Vec<String> = clusters.values().map(describe).collect();
+    (1 < clusters.len()).then(|| {
+        format!(
+            "these servers are {} clusters, and not one ({}): {KEEP_ONE_CLUSTER}",
+            clusters.len(),
+            clusters.join("; ")
+        )
+    })
 }
 
 /// The sentence in an answer that refuses a request, in plain text or in JSON.
@@ -146,8 +178,11 @@ pub(in crate::cli) fn statuses(answers: &Answers) -> impl Iterator<Item = (&Stri
     answers.filter_map(|(server, answer)| Some((server, &answer.as_ref().ok()?.status)))
 }
 
-/// Address of the member that is leader.
+/// Address of the member that is leader. Among several clusters there is none, so that no command changes the wrong one.
 pub(super) fn leader_of(answers: &Answers) -> Option<&String> {
+    if several_clusters(answers).is_some() {
+        return None;
+    }
     let mut answers = answers.iter();
     answers.find_map(|(server, answer)| answer.as_ref().ok()?.leads().then_some(server))
 }

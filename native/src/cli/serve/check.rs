@@ -7,8 +7,10 @@ use std::{fs, io};
 
 use anyhow::{Context, bail};
 
+use crate::cli::store::Store;
 use crate::config::Setup;
 use crate::expiry;
+use crate::identity::Identity;
 use crate::tls::Tls;
 
 /// Checks the files that a start would use, and returns the warnings that it would log about them. Secrets are read with
@@ -25,7 +27,10 @@ pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
     warnings.extend(expiry::warnings());
     let backups = server.backups.directory.as_deref();
     for (flag, outcome) in [
-        ("--data", Some(data(&server.data))),
+        (
+            "--data",
+            Some(data(&server.data).and_then(|()| state(server))),
+        ),
         ("--audit-log", server.audit_log.as_deref().map(log)),
         ("--backup-dir", backups.map(directory)),
     ] {
@@ -63,6 +68,19 @@ fn data(path: &Path) -> anyhow::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Reads the identity, and the log and the snapshot too unless a server is writing them.
+fn state(server: &Setup) -> anyhow::Result<()> {
+    let read = || match Identity::for_start(&server.data, server.node.id)? {
+        Some(identity)
+            if Identity::of_stopped(&server.data).is_ok() && identity.cluster.is_some() =>
+        {
+            Store::read(&server.data, &identity).map(drop)
+        }
+        _ => Ok(()),
+    };
+    read().with_context(|| server.data.display().to_string())
 }
 
 fn log(file: &Path) -> anyhow::Result<()> {

@@ -1,8 +1,11 @@
-//! Metrics of what goes stale unless someone looks after it: certificates and backups.
+//! Metrics of what goes stale unless someone looks after it: certificates, backups and mirrors.
 
 use std::time::SystemTime;
 
+use otterkeeper_core::node::View;
+
 use super::Metrics;
+use crate::zookeeper::follower::is_feeding;
 use crate::{backup, expiry};
 
 pub(super) fn put(metrics: &mut Metrics) {
@@ -26,4 +29,17 @@ pub(super) fn put(metrics: &mut Metrics) {
     metrics.put("gauge", "backup_interval_seconds", help, interval);
     let help = "Scheduled backups that failed.";
     metrics.put("counter", "backup_failures_total", help, progress.failures);
+}
+
+pub(super) fn put_mirror(view: View<'_>, metrics: &mut Metrics) {
+    let is_mirror = view.machine().is_mirror();
+    let help = "1 while the cluster mirrors a ZooKeeper, and takes no writes.";
+    metrics.put("gauge", "mirror", help, u8::from(is_mirror));
+    let help = "1 on the member that is bringing ZooKeeper's changes into a mirror.";
+    metrics.put(
+        "gauge",
+        "mirror_feeding",
+        help,
+        u8::from(is_mirror && is_feeding()),
+    );
 }
