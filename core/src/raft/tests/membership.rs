@@ -495,7 +495,7 @@ fn a_wiped_replica_is_refused_with_the_remedy() {
     };
     assert_eq!(admits(&net, 2, 0, 0), Ok(()));
     let refusal = admits(&net, 2, 7, 0).expect_err("another data directory");
-    assert!(refusal.contains("remove member 2"), "{refusal}");
+    assert!(refusal.contains("cluster replace 2"), "{refusal}");
     let refusal = admits(&net, 9, 7, 0).expect_err("no member");
     assert!(refusal.contains("add it first"), "{refusal}");
     // A member that knows a newer configuration is admitted, because this node is behind.
