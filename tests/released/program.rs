@@ -14,9 +14,10 @@ const PROGRAMS: [(&str, &str); 2] = [
     ("0.1.1-program", "otterkeeper-released-program-0-1-1"),
 ];
 /// Each package's name and its folder in the checkout.
-const PACKAGES: [(&str, &str); 3] = [
+const PACKAGES: [(&str, &str); 4] = [
     ("otterkeeper-core", "core"),
     ("otterkeeper-client", "client"),
+    ("otterkeeper-api", "native/api"),
     ("otterkeeper", "native"),
 ];
 

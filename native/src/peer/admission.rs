@@ -189,7 +189,8 @@ impl Peers {
         let lost = hello.cluster.is_none();
         let admitted = match &*self.0.hub.borrow() {
             Some(hub) => hub.with_view(|view| {
-                let known = view.configuration().member(from).is_some();
+                let member = view.configuration().member(from);
+                let known = member.is_some_and(|it| it.replica != ReplicaId::NOT_STARTED);
                 let admitted = view.admits(from, hello.replica.number(), since);
                 admitted.map_err(|sentence| (sentence, known && lost))
             }),
