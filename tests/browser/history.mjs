@@ -79,7 +79,7 @@ export function history({ open, settled, home }) {
     assert.equal(await call("never-").getAttribute("data-state"), "unknown");
     assert.equal(await call("once-").getAttribute("data-state"), "ok");
     assert.match(await call("once-").innerText(), /\/jobs\/once-\d{10}/);
-    assert.match(await page.getByTestId("story").innerText(), /Client b asks again, by the same number: create -s \/jobs\/once-/);
+    assert.match(await page.getByTestId("story").innerText(), /Client b retries with the same request number: create -s \/jobs\/once-/);
     await page.getByTestId("heal").click();
     await ahead(page, 3 * SECOND);
     await page.getByTestId("tab-znodes").click();

@@ -113,7 +113,7 @@ export function links({ open, settled, home, browser }) {
       const error = new WebAssembly.RuntimeError("unreachable");
       window.dispatchEvent(new ErrorEvent("error", { error }));
     });
-    const broken = page.getByRole("alert").filter({ hasText: "has stopped" });
+    const broken = page.getByRole("alert").filter({ hasText: "The page crashed" });
     await broken.waitFor();
     const stopped = await moment(page);
     await page.evaluate(() => { window.stale = true; });
