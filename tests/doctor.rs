@@ -5,7 +5,7 @@ use std::process::Command;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{Cluster, Process, binary, http, otterkeeper, wait_until};
 
-/// The exit code of the command line, and all that it prints.
+/// The exit code of the command line, and everything it prints.
 fn run(args: &[&[&str]]) -> (Option<i32>, String) {
     let output = otterkeeper(&args.concat());
     let said = [output.stdout, output.stderr].concat();

@@ -62,7 +62,7 @@ pub(crate) type Trial = Result<(), (String, Setback)>;
 /// Why a server opened no session.
 #[derive(Debug)]
 pub(crate) enum Setback {
-    /// It cannot be reached, or refuses the client for a cause that an election does not mend.
+    /// It cannot be reached, or refuses the client for a reason that an election will not fix.
     Unreachable(String),
     /// It is catching up, or installing a snapshot.
     Lagging(CloseReason),

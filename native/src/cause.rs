@@ -105,7 +105,7 @@ const fn creates_ephemeral(op: &Op) -> bool {
     )
 }
 
-/// Why the node closed a connection, if the cause is one that no election mends.
+/// Why the node closed a connection, if an election will not fix it.
 pub(crate) fn of_close(hub: &NodeHandle, reason: CloseReason) -> Option<&'static str> {
     if !matches!(reason, CloseReason::Leaderless | CloseReason::Behind) {
         return None;

@@ -11,7 +11,7 @@ use crate::layout::{Aspect, Layout, Moved};
 /// Beyond this factor, text that keeps its size would bury the picture.
 const MOST_SHRINKAGE: f64 = 2.0;
 
-/// A layout and all that it depends on. Every frame needs it, and it rarely changes.
+/// A layout and its inputs. Every frame needs it, and it rarely changes.
 pub(super) struct Placed {
     inputs: (Vec<Vec<NodeId>>, Aspect, Option<Point>, Moved),
     layout: Rc<Layout>,

@@ -8,11 +8,11 @@ use crate::model_handle::ModelHandle;
 use crate::sentence;
 use crate::state::{Action, Intervene, Model, Ui};
 
-/// The size of the menu in pixels, where it stands beside the otters.
+/// The size of the menu in pixels, when it is beside the otters.
 const WIDTH: f64 = 264.0;
 const HEIGHT: f64 = 330.0;
 const GAP: f64 = 8.0;
-/// The least height at which the menu can be used, where it lies below the otters.
+/// The minimum usable height of the menu, when it is below the otters.
 const LEAST: f64 = 120.0;
 
 struct Entry {

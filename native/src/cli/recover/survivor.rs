@@ -75,7 +75,7 @@ impl Survivor {
     }
 }
 
-/// The last configuration, committed or not, as a server uses it. The first members of a cluster stand in its first
+/// The last configuration, committed or not, as a server uses it. A cluster's founding members are listed in its first
 /// command.
 fn configuration_of(boot: &Boot) -> Option<Configuration> {
     let payloads = || boot.log.iter().map(|entry| &entry.payload);

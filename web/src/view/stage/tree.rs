@@ -171,7 +171,7 @@ fn small_raft(handle: &ModelHandle, model: &Model, layout: &TreeLayout) -> Html 
         50.0
     };
     let x = |place: usize| (place as f64 - (count - 1.0) / 2.0) * apart;
-    // The numbers of smaller otters stand below the raft.
+    // Smaller otters have their numbers below the raft.
     let has_room = 50.0 <= apart;
     let numbers = ids.iter().enumerate().filter(|_| !has_room);
     let numbers =
