@@ -183,10 +183,9 @@ fn files_of_settings_are_taken_over() {
     let folder = temp_folder();
     let ports = free_ports(6);
     let (quorum, clients) = ports.split_at(3);
-    let servers = (1..).zip(quorum).zip(clients);
-    let servers = servers.map(|((id, port), client)| {
-        format!("server.{id}=127.0.0.1:{port}:3888:participant;127.0.0.1:{client}\r\n")
-    });
+    let servers = (1..).zip(quorum);
+    let servers =
+        servers.map(|(id, port)| format!("server.{id}=127.0.0.1:{port}:3888:participant\r\n"));
     let servers: String = servers.collect();
     let start = |id: usize| {
         let data = folder.path().join(id.to_string());
@@ -198,19 +197,20 @@ fn files_of_settings_are_taken_over() {
         let parts = parts.map(|part| fs::read(credentials.path(&part)).expect("it is there"));
         fs::write(&own, parts.concat()).expect("there is room");
         let text = format!(
-            "\u{FEFF}# three servers\r\ntickTime = 2000 # ms\r\ndataDir={}\r\nsslQuorum=TRUE\r\nsecureClientPort=2281\r\n\
-             ssl.keyStore.location={}\r\nssl.trustStore.location={}\r\nssl.clientAuth=want\r\nautopurge.purgeInterval=1\r\n\
-             {servers}",
+            "\u{FEFF}# three servers\r\ntickTime = 2000 # ms\r\ndataDir={}\r\nsslQuorum=TRUE\r\nsecureClientPort={}\r\n\
+             secureClientPortAddress=127.0.0.1\r\nssl.clientAuth=want\r\nautopurge.purgeInterval=1\r\n\
+             ssl.keyStore.location={own}\r\nssl.trustStore.location={trusted}\r\n\
+             ssl.quorum.keyStore.location={own}\r\nssl.quorum.trustStore.location={trusted}\r\n\
+             ssl.quorum.hostnameVerification=false\r\n{servers}",
             data.display(),
-            own.display(),
-            credentials.path("authority.pem"),
+            clients[id - 1],
+            own = own.display(),
+            trusted = credentials.path("authority.pem"),
         );
         let file = data.join("zoo.cfg");
         fs::write(&file, text).expect("there is room");
         let mut server = Command::new(binary());
-        server
-            .args(["serve", &format!("--listen=127.0.0.1:{}", quorum[id - 1])])
-            .args(["--zoo-cfg".as_ref(), file.as_os_str()]);
+        server.args(["serve", "--zoo-cfg"]).arg(file);
         Process::logged(&format!("member {id}"), &mut server)
     };
     let _running: Vec<Process> = (1..=3).map(start).collect();

@@ -240,7 +240,7 @@ impl Security {
 }
 
 /// Whether only programs on the same machine reach this address.
-fn is_loopback(address: &str) -> bool {
+pub(crate) fn is_loopback(address: &str) -> bool {
     let host = host_of(address);
     let ip = host.parse::<IpAddr>();
     ip.map_or(host == "localhost", |ip| ip.is_loopback())

@@ -1,13 +1,14 @@
 //! Which member and which data directory a command means. The server's own settings can say it, so that nobody has to guess.
 
-use std::path::PathBuf;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::error::ErrorKind;
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::node::Inheritance;
 
-use crate::config::{Settings, ZooCfg};
+use crate::config::{Settings, Surroundings, ZooCfg};
 use crate::{new_cluster, platform};
 
 /// The files with a server's settings.
@@ -20,21 +21,45 @@ pub(super) struct SettingsFiles {
     /// the variables of ZooKeeper's container image count.
     #[arg(long, env = "OTTERKEEPER_ZOO_CFG", value_name = "FILE")]
     zoo_cfg: Option<PathBuf>,
+    /// Key of --zoo-cfg to leave out, such as one that is refused. Give one for each key.
+    #[arg(
+        long,
+        env = "OTTERKEEPER_ZOO_CFG_IGNORE",
+        value_name = "KEY",
+        value_delimiter = ','
+    )]
+    zoo_cfg_ignore: Vec<String>,
 }
 
 impl SettingsFiles {
     /// The settings of the files below those of `flags`, and notes on what has no effect among ZooKeeper's.
     pub(super) fn below(&self, flags: Settings) -> anyhow::Result<(Settings, Vec<String>)> {
+        self.merge(flags, ZooCfg::read)
+    }
+
+    /// The settings of the files, for a command that serves no clients.
+    pub(super) fn read(&self) -> anyhow::Result<Settings> {
+        Ok(self.merge(Settings::default(), ZooCfg::place)?.0)
+    }
+
+    fn merge(
+        &self,
+        flags: Settings,
+        translate: fn(&Path, &Surroundings) -> anyhow::Result<ZooCfg>,
+    ) -> anyhow::Result<(Settings, Vec<String>)> {
         let settings = flags.over_file(self.config.as_ref())?;
         let Some(file) = &self.zoo_cfg else {
             return Ok((settings, Vec::new()));
         };
-        let cfg = ZooCfg::read(file, |name| std::env::var(name).ok())?;
+        let text = |text: OsString| text.to_string_lossy().into_owned();
+        let variables = std::env::vars_os().map(|(name, value)| (text(name), text(value)));
+        let around = Surroundings {
+            variables: variables.collect(),
+            ignored: &self.zoo_cfg_ignore,
+            given: &|name| settings.given(name).map(str::to_owned),
+        };
+        let cfg = translate(file, &around)?;
         Ok((settings.over_zoo_cfg(&cfg), cfg.notes))
-    }
-
-    pub(super) fn read(&self) -> anyhow::Result<Settings> {
-        Ok(self.below(Settings::default())?.0)
     }
 }
 
@@ -59,7 +84,12 @@ pub(super) struct Place {
 
 impl PlaceArgs {
     pub(super) fn place(&self) -> anyhow::Result<Place> {
-        let settings = self.files.read()?;
+        let mut flags = toml::Table::new();
+        flags.extend(self.id.map(|id| ("id".into(), id.cast_signed().into())));
+        let data = self.data.as_ref().map(|data| data.display().to_string());
+        flags.extend(data.map(|data| ("data".into(), data.into())));
+        let flags = Settings::try_from(flags).map_err(anyhow::Error::msg)?;
+        let (settings, _) = self.files.merge(flags, ZooCfg::place)?;
         let listed = settings.given("id").and_then(|id| id.parse().ok());
         let id = self.id.or(listed.filter(|id| (1..=255).contains(id)));
         let data = self

@@ -3,24 +3,31 @@
 use std::collections::BTreeMap;
 
 /// The values of a file by their keys. The last value of a key counts.
+pub(super) fn parse(text: &str) -> BTreeMap<String, String> {
+    let lines = numbered(text).into_iter();
+    lines.map(|(_, key, value)| (key, value)).collect()
+}
+
+/// The keys and values of a file in their order, each with the number of the line on which it begins.
 ///
 /// Unlike Java, this leaves out a comment behind a value: ZooKeeper would take it for a part of the number or the path.
-pub(super) fn parse(text: &str) -> BTreeMap<String, String> {
-    let mut values = BTreeMap::new();
+pub(super) fn numbered(text: &str) -> Vec<(usize, String, String)> {
+    let mut values = Vec::new();
+    let text = text.replace("\r\n", "\n");
     // A carriage return ends a line too.
-    let mut lines = text.split(['\n', '\r']).map(str::trim);
-    while let Some(line) = lines.next() {
+    let mut lines = (1..).zip(text.split(['\n', '\r']).map(str::trim));
+    while let Some((number, line)) = lines.next() {
         if line.is_empty() || line.starts_with(['#', '!']) {
             continue;
         }
         let mut whole = line.to_owned();
         while has_more(&whole) {
             whole.pop();
-            whole.push_str(lines.find(|line| !line.is_empty()).unwrap_or_default());
+            whole.push_str(lines.next().map_or("", |(_, line)| line));
         }
         let (key, value) = split(&whole);
         let value = value.split(" #").next().unwrap_or_default();
-        values.insert(unescape(key), unescape(value.trim()));
+        values.push((number, unescape(key), unescape(value.trim())));
     }
     values
 }
@@ -84,5 +91,7 @@ mod tests {
         ];
         let expected = expected.map(|(key, value)| (key.to_owned(), value.to_owned()));
         assert_eq!(parse(text), expected.into());
+        let lines: Vec<usize> = numbered(text).iter().map(|(line, ..)| *line).collect();
+        assert_eq!(lines, [3, 4, 6, 7, 8, 9, 10]);
     }
 }

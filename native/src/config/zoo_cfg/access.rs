@@ -1,0 +1,66 @@
+//! Who must authenticate, and who has special rights.
+
+use super::draft::{Draft, Entry};
+use super::jaas;
+use crate::security::is_loopback;
+
+pub(super) fn translate(draft: &mut Draft, is_distributed: bool) {
+    jaas::translate(draft);
+    enforce_schemes(draft);
+    if let Some(digest) = draft.take("DigestAuthenticationProvider.superDigest") {
+        draft.set("super-digest", digest.value);
+    }
+    if draft.take_on("reconfigEnabled").is_some() {
+        draft.set("reconfig", true);
+    }
+    let sasl = draft.take_on("quorum.auth.enableSasl");
+    if let Some(sasl) = sasl.filter(|_| is_distributed) {
+        if draft
+            .value("member-secret")
+            .or(draft.value("member-ca"))
+            .is_none()
+        {
+            let why =
+                "is not supported between members: set --member-secret or --member-ca instead";
+            draft.refuse(&sasl, why);
+        }
+        demand_admin_guard(draft, &sasl);
+    }
+}
+
+fn enforce_schemes(draft: &mut Draft) {
+    if draft.take_on("sessionRequireClientSASLAuth").is_some() {
+        draft.set("enforce-auth", "sasl");
+    } else if let Some(enabled) = draft.take_on("enforce.auth.enabled")
+        && !draft.is_given("enforce-auth")
+    {
+        let Some(schemes) = draft.take("enforce.auth.schemes") else {
+            return draft.refuse(&enabled, "needs enforce.auth.schemes");
+        };
+        for scheme in schemes.value.trim_end_matches(',').split(',') {
+            match &*scheme.trim().to_lowercase() {
+                scheme @ ("digest" | "sasl" | "x509" | "ip") => draft.push("enforce-auth", scheme),
+                _ => draft.refuse(&schemes, "may list only digest, sasl, x509 and ip"),
+            }
+        }
+    }
+    if draft.value("enforce-auth").as_deref() == Some("sasl") && draft.value("sasl-user").is_none()
+    {
+        let why = "SASL is enforced, but it has no users: name the JAAS file in SERVER_JVMFLAGS, or set --sasl-user";
+        draft.notes.push(why.into());
+    }
+}
+
+/// With `cause`, ZooKeeper keeps strangers off the port between its servers. Here that port also takes administration.
+pub(super) fn demand_admin_guard(draft: &mut Draft, cause: &Entry) {
+    let guards = ["admin-token", "admin-cert", "admin-listen"];
+    let is_guarded = guards.iter().any(|guard| draft.value(guard).is_some());
+    let is_local = draft.value("listen").is_none_or(|own| is_loopback(&own));
+    if !is_guarded && !is_local {
+        draft.refuse(
+            cause,
+            "protects the port between members, where clients could fetch backups and remove members here: set \
+             --admin-token",
+        );
+    }
+}

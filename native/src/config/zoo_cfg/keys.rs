@@ -1,0 +1,300 @@
+//! Every key that the server of ZooKeeper 3.9 reads from `zoo.cfg` or from a system property, and what becomes of it.
+
+use self::Verdict::{Harmless, Refused, Translated};
+use self::When::{Always, NotGiven, Off, On, Unless};
+use super::draft::{Draft, Entry};
+
+enum Verdict {
+    /// A step of the translation takes the key if it is in use.
+    Translated,
+    /// Leaving it out changes neither who gets in nor who is a member, for this reason.
+    Harmless(&'static str),
+    /// The reason and the remedy.
+    Refused(When, &'static str),
+}
+
+enum When {
+    Always,
+    On,
+    Off,
+    /// Unless the value passes this test.
+    Unless(fn(&str) -> bool),
+    /// If the key is on, and this setting does not take its place.
+    NotGiven(&'static str),
+}
+
+/// Keys with blanks between them, and their verdict. The first match counts, and a star stands for any ending.
+const KEYS: &[(&str, Verdict)] = &[
+    (
+        "dataDir dynamicConfigFile server.* standaloneEnabled quorumListenOnAllIPs reconfigEnabled \
+         clientPort clientPortAddress secureClientPort secureClientPortAddress client.portUnification \
+         admin.enableServer admin.serverAddress admin.serverPort \
+         sslQuorum ssl.clientAuth ssl.keyStore.location ssl.keyStore.type ssl.trustStore.location ssl.trustStore.type \
+         ssl.quorum.keyStore.location ssl.quorum.keyStore.type ssl.quorum.trustStore.location \
+         ssl.quorum.trustStore.type ssl.quorum.hostnameVerification X509AuthenticationProvider.superUser \
+         sessionRequireClientSASLAuth enforce.auth.enabled enforce.auth.schemes quorum.auth.enableSasl \
+         java.security.auth.login.config sasl.serverconfig DigestAuthenticationProvider.superDigest \
+         tickTime minSessionTimeout maxSessionTimeout maxClientCnxns maxCnxns jute.maxbuffer \
+         4lw.commands.whitelist readonlymode.enabled znode.container.checkIntervalMs",
+        Translated,
+    ),
+    (
+        "group* weight* oraclePath",
+        Refused(
+            Always,
+            "a majority of the voters decides, with one vote each, so remove it",
+        ),
+    ),
+    (
+        "skipACL",
+        Refused(
+            Unless(|value| value != "yes"),
+            "ACLs always apply, so remove it, and set --super-digest if one user must pass them",
+        ),
+    ),
+    (
+        "kerberos.removeHostFromPrincipal kerberos.removeRealmFromPrincipal kerberos.canonicalizeHostNames \
+         requireKerberosConfig sun.security.jgss.native",
+        Refused(On, NO_KERBEROS),
+    ),
+    (
+        "kerberos.* kinit security.auth_to_local java.security.krb5.* sun.security.jgss.*",
+        Refused(Always, NO_KERBEROS),
+    ),
+    (
+        "superUser superUser.* SASLAuthenticationProvider.superPassword letAnySaslUserDoX",
+        Refused(
+            Always,
+            "SASL users have no special rights, so use --super-digest or --admin-cert",
+        ),
+    ),
+    (
+        "allowSaslFailedClients",
+        Refused(
+            On,
+            "a client whose login fails is disconnected, so correct the passwords of such clients",
+        ),
+    ),
+    (
+        "DigestAuthenticationProvider.enabled",
+        Refused(
+            Off,
+            "the digest scheme is always on, so use --enforce-auth to demand another one",
+        ),
+    ),
+    (
+        "DigestAuthenticationProvider.digestAlg",
+        Refused(
+            Unless(|value| ["SHA", "SHA1", "SHA-1"].contains(&&*value.to_uppercase())),
+            "digests use SHA-1, so set the ACLs again with such digests",
+        ),
+    ),
+    (
+        "authProvider.*",
+        Refused(Unless(is_built_in), ONLY_BUILT_IN),
+    ),
+    (
+        "ssl.authProvider",
+        Refused(Unless(|value| value == "x509"), ONLY_BUILT_IN),
+    ),
+    ("ensembleAuthName", Refused(Always, ONLY_BUILT_IN)),
+    (
+        "audit.enable",
+        Refused(
+            NotGiven("audit-log"),
+            "Java's logging is not read, so name the file with --audit-log",
+        ),
+    ),
+    (
+        "ZOO_ENABLE_AUTH",
+        Refused(
+            NotGiven("enforce-auth"),
+            "the image restricts the ACL of / at its first start, which this server does not, so set \
+             --enforce-auth sasl, or ignore this key once / has its ACL",
+        ),
+    ),
+    (
+        "ssl.crl ssl.ocsp ssl.quorum.crl ssl.quorum.ocsp com.sun.net.ssl.checkRevocation",
+        Refused(
+            On,
+            "revoked certificates are not recognised, so use short-lived ones",
+        ),
+    ),
+    (
+        "ssl.protocol ssl.enabledProtocols ssl.quorum.protocol ssl.quorum.enabledProtocols",
+        Refused(
+            Unless(|value| value.contains("TLSv1.2") || !value.contains("TLSv1.3")),
+            "TLS 1.2 is always accepted beside 1.3, so ignore this key if that is acceptable",
+        ),
+    ),
+    (
+        "ssl.ciphersuites ssl.quorum.ciphersuites ssl.context.supplier.class ssl.quorum.context.supplier.class",
+        Refused(
+            Always,
+            "the ciphers are always AES-GCM and ChaCha20 with forward secrecy, so ignore this key if that is acceptable",
+        ),
+    ),
+    (
+        "ssl.clientHostnameVerification",
+        Refused(
+            On,
+            "a client's certificate is not compared with its address, so restrict addresses with ip ACLs",
+        ),
+    ),
+    (
+        "admin.forceHttps admin.needClientAuth",
+        Refused(
+            On,
+            "HTTP follows --tls-cert and --tls-client-auth, so protect it with those or --admin-only and ignore this key",
+        ),
+    ),
+    (
+        "ssl.keyStore.password* ssl.trustStore.password* ssl.quorum.keyStore.password* ssl.quorum.trustStore.password*",
+        Harmless("PEM files are read without a password, and an encrypted key is refused"),
+    ),
+    (
+        "ssl.hostnameVerification ssl.allowReverseDnsLookup ssl.handshakeDetectionTimeoutMillis ssl.sslProvider \
+         ssl.quorum.clientHostnameVerification ssl.quorum.allowReverseDnsLookup \
+         ssl.quorum.handshakeDetectionTimeoutMillis fips-mode serverCnxnFactory netty.* nio.* clientTcpKeepAlive \
+         tcpKeepAlive clientPortListenBacklog leader.nodelay follower.nodelay",
+        Harmless("it tunes Java's networking"),
+    ),
+    (
+        "portUnification ssl.quorum.clientAuth",
+        Harmless("with TLS, members always need a certificate, unless --allow-plain names them"),
+    ),
+    (
+        "sslQuorumReloadCertFiles client.certReload",
+        Harmless("certificates are reloaded when they change"),
+    ),
+    (
+        "quorum.auth.*",
+        Harmless("members recognise each other by --member-secret or --member-ca"),
+    ),
+    (
+        "requireClientAuthScheme jaasLoginRenew",
+        Harmless("ZooKeeper does not read it either; --enforce-auth demands a login"),
+    ),
+    (
+        "client.secure clientCnxnSocket sasl.client* disableAutoWatchReset request.timeout",
+        Harmless("it concerns ZooKeeper's client"),
+    ),
+    (
+        "initLimit syncLimit connectToLearnerMasterLimit electionAlg electionPortBindRetry cnxTimeout fastleader.* \
+         quorumCnxnTimeoutMs quorum.cnxn.threads.size leaderConnectDelayDuringRetryMs",
+        Harmless("elections have their own settings, such as --election-min-ms"),
+    ),
+    (
+        "version leader.* learner.* follower.* observer.* observerMaster.* observerMasterPort syncEnabled forceSnapshotSync \
+         forward_learner_requests_to_commit_processor_disabled closeSessionTxn.enabled digest.enabled \
+         serializeLastProcessedZxid.enabled messageTracker.* testingonly.initialZxid test.allowDiscontinuousProposals",
+        Harmless("it tunes ZooKeeper's replication protocol"),
+    ),
+    (
+        "peerType multiAddress.*",
+        Harmless("the line server.N gives each member its role and its only address"),
+    ),
+    ("leaderServes", Harmless("every member serves clients")),
+    (
+        "autopurge.*",
+        Harmless("old snapshots and logs are deleted automatically"),
+    ),
+    (
+        "dataLogDir snapCount preAllocSize txnLogSizeLimitInKb snapSizeLimitInKb snapshot.* snapshotSizeFactor \
+         commitLogCount datadir.autocreate db.autocreate",
+        Harmless(
+            "log and snapshots are in --data, and --compact-bytes says when to take a snapshot",
+        ),
+    ),
+    (
+        "forceSync fsync.* flushDelay maxBatchSize maxWriteQueuePollTime",
+        Harmless("every write is on the disks of a majority before it is acknowledged"),
+    ),
+    (
+        "admin.commandURL admin.httpVersion admin.idleTimeout admin.portUnification admin.rateLimiterIntervalInMS \
+         admin.snapshot.enabled admin.restore.enabled IPAuthenticationProvider.usexforwardedfor",
+        Harmless("the AdminServer's commands are at /commands of --listen"),
+    ),
+    (
+        "metricsProvider.* jvm.pause.* jmx.* pathStats.*",
+        Harmless("the metrics are at /metrics of --listen"),
+    ),
+    (
+        "log.* root.logger console.threshold tracelog.* audit.impl.class",
+        Harmless("logging is set by --log-level and --audit-log"),
+    ),
+    (
+        "extendedTypesEnabled emulate353TTLNodes enforceQuota enableEagerACLCheck localSessions* znode.container.*",
+        Harmless(
+            "TTL znodes, containers, hard quotas and ACLs always work, and all sessions are global",
+        ),
+    ),
+    (
+        "globalOutstandingLimit connection_throttle_* request_throttle* request_stale_* throttled_op_wait_time \
+         largeRequest*",
+        Harmless("clients are limited by --connections, --requests-per-second and --unsent-bytes"),
+    ),
+    (
+        "commitProcessor.* maxResponseCacheSize maxGetChildrenResponseCacheSize watchManagerName watcherClean* \
+         maxInProcessingDeadWatchers bitHashCacheSize intBufferStartingSizeBytes jute.maxbuffer.extrasize",
+        Harmless("it tunes ZooKeeper's threads and caches"),
+    ),
+];
+const NO_KERBEROS: &str = "there is no Kerberos, so use SASL with DIGEST-MD5 or certificates";
+const ONLY_BUILT_IN: &str =
+    "only the schemes digest, ip, sasl and x509 exist, so move the clients to one of them";
+/// Parts of an unknown key which suggest that it concerns security, addresses or membership.
+const SENSITIVE: &str = "acl addr admin allow audit auth bind cert cipher client cnxn crypt deny digest dynamic \
+                         enforce ensemble host jaas kerberos key krb list login member observer pass peer port \
+                         principal quorum reconfig require sasl secret secur serv ssl standalone store super tls \
+                         token trust user x509";
+
+/// Notes or refuses each key that the translation has left.
+pub(super) fn judge_rest(draft: &mut Draft) {
+    for entry in draft.take_all(|_| true) {
+        match verdict(&entry.key) {
+            Some(Translated) => draft.note(&entry, "has no effect with the other settings"),
+            Some(Harmless(why)) => draft.note(&entry, format_args!("has no effect: {why}")),
+            Some(Refused(when, why)) if applies(when, &entry, draft) => {
+                draft.refuse(&entry, format_args!("is not supported: {why}"));
+            }
+            Some(Refused(..)) => {}
+            None if is_sensitive(&entry.key) => draft.refuse(
+                &entry,
+                "is unknown, and may concern security, addresses or membership: check its spelling",
+            ),
+            None => draft.note(&entry, "has no effect: ZooKeeper 3.9 has no such key"),
+        }
+    }
+}
+
+fn verdict(key: &str) -> Option<&'static Verdict> {
+    let matches = |known: &str| match known.strip_suffix('*') {
+        Some(start) => key.starts_with(start),
+        None => key == known,
+    };
+    let row = KEYS.iter().find(|(keys, _)| keys.split(' ').any(matches));
+    row.map(|(_, verdict)| verdict)
+}
+
+/// A value that is neither true nor false is refused either way.
+fn applies(when: &When, entry: &Entry, draft: &Draft) -> bool {
+    match when {
+        Always => true,
+        On => entry.truth() != Some(false),
+        Off => entry.truth() != Some(true),
+        Unless(is_fine) => !is_fine(&entry.value),
+        NotGiven(setting) => entry.truth() != Some(false) && !draft.is_given(setting),
+    }
+}
+
+fn is_built_in(class: &str) -> bool {
+    let name = class.strip_prefix("org.apache.zookeeper.server.auth.");
+    let scheme = name.and_then(|name| name.strip_suffix("AuthenticationProvider"));
+    matches!(scheme, Some("Digest" | "IP" | "SASL" | "X509"))
+}
+
+fn is_sensitive(key: &str) -> bool {
+    let key = key.to_lowercase();
+    SENSITIVE.split(' ').any(|part| key.contains(part))
+}

@@ -1,0 +1,146 @@
+//! Which server this is, where its data lies, and who the other members are.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::draft::{Draft, Entry};
+use super::server_line::ServerLine;
+use super::{files, image};
+use crate::address::is_any;
+
+pub(super) struct Ensemble {
+    own: Option<u8>,
+    servers: BTreeMap<u8, (ServerLine, Entry)>,
+    /// False if ZooKeeper would run standalone, without a port for other servers.
+    pub(super) is_distributed: bool,
+}
+
+impl Ensemble {
+    pub(super) fn own_line(&self) -> Option<&(ServerLine, Entry)> {
+        self.servers.get(&self.own?)
+    }
+}
+
+/// Sets `id` and `data`.
+pub(super) fn identify(draft: &mut Draft) -> anyhow::Result<Ensemble> {
+    let directory = data_directory(draft);
+    let servers = servers(draft);
+    let has_others = draft.is_given("peer") || draft.given("join").as_deref() == Some("true");
+    let is_never_alone = draft.take_off("standaloneEnabled").is_some();
+    let is_distributed = 1 < servers.len() || !servers.is_empty() && (is_never_alone || has_others);
+    let own = match own_id(draft, directory.as_deref())? {
+        Some(entry) => {
+            let id = parse_id(&entry.value);
+            match id {
+                None => draft.refuse(&entry, "must be a number from 1 to 255"),
+                Some(id) if !servers.is_empty() && !servers.contains_key(&id) && !has_others => {
+                    let remedy = "correct it, or set --join for a new member";
+                    let why = format_args!("is {id}, but there is no server.{id}: {remedy}");
+                    draft.refuse(&entry, why);
+                }
+                Some(_) => {}
+            }
+            id
+        }
+        None if 1 < servers.len() => {
+            let file = directory.unwrap_or_default().join("myid");
+            let why = format!("{} is missing: write it, or set --id", file.display());
+            draft.wrong.push(why);
+            None
+        }
+        None => Some(servers.keys().next().copied().unwrap_or(1)),
+    };
+    if let Some(id) = own {
+        draft.set("id", id);
+    }
+    Ok(Ensemble {
+        own,
+        servers,
+        is_distributed,
+    })
+}
+
+fn data_directory(draft: &mut Draft) -> Option<PathBuf> {
+    let entry = draft.take("dataDir");
+    let Some(entry) = entry.filter(|entry| !entry.value.is_empty()) else {
+        if !draft.is_given("data") {
+            let why = "dataDir is missing: add it, or set --data";
+            draft.wrong.push(why.into());
+        }
+        return None;
+    };
+    let has_drive =
+        matches!(entry.value.as_bytes(), [drive, b':', ..] if drive.is_ascii_alphabetic());
+    if has_drive && !draft.is_given("data") {
+        draft.refuse(&entry, "is a Windows path: change it, or set --data");
+    }
+    let directory = PathBuf::from(entry.value);
+    draft.set("data", directory.join("otterkeeper").display());
+    Some(directory)
+}
+
+fn servers(draft: &mut Draft) -> BTreeMap<u8, (ServerLine, Entry)> {
+    let mut servers = BTreeMap::new();
+    for entry in draft.take_all(|key| key.starts_with("server.")) {
+        let id = parse_id(entry.key.trim_start_matches("server."));
+        let why = match (id, ServerLine::parse(&entry.value)) {
+            (None, _) => {
+                "needs a number from 1 to 255: renumber that server in every zoo.cfg and in its myid"
+            }
+            (Some(id), _) if servers.contains_key(&id) => "has the number of another server",
+            (_, None) => "must be HOST:PORT:PORT[:ROLE][;[HOST:]PORT]",
+            (_, Some(line)) if line.has_more_addresses => {
+                "has several addresses, but a member has only one here: keep one"
+            }
+            (Some(id), Some(line)) => {
+                servers.insert(id, (line, entry));
+                continue;
+            }
+        };
+        draft.refuse(&entry, why);
+    }
+    servers
+}
+
+/// The number from `--id`, else from `myid`, else from the variables of an image.
+fn own_id(draft: &Draft, directory: Option<&Path>) -> anyhow::Result<Option<Entry>> {
+    let entry = |text: &str, origin: &str| Entry::new("the server's number", text.trim(), origin);
+    if let Some(id) = draft.given("id") {
+        return Ok(Some(entry(&id, "--id")));
+    }
+    if let Some(file) = directory.map(|directory| directory.join("myid"))
+        && let Some(text) = files::read_if_present(&file)?
+    {
+        let first = text.lines().next().unwrap_or_default();
+        return Ok(Some(entry(first, &file.display().to_string())));
+    }
+    let mut names = image::OWN_ID.into_iter();
+    Ok(names.find_map(|name| Some(entry(draft.variable(name)?, name))))
+}
+
+fn parse_id(text: &str) -> Option<u8> {
+    text.parse().ok().filter(|id| *id != 0)
+}
+
+/// Sets `peer` or `join`.
+pub(super) fn translate(draft: &mut Draft, ensemble: &Ensemble) {
+    if !ensemble.is_distributed {
+        return;
+    }
+    if let Some((_, entry)) = ensemble.own_line().filter(|(line, _)| line.is_observer) {
+        draft.set("join", true);
+        let why = "is an observer: it waits until `otterkeeper cluster add --learner` adds it";
+        return draft.note(entry, why);
+    }
+    for (id, (line, entry)) in &ensemble.servers {
+        if line.is_observer {
+            continue;
+        }
+        let is_other = ensemble.own.is_some_and(|own| own != *id);
+        if is_other && is_any(&line.address()) && !draft.is_given("peer") {
+            let why = "has a wildcard address, which this server cannot reach: name the machine";
+            draft.refuse(entry, why);
+        }
+        draft.push("peer", format_args!("{id}=ws://{}", line.address()));
+    }
+}
