@@ -1,9 +1,13 @@
 //! The way from ZooKeeper and back: its files and its settings are taken over, running servers are copied, and they open
 //! what is exported.
 
+mod incomplete;
+mod mirror;
 mod running;
+mod stand_in;
 mod takeover;
 
+use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
@@ -14,7 +18,7 @@ use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{Cluster, Process, binary, free_ports, otterkeeper, temp_folder};
 use serde_json::Value;
 use tokio::runtime::{Builder, Runtime};
-use zookeeper_client::{Client, Error, Permission, Stat};
+use zookeeper_client::{Acls, Client, CreateMode, Error, Permission, Stat};
 
 /// The superuser of both sides. Every znode may be read with it.
 const SUPER: &str = "super:test";
@@ -218,6 +222,47 @@ fn files_of_settings_are_taken_over() {
     credentials.wait_for_success(&first, &["put", "/from-zoo-cfg", "x"]);
     let last = format!("127.0.0.1:{}", quorum[2]);
     credentials.wait_for_success(&last, &["get", "/from-zoo-cfg"]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn the_way_back_refuses_a_used_directory_and_prints_its_steps() {
+    let cluster = Cluster::start(1);
+    let export = |directory: &Path| {
+        let (directory, server) = (directory.display().to_string(), cluster.servers());
+        let done = otterkeeper(&["export", "--zookeeper", &directory, "--server", &server]);
+        let said = String::from_utf8_lossy(&done.stderr).into_owned();
+        (done.status.success(), said)
+    };
+    let back = cluster.folder().join("back");
+    let inner = back.join("version-2");
+    fs::create_dir_all(&inner).expect("there is room");
+    fs::write(back.join("myid"), "1").expect("there is room");
+    fs::write(inner.join("currentEpoch"), "1").expect("there is room");
+    for (directory, why) in [(&back, "is not empty"), (&inner, "dataDir")] {
+        let (is_done, said) = export(directory);
+        assert!(!is_done && said.contains(why), "{said}");
+    }
+    assert_eq!(fs::read_dir(&inner).expect("it is there").count(), 1);
+
+    fs::remove_file(inner.join("currentEpoch")).expect("it is there");
+    let (is_done, said) = export(&back);
+    assert!(is_done && said.contains("Stop all clients"), "{said}");
+    assert!(!said.contains("extendedTypesEnabled"), "{said}");
+
+    runtime().block_on(async {
+        let options = CreateMode::Persistent.with_acls(Acls::anyone_all());
+        let options = options.with_ttl(Duration::from_secs(3_600));
+        let client = Client::connect(&cluster.zk_hosts())
+            .await
+            .expect("a session");
+        client
+            .create("/ttl", b"", &options)
+            .await
+            .expect("it is new");
+    });
+    let (is_done, said) = export(&cluster.folder().join("with-ttl"));
+    assert!(is_done && said.contains("extendedTypesEnabled"), "{said}");
 }
 
 #[test]

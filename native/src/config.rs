@@ -3,6 +3,7 @@
 //! `table` has one entry for each setting. All values are checked before the server touches its data
 //! directory, and every mistake is reported at once.
 
+mod client_ports;
 mod properties;
 mod setup;
 mod table;
@@ -23,6 +24,7 @@ use otterkeeper_core::raft::configuration::Configuration;
 use serde::Deserialize;
 use tracing::Level;
 
+pub(crate) use self::client_ports::ClientPorts;
 pub use self::setup::Server;
 pub(crate) use self::setup::Setup;
 pub use self::table::{Preset, SETTINGS, Setting, markdown};

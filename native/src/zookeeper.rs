@@ -2,10 +2,12 @@
 //! the files of a server into a `tree`, and `snapshot` writes such a file. ZooKeeper's protocol for clients is in `zk`.
 
 pub(crate) mod directory;
+pub(crate) mod fence;
 pub(crate) mod follower;
 mod input;
 pub(crate) mod leader;
 mod log;
+mod probe;
 pub(crate) mod snapshot;
 mod transaction;
 pub(crate) mod tree;

@@ -105,7 +105,13 @@ fn every_znode_comes_over_and_goes_back() {
     for directories in imports {
         let data = cluster.data(0).display().to_string();
         let import = ["import-zookeeper", "--id=1", "--data", &data];
-        let done = otterkeeper(&[&import[..], directories].concat());
+        let mut import = [&import[..], directories].concat();
+        if directories.len() == 1 {
+            let refusal = String::from_utf8(otterkeeper(&import).stderr).expect("it is text");
+            assert!(refusal.contains("the ensemble has 3 voters"), "{refusal}");
+            import.push("--allow-incomplete");
+        }
+        let done = otterkeeper(&import);
         assert!(done.status.success(), "{done:?}");
         cluster.run(0);
         cluster.wait(0);

@@ -94,8 +94,14 @@ async fn write(servers: String, stop: Arc<AtomicBool>) -> Vec<String> {
     acknowledged
 }
 
-/// Starts a mirror that will serve where the first of these doors is. It knows ZooKeeper as clients do.
-fn start_mirror(folder: &Path, zookeeper: &ZooKeeper, doors: &[&str]) -> (Process, String) {
+/// Starts a mirror that will serve where the first of these doors is. With `are_declared`, it is told that clients
+/// reach ZooKeeper through the doors alone.
+fn start_mirror(
+    folder: &Path,
+    zookeeper: &ZooKeeper,
+    doors: &[&str],
+    are_declared: bool,
+) -> (Process, String) {
     fs::create_dir_all(folder).expect("there is room");
     let lines = zookeeper.members().into_iter().zip(doors).zip(1..);
     let lines = lines.map(|(([peers, _], door), id)| format!("server.{id}={peers};{door}\n"));
@@ -109,6 +115,10 @@ fn start_mirror(folder: &Path, zookeeper: &ZooKeeper, doors: &[&str]) -> (Proces
         .args(["--id=1", "--listen", &http, "--zk-listen", doors[0]])
         .arg(SUPER_DIGEST)
         .args(["--data".as_ref(), folder.join("data").as_os_str()]);
+    if are_declared {
+        let declared = (1..).zip(doors);
+        mirror.args(declared.map(|(id, door)| format!("--client-address={id}={door}")));
+    }
     let mirror = Process::logged("the mirror", &mut mirror);
     wait_until(
         "the mirror follows",
@@ -130,10 +140,10 @@ fn a_mirror_takes_over_without_losing_a_write() {
     drop(runtime.block_on(fill(servers[0], Age::New)));
 
     let folder = zookeeper.data(0).with_file_name("mirror");
-    let (mirror, _) = start_mirror(&folder, &zookeeper, &servers);
+    let (mirror, _) = start_mirror(&folder, &zookeeper, &servers, true);
     // A mirror that was killed goes on.
     drop(mirror);
-    let (mirror, http) = start_mirror(&folder, &zookeeper, &servers);
+    let (mirror, http) = start_mirror(&folder, &zookeeper, &servers, true);
 
     // Members join it while ZooKeeper serves, and show readers the same znodes.
     let mut others = Cluster::prepare(1, &[SUPER_DIGEST]);
@@ -194,7 +204,12 @@ fn doctor_says_whether_a_mirror_is_fed() {
     let mut zookeeper = ZooKeeper::start_with(3, Lives::Short, &[]);
     let doors = [free_address(), free_address(), free_address()];
     let folder = zookeeper.data(0).with_file_name("mirror");
-    let (_mirror, http) = start_mirror(&folder, &zookeeper, &doors.each_ref().map(String::as_str));
+    let (_mirror, http) = start_mirror(
+        &folder,
+        &zookeeper,
+        &doors.each_ref().map(String::as_str),
+        false,
+    );
     let doctor = || {
         String::from_utf8_lossy(&otterkeeper(&["doctor", "--server", &http]).stdout).into_owned()
     };
@@ -204,6 +219,28 @@ fn doctor_says_whether_a_mirror_is_fed() {
     wait_until("nothing feeds it", doctor, |said| {
         said.contains("no member that answers feeds it")
     });
+}
+
+#[test]
+#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+fn the_ports_of_the_live_configuration_count_also_after_an_election() {
+    let mut zookeeper = ZooKeeper::start_with(3, Lives::Short, &[]);
+    // The file is wrong: these ports refuse connections.
+    let doors = [free_address(), free_address(), free_address()];
+    let doors = doors.each_ref().map(String::as_str);
+    let folder = zookeeper.data(0).with_file_name("mirror");
+    let (mirror, _) = start_mirror(&folder, &zookeeper, &doors, false);
+    let leader = zookeeper.wait_for_leader();
+    zookeeper.kill(leader);
+    signal(mirror.id(), libc::SIGUSR1);
+    let mut open = zookeeper.addresses();
+    open.remove(leader);
+    let status = format!(
+        " 0 transactions behind; cannot take over: {} not closed; {} not closed\n",
+        open[0], open[1]
+    );
+    let log = wait_until("it waits", || mirror.log(), |log| log.contains(&status));
+    assert!(!log.contains("does not answer `conf`"), "{log}");
 }
 
 /// Waits until a server answers `isro` with this mode.

@@ -19,16 +19,26 @@ use super::whole_file::is_standard;
 use crate::atomic_file::AtomicFile;
 use crate::export_format::End;
 use crate::zookeeper::snapshot;
+use crate::zookeeper::tree::is_ttl;
 
 /// More bytes than the last line has.
 const END_BYTES: usize = 1_000;
+/// Every server gets the snapshot, because empty servers could elect a leader among themselves.
+const WAY_BACK: &str = "\
+To go back to ZooKeeper:
+1. Stop all clients. If any could still write during this export, export again into an empty directory.
+2. Stop this cluster and every ZooKeeper server.
+3. On every ZooKeeper server, move version-2 out of dataDir and out of dataLogDir. Keep myid.
+4. Copy the exported version-2 into every server's dataDir, and give it to ZooKeeper's user.
+5. Start ZooKeeper, then the clients.";
+
 /// Save a subtree as of one moment, as lines of JSON for import.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// File to write. It must not exist yet. Without it, or with -, the lines go to standard output.
     #[arg(short = 'o', long, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Write everything as a data directory that ZooKeeper 3.5 and later opens.
+    /// Write everything as a data directory that ZooKeeper 3.5 and later opens. It must hold no data of ZooKeeper.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["output", "path"])]
     zookeeper: Option<PathBuf>,
     #[arg(value_parser = present_znode, default_value = "/")]
@@ -65,6 +75,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 
 /// Writes the whole state as of one moment as ZooKeeper's snapshot.
 async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Failure> {
+    let place = directory.join("version-2");
+    refuse_used(directory, &place)?;
     let mut bytes = Vec::new();
     let mut body = ask(session, "/api/v1/backup").await?;
     let bar = progress(None, "bytes read");
@@ -78,7 +90,6 @@ async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Fa
     bar.finish_and_clear();
     let parsed = backup::parse("the answer", bytes);
     let (meta, machine) = parsed.map_err(|error| cut_off(&error.to_string()))?;
-    let place = directory.join("version-2");
     let write = || {
         fs::create_dir_all(&place)?;
         let mut whole =
@@ -92,7 +103,31 @@ async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Fa
     if left != 0 {
         eprintln!("ephemeral znodes, which end with their sessions: {left}");
     }
+    eprintln!("{WAY_BACK}");
+    if machine.stored().any(|znode| is_ttl(znode.stat.owner)) {
+        eprintln!(
+            "There are TTL znodes: set extendedTypesEnabled=true in every zoo.cfg before step 5, or ZooKeeper deletes them."
+        );
+    }
     Ok(())
+}
+
+/// Beside its old files, ZooKeeper would either not start or serve the old data.
+fn refuse_used(directory: &Path, place: &Path) -> Result<(), Failure> {
+    let why = match fs::read_dir(place).map(|mut files| files.next()) {
+        _ if directory.ends_with("version-2") => {
+            "name ZooKeeper's dataDir, in which the export creates version-2".to_owned()
+        }
+        Ok(Some(_)) => format!(
+            "{} is not empty: export into an empty directory, and move the old files away on every ZooKeeper server",
+            place.display()
+        ),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            format!("{} cannot be read: {error}", place.display())
+        }
+        _ => return Ok(()),
+    };
+    Err(Failure::Usage(why))
 }
 
 /// Writes the lines of a subtree, and tells what they hold.

@@ -9,6 +9,7 @@ use indicatif::ProgressBar;
 
 use super::place::PlaceArgs;
 use super::progress::progress;
+use crate::config::ClientPorts;
 use crate::identity;
 use crate::new_cluster;
 use crate::zookeeper::directory::{self, Found, Server};
@@ -26,6 +27,9 @@ pub(crate) struct Args {
     /// Only say what would be imported.
     #[arg(long)]
     check: bool,
+    /// Import even if acknowledged writes may be missing: logs are absent or damaged, or too few servers are named.
+    #[arg(long)]
+    allow_incomplete: bool,
     #[command(flatten)]
     place: PlaceArgs,
 }
@@ -35,7 +39,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let mut out = io::stdout();
     let servers = directory::servers(&args.directories)?;
     let bar = progress(None, "bytes of ZooKeeper's files read");
-    let (server, found) = newest(&servers, &bar, &mut out)?;
+    let mut doubts = Vec::new();
+    let (server, found) = newest(&servers, &bar, &mut out, &mut doubts)?;
     let Found {
         mut tree,
         snapshot,
@@ -45,6 +50,15 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     bar.finish_and_clear();
     for remark in remarks {
         writeln!(out, "note: {remark}")?;
+    }
+    let ensemble = ClientPorts::parse(&tree.configuration()).unwrap_or_default();
+    let voters = ensemble.voters().count();
+    // Only a majority is sure to include a server that has logged the last acknowledged write.
+    if servers.len() <= voters / 2 {
+        doubts.push(format!(
+            "the ensemble has {voters} voters: name the directories of at least {}",
+            voters / 2 + 1
+        ));
     }
     let (zxid, znodes) = (tree.zxid(), tree.count());
     let ended = tree.end_sessions();
@@ -58,6 +72,15 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         ended.ephemerals
     )?;
     let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
+    if !args.allow_incomplete && !doubts.is_empty() {
+        bail!(
+            "acknowledged writes may be missing:\n  {}\nPass --allow-incomplete to accept that",
+            doubts.join("\n  ")
+        );
+    }
+    for doubt in doubts {
+        writeln!(out, "note: {doubt}")?;
+    }
     if let Some(place) = place {
         place.found(new_cluster::of_zookeeper(machine, last, stamp))?;
         writeln!(out, "{}", new_cluster::NEXT_STEPS)?;
@@ -65,18 +88,28 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Reads the server with the newest state. If its files are damaged, the next one counts.
+/// Reads the server with the newest state. If its files are damaged, the next one counts. Adds to `doubts` each
+/// reason why that state may lack transactions.
 fn newest<'a>(
     servers: &'a [Server],
     bar: &ProgressBar,
     out: &mut impl Write,
+    doubts: &mut Vec<String>,
 ) -> anyhow::Result<(&'a Server, Found)> {
     let mut known = Vec::new();
     for server in servers {
         let name = server.directory.display();
-        match server.last_zxid(bar) {
-            Ok(zxid) => known.push((zxid, server)),
-            Err(error) if 1 < servers.len() => writeln!(out, "note: {name}: {error:#}")?,
+        match server.reach(bar) {
+            Ok(reach) => {
+                if !reach.has_current_log {
+                    doubts.push(format!(
+                        "{name} has no transaction log that reaches its newest snapshot: if zoo.cfg has a dataLogDir, name \
+                         that directory after it"
+                    ));
+                }
+                known.push((reach.zxid, server));
+            }
+            Err(error) if 1 < servers.len() => doubts.push(format!("{name}: {error:#}")),
             Err(error) => return Err(error),
         }
     }
@@ -86,10 +119,19 @@ fn newest<'a>(
             writeln!(out, "{} goes to zxid {zxid:#x}", server.directory.display())?;
         }
     }
+    let highest = known.first().map_or(0, |(zxid, _)| *zxid);
     let mut last = None;
     for (_, server) in known {
         match server.read(bar) {
-            Ok(found) => return Ok((server, found)),
+            Ok(found) => {
+                let zxid = found.tree.zxid();
+                if zxid < highest {
+                    doubts.push(format!(
+                        "the files go to zxid {highest:#x}, but can be read only up to {zxid:#x}"
+                    ));
+                }
+                return Ok((server, found));
+            }
             Err(error) => {
                 let error = error.context(format!("{} is damaged", server.directory.display()));
                 if 1 < servers.len() {
@@ -101,6 +143,6 @@ fn newest<'a>(
     }
     match last {
         Some(error) => Err(error).context("no server can be imported"),
-        None => bail!("no server can be imported"),
+        None => bail!("no server can be imported: {}", doubts.join("; ")),
     }
 }

@@ -10,16 +10,18 @@ use anyhow::bail;
 
 use super::remote::{MISUSED, print_error};
 use super::serve;
-use crate::config::ZooCfg;
+use crate::address::host_port;
+use crate::config::{ClientPorts, ZooCfg};
 use crate::identity;
 use crate::new_cluster;
+use crate::zookeeper::fence::{Declared, Fence};
 use crate::zookeeper::follower::{Follower, say};
 
 /// Copy a running ZooKeeper, follow its changes, and take its place without losing a write.
 ///
 /// It joins as an observer, which has no vote. The copy is a cluster, to which members can be added at once; clients can only
-/// read it. SIGUSR1 or --take-over starts the change: once ZooKeeper's ports for clients are closed and nothing is missing,
-/// the copy stands on its own and serves all clients.
+/// read it. SIGUSR1 or --take-over starts the change: once every client port of every server was seen open and now refuses
+/// connections, and nothing is missing, the copy stands on its own and serves all clients.
 #[derive(clap::Args)]
 #[group(skip)]
 pub(crate) struct Args {
@@ -29,6 +31,12 @@ pub(crate) struct Args {
     /// Take its place as soon as its ports for clients are closed.
     #[arg(long)]
     take_over: bool,
+    /// A client address of ZooKeeper's server ID, where its configuration does not tell. Repeat it for each port of that server.
+    #[arg(long, value_name = "ID=HOST:PORT", value_parser = server_address)]
+    client_address: Vec<(u64, String)>,
+    /// A ZooKeeper server that is down for good, so that the take-over does not wait for its ports to refuse connections.
+    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    dead: Vec<u64>,
     #[command(flatten)]
     serve: serve::Args,
 }
@@ -51,8 +59,13 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     };
     let wanted = Arc::new(AtomicBool::new(args.take_over));
     take_over_by_signal(&wanted)?;
-    let mut follower = Follower::new(servers, wanted);
-    if !server.data.join("identity").exists() {
+    let declared = Declared {
+        file: ClientPorts::read(&args.from)?,
+        addresses: args.client_address,
+        dead: args.dead,
+    };
+    let mut follower = Follower::new(servers, Fence::load(declared, &server.data)?, wanted);
+    if !args.serve.check && !server.data.join("identity").exists() {
         follower.copy()?;
         let tree = &mut follower.mirror.tree;
         say(&format!(
@@ -66,6 +79,13 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         new_cluster::write(&server.data, server.node.id, data)?;
     }
     serve::run_as_mirror(args.serve, follower)
+}
+
+fn server_address(text: &str) -> Result<(u64, String), String> {
+    let parts = text.split_once('=');
+    let parts = parts.and_then(|(id, address)| Some((id.parse().ok()?, address)));
+    let (id, address) = parts.ok_or("expected ID=HOST:PORT, such as 2=10.0.0.2:2181")?;
+    Ok((id, host_port(address)?))
 }
 
 fn take_over_by_signal(wanted: &Arc<AtomicBool>) -> io::Result<()> {

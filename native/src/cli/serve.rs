@@ -51,7 +51,7 @@ pub(crate) struct Args {
     files: SettingsFiles,
     /// Only check the settings and the files that they name, and print the settings as a TOML file without secrets.
     #[arg(long)]
-    check: bool,
+    pub(super) check: bool,
     /// Set by `otterkeeper dev`: the proxy for all connections to other members.
     #[arg(long, hide = true, value_name = "ADDRESS")]
     peer_proxy: Option<SocketAddr>,

@@ -1,5 +1,6 @@
 //! The data directories of ZooKeeper's servers: which of them is the newest, and what it holds.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,6 +18,17 @@ pub(crate) struct Server {
     pub(crate) directory: PathBuf,
     snapshots: Vec<(u64, PathBuf)>,
     logs: Vec<(u64, PathBuf)>,
+    /// Whether the directory has a file that only a `dataDir` has.
+    is_data_dir: bool,
+}
+
+/// How far the files of a server go.
+#[derive(Clone, Copy)]
+pub(crate) struct Reach {
+    /// The last zxid. It says which server has the newest state, as in ZooKeeper's elections.
+    pub(crate) zxid: u64,
+    /// Whether the logs go as far as the newest snapshot. If not, the current ones are probably elsewhere.
+    pub(crate) has_current_log: bool,
 }
 
 /// What was read, for the report.
@@ -29,16 +41,18 @@ pub(crate) struct Found {
     pub(crate) remarks: Vec<String>,
 }
 
-/// The servers whose files lie in these directories. A directory with logs alone belongs to the server before it if that
-/// has none: it is its `dataLogDir`.
+/// The servers whose files lie in these directories. A directory with logs alone is the `dataLogDir` of the server before
+/// it, whose `dataDir` may still hold older logs.
 pub(crate) fn servers(directories: &[PathBuf]) -> anyhow::Result<Vec<Server>> {
     let mut servers: Vec<Server> = Vec::new();
     for directory in directories {
         let found = Server::find(directory)
             .with_context(|| format!("{} cannot be read", directory.display()))?;
         match servers.last_mut() {
-            Some(before) if found.snapshots.is_empty() && before.logs.is_empty() => {
-                before.logs = found.logs;
+            Some(before) if found.is_log_dir_of(before) => {
+                before.logs.extend(found.logs);
+                // The sort is stable, so of two logs with one name that of the `dataLogDir` is the later.
+                before.logs.sort_by_key(|(zxid, _)| *zxid);
             }
             _ if found.snapshots.is_empty() && found.logs.is_empty() => bail!(
                 "{} holds neither snapshots nor logs of ZooKeeper: name the directory that zoo.cfg calls dataDir, and \
@@ -57,6 +71,7 @@ impl Server {
         let place = if inner.is_dir() { &inner } else { directory };
         let mut server = Self {
             directory: directory.to_owned(),
+            is_data_dir: directory.join("myid").exists() || place.join("currentEpoch").exists(),
             ..Self::default()
         };
         for entry in fs::read_dir(place)? {
@@ -79,15 +94,28 @@ impl Server {
         Ok(server)
     }
 
-    /// The zxid of the last transaction. It says which server has the newest state, as in ZooKeeper's elections.
-    pub(crate) fn last_zxid(&self, bar: &ProgressBar) -> anyhow::Result<u64> {
-        let mut last = self.snapshots.last().map_or(0, |(zxid, _)| *zxid);
-        if let Some((first, path)) = self.logs.last() {
-            // A log has its name from its first transaction, which may be on its way.
-            last = last.max(first.saturating_sub(1));
+    /// A server of ZooKeeper 3.4 may have logs and no snapshot too.
+    fn is_log_dir_of(&self, before: &Self) -> bool {
+        let has_only_logs = !self.is_data_dir && !self.logs.is_empty();
+        self.snapshots.is_empty() && (before.logs.is_empty() || has_only_logs)
+    }
+
+    pub(crate) fn reach(&self, bar: &ProgressBar) -> anyhow::Result<Reach> {
+        let by_directory = self.logs.iter().map(|log| (log.1.parent(), log));
+        let last_logs: BTreeMap<_, _> = by_directory.collect();
+        let mut logged = None;
+        for (first, path) in last_logs.into_values() {
+            // A log is named after its first transaction, which may not be written yet. The one before it exists, unless
+            // this one begins an epoch.
+            let mut last = if 1 < *first as u32 { first - 1 } else { 0 };
             each(path, bar, |transaction| last = last.max(transaction.zxid))?;
+            logged = logged.max(Some(last));
         }
-        Ok(last)
+        let snapshot = self.snapshots.last().map_or(0, |(zxid, _)| *zxid);
+        Ok(Reach {
+            zxid: snapshot.max(logged.unwrap_or(0)),
+            has_current_log: Some(snapshot) <= logged,
+        })
     }
 
     /// Reads the newest snapshot that is whole, and the transactions behind it.
@@ -109,13 +137,6 @@ impl Server {
                 Ok(mut tree) => {
                     tree.set_zxid(*zxid);
                     let transactions = self.follow(&mut tree, bar)?;
-                    if self.logs.is_empty() {
-                        remarks.push(
-                            "there is no transaction log: if zoo.cfg has a dataLogDir, name that directory too, or changes \
-                             are missing"
-                                .into(),
-                        );
-                    }
                     return Ok(Found {
                         tree,
                         snapshot: Some(path.clone()),
@@ -136,9 +157,11 @@ impl Server {
         // The last log that begins before the snapshot goes on behind it.
         let first = self.logs.partition_point(|(zxid, _)| *zxid <= begin + 1);
         let (mut count, mut gap) = (0, None);
-        for (_, path) in &self.logs[first.saturating_sub(1)..] {
+        for (at, (_, path)) in self.logs.iter().enumerate().skip(first.saturating_sub(1)) {
+            // Where the logs of two directories overlap, the later one has what the server went on with.
+            let end = self.logs.get(at + 1).map_or(u64::MAX, |(zxid, _)| *zxid);
             each(path, bar, |transaction| {
-                if begin < transaction.zxid {
+                if (begin + 1..end).contains(&transaction.zxid) {
                     let before = tree.zxid();
                     if gap.is_none() && !follows(before, transaction.zxid) {
                         gap = Some((before, transaction.zxid, path.clone()));

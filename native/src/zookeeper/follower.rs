@@ -4,7 +4,6 @@ use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
-use std::net::{TcpStream, ToSocketAddrs};
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Instant;
@@ -16,16 +15,17 @@ use otterkeeper_core::service::command::Mirror as Request;
 use otterkeeper_core::service::machine::Machine;
 use tokio::sync::mpsc as asynchronous;
 
+use super::fence::Fence;
 use super::leader::Mirror;
 use super::tree::Tree;
-use crate::config::ZooServer;
+use crate::config::{ClientPorts, ZooServer};
 use crate::driver::NodeHandle;
 
 /// How often the state is told.
 const PERIOD: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_secs(1);
-/// How long a port may take to answer.
-const PATIENCE: Duration = Duration::from_secs(2);
+/// The least time between two tests of the ports while a take-over is wanted. Pings that have queued up are read in it.
+const BETWEEN_TESTS: Duration = Duration::from_millis(200);
 
 static IS_FEEDING: AtomicBool = AtomicBool::new(false);
 
@@ -38,16 +38,26 @@ pub(crate) fn is_feeding() -> bool {
 pub(crate) struct Follower {
     pub(crate) mirror: Mirror,
     servers: BTreeMap<u64, ZooServer>,
-    /// Whether the operator wants the mirror to take ZooKeeper's place.
-    wanted: Arc<AtomicBool>,
+    progress: Progress,
 }
 
 impl Follower {
-    pub(crate) fn new(servers: BTreeMap<u64, ZooServer>, wanted: Arc<AtomicBool>) -> Self {
+    pub(crate) fn new(
+        servers: BTreeMap<u64, ZooServer>,
+        fence: Fence,
+        wanted: Arc<AtomicBool>,
+    ) -> Self {
         Self {
             mirror: Mirror::new(),
             servers,
-            wanted,
+            progress: Progress {
+                fence,
+                wanted,
+                tested: None,
+                told: None,
+                obstacles: Vec::new(),
+                is_fenced: false,
+            },
         }
     }
 
@@ -57,7 +67,7 @@ impl Follower {
     /// If nothing can be printed.
     pub(crate) fn copy(&mut self) -> io::Result<()> {
         follow(&mut self.mirror, &self.servers, |mirror, _| {
-            Ok(!mirror.is_whole())
+            Ok(!mirror.has_caught_up())
         })
     }
 
@@ -92,28 +102,7 @@ impl Follower {
     }
 
     fn run(mut self, mut cluster: Cluster) -> anyhow::Result<()> {
-        let (servers, wanted) = (&self.servers, &self.wanted);
-        let mut told = None::<Instant>;
-        // The last zxid while the ports for clients were closed.
-        let mut ready_at = None;
-        follow(&mut self.mirror, servers, |mirror, server| {
-            cluster.bring_up(&mut mirror.tree)?;
-            IS_FEEDING.store(true, Ordering::Relaxed);
-            let is_wanted = wanted.load(Ordering::Relaxed);
-            if told.is_none_or(|at| PERIOD <= at.elapsed()) {
-                told = Some(Instant::now());
-                let open = match is_wanted {
-                    true => not_closed(servers),
-                    false => Vec::new(),
-                };
-                report(mirror, server, &open)?;
-            }
-            let is_ready = is_wanted && mirror.is_whole() && not_closed(servers).is_empty();
-            let now = is_ready.then(|| mirror.tree.zxid());
-            // Changes that were under way when the ports closed come before the next sign of life.
-            let before = core::mem::replace(&mut ready_at, now).filter(|_| 1 < mirror.signs);
-            Ok(!cluster.is_on_its_own && (now.is_none() || before != now))
-        })?;
+        while !cluster.is_on_its_own && !self.follow_until_fenced(&mut cluster)? {}
         if cluster.is_on_its_own {
             return Ok(());
         }
@@ -132,6 +121,72 @@ impl Follower {
         ))?;
         Ok(())
     }
+
+    /// Follows until the client ports are closed, and then until ZooKeeper is idle. Returns `false` if a port opens again.
+    fn follow_until_fenced(&mut self, cluster: &mut Cluster) -> io::Result<bool> {
+        let progress = &mut self.progress;
+        follow(&mut self.mirror, &self.servers, |mirror, server| {
+            progress.step(mirror, server, cluster, false)?;
+            Ok(!cluster.is_on_its_own && !progress.is_fenced)
+        })?;
+        if cluster.is_on_its_own {
+            return Ok(false);
+        }
+        // Pings on the old connection may be older than writes that the mirror has yet to read. Those on a new one were all
+        // sent after the ports closed.
+        let mut whole_at = None;
+        follow(&mut self.mirror, &self.servers, |mirror, server| {
+            let now = mirror.is_whole().then(|| mirror.tree.zxid());
+            // Changes that were under way when the ports closed come before the next ping.
+            let before = core::mem::replace(&mut whole_at, now).filter(|_| 1 < mirror.signs);
+            let is_idle = now.is_some() && before == now;
+            progress.step(mirror, server, cluster, is_idle)?;
+            Ok(!cluster.is_on_its_own && progress.is_fenced && !is_idle)
+        })?;
+        Ok(progress.is_fenced)
+    }
+}
+
+/// How far the take-over is.
+struct Progress {
+    fence: Fence,
+    /// Whether the operator wants the mirror to take ZooKeeper's place.
+    wanted: Arc<AtomicBool>,
+    tested: Option<Instant>,
+    told: Option<Instant>,
+    obstacles: Vec<String>,
+    /// Whether a take-over is wanted, and the last test found all client ports closed.
+    is_fenced: bool,
+}
+
+impl Progress {
+    /// The work after each ping: tests the ports if that is due or `must_test`, feeds the cluster, and reports.
+    fn step(
+        &mut self,
+        mirror: &mut Mirror,
+        server: &str,
+        cluster: &mut Cluster,
+        must_test: bool,
+    ) -> io::Result<()> {
+        let is_due = |last: Option<Instant>, pause| last.is_none_or(|at| pause <= at.elapsed());
+        let is_wanted = self.wanted.load(Ordering::Relaxed);
+        let pause = if is_wanted { BETWEEN_TESTS } else { PERIOD };
+        if must_test || is_due(self.tested, pause) {
+            let obstacles = self.fence.obstacles(&mirror.configuration, is_wanted)?;
+            self.tested = Some(Instant::now());
+            self.is_fenced = is_wanted && obstacles.is_empty();
+            if obstacles != self.obstacles {
+                (self.obstacles, self.told) = (obstacles, None);
+            }
+        }
+        cluster.bring_up(&mut mirror.tree)?;
+        IS_FEEDING.store(true, Ordering::Relaxed);
+        if is_due(self.told, PERIOD) {
+            self.told = Some(Instant::now());
+            report(mirror, server, &self.obstacles)?;
+        }
+        Ok(())
+    }
 }
 
 /// Follows the leader, whichever server it is, until `goes_on` says otherwise.
@@ -142,8 +197,7 @@ fn follow(
 ) -> io::Result<()> {
     loop {
         let mut reasons = Vec::new();
-        for server in servers.values().filter(|server| !server.is_observer) {
-            let address = &server.quorum;
+        for address in &candidates(mirror, servers) {
             match mirror.follow(address, |mirror| goes_on(mirror, address)) {
                 Ok(()) => return Ok(()),
                 Err(error) => reasons.push(format!("{address}: {error}")),
@@ -158,35 +212,33 @@ fn follow(
     }
 }
 
-/// Says how far the copy is, and which ports for clients it waits for.
-fn report(mirror: &Mirror, server: &str, open: &[String]) -> io::Result<()> {
+/// The servers that may lead: the last leader, the voters of the file, and those that `reconfig` has added since.
+fn candidates(mirror: &Mirror, servers: &BTreeMap<u64, ZooServer>) -> Vec<String> {
+    let live = ClientPorts::parse(&mirror.configuration).unwrap_or_default();
+    let voters = servers.values().filter(|server| !server.is_observer);
+    let voters = voters.map(|server| &server.quorum);
+    let added = live.voters().flat_map(|line| &line.quorum);
+    let mut all = Vec::new();
+    for address in mirror.leader.iter().chain(voters).chain(added) {
+        if !all.contains(address) {
+            all.push(address.clone());
+        }
+    }
+    all
+}
+
+/// Says how far the copy is, and what prevents a take-over.
+fn report(mirror: &Mirror, server: &str, obstacles: &[String]) -> io::Result<()> {
     let leads_to = mirror.leads_to.unwrap_or_default();
     let behind = leads_to.saturating_sub(mirror.tree.zxid());
-    let waits = match open.is_empty() {
+    let waits = match obstacles.is_empty() {
         true => String::new(),
-        false => format!("; {} not closed", open.join(", ")),
+        false => format!("; cannot take over: {}", obstacles.join("; ")),
     };
     let znodes = mirror.tree.count() - 1;
     say(&format!(
         "following {server}: {znodes} znodes, {behind} transactions behind{waits}"
     ))
-}
-
-/// The ports for clients that do not refuse connections. One that gives no answer may still serve clients elsewhere.
-fn not_closed(servers: &BTreeMap<u64, ZooServer>) -> Vec<String> {
-    let ports = servers.values().map(|server| {
-        let host = server.quorum.rsplit_once(':').map_or("", |(host, _)| host);
-        server.clients.replace("0.0.0.0", host)
-    });
-    let refuses = |port: &String| {
-        let mut addresses = port.to_socket_addrs().into_iter().flatten().peekable();
-        addresses.peek().is_some()
-            && addresses.all(|address| {
-                let connected = TcpStream::connect_timeout(&address, PATIENCE);
-                connected.is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
-            })
-    };
-    ports.filter(|port| !refuses(port)).collect()
 }
 
 pub(crate) fn say(text: &str) -> io::Result<()> {

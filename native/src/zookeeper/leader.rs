@@ -8,7 +8,7 @@ use std::net::{TcpStream, ToSocketAddrs};
 
 use super::input::{Input, malformed};
 use super::snapshot;
-use super::transaction::Transaction;
+use super::transaction::{Change, Transaction};
 use super::tree::Tree;
 use crate::zk::jute::Write as _;
 
@@ -49,8 +49,14 @@ pub(crate) struct Mirror {
     pub(crate) tree: Tree,
     /// The last zxid that the leader has given out; `None` until it says so.
     pub(crate) leads_to: Option<u64>,
+    /// The first such zxid on this connection.
+    first_sign: Option<u64>,
     /// How often the leader has said so on this connection.
     pub(crate) signs: u64,
+    /// The ensemble's configuration, as in `/zookeeper/config`. ZooKeeper 3.4 sends none.
+    pub(crate) configuration: String,
+    /// The address of the last leader.
+    pub(crate) leader: Option<String>,
     /// Transactions that the leader has not committed yet.
     proposed: VecDeque<Transaction>,
 }
@@ -60,7 +66,10 @@ impl Mirror {
         Self {
             tree: Tree::new(),
             leads_to: None,
+            first_sign: None,
             signs: 0,
+            configuration: String::new(),
+            leader: None,
             proposed: VecDeque::new(),
         }
     }
@@ -68,6 +77,11 @@ impl Mirror {
     /// Whether the copy has everything that the leader has given a zxid.
     pub(crate) fn is_whole(&self) -> bool {
         self.leads_to.is_some_and(|zxid| zxid <= self.tree.zxid())
+    }
+
+    /// Whether the copy has everything from before this connection. A busy leader is always a little further.
+    pub(crate) fn has_caught_up(&self) -> bool {
+        self.first_sign.is_some_and(|zxid| zxid <= self.tree.zxid())
     }
 
     /// Follows the server at this address, if it leads, until the connection ends or `goes_on` says otherwise. It is asked
@@ -80,10 +94,11 @@ impl Mirror {
         server: &str,
         mut goes_on: impl FnMut(&mut Self) -> io::Result<bool>,
     ) -> io::Result<()> {
-        (self.leads_to, self.signs) = (None, 0);
+        (self.leads_to, self.first_sign, self.signs) = (None, None, 0);
         self.proposed.clear();
         let mut leader = Leader::connect(server)?;
         let epoch = leader.introduce(self.tree.zxid())?;
+        self.leader = Some(server.to_owned());
         match leader.read()? {
             Packet {
                 kind: kind::SNAP,
@@ -131,19 +146,35 @@ impl Mirror {
             kind::INFORM => self.tree.apply(Transaction::read(&data)?),
             // The number of a leader stands before the transaction.
             kind::INFORM_AND_ACTIVATE => {
-                let transaction = data.get(8..).unwrap_or_default();
-                self.tree.apply(Transaction::read(transaction)?);
+                let transaction = Transaction::read(data.get(8..).unwrap_or_default())?;
+                if let Change::SetData { data, .. } = &transaction.change {
+                    self.configure(data.as_deref().unwrap_or_default());
+                }
+                self.tree.apply(transaction);
             }
-            kind::NEW_LEADER => leader.send(kind::ACK, zxid, None)?,
-            kind::UP_TO_DATE => leader.send(kind::ACK, epoch, None)?,
+            kind::NEW_LEADER => {
+                // Only a snapshot has the znode with the configuration, but this packet always comes.
+                self.configure(&data);
+                leader.send(kind::ACK, zxid, None)?;
+            }
+            kind::UP_TO_DATE => {
+                // Until its first write, a new leader reports the start of its epoch, which is no transaction's zxid.
+                self.tree.set_zxid(self.tree.zxid().max(epoch));
+                leader.send(kind::ACK, epoch, None)?;
+            }
             kind::PING => {
                 self.leads_to = Some(zxid);
+                self.first_sign.get_or_insert(zxid);
                 self.signs += 1;
                 leader.send(kind::PING, zxid, Some(&[]))?;
             }
             _ => {}
         }
         Ok(())
+    }
+
+    fn configure(&mut self, text: &[u8]) {
+        self.configuration = String::from_utf8_lossy(text).into_owned();
     }
 }
 

@@ -49,9 +49,9 @@ pub(super) struct Create {
     pub(super) cversion: i32,
 }
 
-const CONTAINER: u64 = 1 << 63;
+pub(super) const CONTAINER: u64 = 1 << 63;
 /// The mark of a time to live, which stands in the lower 40 bits.
-const TTL: u64 = 0xFF << 56;
+pub(super) const TTL: u64 = 0xFF << 56;
 
 impl Transaction {
     pub(super) fn read(bytes: &[u8]) -> io::Result<Self> {

@@ -14,12 +14,9 @@ use otterkeeper_core::service::machine::{Machine, StoredStat, StoredZnode};
 use otterkeeper_core::service::path::{self, depth};
 use otterkeeper_core::service::quota::{self, Usage};
 
-use super::transaction::{Change, Create, Transaction};
+use super::transaction::{CONTAINER, Change, Create, TTL, Transaction};
 
 mod mirrored;
-
-/// Owners from here on are the marks of containers and of times to live, and no sessions.
-const NO_SESSION: u64 = 1 << 63;
 
 #[derive(Default)]
 pub(crate) struct Tree {
@@ -27,8 +24,8 @@ pub(crate) struct Tree {
     /// Each list that a znode has, once.
     lists: BTreeSet<Arc<[Acl]>>,
     sessions: BTreeSet<u64>,
-    /// The ephemeral znodes of each session.
-    ephemerals: BTreeMap<u64, BTreeSet<Box<str>>>,
+    /// The znodes of each session, and of each time to live: the owner alone does not always tell which it is.
+    owned: BTreeMap<u64, BTreeSet<Box<str>>>,
     /// The last change.
     zxid: u64,
     time_ms: u64,
@@ -79,6 +76,13 @@ impl Tree {
         self.znodes.len()
     }
 
+    /// The ensemble's configuration. It is empty for a standalone server, and before ZooKeeper 3.5.
+    pub(crate) fn configuration(&self) -> String {
+        let znode = self.znodes.get(path::CONFIG);
+        let data = znode.and_then(|znode| znode.data.as_deref());
+        String::from_utf8_lossy(data.unwrap_or_default()).into_owned()
+    }
+
     pub(super) fn add_session(&mut self, session: u64) {
         self.sessions.insert(session);
     }
@@ -97,11 +101,9 @@ impl Tree {
     }
 
     fn insert(&mut self, path: &str, znode: Znode) {
-        if let Some(session) = session_of(&znode.stat) {
-            self.ephemerals
-                .entry(session)
-                .or_default()
-                .insert(path.into());
+        let owner = znode.stat.owner;
+        if !matches!(owner, 0 | CONTAINER) {
+            self.owned.entry(owner).or_default().insert(path.into());
         }
         self.znodes.insert(path.into(), znode);
     }
@@ -160,7 +162,7 @@ impl Tree {
             Change::CloseSession { paths } => {
                 self.sessions.remove(&session);
                 paths.iter().for_each(|path| self.delete(path, moment.0));
-                let left = self.ephemerals.remove(&session).unwrap_or_default();
+                let left = self.owned.remove(&session).unwrap_or_default();
                 left.iter().for_each(|path| self.delete(path, moment.0));
             }
             Change::All(all) => {
@@ -254,28 +256,29 @@ impl Tree {
         self.changed = None;
     }
 
-    /// Removes a znode from the list of its session.
+    /// Removes a znode from the list of its owner.
     fn forget(&mut self, path: &str, stat: &StoredStat) {
-        if let Some(session) = session_of(stat)
-            && let Some(own) = self.ephemerals.get_mut(&session)
-        {
+        if let Some(own) = self.owned.get_mut(&stat.owner) {
             own.remove(path);
+            if own.is_empty() {
+                self.owned.remove(&stat.owner);
+            }
         }
     }
 
     /// Ends all sessions, whose clients open new ones at the new cluster.
     pub(crate) fn end_sessions(&mut self) -> Ended {
+        // The sessions of server 255 look like times to live if its machine booted less than 2^24 ms before it started.
+        let of_sessions = self.owned.extract_if(.., |owner, _| {
+            !is_ttl(*owner) || self.sessions.contains(owner)
+        });
+        let paths: Vec<_> = of_sessions.flat_map(|(_, paths)| paths).collect();
         let ended = Ended {
             sessions: self.sessions.len(),
-            ephemerals: self.ephemerals.values().map(BTreeSet::len).sum(),
+            ephemerals: paths.len(),
         };
         let zxid = self.zxid + 1;
-        for path in core::mem::take(&mut self.ephemerals)
-            .into_values()
-            .flatten()
-        {
-            self.delete(&path, zxid);
-        }
+        paths.iter().for_each(|path| self.delete(path, zxid));
         self.sessions.clear();
         self.zxid = zxid;
         ended
@@ -381,11 +384,54 @@ fn check_size(znode: &StoredZnode<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The session that an ephemeral znode belongs to.
-fn session_of(stat: &StoredStat) -> Option<u64> {
-    is_ephemeral(stat).then_some(stat.owner)
+/// Whether an owner has the form of a time to live.
+pub(crate) const fn is_ttl(owner: u64) -> bool {
+    owner >> 40 == TTL >> 40
 }
 
+/// The top byte of a session is its server's id, so it may be 128 or more.
 pub(super) const fn is_ephemeral(stat: &StoredStat) -> bool {
-    stat.owner != 0 && stat.owner < NO_SESSION
+    !matches!(stat.owner, 0 | CONTAINER) && !is_ttl(stat.owner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sessions_of_every_server_id_end_and_marks_stay() {
+        let mut tree = Tree::new();
+        let mut apply = |session, change| {
+            tree.apply(Transaction {
+                session,
+                zxid: 1,
+                time_ms: 1,
+                change,
+            });
+        };
+        let sessions = [1, 127, 128, 200, 255].map(|server: u64| server << 56 | 0x123 << 36);
+        // The last one looks like a time to live.
+        let sessions = [&sessions[..], &[TTL | 0x5_0000]].concat();
+        for session in &sessions {
+            apply(*session, Change::OpenSession);
+        }
+        let marks = [0, CONTAINER, TTL | 60_000];
+        for owner in sessions.iter().chain(&marks) {
+            let create = Create {
+                path: format!("/{owner:x}"),
+                data: None,
+                acl: Vec::new(),
+                owner: *owner,
+                cversion: -1,
+            };
+            apply(*owner, Change::Create(create));
+        }
+        // Before version 3.6, this transaction names no paths.
+        apply(sessions[3], Change::CloseSession { paths: Vec::new() });
+        let is_there = |tree: &Tree, owner: &u64| tree.znodes.contains_key(&*format!("/{owner:x}"));
+        assert!(!is_there(&tree, &sessions[3]));
+        assert_eq!(tree.end_sessions().ephemerals, 5);
+        assert!(sessions.iter().all(|owner| !is_there(&tree, owner)));
+        assert!(marks.iter().all(|owner| is_there(&tree, owner)));
+    }
 }
