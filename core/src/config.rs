@@ -51,6 +51,9 @@ pub(crate) const LEASE_LEVEL: u32 = 3;
 /// The feature level from which the state remembers which members were removed.
 pub(crate) const REMOVALS_LEVEL: u32 = 3;
 
+/// The feature level from which a cluster can take over ZooKeeper's sessions.
+pub(crate) const IMPORTED_SESSIONS_LEVEL: u32 = 3;
+
 /// The feature level from which a leader reports gaps in a follower's stream of commands.
 pub(crate) const GAP_LEVEL: u32 = 3;
 

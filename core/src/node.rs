@@ -440,7 +440,7 @@ fn rebuild(image: &SnapshotImage) -> Result<Machine, BootError> {
         BootError(alloc::format!(
             "the snapshot up to {} cannot be read, because {}: {REPLACE_MEMBER}",
             image.meta.last,
-            wire::format::SNAPSHOT_WITH_REMOVALS.describe(error)
+            wire::format::SNAPSHOT_OF_LEVEL_3.describe(error)
         ))
     };
     let mut rebuild = Rebuild::new();

@@ -55,8 +55,8 @@ number! {
     SaveId
 }
 number! {
-    /// The id of a client's session: the index of the log entry that opened the session. 0 stands for "no
-    /// session".
+    /// The id of a client's session: usually the index of the log entry that opened it. A session that came from
+    /// ZooKeeper keeps its id. 0 stands for "no session".
     SessionId
 }
 number! {

@@ -140,8 +140,8 @@ impl Node {
                 epoch,
                 timeout_ms,
                 password,
+                moved_from,
                 replaced,
-                ..
             } => {
                 if let Some(old) = replaced {
                     session_ended(old, false, replica);
@@ -150,7 +150,7 @@ impl Node {
                 if replica.leads.is_some() {
                     replica.deadlines.arm(replica.now, session, timeout_ms);
                 }
-                if epoch.0 == session.0 {
+                if moved_from.is_none() {
                     replica.note(Note::SessionOpened { session });
                 }
                 let response = Response::Connected {
@@ -185,7 +185,7 @@ impl Node {
                     self.clients.expired(session, replica);
                 }
             }
-            Applied::Mirrored { origin, result } => self.admin_applied(origin, result),
+            Applied::Mirrored { origin, result } => self.mirrored(origin, result),
         }
     }
 
@@ -215,6 +215,16 @@ impl Node {
                 .clients
                 .wrote((session, epoch), number, result, replica),
         }
+    }
+
+    /// Changes of a mirrored ZooKeeper have been applied. The last ones bring its sessions, whose timeouts start now.
+    fn mirrored(&mut self, origin: Origin, result: Result<(), Error>) {
+        let replica = &mut self.replica;
+        if result.is_ok() && replica.leads.is_some() && !replica.machine.is_mirror() {
+            let sessions = replica.machine.sessions();
+            replica.deadlines.reset_all(replica.now, sessions);
+        }
+        self.admin_applied(origin, result);
     }
 
     /// The command of an operator's request has been applied.

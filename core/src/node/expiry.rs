@@ -51,6 +51,9 @@ impl Expiry {
             }
             return None;
         }
+        if replica.is_provisional {
+            return None;
+        }
         let due = replica.deadlines.due(replica.now);
         if due.is_empty() {
             return None;
@@ -70,7 +73,9 @@ impl Expiry {
     /// event that allows it causes a step anyway.
     pub(super) fn deadline(&self, replica: &Replica) -> Time {
         match self.confirming {
-            None if replica.serves_as_leader() => replica.deadlines.next(),
+            None if replica.serves_as_leader() && !replica.is_provisional => {
+                replica.deadlines.next()
+            }
             _ => Time::NEVER,
         }
     }
@@ -90,4 +95,14 @@ fn overdue(sessions: &[SessionId], replica: &Replica) -> Vec<(SessionId, Index)>
 pub(super) fn extend_deadlines(stall: Span, replica: &mut Replica) {
     replica.deadlines.extend_all(stall);
     replica.note(Note::StallForgiven { us: stall.0 });
+}
+
+/// No client can reach a provisional cluster, so the timeouts of its sessions start when it begins to serve.
+pub(super) fn set_provisional(is_provisional: bool, replica: &mut Replica) {
+    if replica.is_provisional && !is_provisional {
+        for (session, _) in replica.machine.sessions() {
+            replica.deadlines.touch(replica.now, session);
+        }
+    }
+    replica.is_provisional = is_provisional;
 }

@@ -11,7 +11,7 @@ use crate::config::{Config, FEATURE_LEVEL, Flaw};
 use crate::raft::configuration::{Configuration, Member};
 use crate::raft::message::SnapshotMeta;
 use crate::service::command::Directive;
-use crate::service::machine::Machine;
+use crate::service::machine::{ImportedSession, Machine};
 use crate::wire;
 
 /// A state that a new cluster starts from.
@@ -20,13 +20,25 @@ pub struct Inheritance {
     state: Machine,
     last: LogId,
     stamp: Time,
+    sessions: Vec<ImportedSession>,
 }
 
 impl Inheritance {
     /// The state after the entry `last`, whose timestamp is `stamp`.
     #[must_use]
     pub const fn new(state: Machine, last: LogId, stamp: Time) -> Self {
-        Self { state, last, stamp }
+        Self {
+            state,
+            last,
+            stamp,
+            sessions: Vec::new(),
+        }
+    }
+
+    /// Adds sessions of ZooKeeper, which their clients can resume in the new cluster.
+    #[must_use]
+    pub fn with_sessions(self, sessions: Vec<ImportedSession>) -> Self {
+        Self { sessions, ..self }
     }
 
     /// The state at the end of a member's log, committed or not: the lost members may have committed all of it.
@@ -48,7 +60,7 @@ impl Inheritance {
 
     /// The first snapshot of a cluster whose only member is `own`, founded at the date `now`.
     ///
-    /// `secret` must be newly drawn. Earlier sessions can then not be attached, and expire with their ephemeral znodes
+    /// `secret` must be newly drawn. The sessions of the state can then not be attached, and expire with their ephemeral znodes
     /// after their timeout.
     #[must_use]
     pub fn found(self, own: Member, secret: [u8; 32], now: Time) -> (SnapshotMeta, Machine) {
@@ -67,6 +79,9 @@ impl Inheritance {
         }
         let level = FEATURE_LEVEL;
         self.state.direct(Directive::RaiseLevel { level });
+        for session in self.sessions {
+            self.state.import_session(session);
+        }
         let index = match Flaw::RestoreRepeatsZxids.is(flaw) {
             false => first_index(self.last.index, self.stamp, now),
             true => Index(self.last.index.0 + (1 << 40)),

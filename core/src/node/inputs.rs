@@ -68,7 +68,7 @@ impl Node {
             Notice::RaiseLevel { tag, level } => self.levels.raise(tag, level, replica),
             Notice::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
             Notice::ZooKeeperClient(conn) => self.clients.replay_nothing(conn, replica),
-            Notice::Provisional(is) => replica.is_provisional = is,
+            Notice::Provisional(is) => expiry::set_provisional(is, replica),
             Notice::ProbeLeader => self.clients.probe_leader(replica),
             Notice::Plant(flaw) => {
                 replica.raft.plant(flaw);

@@ -3,6 +3,7 @@
 
 mod applying;
 mod flow;
+mod imported;
 
 use alloc::format;
 use alloc::string::String;

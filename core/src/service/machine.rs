@@ -28,6 +28,7 @@ use crate::service::tree::{Facts, Record, Tree, Znode};
 use crate::service::znode_write::ZnodeWrite;
 
 mod cleaning;
+pub(crate) mod imported;
 mod members;
 mod mirror;
 mod reconfig;
@@ -35,6 +36,7 @@ mod stored;
 mod transaction;
 
 pub use cleaning::Cursor;
+pub use imported::ImportedSession;
 pub use members::{Members, Pending};
 use transaction::Transaction;
 
@@ -235,6 +237,7 @@ impl Machine {
         if let Some(constants) = &mut self.constants {
             constants.secret = secret;
         }
+        self.revoke_imported_passwords();
     }
 
     /// Whether `Command::Init` has been applied. Sessions can only be opened after it.
@@ -457,7 +460,7 @@ impl Machine {
         changes: &mut Vec<Change>,
     ) -> Applied {
         let epoch = moment.0;
-        let session = SessionId(epoch.0);
+        let session = self.free_id(epoch);
         let Some(password) = self.password(session) else {
             return Applied::Nothing;
         };
@@ -631,6 +634,10 @@ impl Machine {
 
     /// Compares in constant time.
     pub(crate) fn is_password(&self, session: SessionId, password: &Password) -> bool {
+        if self.sessions.is_imported(session) {
+            // Anyone can compute this password, so timing gives nothing away.
+            return *password == imported::password(session);
+        }
         self.keyed(session)
             .is_some_and(|hash| hash.verify_truncated_left(password).is_ok())
     }

@@ -56,6 +56,8 @@ struct Live {
     session: Session,
     /// The kept replies; `None` until the session makes a numbered change.
     answers: Option<Arc<Answers>>,
+    /// Whether the session came from ZooKeeper, and has ZooKeeper's password.
+    is_imported: bool,
     /// The hash of all fields above.
     hash: u64,
 }
@@ -183,12 +185,21 @@ impl Sessions {
             id,
             session,
             answers: answers.map(Arc::new),
+            is_imported: false,
             hash: 0,
         };
         live.hash = digest(&live);
         self.digest = self.digest.wrapping_add(live.hash);
         self.live.insert(live);
         true
+    }
+
+    pub(crate) fn is_imported(&self, id: SessionId) -> bool {
+        self.live.get(key(id)).is_some_and(|live| live.is_imported)
+    }
+
+    pub(crate) fn set_imported(&mut self, id: SessionId, is_imported: bool) {
+        let _ = self.change_live(id, |live| live.is_imported = is_imported);
     }
 
     /// Looks a numbered change up, and drops the replies up to `answered`.
@@ -306,7 +317,8 @@ fn digest(live: &Live) -> u64 {
         session.next_number,
         answers.map_or(0, |answers| answers.digest()),
     ];
-    hash::of_words(&words(hash::of_words(&numbers), session.origin))
+    let digest = hash::of_words(&words(hash::of_words(&numbers), session.origin));
+    if live.is_imported { !digest } else { digest }
 }
 
 const fn words(before: u64, origin: Origin) -> [u64; 4] {

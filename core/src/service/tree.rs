@@ -275,7 +275,7 @@ impl Tree {
     #[must_use]
     pub(crate) fn ephemeral_count_of(&self, owner: SessionId) -> usize {
         let rank = |first| self.ephemerals.rank(Key { first, rest: &[] });
-        rank(owner.0 + 1) - rank(owner.0)
+        rank(owner.0.saturating_add(1)) - rank(owner.0)
     }
 
     /// The paths of a session's ephemeral znodes, in byte order.

@@ -45,9 +45,9 @@ pub const SNAPSHOT: Format = Format {
     version: 1,
 };
 
-/// The first part of a snapshot that lists removed members, from feature level 3 on.
+/// A part of a snapshot that has removed members or imported sessions, from feature level 3 on.
 #[cfg(feature = "node")]
-pub(crate) const SNAPSHOT_WITH_REMOVALS: Format = Format {
+pub(crate) const SNAPSHOT_OF_LEVEL_3: Format = Format {
     version: 2,
     ..SNAPSHOT
 };

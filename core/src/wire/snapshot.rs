@@ -25,6 +25,7 @@ const SESSION: u8 = 1;
 const ZNODE: u8 = 2;
 const ACL: u8 = 3;
 const REMOVED: u8 = 4;
+const IMPORTED_SESSION: u8 = 5;
 
 /// Constants, members and checksums of the whole snapshot.
 #[derive(Clone, Serialize, Deserialize)]
@@ -79,7 +80,7 @@ impl Machine {
             };
             put(TOTALS, &totals, &mut out);
             if !self.members.removed.is_empty() {
-                out[0] = format::SNAPSHOT_WITH_REMOVALS.version;
+                out[0] = format::SNAPSHOT_OF_LEVEL_3.version;
                 put(REMOVED, &self.members.removed, &mut out);
             }
         }
@@ -92,7 +93,11 @@ impl Machine {
             .into_iter()
             .flat_map(|id| self.sessions.from(id))
         {
-            put(SESSION, &(id, session, answers), &mut out);
+            let mut kind = SESSION;
+            if self.sessions.is_imported(id) {
+                (out[0], kind) = (format::SNAPSHOT_OF_LEVEL_3.version, IMPORTED_SESSION);
+            }
+            put(kind, &(id, session, answers), &mut out);
             if limit <= out.len() {
                 return (out.into(), Some(Cursor::Session(id).write()));
             }
@@ -189,14 +194,14 @@ impl Rebuild {
     /// # Errors
     /// If the bytes are damaged, or the part cannot follow the previous one.
     pub fn add(&mut self, part: &[u8]) -> Result<(), WireError> {
-        let newer = body(format::SNAPSHOT_WITH_REMOVALS, part);
+        let newer = body(format::SNAPSHOT_OF_LEVEL_3, part);
         let mut rest = newer.or_else(|_| body(format::SNAPSHOT, part))?;
-        let mut has_removals = false;
+        let mut has_newer_items = false;
         while let Some((&kind, item)) = rest.split_first() {
-            has_removals |= kind == REMOVED;
+            has_newer_items |= matches!(kind, REMOVED | IMPORTED_SESSION);
             rest = self.item(kind, item)?;
         }
-        match has_removals == newer.is_ok() {
+        match has_newer_items == newer.is_ok() {
             true => Ok(()),
             false => Err(WireError::Malformed),
         }
@@ -248,7 +253,7 @@ impl Rebuild {
                 Arc::make_mut(&mut machine.members).removed = removed;
                 Ok(rest)
             }
-            (SESSION, Some(_)) if machine.tree.count() == 0 => {
+            (SESSION | IMPORTED_SESSION, Some(_)) if machine.tree.count() == 0 => {
                 let ((id, session, kept), rest) =
                     take::<(SessionId, Session, Option<Answers>)>(bytes)?;
                 let answers = match kept {
@@ -257,6 +262,9 @@ impl Rebuild {
                 };
                 if id <= self.last_session || !machine.sessions.insert(id, session, answers) {
                     return Err(WireError::Malformed);
+                }
+                if kind == IMPORTED_SESSION {
+                    machine.sessions.set_imported(id, true);
                 }
                 self.last_session = id;
                 Ok(rest)

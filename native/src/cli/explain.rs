@@ -107,8 +107,12 @@ fn session_status(name: &str, status: SessionStatus, since: Index) -> String {
                 Some(ms) => format!("last activity {ms} ms ago"),
                 None => "only the leader knows its last activity".to_owned(),
             };
+            let place = match member.0 {
+                0 => "imported from ZooKeeper and not resumed yet".to_owned(),
+                member => format!("served by member {member}"),
+            };
             format!(
-                "{name} is open: served by member {member}, timeout {timeout_ms} ms, {ephemerals} ephemeral \
+                "{name} is open: {place}, timeout {timeout_ms} ms, {ephemerals} ephemeral \
                  znodes; {activity}"
             )
         }

@@ -16,8 +16,8 @@ use crate::zookeeper::directory::{self, Found, Server};
 
 /// Make the data directory of a new cluster of one member from those of ZooKeeper's servers.
 ///
-/// Znodes keep everything: data, Stat, access control lists, sequence counters, quotas. Sessions and their ephemeral znodes
-/// end. Running clients go on at the same addresses, with new sessions. Stop ZooKeeper first, or later writes are missing.
+/// Znodes keep everything: data, Stat, access control lists, sequence counters, quotas. Clients that reconnect within their
+/// timeout keep their sessions and ephemeral znodes. Stop ZooKeeper first, or later writes are missing.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Directories that zoo.cfg calls dataDir, each followed by its dataLogDir if it has one. The server with the newest
@@ -61,15 +61,13 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         ));
     }
     let (zxid, znodes) = (tree.zxid(), tree.count());
-    let ended = tree.end_sessions();
+    let sessions = tree.keep_sessions();
     writeln!(
         out,
         "{} holds {znodes} znodes as of zxid {zxid:#x}, from {transactions} transactions{}.\n\
-         Not taken over: the sessions ({}) and their ephemeral znodes ({}).",
+         {sessions}.",
         server.directory.display(),
         snapshot.map_or_else(String::new, |path| format!(" behind {}", path.display())),
-        ended.sessions,
-        ended.ephemerals
     )?;
     let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
     if !args.allow_incomplete && !doubts.is_empty() {
@@ -82,7 +80,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         writeln!(out, "note: {doubt}")?;
     }
     if let Some(place) = place {
-        place.found(new_cluster::of_zookeeper(machine, last, stamp))?;
+        let data = new_cluster::of_zookeeper(machine, last, stamp);
+        place.found(data.with_sessions(tree.sessions()))?;
         writeln!(out, "{}", new_cluster::NEXT_STEPS)?;
     }
     Ok(ExitCode::SUCCESS)

@@ -108,15 +108,19 @@ impl Follower {
         }
         let tree = &mut self.mirror.tree;
         let (begun, zxid, znodes) = (Instant::now(), tree.zxid(), tree.count());
-        let ended = tree.end_sessions();
+        let (_, state) = cluster.ask(Question::State)?;
+        let sessions = if state.can_import_sessions() {
+            tree.keep_sessions()
+        } else {
+            tree.end_sessions()
+        };
         tree.count_quotas();
         cluster.bring_up(tree)?;
         tree.remove_mark();
         cluster.bring_up(tree)?;
         say(&format!(
-            "everything is here: {} znodes as of zxid {zxid:#x}, without {} ephemeral ones. Taking over after {:.1?}",
+            "everything is here: {} znodes as of zxid {zxid:#x}. {sessions}. Taking over after {:.1?}",
             znodes - 1,
-            ended.ephemerals,
             begun.elapsed()
         ))?;
         Ok(())

@@ -58,8 +58,7 @@ fn read_file(file: impl Read) -> io::Result<Tree> {
 pub(super) fn read_state(input: &mut Input<impl Read>) -> io::Result<Tree> {
     let mut tree = Tree::default();
     for _ in 0..input.count()? {
-        tree.add_session(input.number()?);
-        let _timeout = input.int()?;
+        tree.add_session(input.number()?, input.int()?.unsigned_abs());
     }
     let mut lists = HashMap::new();
     for _ in 0..input.count()? {

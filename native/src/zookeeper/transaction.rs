@@ -29,7 +29,9 @@ pub(super) enum Change {
         acl: Vec<Acl>,
         version: i32,
     },
-    OpenSession,
+    OpenSession {
+        timeout_ms: u32,
+    },
     /// The session ends, and these of its znodes with it. Earlier versions do not name them.
     CloseSession {
         paths: Vec<String>,
@@ -121,7 +123,9 @@ impl Change {
                 version: input.int()?,
             },
             // createSession
-            -10 => Self::OpenSession,
+            -10 => Self::OpenSession {
+                timeout_ms: input.int()?.unsigned_abs(),
+            },
             // closeSession
             -11 => Self::CloseSession {
                 paths: input.texts().unwrap_or_default(),

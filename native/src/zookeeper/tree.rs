@@ -17,13 +17,15 @@ use otterkeeper_core::service::quota::{self, Usage};
 use super::transaction::{CONTAINER, Change, Create, TTL, Transaction};
 
 mod mirrored;
+mod sessions;
 
 #[derive(Default)]
 pub(crate) struct Tree {
     znodes: BTreeMap<Box<str>, Znode>,
     /// Each list that a znode has, once.
     lists: BTreeSet<Arc<[Acl]>>,
-    sessions: BTreeSet<u64>,
+    /// The timeout of each session, in milliseconds.
+    sessions: BTreeMap<u64, u32>,
     /// The znodes of each session, and of each time to live: the owner alone does not always tell which it is.
     owned: BTreeMap<u64, BTreeSet<Box<str>>>,
     /// The last change.
@@ -46,13 +48,6 @@ pub(super) enum List {
     Of(Arc<[Acl]>),
     /// The snapshot does not have the list, because it is newer than the beginning of the snapshot. The log has it.
     Later,
-}
-
-/// What a new cluster does not take over.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(crate) struct Ended {
-    pub(crate) sessions: usize,
-    pub(crate) ephemerals: usize,
 }
 
 impl Tree {
@@ -81,10 +76,6 @@ impl Tree {
         let znode = self.znodes.get(path::CONFIG);
         let data = znode.and_then(|znode| znode.data.as_deref());
         String::from_utf8_lossy(data.unwrap_or_default()).into_owned()
-    }
-
-    pub(super) fn add_session(&mut self, session: u64) {
-        self.sessions.insert(session);
     }
 
     /// Adds a znode of a snapshot; returns `false` without its parent.
@@ -158,7 +149,7 @@ impl Tree {
                 }
                 self.touch(&path);
             }
-            Change::OpenSession => self.add_session(session),
+            Change::OpenSession { timeout_ms } => self.add_session(session, timeout_ms),
             Change::CloseSession { paths } => {
                 self.sessions.remove(&session);
                 paths.iter().for_each(|path| self.delete(path, moment.0));
@@ -264,24 +255,6 @@ impl Tree {
                 self.owned.remove(&stat.owner);
             }
         }
-    }
-
-    /// Ends all sessions, whose clients open new ones at the new cluster.
-    pub(crate) fn end_sessions(&mut self) -> Ended {
-        // The sessions of server 255 look like times to live if its machine booted less than 2^24 ms before it started.
-        let of_sessions = self.owned.extract_if(.., |owner, _| {
-            !is_ttl(*owner) || self.sessions.contains(owner)
-        });
-        let paths: Vec<_> = of_sessions.flat_map(|(_, paths)| paths).collect();
-        let ended = Ended {
-            sessions: self.sessions.len(),
-            ephemerals: paths.len(),
-        };
-        let zxid = self.zxid + 1;
-        paths.iter().for_each(|path| self.delete(path, zxid));
-        self.sessions.clear();
-        self.zxid = zxid;
-        ended
     }
 
     /// The state of a new cluster with these znodes, the last entry that it includes, and the time of that.
@@ -392,46 +365,4 @@ pub(crate) const fn is_ttl(owner: u64) -> bool {
 /// The top byte of a session is its server's id, so it may be 128 or more.
 pub(super) const fn is_ephemeral(stat: &StoredStat) -> bool {
     !matches!(stat.owner, 0 | CONTAINER) && !is_ttl(stat.owner)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sessions_of_every_server_id_end_and_marks_stay() {
-        let mut tree = Tree::new();
-        let mut apply = |session, change| {
-            tree.apply(Transaction {
-                session,
-                zxid: 1,
-                time_ms: 1,
-                change,
-            });
-        };
-        let sessions = [1, 127, 128, 200, 255].map(|server: u64| server << 56 | 0x123 << 36);
-        // The last one looks like a time to live.
-        let sessions = [&sessions[..], &[TTL | 0x5_0000]].concat();
-        for session in &sessions {
-            apply(*session, Change::OpenSession);
-        }
-        let marks = [0, CONTAINER, TTL | 60_000];
-        for owner in sessions.iter().chain(&marks) {
-            let create = Create {
-                path: format!("/{owner:x}"),
-                data: None,
-                acl: Vec::new(),
-                owner: *owner,
-                cversion: -1,
-            };
-            apply(*owner, Change::Create(create));
-        }
-        // Before version 3.6, this transaction names no paths.
-        apply(sessions[3], Change::CloseSession { paths: Vec::new() });
-        let is_there = |tree: &Tree, owner: &u64| tree.znodes.contains_key(&*format!("/{owner:x}"));
-        assert!(!is_there(&tree, &sessions[3]));
-        assert_eq!(tree.end_sessions().ephemerals, 5);
-        assert!(sessions.iter().all(|owner| !is_there(&tree, owner)));
-        assert!(marks.iter().all(|owner| is_there(&tree, owner)));
-    }
 }

@@ -13,9 +13,10 @@ use crate::step::Step;
 const NEWEST: &str = "4.3.0";
 /// Other releases, and the versions of ZooKeeper that they hold.
 const OTHERS: [(&str, &str); 2] = [("3.1.3", "3.4.14"), ("3.5.7", "3.6.3")];
-/// The jars of the class path; each name stands for a file with a version and `.jar` behind it.
-const JARS: [&str; 8] = [
+/// The jars of the class path; each name stands for a file with a version and `.jar` after it.
+const JARS: [&str; 9] = [
     "zookeeper-",
+    "curator-",
     "netty-",
     "slf4j-",
     "log4j-",
@@ -50,7 +51,9 @@ pub(super) fn others() -> Result<Vec<(String, String)>> {
 
 /// Puts the jars of a release of pyspark into this folder, unless they are there.
 fn unpack(release: &str, jars: PathBuf) -> Result<PathBuf> {
-    if jars.join("complete").is_file() {
+    // The file lists what was unpacked, so that a longer list takes effect.
+    let (complete, list) = (jars.join("complete"), JARS.join(" "));
+    if fs::read_to_string(&complete).is_ok_and(|unpacked| unpacked == list) {
         return Ok(jars);
     }
     let folder = super::folder();
@@ -80,7 +83,7 @@ fn unpack(release: &str, jars: PathBuf) -> Result<PathBuf> {
     }
     unpack.run()?;
     fs::remove_file(folder.join(archive))?;
-    fs::write(jars.join("complete"), "")?;
+    fs::write(complete, list)?;
     Ok(jars)
 }
 

@@ -11,7 +11,7 @@ use crate::base::id::{ConnId, SessionId};
 use crate::node::replica::Replica;
 use crate::request::{CloseReason, Error, Reply, Request, Response};
 
-/// Session ids of read-only mode begin here. All others are indexes of the log, which never get so high.
+/// Session ids of read-only mode begin here. Indexes of the log never get so high, but imported sessions may.
 const FIRST: u64 = 1 << 62;
 
 impl Clients {
@@ -23,9 +23,14 @@ impl Clients {
         timeout_ms: u32,
         replica: &mut Replica,
     ) {
-        let origin = self.next_origin(replica);
-        // Each run of this node draws from another part of the ids.
-        let session = SessionId(FIRST | ((origin.incarnation << 32 | origin.ticket) % FIRST));
+        let session = loop {
+            let origin = self.next_origin(replica);
+            // Each run of this node draws from another part of the ids.
+            let id = SessionId(FIRST | ((origin.incarnation << 32 | origin.ticket) % FIRST));
+            if replica.machine.session(id).is_none() {
+                break id;
+            }
+        };
         let Some(client) = self.conns.get_mut(&conn) else {
             return;
         };

@@ -53,7 +53,9 @@ impl Machine {
         };
         if result.is_ok() {
             for change in &request.changes {
-                self.take_over(change, changes);
+                if !self.import_mirrored_sessions(change) {
+                    self.take_over(change, changes);
+                }
             }
         }
         Applied::Mirrored { origin, result }

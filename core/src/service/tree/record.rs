@@ -41,7 +41,7 @@ pub(crate) struct Facts {
     pub(crate) num_children: u32,
     pub(crate) aversion: i32,
     /// The owner in ZooKeeper's form, which also says when the znode is deleted: 0, the session of an
-    /// ephemeral znode (whose top bit is clear), 2^63 for a container, or 0xFF followed by the 40 bits of a
+    /// ephemeral znode, 2^63 for a container, or 0xFF0000 followed by the 40 bits of a
     /// time to live.
     pub(crate) owner: SessionId,
     /// The number of the access control list; 0 is `world:anyone` with all permissions.
@@ -78,7 +78,7 @@ impl Life {
         match owner.0 {
             0 => Self::Persistent,
             CONTAINER => Self::Container,
-            ttl if ttl >= TTL => Self::Ttl(ttl & MAX_TTL_MS),
+            ttl if ttl & !MAX_TTL_MS == TTL => Self::Ttl(ttl & MAX_TTL_MS),
             _ => Self::Ephemeral(owner),
         }
     }

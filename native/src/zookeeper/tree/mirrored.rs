@@ -75,6 +75,12 @@ impl Tree {
                 break;
             }
         }
+        // The sessions come with the request that ends the mirror, so that none can expire or be resumed before.
+        let is_last =
+            |change: &MirroredChange| change.path == path::MIRROR && change.znode.is_none();
+        if !self.sessions.is_empty() && changes.iter().any(is_last) {
+            changes.push(MirroredChange::sessions(&self.sessions()));
+        }
         Ok(Mirror { version, changes })
     }
 
