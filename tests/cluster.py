@@ -256,8 +256,8 @@ def access(hosts):
     expect(BadVersionError, lambda: root.reconfig(joining=None, leaving="3", new_members=None, from_config=1))
     expect(BadArgumentsError, lambda: root.reconfig(joining="nonsense", leaving=None, new_members=None))
     expect(BadArgumentsError, lambda: root.reconfig(joining=None, leaving="1,2,3", new_members=None))
-    # A client without the permission hears that before its text is read. The text names a member that cannot be.
-    impossible = "server.999=0.0.0.0:1234:2345:observer;3456"
+    # A client without the permission hears that before its text is read.
+    impossible = "server.-1=0.0.0.0:1234:2345:observer;3456"
     expect(NoAuthError, lambda: anyone.reconfig(joining=impossible, leaving=None, new_members=None))
     # An observer may become a member before it runs.
     observer = "server.100=0.0.0.0:1:2:observer;0.0.0.0:3"

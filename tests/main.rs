@@ -22,6 +22,7 @@ mod from_zookeeper;
 mod fuzzing;
 mod gathered;
 mod golden;
+mod growing;
 mod imported_sessions;
 mod joining;
 mod kazoo;

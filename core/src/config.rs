@@ -54,6 +54,9 @@ pub(crate) const REMOVALS_LEVEL: u32 = 3;
 /// The feature level from which a cluster can take over ZooKeeper's sessions.
 pub(crate) const IMPORTED_SESSIONS_LEVEL: u32 = 3;
 
+/// The feature level from which a member may have server id 0, or one above 255.
+pub(crate) const ANY_ID_LEVEL: u32 = 3;
+
 /// The feature level from which a leader reports gaps in a follower's stream of commands.
 pub(crate) const GAP_LEVEL: u32 = 3;
 

@@ -348,9 +348,9 @@ mod tests {
         );
         check("", &["--id is missing", "--data is missing"]);
         check(
-            "id = 300\ndata = 'x'\nlisten = 'nonsense'\npeer = ['2=http://a:1', '3=ws://b:1', '3=ws://c:1']",
+            "id = -1\ndata = 'x'\nlisten = 'nonsense'\npeer = ['2=http://a:1', '3=ws://b:1', '3=ws://c:1']",
             &[
-                "--id 300",
+                "--id -1",
                 "--listen nonsense",
                 "2=http://a:1",
                 "member 3 twice",

@@ -80,7 +80,7 @@ async fn answer(peers: Peers, figures: Rc<RefCell<Figures>>, question: Value) ->
             let Some(node) = peers.node() else {
                 return Value::Null;
             };
-            let to = to.map(NodeId);
+            let to = to.map(NodeId::of_server);
             let done = node.admin(Admin::Transfer { to }).await;
             json!({ "refused": done.err() })
         }
@@ -97,7 +97,10 @@ pub(crate) async fn figures(peers: &Peers, of: NodeId) -> Result<api::Figures, S
     let answer = ask(peers, of, &Question::Figures).await?;
     let samples = serde_json::from_value(answer)
         .map_err(|error| format!("the figures of member {of} cannot be read: {error}"))?;
-    Ok(api::Figures { id: of.0, samples })
+    Ok(api::Figures {
+        id: of.server_id(),
+        samples,
+    })
 }
 
 /// Has the leader transfer its leadership.

@@ -38,6 +38,7 @@ mod admission;
 mod applicants;
 mod credentials;
 mod forming;
+mod growth;
 mod handshake;
 mod health;
 mod lane;
@@ -71,6 +72,7 @@ use tokio_tungstenite::tungstenite::Message as Frame;
 use self::address::Said;
 pub(crate) use self::applicants::Applicant;
 pub(crate) use self::credentials::{Channel, NONCE};
+use self::growth::Newcomer;
 use self::handshake::Process;
 use self::lane::{Lane, LaneKind};
 use self::last_append::LastAppend;
@@ -112,6 +114,7 @@ struct Shared {
     joins: bool,
     /// Why it was, if the operator did not ask for that.
     why_it_joins: RefCell<Option<String>>,
+    newcomer: Newcomer,
     /// With `auto-join`: how long a member must be silent before it is replaced.
     auto_join: Cell<Option<Duration>>,
     /// The empty servers that have greeted this member lately.
@@ -189,7 +192,7 @@ impl Peers {
             .filter(|(id, _)| **id != identity.node)
             .map(|(id, address)| (*id, Peer::new(address, listed(id))))
             .collect();
-        let said = Said::new(listed(&identity.node), clients, identity.clients.as_ref());
+        let said = Said::new(listed(&identity.node), clients, &identity);
         let awaited = match data.awaited() {
             Some(awaited) if awaited.is_empty() => members.keys().copied().collect(),
             awaited => awaited.unwrap_or_default(),
@@ -207,6 +210,7 @@ impl Peers {
             gate: RefCell::new(Gate::open()),
             joins,
             why_it_joins: RefCell::default(),
+            newcomer: Newcomer::default(),
             auto_join: Cell::default(),
             applicants: RefCell::default(),
             awaited: RefCell::new(awaited),
@@ -294,9 +298,10 @@ impl Peers {
         hub.notify(Notice::FoundingLevel(self.0.level.get()));
         spawn_local(self.clone().keep_addresses(hub.clone()));
         spawn_local(self.clone().watch_health(hub.clone()));
-        if let Some(silence) = self.0.auto_join.get() {
-            spawn_local(self.clone().admit_applicants(hub.clone(), silence));
-        }
+        match self.0.auto_join.get() {
+            Some(silence) => spawn_local(self.clone().admit_applicants(hub.clone(), silence)),
+            None => spawn_local(self.clone().advise_on_growth(hub.clone())),
+        };
         *self.0.hub.borrow_mut() = Some(hub.clone());
         self.serve_once_established(hub);
     }

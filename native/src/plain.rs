@@ -6,6 +6,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use otterkeeper_core::base::id::NodeId;
 
+/// Limit on the members that are remembered, because anyone can send a handshake.
+const MEMBERS: usize = 1_024;
+
 /// A remote IP:PORT and its socket. One address can be connected to several ports of this server.
 type Connection = (String, RawFd);
 
@@ -16,7 +19,7 @@ pub(crate) struct Plain(Arc<Mutex<Known>>);
 struct Known {
     connections: BTreeSet<Connection>,
     /// The members whose last handshake lacked TLS, the secret or a member's certificate.
-    members: BTreeSet<u8>,
+    members: BTreeSet<NodeId>,
 }
 
 /// Keeps a connection listed until it is dropped.
@@ -48,24 +51,17 @@ impl Plain {
     }
 
     pub(crate) fn note_handshake(&self, member: NodeId, is_protected: bool) {
-        // Anyone can send a handshake, and no member has a higher number.
-        let Ok(member) = u8::try_from(member.0) else {
-            return;
-        };
         let members = &mut self.known().members;
-        match is_protected {
-            true => members.remove(&member),
-            false => members.insert(member),
-        };
+        if is_protected {
+            members.remove(&member);
+        } else if members.len() < MEMBERS {
+            members.insert(member);
+        }
     }
 
     /// The members whose last handshake was not protected. They may have disconnected since.
     pub(crate) fn members(&self) -> Vec<NodeId> {
-        self.known()
-            .members
-            .iter()
-            .map(|id| NodeId((*id).into()))
-            .collect()
+        self.known().members.iter().copied().collect()
     }
 }
 

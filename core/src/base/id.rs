@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 
 macro_rules! number {
     ($(#[$doc:meta])* $name:ident) => {
+        number! { $(#[$doc])* $name, |number: &$name| number.0 }
+    };
+    ($(#[$doc:meta])* $name:ident, $shown:expr) => {
         $(#[$doc])*
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Serialize, Deserialize)]
         #[serde(transparent)]
@@ -27,16 +30,50 @@ macro_rules! number {
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                self.0.fmt(f)
+                fmt::Display::fmt(&($shown)(self), f)
             }
         }
     };
 }
 
 number! {
-    /// The number of a member: ZooKeeper's server id, 1 to 255.
-    NodeId
+    /// The number of a member. It equals the server id that users see, except for server 0: the log stores 0 for
+    /// "no vote". Convert with [`NodeId::of_server`] and [`NodeId::server_id`]; `Display` writes the server id.
+    NodeId, |id: &NodeId| id.server_id()
 }
+
+impl NodeId {
+    /// The highest server id. ZooKeeper's ids are Java's `long`.
+    pub const MAX_SERVER_ID: u64 = i64::MAX as u64;
+    /// Server 0 has the first number that no other server can have, so it does not depend on who else is a member.
+    const SERVER_ZERO: Self = Self(Self::MAX_SERVER_ID + 1);
+
+    /// The member with this server id. An id that is too high gives a number that is not [valid](Self::is_valid).
+    #[must_use]
+    pub const fn of_server(id: u64) -> Self {
+        match id {
+            0 => Self::SERVER_ZERO,
+            1..=Self::MAX_SERVER_ID => Self(id),
+            _ => Self(0),
+        }
+    }
+
+    /// The id that users see, as in `server.N` and `myid`.
+    #[must_use]
+    pub const fn server_id(self) -> u64 {
+        match self {
+            Self::SERVER_ZERO => 0,
+            Self(id) => id,
+        }
+    }
+
+    /// Whether a member can have this number.
+    #[must_use]
+    pub const fn is_valid(self) -> bool {
+        self.0 != 0 && self.0 <= Self::SERVER_ZERO.0
+    }
+}
+
 number! {
     /// Raft's term: the number of the latest election that a node knows of, 0 before the first.
     Term

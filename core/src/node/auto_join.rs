@@ -7,7 +7,7 @@ use core::fmt;
 use super::View;
 use crate::base::time::Span;
 use crate::config::{Flaw, REMOVALS_LEVEL};
-use crate::raft::configuration::{Change, Member, MemberRole};
+use crate::raft::configuration::{Change, Member};
 use crate::service::command::Reconfigure;
 
 /// Why a leader does not take in an empty server by itself, or not yet.
@@ -46,7 +46,7 @@ impl fmt::Display for Objection {
 }
 
 impl View<'_> {
-    /// The change that adds `applicant` as a voter, or swaps it in for the member with its number once that member has not
+    /// The change that adds `applicant` in the role that it asks for, or swaps it in for the member with its number once that member has not
     /// answered this leader for `silence`. Like every change, it begins with the new replica as a learner.
     ///
     /// # Errors
@@ -72,7 +72,7 @@ impl View<'_> {
             None if members.was_removed(applicant.id) && !raft.has_flaw(Flaw::RemovalForgotten) => {
                 return Err(Objection::Removed);
             }
-            None => MemberRole::Voter,
+            None => applicant.standing,
         };
         let voters: Vec<_> = members.settled().voters().collect();
         if !raft.reaches_majority_without(&voters, Some(applicant.id)) {

@@ -14,7 +14,7 @@ use crate::base::id::{Index, NodeId, ReplicaId};
 mod text;
 
 pub(crate) use text::with_named_clients;
-pub use text::{Reader, is_named, named, parse, shown};
+pub use text::{Reader, is_named, named, named_with_election_port, parse, shown};
 
 /// A member of the cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -210,7 +210,7 @@ impl Configuration {
                 unknown_replica |= next.replica == ReplicaId(0);
             }
             let is_single = matches!(next.standing, MemberRole::Voter | MemberRole::Learner);
-            if !is_single || next.id.0 == 0 || MAX_ID < next.id.0 {
+            if !is_single || !next.id.is_valid() {
                 return Err(BadChange::Invalid);
             }
             members.retain(|member| member.id != next.id);
@@ -238,7 +238,9 @@ impl Configuration {
     #[must_use]
     pub fn text(&self, version: Index) -> String {
         let mut text = String::new();
-        for member in self.members.iter() {
+        let mut members: Vec<&Member> = self.members.iter().collect();
+        members.sort_by_key(|member| member.id.server_id());
+        for member in members {
             let (host, port) = member
                 .address
                 .rsplit_once(':')
@@ -332,8 +334,6 @@ impl Configuration {
     }
 }
 
-/// The highest number of a member, as for ZooKeeper's servers.
-const MAX_ID: u64 = 255;
 /// Limit of an address in bytes.
 const MAX_ADDRESS: usize = 255;
 

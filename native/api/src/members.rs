@@ -24,6 +24,8 @@ pub struct Applicant {
     pub address: String,
     /// Whether a member has its number, as after a lost disk.
     pub replaces: bool,
+    /// Whether it asks to be a learner, as an observer of `zoo.cfg` does.
+    pub learner: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

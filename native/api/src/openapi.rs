@@ -105,7 +105,7 @@ fn monitoring(api: &mut Document) {
 
 fn members(api: &mut Document) {
     fn of_member(operation: Operation<'_>) -> Operation<'_> {
-        let id = json!({ "type": "integer", "minimum": 1, "maximum": 255 });
+        let id = json!({ "type": "integer", "minimum": 0, "maximum": i64::MAX });
         operation
             .parameter("path", "id", &id, "The member's number.")
             .errors(&[INVALID])

@@ -67,7 +67,7 @@ impl SettingsFiles {
 #[derive(clap::Args)]
 pub(super) struct PlaceArgs {
     /// Number of the member.
-    #[arg(long, env = "OTTERKEEPER_ID", value_name = "N", value_parser = clap::value_parser!(u64).range(1..=255))]
+    #[arg(long, env = "OTTERKEEPER_ID", value_name = "N", value_parser = clap::value_parser!(u64).range(..=NodeId::MAX_SERVER_ID))]
     id: Option<u64>,
     /// Data directory to write, which must hold no member's data.
     #[arg(long, env = "OTTERKEEPER_DATA", value_name = "DIR")]
@@ -91,14 +91,14 @@ impl PlaceArgs {
         let flags = Settings::try_from(flags).map_err(anyhow::Error::msg)?;
         let (settings, _) = self.files.merge(flags, ZooCfg::place)?;
         let listed = settings.given("id").and_then(|id| id.parse().ok());
-        let id = self.id.or(listed.filter(|id| (1..=255).contains(id)));
+        let id = self.id.or(listed.filter(|id| *id <= NodeId::MAX_SERVER_ID));
         let data = self
             .data
             .clone()
             .or(settings.given("data").map(PathBuf::from));
         match (id, data) {
             (Some(id), Some(data)) => Ok(Place {
-                id: NodeId(id),
+                id: NodeId::of_server(id),
                 data,
             }),
             _ => misused("give the server's --config, or --id and --data"),

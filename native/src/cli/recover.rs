@@ -73,7 +73,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     };
     let survivor = Survivor::read(path)?;
     let id = survivor.identity.node;
-    if let Some(other) = args.id.filter(|other| NodeId(*other) != id) {
+    if let Some(other) = args.id.filter(|other| NodeId::of_server(*other) != id) {
         let why = anyhow!("it belongs to member {id}, but this is member {other}");
         return Err(why.context(unusable(path)));
     }

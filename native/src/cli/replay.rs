@@ -69,7 +69,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             TRACE.describe(error)
         )
     })?;
-    match replay(&trace, args.node.map(NodeId)) {
+    match replay(&trace, args.node.map(NodeId::of_server)) {
         Ok(replayed) => {
             let digest = |(id, digest): (&NodeId, &u64)| (id.to_string(), hex(*digest));
             let nodes: Map<String, Value> = replayed.nodes.iter().map(digest).collect();

@@ -133,7 +133,9 @@ async fn serve(
 
     let replica = identity.replica.number();
     let clients = ports.client_address(&server)?;
+    let clients = server.zk_config_entry.clone().unwrap_or(clients);
     let peers = peers_of(&server, identity, data, clients)?;
+    peers.set_learner(server.is_learner);
     let Ports {
         gate,
         http,

@@ -61,6 +61,10 @@ pub(crate) struct Setup {
     pub(crate) server: Server,
     /// HOST:PORT at which the other members reach this server, if `--advertise` names it.
     pub(crate) advertise: Option<String>,
+    /// This server's address for clients as the configuration holds it, if `--zk-config-entry` applies.
+    pub(crate) zk_config_entry: Option<String>,
+    /// Whether this server asks to be added as a learner.
+    pub(crate) is_learner: bool,
     /// Whether empty servers join, and replace lost disks, without an operator.
     pub(crate) auto_join: bool,
     /// How long a member must be silent before an empty server replaces it.
@@ -73,6 +77,8 @@ impl Setup {
         Self {
             server,
             advertise: None,
+            zk_config_entry: None,
+            is_learner: false,
             auto_join: false,
             replace_after: Duration::ZERO,
             backups: Schedule::default(),

@@ -8,6 +8,7 @@ use core::time::Duration;
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::config::MAX_REQUEST_BYTES;
+use otterkeeper_core::raft::configuration::named_with_election_port;
 
 use super::setup::Setup;
 use crate::address::{host_port, host_port_of, is_any};
@@ -71,7 +72,9 @@ pub const SETTINGS: &[Setting] = &[
         purpose: "Number of this member, different from that of every other member.",
         caution: "A data directory belongs to one number: the server does not start with another \
                   one.",
-        value: Value::Number(1..=255, |server, id| server.node.id = NodeId(id)),
+        value: Value::Number(0..=NodeId::MAX_SERVER_ID, |server, id| {
+            server.node.id = NodeId::of_server(id)
+        }),
     },
     Setting {
         name: "data",
@@ -132,6 +135,23 @@ pub const SETTINGS: &[Setting] = &[
         }),
     },
     Setting {
+        name: "zk-config-entry",
+        placeholder: "PORT;HOST:PORT",
+        default: Preset::Off,
+        purpose: "Election port and client address that /zookeeper/config shows for this server. \
+                  --zoo-cfg takes them from its server.N line.",
+        caution: "It works like --zk-advertise, which takes precedence.",
+        value: Value::Text(|server, entry| {
+            let parts = entry.split_once(';');
+            let parts = parts.and_then(|(port, address)| Some((port.parse().ok()?, address)));
+            let (port, address) = parts.ok_or_else(|| format!("{entry} is not PORT;HOST:PORT"))?;
+            let entry = named_with_election_port(port, &host_port(address)?);
+            let is_used = server.zk_advertise.is_none() && server.zk_listen.is_some();
+            server.zk_config_entry = is_used.then_some(entry);
+            Ok(())
+        }),
+    },
+    Setting {
         name: "peer",
         placeholder: "ID=URL",
         default: Preset::Off,
@@ -141,9 +161,8 @@ pub const SETTINGS: &[Setting] = &[
         caution: "A new cluster forms only when all listed servers run, are empty, and have the \
                   same list.",
         value: Value::List(|server, peer| {
-            let (id, address) = parse_peer(peer).ok_or_else(|| {
-                format!("{peer} is not ID=ws://HOST:PORT with an ID from 1 to 255")
-            })?;
+            let (id, address) =
+                parse_peer(peer).ok_or_else(|| format!("{peer} is not ID=ws://HOST:PORT"))?;
             let same = server.members.iter().find(|(_, other)| **other == address);
             let same = same.map(|(other, _)| format!("has {address} for members {other} and {id}"));
             if server.members.insert(id, address).is_some() {
@@ -160,6 +179,17 @@ pub const SETTINGS: &[Setting] = &[
         caution: "Without --peer the server cannot announce itself, so `cluster add` needs its \
                   address.",
         value: Value::Switch(|server, joins| server.joins = joins),
+    },
+    Setting {
+        name: "learner",
+        placeholder: "BOOL",
+        default: Preset::Is("false"),
+        purpose: "Like --join, but ask to be added as a learner, which does not vote.",
+        caution: "It does not change the role of a server that is a member already.",
+        value: Value::Switch(|server, is_on| {
+            server.is_learner = is_on;
+            server.joins |= is_on;
+        }),
     },
     Setting {
         name: "advertise",
@@ -878,6 +908,6 @@ fn add_user(server: &mut Setup, user: &str) -> Result<(), String> {
 
 fn parse_peer(text: &str) -> Option<(NodeId, String)> {
     let (id, url) = text.split_once('=')?;
-    let id = id.trim().parse().ok().filter(|id| (1..=255).contains(id))?;
-    Some((NodeId(id), host_port_of(url.trim())?))
+    let id = NodeId::of_server(id.trim().parse().ok()?);
+    id.is_valid().then_some((id, host_port_of(url.trim())?))
 }

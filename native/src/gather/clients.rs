@@ -147,7 +147,7 @@ fn in_json((session, member): (Session, Option<NodeId>)) -> api::Session {
         id: Decimal(session.id),
         timeout_ms: session.timeout_ms,
         ephemerals: session.ephemerals as u64,
-        member: member.map(|member| member.0),
+        member: member.map(NodeId::server_id),
         address,
         watches: watches.map(|watches| watches as u64),
     }
@@ -183,7 +183,7 @@ pub(crate) async fn watches(peers: &Peers, filter: WatchFilter) -> api::Watches 
             kind: place.kind,
             session: Decimal(place.session),
             address,
-            member: member.0,
+            member: member.server_id(),
         });
     api::Watches {
         watches: shown.collect(),
@@ -194,7 +194,7 @@ pub(crate) async fn watches(peers: &Peers, filter: WatchFilter) -> api::Watches 
 }
 
 fn numbers(members: &[NodeId]) -> Vec<u64> {
-    members.iter().map(|member| member.0).collect()
+    members.iter().map(|member| member.server_id()).collect()
 }
 
 fn members(peers: &Peers) -> Vec<NodeId> {

@@ -3,6 +3,7 @@
 use otterkeeper_api::Decimal;
 use otterkeeper_api::cluster::{Link, Report, RoleChange};
 use otterkeeper_api::names::{self, Reason, State, Stream};
+use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::node::{PeerState, View};
 use otterkeeper_core::raft::configuration::MemberRole;
 use otterkeeper_core::raft::note::{Role, RoleReason};
@@ -43,8 +44,8 @@ fn of_node(peers: &Peers, hub: &NodeHandle) -> Report {
         role: Some(role_name(view.role())),
         halted: Some(view.is_halted()),
         term: Some(view.term().0),
-        voted_for: view.voted_for().map(|id| id.0),
-        leader: view.leader().map(|id| id.0),
+        voted_for: view.voted_for().map(NodeId::server_id),
+        leader: view.leader().map(NodeId::server_id),
         committed: Some(Decimal(view.commit().0)),
         applied: Some(Decimal(view.applied().0)),
         durable: Some(Decimal(view.durable().0)),
@@ -87,7 +88,7 @@ fn links(view: &View<'_>, peers: &Peers) -> Vec<Link> {
 /// A link, and how a leader sends entries over it.
 fn of_link(link: &LinkView, stream: Option<&PeerView>) -> Link {
     Link {
-        to: link.to.0,
+        to: link.to.server_id(),
         up: Some(link.is_up),
         round_trip_us: link.round_trip.map(|time| time.as_micros() as u64),
         sent_bytes: Some(link.sent_bytes),
@@ -104,7 +105,7 @@ fn changes(changes: &RoleChanges) -> Vec<RoleChange> {
         at_ms: ms_since_1970(change.at),
         role: role_name(change.role),
         term: change.term.0,
-        leader: change.leader.map(|id| id.0),
+        leader: change.leader.map(NodeId::server_id),
         why: change.why.map(reason_name),
     });
     changes.collect()

@@ -130,7 +130,7 @@ impl Survey {
     fn without_members(&self, state: State) -> Cluster {
         Cluster {
             state,
-            id: self.peers.own_id().0,
+            id: self.peers.own_id().server_id(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             at_ms: ms_since_1970(SystemTime::now()),
             ..Cluster::default()
@@ -263,7 +263,7 @@ impl Asked {
 /// A member with what it says, or with what is said of it.
 fn shown(member: &Member, answer: Answer, age: Option<Duration>) -> ClusterMember {
     ClusterMember {
-        id: member.id.0,
+        id: member.id.server_id(),
         role: standing_name(member.standing),
         address: member.address.to_string(),
         state: answer.state,

@@ -33,7 +33,7 @@ pub(super) async fn sessions(
         limit: checked(query.limit)?,
         address: address_of(query.address)?,
     };
-    let (member, plain) = (query.member.map(NodeId), query.plain);
+    let (member, plain) = (query.member.map(NodeId::of_server), query.plain);
     let _search = admit(&site, &headers).await?;
     let found = on_node(&site, &headers, move |site, hub| {
         Box::pin(async move {

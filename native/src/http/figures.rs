@@ -22,7 +22,7 @@ pub(super) async fn show(
     site.run(move |site| {
         let peers = site.peers.clone();
         let own = peers.own_id();
-        let of = member.map_or(own, NodeId);
+        let of = member.map_or(own, NodeId::of_server);
         let is_member = |id| {
             let known = peers
                 .node()

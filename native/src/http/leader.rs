@@ -56,10 +56,18 @@ pub(super) async fn transfer(
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
     let leads = state.get(move |site| {
-        running(site)?.with_view(|view| Ok(id.is_some() && view.leader().map(|own| own.0) == id))
+        running(site)?
+            .with_view(|view| Ok(id.is_some() && view.leader().map(NodeId::server_id) == id))
     });
     if !leads.await?? {
-        request(&state.0, &headers, Admin::Transfer { to: id.map(NodeId) }).await?;
+        request(
+            &state.0,
+            &headers,
+            Admin::Transfer {
+                to: id.map(NodeId::of_server),
+            },
+        )
+        .await?;
     }
     Ok(StatusCode::NO_CONTENT.into_response())
 }
@@ -134,7 +142,7 @@ pub(super) async fn transfer_by_query(
     Query(NextLeader { id }): Query<NextLeader>,
     headers: HeaderMap,
 ) -> Response {
-    let to = id.map(NodeId);
+    let to = id.map(NodeId::of_server);
     in_text(request(&site, &headers, Admin::Transfer { to }).await)
 }
 

@@ -37,13 +37,14 @@ pub(super) async fn list(State(site): State<SiteHandle>) -> Result<Json<Members>
                 .applicants()
                 .into_iter()
                 .map(|it| api::Applicant {
-                    id: it.member.id.0,
+                    id: it.member.id.server_id(),
                     replaces: view
                         .machine()
                         .members()
                         .settled()
                         .member(it.member.id)
                         .is_some(),
+                    learner: it.member.standing == MemberRole::Learner,
                     address: it.member.address,
                 });
             let waiting = waiting.collect();
@@ -59,10 +60,12 @@ pub(super) async fn show(
     Path(id): Path<u64>,
 ) -> Result<Json<api::Member>, Refusal> {
     site.get(move |site| {
-        running(site)?.with_view(|view| match view.configuration().member(NodeId(id)) {
-            Some(member) => Ok(Json(in_json(&view, member))),
-            None => Err(no_member(NodeId(id))),
-        })
+        running(site)?.with_view(
+            |view| match view.configuration().member(NodeId::of_server(id)) {
+                Some(member) => Ok(Json(in_json(&view, member))),
+                None => Err(no_member(NodeId::of_server(id))),
+            },
+        )
     })
     .await?
 }
@@ -70,7 +73,7 @@ pub(super) async fn show(
 /// A member, as the API shows it.
 pub(super) fn in_json(view: &View<'_>, member: &Member) -> api::Member {
     api::Member {
-        id: member.id.0,
+        id: member.id.server_id(),
         role: standing_name(member.standing),
         leads: view.leader() == Some(member.id),
         address: member.address.to_string(),
@@ -93,7 +96,7 @@ pub(super) async fn put(
         return Err(Refusal::bad_request(why));
     }
     on_node(&state.0, &headers, move |site, hub| {
-        Box::pin(set_member(site, hub, NodeId(id), wanted))
+        Box::pin(set_member(site, hub, NodeId::of_server(id), wanted))
     })
     .await?;
     show(state, Path(id)).await
@@ -112,7 +115,7 @@ pub(super) async fn promote(
         force,
     };
     on_node(&state.0, &headers, move |site, hub| {
-        Box::pin(set_member(site, hub, NodeId(id), wanted))
+        Box::pin(set_member(site, hub, NodeId::of_server(id), wanted))
     })
     .await?;
     show(state, Path(id)).await
@@ -125,7 +128,7 @@ pub(super) async fn replace(
     headers: HeaderMap,
 ) -> Result<Json<api::Member>, Refusal> {
     on_node(&state.0, &headers, move |site, hub| {
-        Box::pin(replace_member(site, hub, NodeId(id)))
+        Box::pin(replace_member(site, hub, NodeId::of_server(id)))
     })
     .await?;
     show(state, Path(id)).await
@@ -139,7 +142,7 @@ pub(super) async fn delete(
     headers: HeaderMap,
 ) -> Result<StatusCode, Refusal> {
     on_node(&site, &headers, move |site, hub| {
-        Box::pin(remove_member(site, hub, NodeId(id), force))
+        Box::pin(remove_member(site, hub, NodeId::of_server(id), force))
     })
     .await?;
     Ok(StatusCode::NO_CONTENT)
@@ -153,7 +156,7 @@ pub(super) async fn set_by_query(
     headers: HeaderMap,
 ) -> Response {
     let done = on_node(&site, &headers, move |site, hub| {
-        Box::pin(set_member(site, hub, NodeId(id), wanted))
+        Box::pin(set_member(site, hub, NodeId::of_server(id), wanted))
     });
     in_text(done.await)
 }
@@ -166,7 +169,7 @@ pub(super) async fn remove_by_query(
     headers: HeaderMap,
 ) -> Response {
     let done = on_node(&site, &headers, move |site, hub| {
-        Box::pin(remove_member(site, hub, NodeId(id), force))
+        Box::pin(remove_member(site, hub, NodeId::of_server(id), force))
     });
     in_text(done.await)
 }
@@ -273,9 +276,14 @@ async fn new_member(
     url: &str,
     standing: MemberRole,
 ) -> Result<Member, Refusal> {
-    if !(1..=255).contains(&id.0) {
-        let why = format!("member number {id} is not between 1 and 255");
+    if !id.is_valid() {
+        let why = format!("a member's number is at most {}", NodeId::MAX_SERVER_ID);
         return Err(Refusal::bad_request(why));
+    }
+    if !hub.with_view(|view| view.machine().allows_member(id)) {
+        return Err(Refusal::bad_request(format!(
+            "member number {id} is not between 1 and 255: run `otterkeeper cluster raise-level` first"
+        )));
     }
     let address = host_port_of(url)
         .ok_or_else(|| Refusal::bad_request(format!("{url} is not ws://HOST:PORT")))?;

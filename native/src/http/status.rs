@@ -101,9 +101,9 @@ fn summary(site: &Site, hub: &NodeHandle, view: View<'_>) -> Summary {
         newest_feature_level: Some(FEATURE_LEVEL),
         outage: outage(hub),
         cluster: site.peers.cluster(),
-        id: Some(view.id().0),
+        id: Some(view.id().server_id()),
         role: role_name(view.role()),
-        leader: view.leader().map(|leader| leader.0),
+        leader: view.leader().map(NodeId::server_id),
         change_pending: machine.members().pending().is_some(),
         peers_reached: site.peers.reached(),
         applied: Decimal(view.applied().0),
@@ -143,7 +143,10 @@ pub(super) async fn show_older(
             true => site.peers.admin_addresses(),
             false => site.peers.addresses(),
         };
-        let address = |(id, http): (NodeId, String)| legacy::Address { id: id.0, http };
+        let address = |(id, http): (NodeId, String)| legacy::Address {
+            id: id.server_id(),
+            http,
+        };
         let other_members = addresses.into_iter().map(address).collect();
         match site.hub.get() {
             Some(hub) => Json(hub.with_view(|view| in_older_shape(site, hub, view, other_members)))
@@ -168,7 +171,7 @@ fn in_older_shape(
     other_members: Vec<legacy::Address>,
 ) -> legacy::Status {
     let peers = view.peers().into_iter().map(|peer| legacy::Peer {
-        id: peer.id.0,
+        id: peer.id.server_id(),
         stream: stream_name(peer.state),
         matched: Decimal(peer.matched.0),
         next: Decimal(peer.next.0),
@@ -178,7 +181,7 @@ fn in_older_shape(
     });
     let members = view.configuration().members().iter();
     let members = members.map(|member| legacy::Member {
-        id: member.id.0,
+        id: member.id.server_id(),
         address: member.address.to_string(),
         standing: standing_name(member.standing),
     });
@@ -186,7 +189,11 @@ fn in_older_shape(
         summary: summary(site, hub, view),
         waits_for: site.peers.waits_for(),
         term: Decimal(view.term().0),
-        voters: view.voters().iter().map(|voter| voter.0).collect(),
+        voters: view
+            .voters()
+            .iter()
+            .map(|voter| voter.server_id())
+            .collect(),
         members: members.collect(),
         configuration: Decimal(view.configuration_index().0),
         lease_reads: view.config().lease_reads,

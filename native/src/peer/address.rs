@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use super::handshake::Hello;
 use super::{Peer, Peers};
 use crate::driver::NodeHandle;
-use crate::identity::RandomId;
+use crate::identity::{Identity, RandomId};
 
 /// Time between two comparisons of the configuration with what the members say.
 const COMPARE_EVERY: Duration = Duration::from_secs(1);
@@ -38,15 +38,20 @@ pub(super) struct Said {
 }
 
 impl Said {
-    /// What this member says. `settled` is the address for clients that the configuration has taken over.
-    pub(super) fn new(address: &str, clients: String, settled: Option<&String>) -> Self {
+    /// What this member says.
+    pub(super) fn new(address: &str, clients: String, identity: &Identity) -> Self {
         let socket = address.parse::<SocketAddr>();
         // 0.0.0.0 is every machine's own.
         let is_any = socket.is_ok_and(|socket| socket.ip().is_unspecified());
+        let has_new_clients = match &identity.clients {
+            Some(settled) => *settled != clients,
+            // The first address that an operator names is new to a cluster that formed without one. An empty server
+            // gets its address as it joins, and must not undo a later `reconfig`.
+            None => identity.cluster.is_some() && is_named(&clients),
+        };
         Self {
             address: if is_any { "" } else { address }.to_owned(),
-            // The first address that an operator names is new to a cluster that formed without one.
-            has_new_clients: settled.map_or(is_named(&clients), |settled| *settled != clients),
+            has_new_clients,
             clients,
             admin: String::new(),
             confirmed: String::new(),
@@ -102,8 +107,9 @@ impl Peers {
                 continue;
             };
             let mut said = peer.said.borrow_mut();
-            // From here on an operator may choose another one.
-            said.has_new_clients &= said.clients != member.clients;
+            // From here on an operator may choose another one. The handshake may have come after `before`.
+            let mut both = before.member(member.id).into_iter().chain([member]);
+            said.has_new_clients &= both.all(|it| it.clients != said.clients);
             let had = before.member(member.id).map(|member| &member.address);
             let differs = ![&member.address, ""].contains(&&*peer.listed);
             if differs && had != Some(&member.address) {
@@ -123,7 +129,7 @@ impl Peers {
         let mut said = self.0.said.borrow_mut();
         let own = &said.clients;
         // An operator may have configured another address before this member began to remember its own.
-        let settles = configured == own || identity.clients.is_none() && !is_named(own);
+        let settles = configured == own || !said.has_new_clients;
         if !settles || identity.clients.as_ref() == Some(own) {
             return;
         }
@@ -198,7 +204,8 @@ impl Peers {
                 address = self.first_answer(member, known).await;
             }
         }
-        let clients = match said.has_new_clients && said.clients != member.clients {
+        let is_first = member.clients.is_empty() && is_named(&said.clients);
+        let clients = match is_first || said.has_new_clients && said.clients != member.clients {
             true => said.clients,
             false => String::new(),
         };

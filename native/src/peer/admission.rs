@@ -74,6 +74,7 @@ impl Peers {
             supports: FEATURE_LEVEL,
             level: self.level(),
             joins: self.is_joining(),
+            learner: self.0.newcomer.is_learner.get(),
             auto_join: self.0.auto_join.get().is_some(),
             awaited: self.0.awaited.borrow().clone(),
             listed: self.0.listed.keys().copied().collect(),
@@ -124,6 +125,7 @@ impl Peers {
             }
             (None, Some(theirs)) => {
                 drop(identity);
+                self.note_running_cluster(hello);
                 self.join_or_wait(theirs, hello).or_else(wait)
             }
             (None, None) if self.is_joining() || hello.joins => {

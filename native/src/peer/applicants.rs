@@ -11,6 +11,7 @@ use otterkeeper_core::raft::configuration::{Member, MemberRole};
 use tokio::time::sleep;
 
 use super::Peers;
+use super::growth::add_command;
 use super::handshake::Hello;
 use crate::driver::NodeHandle;
 
@@ -39,12 +40,18 @@ fn still_runs(id: NodeId) -> String {
 
 impl Peers {
     pub(super) fn note_applicant(&self, hello: &Hello) {
+        // A server whose own line says 0.0.0.0 does not know its address.
+        let listed = self.0.listed.get(&hello.from);
+        let listed = listed.filter(|_| hello.address.is_empty());
         let member = Member {
             id: hello.from,
             replica: hello.replica.number(),
-            address: hello.address.clone(),
+            address: listed.unwrap_or(&hello.address).clone(),
             clients: hello.clients.clone(),
-            standing: MemberRole::Voter,
+            standing: match hello.learner {
+                true => MemberRole::Learner,
+                false => MemberRole::Voter,
+            },
         };
         let mut applicants = self.0.applicants.borrow_mut();
         let is_same =
@@ -83,7 +90,12 @@ impl Peers {
 
     /// What an operator can do about an applicant.
     pub(crate) fn advice_on(&self, applicant: &Applicant) -> String {
-        let Member { id, address, .. } = &applicant.member;
+        let Member {
+            id,
+            address,
+            standing,
+            ..
+        } = &applicant.member;
         let command = match self.0.members.borrow().member(*id) {
             Some(old) if self.runs(old) => {
                 return format!(
@@ -91,15 +103,16 @@ impl Peers {
                     still_runs(*id)
                 );
             }
-            Some(_) => format!("replace {id}"),
-            None => "add".into(),
+            Some(_) => format!("otterkeeper cluster replace {id}"),
+            None => add_command(*id, address, *standing == MemberRole::Learner),
         };
         let at = if address.is_empty() { "" } else { " at " };
         let obstacle = applicant.obstacle.as_ref();
         let obstacle =
             obstacle.map_or_else(String::new, |why| format!(" (auto-join does not: {why})"));
         format!(
-            "the empty server {id}{at}{address} waits: `otterkeeper cluster {command}` takes it in{obstacle}"
+            "the empty server {id}{at}{address} waits: `{command} --server {}` takes it in{obstacle}",
+            self.own_admin_address()
         )
     }
 

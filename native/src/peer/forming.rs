@@ -94,6 +94,9 @@ impl Peers {
     fn waits_to_be_added(&self) -> String {
         let identity = self.0.identity.borrow();
         let own = identity.node;
+        if let Some(advice) = &*self.0.newcomer.advice.borrow() {
+            return advice.clone();
+        }
         match &*self.0.why_it_joins.borrow() {
             _ if !identity.contacts.is_empty() => format!(
                 "this server is empty and its cluster exists, so it waits for `otterkeeper cluster add`, or for `otterkeeper \

@@ -90,6 +90,9 @@ pub(super) struct Hello {
     pub(super) level: u32,
     /// Whether the sender waits to be added, and forms no cluster.
     pub(super) joins: bool,
+    /// Whether the sender asks to be added as a learner.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub(super) learner: bool,
     /// Whether the sender has `auto-join`.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub(super) auto_join: bool,

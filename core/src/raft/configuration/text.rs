@@ -34,7 +34,13 @@ pub enum Reader {
 /// An address that an operator has named for ZooKeeper's clients, in the form of [`Member::clients`].
 #[must_use]
 pub fn named(address: &str) -> String {
-    format!("0{NAMED}{address}")
+    named_with_election_port(0, address)
+}
+
+/// As [`named`], with the second port that the member's line shows to ZooKeeper's clients.
+#[must_use]
+pub fn named_with_election_port(port: u16, address: &str) -> String {
+    format!("{port}{NAMED}{address}")
 }
 
 /// Whether [`Member::clients`] holds an address that an operator has named for ZooKeeper's clients.
@@ -110,7 +116,7 @@ pub fn parse(joining: &str, leaving: &str, all: &str) -> Option<Change> {
     }
     let numbers = leaving.split(',').map(str::trim);
     let numbers = numbers.filter(|number| !number.is_empty());
-    let leaving = numbers.map(|number| Some(NodeId(number.parse().ok()?)));
+    let leaving = numbers.map(|number| Some(NodeId::of_server(number.parse().ok()?)));
     Some(Change::Incremental {
         joining: members(joining)?,
         leaving: leaving.collect::<Option<_>>()?,
@@ -143,7 +149,7 @@ fn server(line: &str) -> Option<(Member, u16)> {
     let is_address = is_host && port.parse::<u16>().is_ok();
     (is_address && is_client_host).then(|| {
         let member = Member {
-            id: NodeId(id.trim().parse().unwrap_or(0)),
+            id: id.trim().parse().map_or(NodeId(0), NodeId::of_server),
             replica: ReplicaId(0),
             address: String::from(address),
             clients: format!("{client_host}:{client_port}"),

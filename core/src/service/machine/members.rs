@@ -208,6 +208,23 @@ mod tests {
     }
 
     #[test]
+    fn server_0_and_ids_above_255_join_from_level_3_on() {
+        let zero = NodeId::of_server(0).0;
+        let text = |features, id| {
+            let (machine, _) = after(features, &[&[1, id]]);
+            let text = machine.members().settled().text(Index(0));
+            let keys = text.lines().filter_map(|line| line.split('=').next());
+            keys.collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!(text(3, zero), "server.0 server.1 version");
+        assert_eq!(text(3, 256), "server.1 server.256 version");
+        assert_eq!(text(2, 255), "server.1 server.255 version");
+        for (features, id) in [(2, zero), (2, 256), (3, 0), (3, zero + 1)] {
+            assert_eq!(text(features, id), "server.1 server.2 server.3 version");
+        }
+    }
+
+    #[test]
     fn the_members_that_a_restore_leaves_out_do_not_count_as_removed() {
         let (machine, _) = after(3, &[&[1, 2]]);
         let own = voters(&[1]).members()[0].clone();

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::Machine;
 use super::members::{Members, Pending};
 use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
-use crate::config::REMOVALS_LEVEL;
+use crate::config::{ANY_ID_LEVEL, REMOVALS_LEVEL};
 use crate::raft::configuration::{self, BadChange, Configuration, Member};
 use crate::request::{Acl, Error, Identity, Reconfig, Response};
 use crate::service::acl;
@@ -51,6 +51,12 @@ impl Machine {
         list.is_none_or(|list| acl::permits(list, ids, Acl::WRITE))
     }
 
+    /// Whether the feature level allows a member with this number. Earlier versions refuse all above 255.
+    #[must_use]
+    pub fn allows_member(&self, id: NodeId) -> bool {
+        id.0 <= 255 || ANY_ID_LEVEL <= self.features()
+    }
+
     /// Applies a client's `reconfig`, which names the members in ZooKeeper's text form.
     pub(super) fn reconfig(
         &mut self,
@@ -91,6 +97,11 @@ impl Machine {
         if version.is_some_and(|version| version != self.members.version) {
             return refused(Error::BadVersion);
         }
+        let change = change.filter(|change| {
+            let (configuration::Change::Incremental { joining, .. }
+            | configuration::Change::Replace(joining)) = change;
+            joining.iter().all(|member| self.allows_member(member.id))
+        });
         let target = change.map(|change| self.members.settled.changed(change));
         let target = match target {
             None | Some(Err(BadChange::Invalid)) => return refused(Error::BadArguments),

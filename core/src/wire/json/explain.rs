@@ -57,7 +57,7 @@ fn session(status: SessionStatus, since: Decimal) -> Success {
             ephemerals,
             silent_ms,
         } => {
-            details.member = Some(member.0);
+            details.member = Some(member.server_id());
             details.timeout_ms = Some(timeout_ms);
             details.ephemerals = Some(ephemerals);
             details.silent_ms = silent_ms;
@@ -78,7 +78,7 @@ fn session(status: SessionStatus, since: Decimal) -> Success {
             silent_ms,
         } => {
             at(moment);
-            details.leader = Some(leader.0);
+            details.leader = Some(leader.server_id());
             details.silent_ms = Some(silent_ms);
             Status::Expired
         }
@@ -171,7 +171,7 @@ pub(super) fn read(good: Success) -> Option<Explained> {
             };
             let status = match status.or(fate)? {
                 Status::Alive => SessionStatus::Alive {
-                    member: NodeId(member?),
+                    member: NodeId::of_server(member?),
                     timeout_ms: timeout_ms?,
                     ephemerals: ephemerals?,
                     silent_ms,
@@ -180,7 +180,7 @@ pub(super) fn read(good: Success) -> Option<Explained> {
                 Status::Replaced => SessionStatus::Replaced(at()?, by?.into()),
                 Status::Expired => SessionStatus::Expired {
                     at: at()?,
-                    leader: NodeId(leader?),
+                    leader: NodeId::of_server(leader?),
                     silent_ms: silent_ms?,
                 },
                 Status::Unknown => SessionStatus::Unknown,

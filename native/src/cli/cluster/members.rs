@@ -20,13 +20,13 @@ const ASK_EVERY: Duration = Duration::from_millis(100);
 pub(super) struct Add {
     #[command(flatten)]
     operator: Operator,
-    /// Number of the new member, 1 to 255. Without it, all servers that wait are added.
+    /// Number of the new member. Without it, all servers that wait are added.
     #[arg(value_name = "MEMBER")]
     id: Option<u64>,
     /// Address of the new member for the other members, as ws://HOST:PORT. The default is the one that it advertises.
     #[arg(value_name = "URL")]
     url: Option<String>,
-    /// Add a learner, which receives the log but does not vote.
+    /// Add a learner, which receives the log but does not vote. A server that asks to be one needs no flag.
     #[arg(long)]
     learner: bool,
     #[command(flatten)]
@@ -73,14 +73,25 @@ pub(super) fn add(args: Add) -> anyhow::Result<ExitCode> {
             .failed(MISUSED, &format!("{url} is not ws://HOST:PORT"));
     }
     at_leader(&args.operator, async |leader| match (args.id, &args.url) {
-        (Some(id), Some(url)) => args.add_one(leader, id, url).await,
+        (Some(id), Some(url)) => {
+            let waiting = leader.members().await.map(|it| it.waiting);
+            // The leader may be of a version that lists no servers that wait.
+            let learner = waiting.is_ok_and(|all| all.iter().any(|it| it.id == id && it.learner));
+            args.add_one(leader, id, url, learner).await
+        }
         _ => args.add_waiting(leader).await,
     })
 }
 
 impl Add {
-    async fn add_one(&self, leader: &Leader<'_>, id: u64, url: &str) -> Result<String, Failed> {
-        let (learner, force) = (self.learner, self.force.force);
+    async fn add_one(
+        &self,
+        leader: &Leader<'_>,
+        id: u64,
+        url: &str,
+        learner: bool,
+    ) -> Result<String, Failed> {
+        let (learner, force) = (self.learner || learner, self.force.force);
         let path = format!("/api/members/{id}?url={url}&learner={learner}&force={force}");
         leader.ask("POST", &path).await?;
         let role = if learner { "learner" } else { "voter" };
@@ -98,7 +109,12 @@ impl Add {
             let next = waiting.iter().find(|it| obstacle(it, &waiting).is_none());
             match next.filter(|_| has_heard_all) {
                 Some(next) => match self
-                    .add_one(leader, next.id, &format!("ws://{}", next.address))
+                    .add_one(
+                        leader,
+                        next.id,
+                        &format!("ws://{}", next.address),
+                        next.learner,
+                    )
                     .await
                 {
                     Ok(added) => done.push(added),
@@ -132,6 +148,7 @@ fn obstacle(
         id,
         address,
         replaces,
+        ..
     }: &Applicant,
     all: &[Applicant],
 ) -> Option<String> {

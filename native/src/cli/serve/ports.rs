@@ -78,7 +78,7 @@ pub(super) fn listed_settings(server: &Server, listener: Option<&TcpListener>) -
         session_min_ms: server.node.session_min.as_ms(),
         session_max_ms: server.node.session_max.as_ms(),
         connections: server.node.connections,
-        id: server.node.id.0,
+        id: server.node.id.server_id(),
         heartbeat_ms: server.node.heartbeat.as_ms(),
         listen: server.listen.clone(),
     }

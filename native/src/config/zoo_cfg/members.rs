@@ -9,8 +9,8 @@ use super::{files, image};
 use crate::address::is_any;
 
 pub(super) struct Ensemble {
-    own: Option<u8>,
-    servers: BTreeMap<u8, (ServerLine, Entry)>,
+    own: Option<u64>,
+    servers: BTreeMap<u64, (ServerLine, Entry)>,
     /// False if ZooKeeper would run standalone, without a port for other servers.
     pub(super) is_distributed: bool,
 }
@@ -32,7 +32,7 @@ pub(super) fn identify(draft: &mut Draft) -> anyhow::Result<Ensemble> {
         Some(entry) => {
             let id = parse_id(&entry.value);
             match id {
-                None => draft.refuse(&entry, "must be a number from 1 to 255"),
+                None => draft.refuse(&entry, "must be a number, and not negative"),
                 Some(id) if !servers.is_empty() && !servers.contains_key(&id) && !has_others => {
                     let remedy = "correct it, or set --join for a new member";
                     let why = format_args!("is {id}, but there is no server.{id}: {remedy}");
@@ -79,14 +79,12 @@ fn data_directory(draft: &mut Draft) -> Option<PathBuf> {
     Some(directory)
 }
 
-fn servers(draft: &mut Draft) -> BTreeMap<u8, (ServerLine, Entry)> {
+fn servers(draft: &mut Draft) -> BTreeMap<u64, (ServerLine, Entry)> {
     let mut servers = BTreeMap::new();
     for entry in draft.take_all(|key| key.starts_with("server.")) {
         let id = parse_id(entry.key.trim_start_matches("server."));
         let why = match (id, ServerLine::parse(&entry.value)) {
-            (None, _) => {
-                "needs a number from 1 to 255: renumber that server in every zoo.cfg and in its myid"
-            }
+            (None, _) => "needs a number that is not negative",
             (Some(id), _) if servers.contains_key(&id) => "has the number of another server",
             (_, None) => "must be HOST:PORT:PORT[:ROLE][;[HOST:]PORT]",
             (_, Some(line)) if line.has_more_addresses => {
@@ -118,29 +116,47 @@ fn own_id(draft: &Draft, directory: Option<&Path>) -> anyhow::Result<Option<Entr
     Ok(names.find_map(|name| Some(entry(draft.variable(name)?, name))))
 }
 
-fn parse_id(text: &str) -> Option<u8> {
-    text.parse().ok().filter(|id| *id != 0)
+fn parse_id(text: &str) -> Option<u64> {
+    text.parse::<i64>().ok()?.try_into().ok()
 }
 
-/// Sets `peer` or `join`.
+/// Sets `peer`, and what this server's own line says about it.
 pub(super) fn translate(draft: &mut Draft, ensemble: &Ensemble) {
     if !ensemble.is_distributed {
         return;
     }
-    if let Some((_, entry)) = ensemble.own_line().filter(|(line, _)| line.is_observer) {
-        draft.set("join", true);
-        let why = "is an observer: it waits until `otterkeeper cluster add --learner` adds it";
-        return draft.note(entry, why);
+    if let Some((line, _)) = ensemble.own_line() {
+        publish_client_address(draft, line);
+        if line.is_observer {
+            draft.set("join", true);
+            draft.set("learner", true);
+        }
     }
     for (id, (line, entry)) in &ensemble.servers {
-        if line.is_observer {
+        let is_other = ensemble.own.is_some_and(|own| own != *id);
+        // The voters form the cluster without the observers, which announce themselves.
+        if line.is_observer && ensemble.own != Some(*id) {
             continue;
         }
-        let is_other = ensemble.own.is_some_and(|own| own != *id);
         if is_other && is_any(&line.address()) && !draft.is_given("peer") {
             let why = "has a wildcard address, which this server cannot reach: name the machine";
             draft.refuse(entry, why);
         }
         draft.push("peer", format_args!("{id}=ws://{}", line.address()));
+    }
+}
+
+/// Like ZooKeeper, shows clients the address behind the semicolon, but never `clientPort`: clients that follow
+/// `/zookeeper/config` would leave the addresses that work for them.
+fn publish_client_address(draft: &mut Draft, line: &ServerLine) {
+    let Some(port) = line.client_port else { return };
+    let listens_there = match draft.given("zk-listen") {
+        Some(address) => address.ends_with(&format!(":{port}")),
+        None => !draft.is_ignored("clientPort"),
+    };
+    if listens_there {
+        let host = line.client_host.as_deref().unwrap_or("0.0.0.0");
+        let entry = format_args!("{};{host}:{port}", line.election_port);
+        draft.set("zk-config-entry", entry);
     }
 }

@@ -4,8 +4,9 @@
 pub(super) struct ServerLine {
     /// An IPv6 address has its brackets.
     pub(super) host: String,
-    /// The first port. The second one is for ZooKeeper's elections.
     pub(super) port: u16,
+    /// Only shown to clients, because members need no second port. 0 if the line has none.
+    pub(super) election_port: u16,
     pub(super) is_observer: bool,
     pub(super) client_host: Option<String>,
     pub(super) client_port: Option<u16>,
@@ -23,13 +24,12 @@ impl ServerLine {
         };
         let mut parts = first[end + 1..].split(':').map(str::trim);
         let port = parts.next()?.parse().ok()?;
-        let mut is_observer = false;
+        let (mut is_observer, mut election_port) = (false, 0);
         for part in parts {
             match &*part.to_lowercase() {
                 "observer" => is_observer = true,
                 "participant" => {}
-                election if election.parse::<u16>().is_ok() => {}
-                _ => return None,
+                election => election_port = election.parse().ok()?,
             }
         }
         let (client_host, client_port) = match clients.trim().rsplit_once(':') {
@@ -42,6 +42,7 @@ impl ServerLine {
         Some(Self {
             host: first[..end].to_owned(),
             port,
+            election_port,
             is_observer,
             client_host,
             client_port,

@@ -120,7 +120,7 @@ fn a_member_keeps_its_addresses_and_limits() {
     )
     .notes("zoo.cfg:4: autopurge.purgeInterval has no effect")
     .file("myid", "3")
-    .gives("join=true peer= listen=c:2888");
+    .gives("learner=true peer=1=ws://a:2888,2=ws://[::1]:2889,3=ws://c:2888 listen=c:2888");
     Case::of(&[ALONE]).gives(
         "four-letter-words=srvr connections-per-address=60 session-min-ms=6000 session-max-ms=60000 reconfig=",
     );
@@ -189,8 +189,7 @@ fn refusals_name_the_line_and_can_be_overridden_by_key() {
         ("clientPort=65536", "must be a port"),
         ("tickTime=soon", "must be a number"),
         ("jute.maxbuffer=0x7fffffff", "--request-bytes 2147483647"),
-        ("server.0=d:1:2", "from 1 to 255"),
-        ("server.256=d:1:2", "from 1 to 255"),
+        ("server.-1=d:1:2", "not negative"),
         ("server.4=0.0.0.0:1:2", "wildcard"),
         ("server.4=d:1:2|e:1:2", "several addresses"),
         ("server.4=d:1:2;;2281", "must be HOST:PORT:PORT"),

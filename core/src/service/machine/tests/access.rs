@@ -274,7 +274,7 @@ fn reconfig_checks_in_zookeepers_order() {
     check(&anyone, "nonsense", "", wrong, "BAD_VERSION");
     check(&anyone, "nonsense", "", right, "BAD_ARGUMENTS");
     check(&anyone, "", "1,2,3", right, "BAD_ARGUMENTS");
-    check(&superuser, "server.256=x:1:2;3", "", None, "BAD_ARGUMENTS");
+    check(&superuser, "server.-1=x:1:2;3", "", None, "BAD_ARGUMENTS");
     check(&anyone, "", "3", None, "NO_AUTH");
     check(&anyone, "server.8=x:1:2;3", "", None, "NO_AUTH");
     // The server found another replica id.

@@ -117,7 +117,7 @@ fn owner(page: Page, session: u64) -> Html {
             member, timeout_ms, ..
         }) => {
             let arguments = [
-                ("node", member.0.into()),
+                ("node", member.server_id().into()),
                 ("ms", u64::from(timeout_ms).into()),
             ];
             words.with("browser-owner-served", &arguments)
