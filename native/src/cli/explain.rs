@@ -109,7 +109,7 @@ fn session_status(name: &str, status: SessionStatus, since: Index) -> String {
             };
             let place = match member.0 {
                 0 => "imported from ZooKeeper and not resumed yet".to_owned(),
-                member => format!("served by member {member}"),
+                _ => format!("served by member {member}"),
             };
             format!(
                 "{name} is open: {place}, timeout {timeout_ms} ms, {ephemerals} ephemeral \

@@ -57,7 +57,8 @@ fn session(status: SessionStatus, since: Decimal) -> Success {
             ephemerals,
             silent_ms,
         } => {
-            details.member = Some(member.server_id());
+            // No member serves an imported session until its client resumes it.
+            details.member = member.is_valid().then(|| member.server_id());
             details.timeout_ms = Some(timeout_ms);
             details.ephemerals = Some(ephemerals);
             details.silent_ms = silent_ms;
@@ -171,7 +172,7 @@ pub(super) fn read(good: Success) -> Option<Explained> {
             };
             let status = match status.or(fate)? {
                 Status::Alive => SessionStatus::Alive {
-                    member: NodeId::of_server(member?),
+                    member: member.map_or(NodeId(0), NodeId::of_server),
                     timeout_ms: timeout_ms?,
                     ephemerals: ephemerals?,
                     silent_ms,
