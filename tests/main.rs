@@ -26,6 +26,7 @@ mod growing;
 mod imported_sessions;
 mod joining;
 mod kazoo;
+mod key_stores;
 mod lesson;
 mod limits;
 mod linear;

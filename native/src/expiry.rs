@@ -12,6 +12,8 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const NOTICE_DAYS: u32 = 30;
 /// The setting that names the server's own chain.
 pub(crate) const OWN: &str = "tls-cert";
+/// The setting that names its chain for ZooKeeper's clients.
+pub(crate) const ZK_OWN: &str = "zk-key-store";
 
 /// A process has one set of certificates.
 static IN_USE: Mutex<InUse> = Mutex::new(InUse {
@@ -111,8 +113,9 @@ fn outage_of(all: &[Validity], now: SystemTime) -> Option<String> {
         all.iter()
             .any(|one| one.setting == setting && one.holds(now))
     };
-    let is_fatal =
-        |one: &&Validity| !one.holds(now) && (one.setting == OWN || !has_valid(one.setting));
+    let is_fatal = |one: &&Validity| {
+        !one.holds(now) && ([OWN, ZK_OWN].contains(&one.setting) || !has_valid(one.setting))
+    };
     // Anyone may ask /readyz, so this names neither file nor subject.
     let setting = all.iter().find(is_fatal)?.setting;
     Some(format!(

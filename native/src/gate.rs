@@ -15,8 +15,8 @@ use crate::address::host_of;
 use crate::incidents::{Incident, note};
 use crate::peer_proxy;
 use crate::plain::Plain;
-use crate::security::{ClientCertificates, Security};
-use crate::stream::{Binding, Proof, Stream};
+use crate::security::{ClientCertificates, PortTls, Security};
+use crate::stream::{Binding, Proof, Protocol, Stream};
 use crate::tls::Tls;
 use crate::turns::Turns;
 
@@ -31,9 +31,12 @@ const RELOAD_EVERY: Duration = Duration::from_secs(10);
 /// long.
 const HANDSHAKE: u8 = 0x16;
 
+#[derive(Clone)]
 pub(crate) struct Gate {
     security: Arc<Security>,
-    tls: Option<Tls>,
+    tls: Option<Rc<Tls>>,
+    protocol: Protocol,
+    port_tls: PortTls,
     turns: Rc<Turns>,
     /// The proxy for all connections to other members, with which `otterkeeper dev` splits its cluster.
     proxy: Option<SocketAddr>,
@@ -47,7 +50,12 @@ impl Gate {
     /// If the files of the certificates cannot be used.
     pub(crate) fn new(security: Security, proxy: Option<SocketAddr>) -> io::Result<Rc<Self>> {
         Ok(Rc::new(Self {
-            tls: Tls::load(&security)?,
+            tls: Tls::load(&security)?.map(Rc::new),
+            protocol: Protocol::Http,
+            port_tls: match security.allows_plain_clients {
+                true => PortTls::Optional,
+                false => PortTls::Required,
+            },
             security: Arc::new(security),
             turns: Turns::new(HANDSHAKE_STEPS),
             proxy,
@@ -60,9 +68,20 @@ impl Gate {
         Rc::new(Self {
             security: Arc::default(),
             tls: None,
+            protocol: Protocol::Http,
+            port_tls: PortTls::Off,
             turns: Turns::new(HANDSHAKE_STEPS),
             proxy: None,
             plain: Plain::default(),
+        })
+    }
+
+    /// The gate of a port for ZooKeeper's clients. Without `tls`, it demands TLS if this one does.
+    pub(crate) fn for_zookeeper(&self, tls: Option<PortTls>) -> Rc<Self> {
+        Rc::new(Self {
+            protocol: Protocol::ZooKeeper,
+            port_tls: tls.unwrap_or(self.port_tls),
+            ..self.clone()
         })
     }
 
@@ -83,8 +102,8 @@ impl Gate {
             let mut first = [0];
             match stream.peek(&mut first).await? {
                 0 => Err(io::Error::from(ErrorKind::UnexpectedEof)),
-                _ if first == [HANDSHAKE] => {
-                    let (stream, proof) = self.turns.run(tls.accept(stream)).await?;
+                _ if first == [HANDSHAKE] && self.port_tls != PortTls::Off => {
+                    let (stream, proof) = self.turns.run(tls.accept(stream, self.protocol)).await?;
                     Ok((Stream::Encrypted(stream), proof))
                 }
                 _ => {
@@ -116,7 +135,7 @@ impl Gate {
         let needs = self.security.client_certificates == ClientCertificates::Need;
         match (proof.binding, &proof.subject) {
             _ if self.tls.is_none() => Ok(()),
-            (None, _) if self.security.allows_plain_clients => Ok(()),
+            (None, _) if self.port_tls != PortTls::Required => Ok(()),
             (None, _) => Err("this port takes TLS alone"),
             (_, None) if needs => Err("this port asks for the certificate of a client"),
             _ => Ok(()),
@@ -155,7 +174,7 @@ impl Gate {
         loop {
             // A time that has passed is no error here.
             let _ = timeout(RELOAD_EVERY, asked()).await;
-            let outcome = self.tls.as_ref().map_or(Ok(false), Tls::reload);
+            let outcome = self.tls.as_deref().map_or(Ok(false), Tls::reload);
             match outcome {
                 Ok(false) => {}
                 Ok(true) => {

@@ -14,6 +14,7 @@ mod input;
 mod leader;
 mod members;
 mod metrics;
+mod monitoring;
 mod outflow;
 mod page;
 mod port;
@@ -26,13 +27,13 @@ mod znodes;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use axum::Extension;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::{Path, RawQuery, Request, State, WebSocketUpgrade};
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use axum::{Extension, Router};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
 use tokio::task::spawn_local;
@@ -57,26 +58,39 @@ pub(crate) use self::refusal::Refusal;
 pub use self::site::Site;
 use self::site::{SiteHandle, may_enter, running, text_of};
 
+/// The HTTP ports that a server may have beside its main one.
+#[derive(Default)]
+pub(crate) struct SidePorts {
+    pub(crate) administration: Option<TcpListener>,
+    pub(crate) commands: Option<TcpListener>,
+    pub(crate) metrics: Option<TcpListener>,
+}
+
 /// Serves HTTP until the future is dropped.
 pub async fn serve(listener: TcpListener, site: Rc<Site>) {
     let shown = (site, Monitor::default());
-    serve_behind(Gate::open(), listener, None, shown).await;
+    serve_behind(Gate::open(), listener, SidePorts::default(), shown).await;
 }
 
-/// Serves HTTP behind a gate until the future is dropped, and on a second port for administrators if there is one.
+/// Serves HTTP behind a gate until the future is dropped.
 pub(crate) async fn serve_behind(
     gate: Rc<Gate>,
     listener: TcpListener,
-    administration: Option<TcpListener>,
+    side: SidePorts,
     (site, monitor): (Rc<Site>, Monitor),
 ) {
     let (handle, mut calls) = SiteHandle::new(Arc::clone(gate.security()));
     let (stage, wishes) = cluster::Stage::new();
+    let commands = Router::new().route("/commands", get(commands::list)).route(
+        "/commands/{command}",
+        get(commands::run).post(commands::run),
+    );
+    let metrics = Router::new().route("/metrics", get(metrics));
     // Each route needs a row in `access.rs`, or the guard refuses it.
     let router = api::router(site.request_bytes)
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(status::ready))
-        .route("/metrics", get(metrics))
+        .merge(metrics.clone())
         .route("/api/status", get(status::show_older))
         .route(
             "/api/transfer",
@@ -88,11 +102,7 @@ pub(crate) async fn serve_behind(
         )
         .route("/peer", get(member))
         .route("/ws", get(client))
-        .route("/commands", get(commands::list))
-        .route(
-            "/commands/{command}",
-            get(commands::run).post(commands::run),
-        )
+        .merge(commands.clone())
         // The page asks for this file to learn whether a server gives it. In a folder of files it has another text.
         .route("/place.txt", get(async || "server\n"))
         .route(
@@ -105,14 +115,16 @@ pub(crate) async fn serve_behind(
         )
         .layer(Extension(stage))
         .layer(from_fn_with_state(handle.clone(), guard::check))
-        .with_state(handle);
+        .with_state(handle.clone());
+    let monitoring = [(side.commands, commands), (side.metrics, metrics)];
+    let monitoring = monitoring::serve(monitoring, &gate, handle);
     let run_calls = async {
         while let Some(call) = calls.recv().await {
             call(&site, &monitor);
         }
     };
     let administration = async {
-        if let Some(listener) = administration {
+        if let Some(listener) = side.administration {
             let (gate, router) = (Rc::clone(&gate), router.clone());
             port::serve(listener, true, gate, router, SILENCE_LIMIT).await;
         }
@@ -126,7 +138,14 @@ pub(crate) async fn serve_behind(
     );
     let survey = Survey::new(site.peers.clone()).run(wishes);
     let answers = answer_members(site.peers.clone());
-    tokio::join!(run_calls, others, administration, survey, answers);
+    tokio::join!(
+        run_calls,
+        others,
+        administration,
+        monitoring,
+        survey,
+        answers
+    );
 }
 
 async fn metrics(State(site): State<SiteHandle>) -> Response {

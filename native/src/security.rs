@@ -40,6 +40,33 @@ pub struct Security {
     pub closed: Vec<Part>,
     /// What other machines can do although only some of them should.
     pub(crate) unprotected: Vec<Unprotected>,
+    /// Whether the port of `zk-listen` takes TLS, if that differs from the HTTP port.
+    pub(crate) zk_tls: Option<PortTls>,
+    /// The certificate chain and key for ZooKeeper's clients, if they differ from `certificate` and `key`.
+    pub(crate) zk_key_store: Option<PathBuf>,
+    /// Whether a member's certificate must name its host.
+    pub(crate) verifies_member_hosts: bool,
+    #[cfg_attr(not(feature = "tls"), allow(dead_code))]
+    pub(crate) passwords: Passwords,
+}
+
+/// The passwords of the files with the same names in [`Security`].
+#[derive(Clone, Default, Debug)]
+#[cfg_attr(not(feature = "tls"), allow(dead_code))]
+pub(crate) struct Passwords {
+    /// Also for `certificate`.
+    pub(crate) key: Option<Secret>,
+    pub(crate) zk_key_store: Option<Secret>,
+    pub(crate) authorities: Option<Secret>,
+    pub(crate) member_authorities: Option<Secret>,
+}
+
+/// Whether a port of a server with a certificate takes TLS.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum PortTls {
+    Off,
+    Optional,
+    Required,
 }
 
 /// Something that every program can do which reaches the server.
@@ -225,7 +252,23 @@ impl Security {
             "--member-ca needs --tls-cert and --tls-key",
         );
         demand(
-            self.authorities.is_some() || self.client_certificates != ClientCertificates::Need,
+            has_tls || self.zk_key_store.is_none(),
+            "--zk-key-store needs --tls-cert and --tls-key",
+        );
+        demand(
+            has_tls || self.zk_tls.is_none_or(|tls| tls == PortTls::Off),
+            "--zk-tls needs --tls-cert and --tls-key, unless it is off",
+        );
+        demand(
+            self.member_authorities.is_some() || !self.verifies_member_hosts,
+            "--member-verify-host needs --member-ca",
+        );
+        // Members' certificates open the HTTP port, which is all that has TLS then.
+        let is_for_members = self.member_authorities.is_some() && self.zk_tls == Some(PortTls::Off);
+        demand(
+            self.authorities.is_some()
+                || is_for_members
+                || self.client_certificates != ClientCertificates::Need,
             "--tls-client-auth need needs --tls-ca, or no client can connect",
         );
         demand(

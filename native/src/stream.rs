@@ -14,12 +14,20 @@ use crate::plain::Listed;
 /// A number that both ends of a connection with TLS know, and no other connection has.
 pub(crate) type Binding = [u8; 32];
 
+/// What a port speaks.
+#[derive(Clone, Copy)]
+pub(crate) enum Protocol {
+    /// For members too.
+    Http,
+    ZooKeeper,
+}
+
 /// What the other end of a connection has proved by TLS.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Proof {
     /// Absent without TLS.
     pub(crate) binding: Option<Binding>,
-    /// The subject of its certificate, if it has shown one.
+    /// The subject of its certificate, if it has shown that of a client.
     pub(crate) subject: Option<Arc<str>>,
     /// Whether its certificate is that of a member.
     pub(crate) is_member: bool,

@@ -1,17 +1,22 @@
 //! TLS of a server: its own certificate, the authorities that it trusts, and what the other end of a connection has
 //! proved. `gate` decides which connections need it.
 
+mod encrypted_key;
+mod files;
+mod host;
 mod inspect;
+pub(crate) mod stores;
 mod subject;
 mod verifier;
 
 use core::cell::RefCell;
 use core::net::IpAddr;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use otterkeeper_client::pem;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
@@ -19,45 +24,36 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
+use self::files::{Content, Each, Pem, Source};
 pub(crate) use self::subject::subject_of;
 use self::verifier::MemberVerifier;
 use crate::expiry::{self, Validity};
-use crate::security::{ClientCertificates, Security};
-use crate::stream::{Binding, Encrypted, Proof};
+use crate::security::Security;
+use crate::stream::{Binding, Encrypted, Proof, Protocol};
 
 /// The label by which both ends derive a number that no other connection has.
 const BINDING: &[u8] = b"EXPORTER-otterkeeper-members";
 
 /// The certificates of this server, and what follows from them for connections.
 pub(crate) struct Tls {
-    files: Files,
+    files: Each<Source>,
     /// What the files held when they were read last.
-    contents: RefCell<Contents>,
-    present: RefCell<Present>,
-}
-
-struct Files {
-    certificate: PathBuf,
-    key: PathBuf,
-    authorities: Option<PathBuf>,
-    member_authorities: Option<PathBuf>,
-}
-
-#[derive(PartialEq, Eq)]
-struct Contents {
-    certificate: Vec<u8>,
-    key: Vec<u8>,
-    authorities: Option<Vec<u8>>,
-    member_authorities: Option<Vec<u8>>,
+    contents: RefCell<Each<Content>>,
+    present: RefCell<Rc<Present>>,
+    verifies_member_hosts: bool,
 }
 
 /// What new connections use.
-#[derive(Clone)]
 struct Present {
-    acceptor: TlsAcceptor,
+    http: TlsAcceptor,
+    zookeeper: TlsAcceptor,
     connector: TlsConnector,
+    /// Tells the certificates of clients.
+    clients: Option<Arc<dyn ClientCertVerifier>>,
     /// Tells the certificates of members.
     members: Option<Arc<dyn ClientCertVerifier>>,
+    validities: Vec<Validity>,
+    flaw: Option<String>,
 }
 
 impl Tls {
@@ -66,38 +62,23 @@ impl Tls {
     /// # Errors
     /// If a file cannot be read, or the key does not fit the certificate.
     pub(crate) fn load(security: &Security) -> io::Result<Option<Self>> {
-        let (Some(certificate), Some(key)) = (&security.certificate, &security.key) else {
+        let Some(files) = Each::of(security) else {
             return Ok(None);
         };
-        let asks = security.client_certificates != ClientCertificates::None;
-        let files = Files {
-            certificate: certificate.clone(),
-            key: key.clone(),
-            authorities: security.authorities.clone().filter(|_| asks),
-            member_authorities: security.member_authorities.clone(),
-        };
         let contents = files.read()?;
-        let validities = files.validities(&contents)?;
-        let tls = Self {
-            present: RefCell::new(files.present(&contents)?),
-            contents: RefCell::new(contents),
+        let present = Present::new(&contents.decode()?)?;
+        present.announce();
+        Ok(Some(Self {
             files,
-        };
-        tls.announce(validities);
-        Ok(Some(tls))
+            contents: RefCell::new(contents),
+            present: RefCell::new(Rc::new(present)),
+            verifies_member_hosts: security.verifies_member_hosts,
+        }))
     }
 
     /// Why some clients will refuse the certificate of this server, if that is foreseeable.
     pub(crate) fn flaw(&self) -> Option<String> {
-        inspect::flaw(&self.contents.borrow().certificate, &self.files.certificate)
-    }
-
-    /// Logs what is wrong with the certificates that have just come into use.
-    fn announce(&self, validities: Vec<Validity>) {
-        expiry::track(validities);
-        if let Some(flaw) = self.flaw() {
-            tracing::warn!("{flaw}");
-        }
+        self.present.borrow().flaw.clone()
     }
 
     /// Reads the files again. New connections use what they hold. Returns whether that is something new. Also repeats
@@ -116,10 +97,10 @@ impl Tls {
         if *self.contents.borrow() == contents {
             return Ok(false);
         }
-        let validities = self.files.validities(&contents)?;
-        self.present.replace(self.files.present(&contents)?);
+        let present = Present::new(&contents.decode()?)?;
+        present.announce();
+        self.present.replace(Rc::new(present));
         self.contents.replace(contents);
-        self.announce(validities);
         Ok(true)
     }
 
@@ -127,25 +108,24 @@ impl Tls {
     pub(crate) async fn accept(
         &self,
         stream: TcpStream,
+        protocol: Protocol,
     ) -> io::Result<(Box<dyn Encrypted>, Proof)> {
-        let Present {
-            acceptor, members, ..
-        } = self.present.borrow().clone();
+        let present = Rc::clone(&self.present.borrow());
+        let (acceptor, members) = match protocol {
+            Protocol::Http => (&present.http, present.members.as_deref()),
+            Protocol::ZooKeeper => (&present.zookeeper, None),
+        };
         let stream = acceptor.accept(stream).await.map_err(inspect::explained)?;
-        let (_, session) = stream.get_ref();
+        let (socket, session) = stream.get_ref();
         let chain = session.peer_certificates().unwrap_or_default();
-        let is_member = |verifier: &Arc<dyn ClientCertVerifier>| is_trusted(chain, &**verifier);
+        // The handshake has verified the chain, but with members it may have done so against their authorities.
+        let is_client = members.is_none() || is_trusted(chain, present.clients.as_deref());
+        let own = chain.first().filter(|_| is_client);
+        let binding = session.export_keying_material([0; 32], BINDING, None);
         let proof = Proof {
-            binding: Some(
-                session
-                    .export_keying_material([0; 32], BINDING, None)
-                    .map_err(io::Error::other)?,
-            ),
-            subject: chain
-                .first()
-                .and_then(|own| subject_of(own))
-                .map(Into::into),
-            is_member: members.as_ref().is_some_and(is_member),
+            binding: Some(binding.map_err(io::Error::other)?),
+            subject: own.and_then(|own| subject_of(own)).map(Into::into),
+            is_member: is_trusted(chain, members) && self.fits_host(chain, socket, None).await,
         };
         Ok((Box::new(stream), proof))
     }
@@ -165,100 +145,107 @@ impl Tls {
             .connect(name, stream)
             .await
             .map_err(inspect::explained)?;
-        let (_, session) = stream.get_ref();
+        let (socket, session) = stream.get_ref();
+        let chain = session.peer_certificates().unwrap_or_default();
+        if !self.fits_host(chain, socket, Some(host)).await {
+            return Err(io::Error::other(format!(
+                "its certificate is not for {host}, which --member-verify-host demands"
+            )));
+        }
         let binding = session.export_keying_material([0; 32], BINDING, None);
         let binding = binding.map_err(io::Error::other)?;
         Ok((Box::new(stream), binding))
     }
+
+    /// Whether a member's certificate names the other end of the socket, or need not.
+    async fn fits_host(
+        &self,
+        chain: &[CertificateDer<'_>],
+        socket: &TcpStream,
+        dialled: Option<&str>,
+    ) -> bool {
+        match (chain.first(), socket.peer_addr()) {
+            _ if !self.verifies_member_hosts => true,
+            (Some(own), Ok(address)) => host::fits(own, address.ip(), dialled).await,
+            _ => false,
+        }
+    }
 }
 
-impl Files {
-    fn read(&self) -> io::Result<Contents> {
-        let read = |file: &Option<PathBuf>| file.as_deref().map(pem::read).transpose();
-        Ok(Contents {
-            certificate: pem::read(&self.certificate)?,
-            key: pem::read(&self.key)?,
-            authorities: read(&self.authorities)?,
-            member_authorities: read(&self.member_authorities)?,
-        })
-    }
+impl Present {
+    fn new(files: &Each<Pem>) -> io::Result<Self> {
+        let validities = files.validities()?;
+        let trusted = |file: &Option<Pem>| file.as_ref().map(Pem::authorities).transpose();
+        let clients = trusted(&files.authorities)?;
+        let members = trusted(&files.member_authorities)?;
+        let both = [&clients, &members].into_iter().flatten();
+        let both: RootCertStore = both.flat_map(|store| store.roots.clone()).collect();
+        let both = verifier(Some(both).filter(|both| !both.is_empty()))?;
 
-    fn validities(&self, contents: &Contents) -> io::Result<Vec<Validity>> {
-        let mut all = inspect::validities(expiry::OWN, &contents.certificate, &self.certificate)?;
-        for (setting, pem, file) in [
-            ("tls-ca", &contents.authorities, &self.authorities),
-            (
-                "member-ca",
-                &contents.member_authorities,
-                &self.member_authorities,
-            ),
-        ] {
-            if let (Some(pem), Some(file)) = (pem, file) {
-                all.extend(inspect::validities(setting, pem, file)?);
-            }
-        }
-        Ok(all)
-    }
-
-    fn present(&self, contents: &Contents) -> io::Result<Present> {
-        let authorities = trusted(&contents.authorities, self.authorities.as_deref())?;
-        let members = trusted(
-            &contents.member_authorities,
-            self.member_authorities.as_deref(),
-        )?;
-        let chain = || pem::certificates(&contents.certificate, &self.certificate);
-        let key = || pem::private_key(&contents.key, &self.key);
-        let unfit = |error| pem::unfit(&error, &self.certificate, &self.key);
-        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-
-        let mut all = RootCertStore::empty();
-        let stores = [&authorities, &members].into_iter().flatten();
-        stores.for_each(|store| all.extend(store.roots.iter().cloned()));
-        let accepts = ServerConfig::builder_with_provider(Arc::clone(&provider))
-            .with_safe_default_protocol_versions()
-            .map_err(io::Error::other)?;
-        let accepts = match all.is_empty() {
-            true => accepts.with_no_client_auth(),
-            // `gate` refuses clients without a certificate, because monitoring needs none.
-            false => accepts.with_client_cert_verifier(
-                WebPkiClientVerifier::builder_with_provider(Arc::new(all), Arc::clone(&provider))
-                    .allow_unauthenticated()
-                    .build()
-                    .map_err(io::Error::other)?,
-            ),
-        };
-        let mut accepts = accepts.with_single_cert(chain()?, key()?).map_err(unfit)?;
-        accepts.alpn_protocols = vec![b"http/1.1".to_vec()];
-
-        let known = members.clone().or(authorities);
-        let verifier = MemberVerifier::new(known, Arc::clone(&provider))?;
-        let dials = ClientConfig::builder_with_provider(Arc::clone(&provider))
+        let (certificate, key) = (&files.certificate, &files.key);
+        let known = members.clone().or(clients.clone());
+        let dials = ClientConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .map_err(io::Error::other)?
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(verifier))
-            .with_client_auth_cert(chain()?, key()?)
-            .map_err(unfit)?;
-        let members = members.map(|store| {
-            WebPkiClientVerifier::builder_with_provider(Arc::new(store), provider).build()
-        });
-        Ok(Present {
-            acceptor: TlsAcceptor::from(Arc::new(accepts)),
+            .with_custom_certificate_verifier(Arc::new(MemberVerifier::new(known, provider())?))
+            .with_client_auth_cert(certificate.chain()?, key.key()?)
+            .map_err(|error| pem::unfit(&error, &certificate.path, &key.path))?;
+
+        let clients = verifier(clients)?;
+        let own = (certificate, key);
+        let for_zookeeper = files.zk_key_store.as_ref().map_or(own, |it| (it, it));
+        Ok(Self {
+            http: acceptor(own, both)?,
+            zookeeper: acceptor(for_zookeeper, clients.clone())?,
             connector: TlsConnector::from(Arc::new(dials)),
-            members: members.transpose().map_err(io::Error::other)?,
+            clients,
+            members: verifier(members)?,
+            validities,
+            flaw: files.flaw(),
         })
+    }
+
+    /// Logs what is wrong with the certificates that come into use.
+    fn announce(&self) {
+        expiry::track(self.validities.clone());
+        if let Some(flaw) = &self.flaw {
+            tracing::warn!("{flaw}");
+        }
     }
 }
 
-fn trusted(pem: &Option<Vec<u8>>, file: Option<&Path>) -> io::Result<Option<RootCertStore>> {
-    let both = pem.as_deref().zip(file);
-    both.map(|(pem, file)| pem::authorities(pem, file))
-        .transpose()
+fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::aws_lc_rs::default_provider())
+}
+
+/// It lets a handshake without a certificate pass, because monitoring needs none. `gate` refuses such clients.
+fn verifier(trusted: Option<RootCertStore>) -> io::Result<Option<Arc<dyn ClientCertVerifier>>> {
+    let build = |trusted| {
+        WebPkiClientVerifier::builder_with_provider(Arc::new(trusted), provider())
+            .allow_unauthenticated()
+            .build()
+    };
+    trusted.map(build).transpose().map_err(io::Error::other)
+}
+
+fn acceptor(
+    (certificate, key): (&Pem, &Pem),
+    verifier: Option<Arc<dyn ClientCertVerifier>>,
+) -> io::Result<TlsAcceptor> {
+    let mut config = ServerConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?
+        .with_client_cert_verifier(verifier.unwrap_or_else(WebPkiClientVerifier::no_client_auth))
+        .with_single_cert(certificate.chain()?, key.key()?)
+        .map_err(|error| pem::unfit(&error, &certificate.path, &key.path))?;
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    Ok(TlsAcceptor::from(Arc::new(config)))
 }
 
 /// Whether the other end has shown a certificate that this verifier accepts.
-fn is_trusted(chain: &[CertificateDer<'_>], verifier: &dyn ClientCertVerifier) -> bool {
-    let Some((own, above)) = chain.split_first() else {
+fn is_trusted(chain: &[CertificateDer<'_>], verifier: Option<&dyn ClientCertVerifier>) -> bool {
+    let (Some((own, above)), Some(verifier)) = (chain.split_first(), verifier) else {
         return false;
     };
     verifier

@@ -5,7 +5,7 @@ use std::io;
 use tokio::net::TcpStream;
 
 use crate::security::Security;
-use crate::stream::{Binding, Encrypted, Proof};
+use crate::stream::{Binding, Encrypted, Proof, Protocol};
 
 /// There is none.
 pub(crate) enum Tls {}
@@ -26,7 +26,11 @@ impl Tls {
         match *self {}
     }
 
-    pub(crate) async fn accept(&self, _: TcpStream) -> io::Result<(Box<dyn Encrypted>, Proof)> {
+    pub(crate) async fn accept(
+        &self,
+        _: TcpStream,
+        _: Protocol,
+    ) -> io::Result<(Box<dyn Encrypted>, Proof)> {
         match *self {}
     }
 

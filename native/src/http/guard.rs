@@ -106,7 +106,7 @@ fn admit(
     let needs = security.client_certificates == ClientCertificates::Need
         && proof.binding.is_some()
         && !matches!(access, Some(Access::Peer | Access::Health));
-    match needs && proof.subject.is_none() {
+    match needs && proof.subject.is_none() && !proof.is_member {
         true => Err(
             "this port asks for the certificate of a client: see --tls-cert of the command line",
         ),

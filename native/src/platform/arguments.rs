@@ -1,12 +1,16 @@
 //! Hides secrets among the arguments of this process, which other users of the machine can see.
 
 /// Options whose values are secrets.
-const SECRETS: [&str; 5] = [
+const SECRETS: [&str; 9] = [
     "--auth",
     "--sasl-user",
     "--admin-token",
     "--member-secret",
     "--super-digest",
+    "--tls-key-password",
+    "--tls-ca-password",
+    "--member-ca-password",
+    "--zk-key-store-password",
 ];
 
 /// Overwrites the secrets. Only Linux says where the arguments are; elsewhere they stay.

@@ -4,15 +4,18 @@ use core::net::SocketAddr;
 use std::io;
 use std::rc::Rc;
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use otterkeeper_core::raft::configuration;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_local;
 
+use super::bind::{bind, bind_optional};
+use super::client_ports::ClientPorts;
 use crate::audit;
-use crate::config::Server;
+use crate::config::{Server, Setup};
 use crate::gate::Gate;
+use crate::http::SidePorts;
 use crate::warnings;
 use crate::zk::four_letter_words::Conf;
 
@@ -20,14 +23,14 @@ use crate::zk::four_letter_words::Conf;
 pub(super) struct Ports {
     pub(super) gate: Rc<Gate>,
     pub(super) http: TcpListener,
-    pub(super) administration: Option<TcpListener>,
-    pub(super) zookeeper: Option<TcpListener>,
+    pub(super) side: SidePorts,
+    pub(super) zookeeper: ClientPorts,
 }
 
 impl Ports {
-    /// Opens the ports that the settings name. A mirror opens that for ZooKeeper's clients later, because ZooKeeper may have it.
+    /// Opens the ports that the settings name. A mirror opens those for ZooKeeper's clients later, because ZooKeeper may have them.
     pub(super) async fn open(
-        server: &Server,
+        server: &Setup,
         is_mirror: bool,
         peer_proxy: Option<SocketAddr>,
     ) -> anyhow::Result<Self> {
@@ -37,17 +40,33 @@ impl Ports {
         for warning in warnings::of_settings(&server.security) {
             tracing::warn!("{}", warning.message);
         }
+        let http = bind("--listen", &server.listen).await?;
+        if server.listen.ends_with(":0") {
+            tracing::info!(
+                "the page and the command line are served at {}",
+                http.local_addr()?
+            );
+        }
+        let mut zookeeper = ClientPorts::closed(server, &gate);
+        if !is_mirror {
+            zookeeper.open().await?;
+        }
+        let admin = server.security.admin_listen.as_deref();
+        let (metrics, commands) = (
+            server.metrics_listen.as_deref(),
+            server.commands_listen.as_deref(),
+        );
+        let side = SidePorts {
+            administration: bind_optional("--admin-listen", admin, false).await?,
+            metrics: bind_optional("--metrics-listen", metrics, is_mirror).await?,
+            // A member of a ZooKeeper ensemble starts although its AdminServer's port is taken.
+            commands: bind_optional("--commands-listen", commands, true).await?,
+        };
         Ok(Self {
             gate,
-            http: bind("--listen", &server.listen).await?,
-            administration: match &server.security.admin_listen {
-                Some(address) => Some(bind("--admin-listen", address).await?),
-                None => None,
-            },
-            zookeeper: match &server.zk_listen {
-                Some(address) if !is_mirror => Some(bind("--zk-listen", address).await?),
-                _ => None,
-            },
+            http,
+            side,
+            zookeeper,
         })
     }
 
@@ -56,7 +75,7 @@ impl Ports {
         if let Some(address) = &server.zk_advertise {
             return Ok(configuration::named(address));
         }
-        let (Some(address), Some(listener)) = (&server.zk_listen, &self.zookeeper) else {
+        let (Some(address), Some(listener)) = (&server.zk_listen, self.zookeeper.first()) else {
             return Ok(server.zk_listen.clone().unwrap_or_default());
         };
         let host = address
@@ -82,12 +101,6 @@ pub(super) fn listed_settings(server: &Server, listener: Option<&TcpListener>) -
         heartbeat_ms: server.node.heartbeat.as_ms(),
         listen: server.listen.clone(),
     }
-}
-
-pub(super) async fn bind(flag: &str, address: &str) -> anyhow::Result<TcpListener> {
-    TcpListener::bind(address)
-        .await
-        .with_context(|| format!("{flag} {address} cannot be listened on"))
 }
 
 /// Reads renewed certificates now and then. After SIGHUP it does so at once, and opens the audit log again.

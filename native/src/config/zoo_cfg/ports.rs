@@ -2,36 +2,30 @@
 
 use super::draft::{Draft, Entry};
 use super::members::Ensemble;
-use crate::address::{host_port, is_any};
+use crate::address::{host_of, host_port, is_any};
 use crate::security::is_loopback;
 
-/// What the port for clients takes.
+/// What the ports for clients take.
 pub(super) struct Clients {
-    pub(super) is_plain: bool,
+    /// The value of `zk-tls`, if `zk-listen` takes plain connections.
+    pub(super) plain_port_tls: Option<&'static str>,
+    /// Whether whoever reaches `listen` reaches a plain port for clients too.
+    pub(super) is_plain_at_listen: bool,
     /// The key that turns TLS on.
     pub(super) tls: Option<Entry>,
 }
 
-/// Sets `listen` and `zk-listen`.
+/// Sets `listen`, `zk-listen` and `zk-tls-listen`.
 pub(super) fn translate(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
-    let admin_off = draft.take_off("admin.enableServer");
-    if admin_off.is_some() {
-        draft.drop_unused("the AdminServer is off", |key| key.starts_with("admin."));
-    }
     match ensemble.is_distributed {
-        true => listen_as_member(draft, ensemble, admin_off),
-        false => listen_alone(draft, admin_off),
+        true => listen_as_member(draft, ensemble),
+        false => listen_alone(draft),
     }
     listen_for_clients(draft, ensemble)
 }
 
-fn listen_as_member(draft: &mut Draft, ensemble: &Ensemble, admin_off: Option<Entry>) {
+fn listen_as_member(draft: &mut Draft, ensemble: &Ensemble) {
     let on_all = draft.take_on("quorumListenOnAllIPs").is_some();
-    let moved = draft.take_all(|key| ["admin.serverPort", "admin.serverAddress"].contains(&key));
-    for entry in moved.into_iter().chain(admin_off) {
-        let why = "has no effect: a member serves HTTP and /commands at the address of --listen";
-        draft.note(&entry, why);
-    }
     let Some((own, entry)) = ensemble.own_line() else {
         return;
     };
@@ -44,28 +38,13 @@ fn listen_as_member(draft: &mut Draft, ensemble: &Ensemble, admin_off: Option<En
     }
 }
 
-/// The HTTP port takes the AdminServer's number. It also serves data and backups, so it stays on loopback.
-fn listen_alone(draft: &mut Draft, admin_off: Option<Entry>) {
-    if draft.is_given("listen") {
-        return;
-    }
-    if let Some(entry) = admin_off {
+/// A single ZooKeeper has no port that could serve data and backups over HTTP.
+fn listen_alone(draft: &mut Draft) {
+    if !draft.is_given("listen") {
         draft.set("listen", "127.0.0.1:0");
-        let why = "is off, so HTTP gets any free port on loopback: set --listen for a fixed one";
-        return draft.note(&entry, why);
+        let why = "the page and the command line get any free port on loopback: set --listen for a fixed one";
+        draft.notes.push(why.into());
     }
-    let port = take_port(draft, "admin.serverPort").map_or(8080, |(port, _)| port);
-    let mut address = format!("127.0.0.1:{port}");
-    if let Some(host) = draft.take("admin.serverAddress") {
-        match host_port(&format!("{}:{port}", host.value)) {
-            Ok(named) if is_loopback(&named) => address = named,
-            _ => draft.note(
-                &host,
-                "has no effect: HTTP also serves data and backups, so open it with --listen and --admin-token",
-            ),
-        }
-    }
-    draft.set("listen", address);
 }
 
 fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
@@ -87,18 +66,19 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
     let secure = take_port(draft, "secureClientPort");
     let secure_host = take_host(draft, "secureClientPortAddress");
     let unified = draft.take_on("client.portUnification");
-    let is_plain = plain.is_some() || secure.is_none();
-    let (host, (port, entry), tls) = match (plain, secure) {
-        (Some(plain), Some((_, second))) => {
-            draft.refuse(
-                &second,
-                "is a second port for clients, which is not supported: ignore clientPort to serve TLS only, or \
-                 replace it with client.portUnification=true to serve both on one port",
-            );
-            (plain_host, plain, Some(second))
+    let mut open = |setting, host: Option<String>, (port, entry): &(u16, Entry)| match host_port(
+        &format!("{}:{port}", host.as_deref().unwrap_or(wildcard)),
+    ) {
+        Ok(address) => draft.set(setting, address),
+        Err(why) => draft.refuse(entry, format_args!("has an invalid address: {why}")),
+    };
+    match (&plain, &secure) {
+        (Some(plain), Some(secure)) => {
+            open("zk-listen", plain_host, plain);
+            open("zk-tls-listen", secure_host, secure);
         }
-        (Some(plain), None) => (plain_host, plain, unified),
-        (None, Some(secure)) => (secure_host, secure.clone(), Some(secure.1)),
+        (Some(plain), None) => open("zk-listen", plain_host, plain),
+        (None, Some(secure)) => open("zk-listen", secure_host, secure),
         (None, None) => {
             draft.set("zk-listen", "off");
             if !draft.is_given("zk-listen") {
@@ -106,18 +86,24 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
                     "there is no port for ZooKeeper's clients: add clientPort, or set --zk-listen";
                 draft.notes.push(why.into());
             }
-            let tls = unified;
-            return Clients { is_plain, tls };
         }
-    };
-    match host_port(&format!("{}:{port}", host.as_deref().unwrap_or(wildcard))) {
-        Ok(address) => draft.set("zk-listen", address),
-        Err(why) => draft.refuse(&entry, format_args!("has an invalid address: {why}")),
     }
-    Clients { is_plain, tls }
+    let is_plain = plain.is_some() || secure.is_none();
+    Clients {
+        plain_port_tls: is_plain.then_some(if unified.is_some() { "optional" } else { "off" }),
+        is_plain_at_listen: is_plain && reaches_as_far_as_listen(draft),
+        tls: secure.map(|(_, entry)| entry).or(unified),
+    }
 }
 
-fn take_port(draft: &mut Draft, key: &str) -> Option<(u16, Entry)> {
+fn reaches_as_far_as_listen(draft: &Draft) -> bool {
+    let [clients, listen] = ["zk-listen", "listen"].map(|it| draft.value(it).unwrap_or_default());
+    is_any(&clients)
+        || host_of(&clients) == host_of(&listen)
+        || is_loopback(&clients) && is_loopback(&listen)
+}
+
+pub(super) fn take_port(draft: &mut Draft, key: &str) -> Option<(u16, Entry)> {
     let (number, entry) = draft.take_number(key)?;
     let port = u16::try_from(number).ok();
     if port.is_none() {
@@ -127,7 +113,7 @@ fn take_port(draft: &mut Draft, key: &str) -> Option<(u16, Entry)> {
 }
 
 /// Java takes an empty name for the loopback address.
-fn take_host(draft: &mut Draft, key: &str) -> Option<String> {
+pub(super) fn take_host(draft: &mut Draft, key: &str) -> Option<String> {
     let host = draft.take(key)?.value;
     Some(if host.is_empty() {
         "127.0.0.1".into()

@@ -1,22 +1,33 @@
-//! TLS for clients and between members. ZooKeeper configures the two apart; this server has one certificate for both.
-
-use std::fs;
+//! TLS for clients and between members, which ZooKeeper configures apart.
 
 use super::access::demand_admin_guard;
 use super::draft::{Draft, Entry};
 use super::ports::Clients;
 
-const CONVERT_KEYS: &str = "convert it with `keytool -importkeystore -srckeystore STORE -destkeystore own.p12 \
-                            -deststoretype PKCS12` and `openssl pkcs12 -in own.p12 -nodes -out own.pem`";
-const CONVERT_TRUST: &str = "convert it with `keytool -list -rfc -keystore STORE > trusted.pem`";
+/// A key store or a trust store.
+#[derive(PartialEq, Eq)]
+struct Store {
+    location: String,
+    /// In the form of a secret setting.
+    password: Option<String>,
+}
+
+impl Store {
+    fn set(&self, draft: &mut Draft, setting: &'static str, password_setting: &'static str) {
+        draft.set(setting, &self.location);
+        if let Some(password) = &self.password {
+            draft.set(password_setting, password);
+        }
+    }
+}
 
 pub(super) fn translate(draft: &mut Draft, clients: Clients, is_distributed: bool) {
     let members = draft.take_on("sslQuorum").filter(|_| is_distributed);
     let is_of_members = |key: &str| key.starts_with("ssl.quorum.");
-    let mut own = None;
+    let (mut for_clients, mut for_members) = (None, None);
     match &clients.tls {
         Some(cause) => {
-            own = take_store(draft, cause, "ssl.keyStore", "tls-cert");
+            for_clients = take_store(draft, cause, "ssl.keyStore", "tls-cert");
             trust_clients(draft, cause);
         }
         None => draft.drop_unused("no port for clients has TLS", |key| {
@@ -25,17 +36,7 @@ pub(super) fn translate(draft: &mut Draft, clients: Clients, is_distributed: boo
     }
     match &members {
         Some(cause) => {
-            let other = take_store(draft, cause, "ssl.quorum.keyStore", "tls-cert");
-            if let (Some(own), Some(other)) = (&own, &other)
-                && !is_same_file(&own.value, &other.value)
-            {
-                draft.refuse(
-                    other,
-                    "differs from ssl.keyStore.location, but a server has one certificate here: set --tls-cert and \
-                     --tls-key to one that both clients and members trust",
-                );
-            }
-            own = own.or(other);
+            for_members = take_store(draft, cause, "ssl.quorum.keyStore", "tls-cert");
             trust_members(draft, cause);
             demand_admin_guard(draft, cause);
         }
@@ -44,12 +45,21 @@ pub(super) fn translate(draft: &mut Draft, clients: Clients, is_distributed: boo
     if clients.tls.is_none() && members.is_none() {
         return;
     }
-    if let Some(own) = own {
-        draft.set("tls-cert", &own.value);
-        draft.set("tls-key", &own.value);
+    if let Some(own) = for_members.as_ref().or(for_clients.as_ref()) {
+        draft.set("tls-cert", &own.location);
+        own.set(draft, "tls-key", "tls-key-password");
+        if let Some(other) = for_clients.as_ref().filter(|other| *other != own) {
+            other.set(draft, "zk-key-store", "zk-key-store-password");
+        }
     }
-    if clients.is_plain {
+    if let Some(mode) = clients.plain_port_tls {
+        draft.set("zk-tls", mode);
+    }
+    // The HTTP port serves data too, so it is open only where ZooKeeper's plain port is.
+    if clients.is_plain_at_listen {
         draft.push("allow-plain", "clients");
+    } else if clients.tls.is_none() {
+        draft.set("tls-client-auth", "need");
     }
     // The certificate for clients need not be one that members trust. This would switch off a guard of the operator's.
     let is_guarded = draft.is_given("member-secret") || draft.is_given("member-ca");
@@ -76,43 +86,38 @@ fn trust_clients(draft: &mut Draft, cause: &Entry) {
         _ => {}
     }
     if let Some(trusted) = take_store(draft, cause, "ssl.trustStore", "tls-ca") {
-        draft.set("tls-ca", trusted.value);
+        trusted.set(draft, "tls-ca", "tls-ca-password");
     }
     if let Some(subject) = draft.take("X509AuthenticationProvider.superUser") {
         draft.set("admin-cert", subject.value);
     }
 }
 
-/// ZooKeeper also compares a member's certificate with its host name, which this server does not.
 fn trust_members(draft: &mut Draft, cause: &Entry) {
-    let checks_names = draft.take_off("ssl.quorum.hostnameVerification").is_none();
-    let Some(trusted) = take_store(draft, cause, "ssl.quorum.trustStore", "member-ca") else {
-        return;
-    };
-    draft.set("member-ca", &trusted.value);
-    if !checks_names || draft.is_given("member-secret") {
+    if let Some(trusted) = take_store(draft, cause, "ssl.quorum.trustStore", "member-ca") {
+        trusted.set(draft, "member-ca", "member-ca-password");
+    }
+    // In FIPS mode ZooKeeper skips the check. That is the default of 3.9 only, so the key must say so.
+    if draft.take_off("ssl.quorum.hostnameVerification").is_some()
+        || draft.take_on("fips-mode").is_some()
+    {
         return;
     }
-    match draft.value("tls-ca") {
-        Some(of_clients) if is_same_file(&of_clients, &trusted.value) => draft.refuse(
-            &trusted,
-            "also trusts the clients, who could pose as members because host names are not verified here: set \
-             --member-secret",
-        ),
-        _ => draft.note(
-            &trusted,
-            "admits every certificate of its authorities, whatever the host name: set --member-secret if others have one",
-        ),
+    draft.set("member-verify-host", true);
+    if let Some(entry) = draft.take_off("ssl.quorum.allowReverseDnsLookup") {
+        let why = "is not supported: a member's certificate may name the host that reverse DNS gives, so ignore this \
+                   key if that is acceptable";
+        draft.refuse(&entry, why);
     }
 }
 
-/// The location of a store that `cause` needs, unless the operator has given `setting` in its place.
-fn take_store(draft: &mut Draft, cause: &Entry, store: &str, setting: &str) -> Option<Entry> {
-    let mut take = |part: &str| {
-        let entry = draft.take(&format!("{store}.{part}"));
-        entry.filter(|entry| !entry.value.is_empty())
-    };
-    let (location, form) = (take("location"), take("type"));
+/// The store that `cause` needs, unless the operator has given `setting` in its place.
+fn take_store(draft: &mut Draft, cause: &Entry, store: &str, setting: &str) -> Option<Store> {
+    let [location, form, password, password_file] =
+        ["location", "type", "password", "passwordPath"].map(|part| {
+            let entry = draft.take(&format!("{store}.{part}"));
+            entry.filter(|entry| !entry.value.is_empty())
+        });
     if draft.is_given(setting) {
         return None;
     }
@@ -120,21 +125,20 @@ fn take_store(draft: &mut Draft, cause: &Entry, store: &str, setting: &str) -> O
         draft.refuse(cause, format_args!("needs {store}.location or --{setting}"));
         return None;
     };
-    let is_pem = match form {
-        Some(form) => form.value.eq_ignore_ascii_case("PEM"),
-        None => location.value.to_lowercase().ends_with(".pem"),
+    let is_supported = match &form {
+        Some(form) => ["PEM", "PKCS12", "JKS"].contains(&&*form.value.to_uppercase()),
+        None => !location.value.ends_with(".bcfks"),
     };
-    if !is_pem {
-        let how = match store.ends_with("keyStore") {
-            true => CONVERT_KEYS,
-            false => CONVERT_TRUST,
-        };
-        let why = format_args!("is a Java key store, but only PEM is supported: {how}");
-        draft.refuse(&location, why);
+    if !is_supported {
+        let why = "must be PEM, PKCS12 or JKS: convert the store with `keytool -importkeystore`";
+        draft.refuse(form.as_ref().unwrap_or(&location), why);
     }
-    Some(location)
-}
-
-fn is_same_file(one: &str, other: &str) -> bool {
-    one == other || matches!((fs::read(one), fs::read(other)), (Ok(one), Ok(other)) if one == other)
+    // Secrets are trimmed, so the blank only keeps a password that begins with @ from being taken for a file.
+    let password = password.map(|entry| format!(" {}", entry.value));
+    Some(Store {
+        location: location.value,
+        password: password_file
+            .map(|file| format!("@{}", file.value))
+            .or(password),
+    })
 }

@@ -1,0 +1,32 @@
+//! The ports that stand in for ZooKeeper's AdminServer and its Prometheus provider. Each has only its own routes, so that
+//! opening it exposes neither data nor administration.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::middleware::from_fn_with_state;
+use futures_util::future::join_all;
+use tokio::net::TcpListener;
+
+use super::guard;
+use super::port::{self, SILENCE_LIMIT};
+use super::site::SiteHandle;
+use crate::gate::Gate;
+
+/// Serves each port's routes until the future is dropped. As in ZooKeeper, they need no TLS. `admin-only` still applies.
+pub(super) async fn serve(
+    ports: [(Option<TcpListener>, Router<SiteHandle>); 2],
+    gate: &Rc<Gate>,
+    mut site: SiteHandle,
+) {
+    Arc::make_mut(&mut site.security).allows_plain_clients = true;
+    let served = ports.into_iter().filter_map(|(listener, routes)| {
+        let router = routes
+            .route_layer(from_fn_with_state(site.clone(), guard::check))
+            .with_state(site.clone());
+        let gate = Rc::clone(gate);
+        Some(port::serve(listener?, false, gate, router, SILENCE_LIMIT))
+    });
+    join_all(served).await;
+}

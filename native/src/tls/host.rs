@@ -1,0 +1,79 @@
+//! Whether a member's certificate belongs to the machine that shows it, by the rules of ZooKeeper's `ZKTrustManager`.
+
+use core::ffi::CStr;
+use core::net::IpAddr;
+use core::ptr::null_mut;
+use std::ffi::CString;
+use std::net::ToSocketAddrs;
+
+use rustls::client::verify_server_name;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::server::ParsedCertificate;
+use tokio::task::spawn_blocking;
+use x509_parser::prelude::{FromDer, X509Certificate};
+
+/// Whether the certificate names the address, or else its host name: the one that was dialled, or that of reverse DNS.
+pub(super) async fn fits(own: &CertificateDer<'_>, ip: IpAddr, dialled: Option<&str>) -> bool {
+    let ip = ip.to_canonical();
+    if names(own, &ip.to_string()) {
+        return true;
+    }
+    match dialled.filter(|host| host.parse::<IpAddr>().is_err()) {
+        Some(host) => names(own, host),
+        None => {
+            let host = spawn_blocking(move || confirmed_name(ip)).await;
+            host.ok().flatten().is_some_and(|host| names(own, &host))
+        }
+    }
+}
+
+/// The common name counts only without alternative names, as in the certificates of ZooKeeper's own guide.
+fn names(own: &CertificateDer<'_>, host: &str) -> bool {
+    let Ok((_, parsed)) = X509Certificate::from_der(own) else {
+        return false;
+    };
+    if matches!(parsed.subject_alternative_name(), Ok(None)) {
+        let common = parsed.subject().iter_common_name().last();
+        let common = common.and_then(|name| name.as_str().ok());
+        return common.is_some_and(|name| name.eq_ignore_ascii_case(host));
+    }
+    match (ParsedCertificate::try_from(own), ServerName::try_from(host)) {
+        (Ok(own), Ok(host)) => verify_server_name(&own, &host).is_ok(),
+        _ => false,
+    }
+}
+
+/// The owner of an address chooses its reverse name, so the name must lead back to the address.
+fn confirmed_name(ip: IpAddr) -> Option<String> {
+    let name = reverse_name(ip)?;
+    let mut addresses = (&*name, 0).to_socket_addrs().ok()?;
+    addresses.any(|address| address.ip() == ip).then_some(name)
+}
+
+fn reverse_name(ip: IpAddr) -> Option<String> {
+    let text = CString::new(ip.to_string()).ok()?;
+    let mut name = [0_u8; 1025];
+    // SAFETY: all zeros are valid hints, every buffer outlives the calls, and `found` is used only between a successful
+    // `getaddrinfo` and `freeaddrinfo`.
+    let status = unsafe {
+        let mut hints: libc::addrinfo = core::mem::zeroed();
+        hints.ai_flags = libc::AI_NUMERICHOST;
+        let mut found = null_mut();
+        if libc::getaddrinfo(text.as_ptr(), core::ptr::null(), &hints, &mut found) != 0 {
+            return None;
+        }
+        let status = libc::getnameinfo(
+            (*found).ai_addr,
+            (*found).ai_addrlen,
+            name.as_mut_ptr().cast(),
+            name.len() as libc::socklen_t,
+            null_mut(),
+            0,
+            libc::NI_NAMEREQD,
+        );
+        libc::freeaddrinfo(found);
+        status
+    };
+    let name = CStr::from_bytes_until_nul(&name).ok()?.to_str().ok()?;
+    (status == 0).then(|| name.to_owned())
+}
