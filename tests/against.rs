@@ -10,6 +10,7 @@ mod deadly;
 mod digest;
 mod members_text;
 mod reconfig;
+mod same_files;
 pub(crate) mod servers;
 mod side;
 mod stream;

@@ -205,7 +205,7 @@ fn files_of_settings_are_taken_over() {
              secureClientPortAddress=127.0.0.1\r\nssl.clientAuth=want\r\nautopurge.purgeInterval=1\r\n\
              ssl.keyStore.location={own}\r\nssl.trustStore.location={trusted}\r\n\
              ssl.quorum.keyStore.location={own}\r\nssl.quorum.trustStore.location={trusted}\r\n\
-             ssl.quorum.hostnameVerification=false\r\n{servers}",
+             admin.enableServer=false\r\n{servers}",
             data.display(),
             clients[id - 1],
             own = own.display(),

@@ -195,6 +195,14 @@ fn check_together(server: &Setup, wrong: &mut Vec<String>) {
     if server.zk_advertise.is_some() && server.zk_listen.is_none() {
         wrong.push("--zk-advertise names an address for a port that --zk-listen turns off".into());
     }
+    if server.zk_tls_listen.is_some()
+        && (server.security.certificate.is_none() || server.zk_listen.is_none())
+    {
+        wrong.push(
+            "--zk-tls-listen is a second port: it needs --zk-listen, --tls-cert and --tls-key"
+                .into(),
+        );
+    }
     server.security.check(wrong);
     wrong.extend(server.backups.conflict(&server.data));
     if node.election_min < node.heartbeat.times(2) {

@@ -1,12 +1,13 @@
 //! `otterkeeper serve`: puts one member of a cluster together and runs it until it is stopped.
 
+mod bind;
 mod check;
+mod client_ports;
 mod ports;
 mod stop;
 
 use core::cell::OnceCell;
 use core::net::SocketAddr;
-use core::time::Duration;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
@@ -20,8 +21,8 @@ use otterkeeper_core::base::id::{NodeId, ReplicaId};
 use otterkeeper_core::node::Node;
 use otterkeeper_core::raft::configuration::{Configuration, Member, MemberRole};
 use tokio::task::spawn_local;
-use tokio::time::sleep;
 
+use self::client_ports::ClientPorts;
 use self::ports::{Ports, listed_settings};
 use self::stop::{StopSignals, leave};
 use super::place::SettingsFiles;
@@ -33,7 +34,6 @@ use crate::config::{Server, Settings, Setup, unknown_variables};
 use crate::disk::Disk;
 use crate::driver::{Clock, DiskStatus, Driver, NodeHandle};
 use crate::files::Patience;
-use crate::gate::Gate;
 use crate::http::{self, Site};
 use crate::identity::{self, Cluster, DataDir, Identity};
 use crate::logging;
@@ -41,7 +41,7 @@ use crate::memory;
 use crate::open_files::{self, Purpose};
 use crate::peer::{Peers, Reserve};
 use crate::service_manager;
-use crate::zk::{self, Monitor};
+use crate::zk::Monitor;
 use crate::zookeeper::follower::Follower;
 
 /// Run one member of a cluster.
@@ -139,7 +139,7 @@ async fn serve(
     let Ports {
         gate,
         http,
-        administration,
+        side,
         zookeeper,
     } = ports;
     peers.listens_at(http.local_addr()?);
@@ -153,22 +153,16 @@ async fn serve(
     });
     let monitor = Monitor::default();
     let (at, shown) = (Rc::clone(&gate), (Rc::clone(&site), monitor.clone()));
-    spawn_local(http::serve_behind(at, http, administration, shown));
+    spawn_local(http::serve_behind(at, http, side, shown));
     peers.dial();
     tracing::info!(member = %id, http = server.listen, zookeeper = server.zk_listen, "started");
     service_manager::ready();
 
-    let words = async {
-        match &zookeeper {
-            Some(listener) => zk::serve_words(&gate, listener, &server.words).await,
-            None => core::future::pending().await,
-        }
-    };
     let cluster = tokio::select! {
         biased;
         () = stop.next() => return Ok(()),
         formed = peers.formed() => formed.map_err(|sentence| anyhow!(sentence))?,
-        never = words => match never {},
+        never = zookeeper.serve_words(&server.words) => match never {},
     };
     let (driver, hub) =
         start_node(&server, replica, &cluster, store, &peers).with_context(unusable)?;
@@ -183,15 +177,13 @@ async fn serve(
     hub.set_peer_probe(Box::new(peers.clone()));
     // The cell is set here only, so this cannot fail.
     let _ = site.hub.set(hub.clone());
-    let conf = listed_settings(&server, zookeeper.as_ref());
+    let conf = listed_settings(&server, zookeeper.first());
     let (words, users) = (server.words.clone(), server.users.clone());
     monitor.begin(hub.clone(), server.node.request_bytes, (words, conf), users);
-    if let Some(listener) = zookeeper {
-        spawn_local(zk::serve_behind(gate, listener, monitor));
-    } else if let Some(follower) = follower {
-        let address = server.zk_listen.clone();
-        spawn_local(take_over(follower, hub.clone(), address, (gate, monitor)));
-    }
+    match follower {
+        Some(follower) => spawn_local(take_over(follower, hub.clone(), zookeeper, monitor)),
+        None => spawn_local(zookeeper.serve(monitor)),
+    };
 
     drive(driver, &peers, &patience, (hub, stop)).await
 }
@@ -272,24 +264,11 @@ fn start_node(
 }
 
 /// Follows a ZooKeeper until this cluster has taken its place, and then opens the port for ZooKeeper's clients.
-async fn take_over(
-    follower: Follower,
-    hub: NodeHandle,
-    address: Option<String>,
-    (gate, monitor): (Rc<Gate>, Monitor),
-) {
+async fn take_over(follower: Follower, hub: NodeHandle, ports: ClientPorts, monitor: Monitor) {
     if let Err(error) = follower.feed(&hub).await {
         return tracing::error!("ZooKeeper is not followed: {error:#}");
     }
-    let Some(address) = address else { return };
-    let listener = loop {
-        match ports::bind("--zk-listen", &address).await {
-            Ok(listener) => break listener,
-            Err(error) => tracing::warn!("{error:#}: trying again"),
-        }
-        sleep(Duration::from_secs(1)).await;
-    };
-    zk::serve_behind(gate, listener, monitor).await;
+    ports.serve(monitor).await;
 }
 
 /// Runs a member until it is to stop, until the other members refuse it, or until its disk fails.

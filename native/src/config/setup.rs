@@ -65,6 +65,12 @@ pub(crate) struct Setup {
     pub(crate) zk_config_entry: Option<String>,
     /// Whether this server asks to be added as a learner.
     pub(crate) is_learner: bool,
+    /// HOST:PORT of a second port for ZooKeeper's clients, which takes only TLS.
+    pub(crate) zk_tls_listen: Option<String>,
+    /// HOST:PORT of a port that serves only `/commands`.
+    pub(crate) commands_listen: Option<String>,
+    /// HOST:PORT of a port that serves only `/metrics`.
+    pub(crate) metrics_listen: Option<String>,
     /// Whether empty servers join, and replace lost disks, without an operator.
     pub(crate) auto_join: bool,
     /// How long a member must be silent before an empty server replaces it.
@@ -79,6 +85,9 @@ impl Setup {
             advertise: None,
             zk_config_entry: None,
             is_learner: false,
+            zk_tls_listen: None,
+            commands_listen: None,
+            metrics_listen: None,
             auto_join: false,
             replace_after: Duration::ZERO,
             backups: Schedule::default(),

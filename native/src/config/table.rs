@@ -12,7 +12,7 @@ use otterkeeper_core::raft::configuration::named_with_election_port;
 
 use super::setup::Setup;
 use crate::address::{host_port, host_port_of, is_any};
-use crate::security::{ClientCertificates, Part, Secret};
+use crate::security::{ClientCertificates, Part, PortTls, Secret};
 use crate::zk::four_letter_words;
 
 /// One setting of a server.
@@ -111,6 +111,35 @@ pub const SETTINGS: &[Setting] = &[
                 "off" => None,
                 address => Some(host_port(address)?),
             };
+            Ok(())
+        }),
+    },
+    Setting {
+        name: "zk-tls",
+        placeholder: "WORD",
+        default: Preset::Off,
+        purpose: "Whether --zk-listen takes TLS: off, optional or required. By default a server with \
+                  a certificate requires it, unless --allow-plain has `clients`.",
+        caution: "What connections without TLS carry can be read and changed on its way.",
+        value: Value::Text(|server, word| {
+            server.security.zk_tls = Some(match word {
+                "off" => PortTls::Off,
+                "optional" => PortTls::Optional,
+                "required" => PortTls::Required,
+                _ => return Err("must be off, optional or required".into()),
+            });
+            Ok(())
+        }),
+    },
+    Setting {
+        name: "zk-tls-listen",
+        placeholder: "HOST:PORT",
+        default: Preset::Off,
+        purpose: "Address of a second port for ZooKeeper's clients, which always requires TLS, like \
+                  ZooKeeper's secureClientPort.",
+        caution: "It needs --tls-cert and --tls-key.",
+        value: Value::Text(|server, address| {
+            server.zk_tls_listen = Some(host_port(address)?);
             Ok(())
         }),
     },
@@ -332,11 +361,42 @@ pub const SETTINGS: &[Setting] = &[
         name: "tls-key",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Private key of --tls-cert in PEM.",
+        purpose: "Private key of --tls-cert in PEM. For a key store in PKCS12 or JKS, name it in both \
+                  settings.",
         caution: "A program that can read it can pose as this server.",
         value: Value::Text(|server, file| {
             server.security.key = Some(file.into());
             Ok(())
+        }),
+    },
+    Setting {
+        name: "tls-key-password",
+        placeholder: "@FILE",
+        default: Preset::Off,
+        purpose: "Password of --tls-key and --tls-cert, for a key store or an encrypted key.",
+        caution: "It is read once, at the start.",
+        value: Value::Secret(|server, secret| server.security.passwords.key = Some(secret)),
+    },
+    Setting {
+        name: "zk-key-store",
+        placeholder: "FILE",
+        default: Preset::Off,
+        purpose: "Certificate and key that the ports for ZooKeeper's clients show in place of \
+                  --tls-cert, in one file: PEM, PKCS12 or JKS.",
+        caution: "It must hold exactly one key.",
+        value: Value::Text(|server, file| {
+            server.security.zk_key_store = Some(file.into());
+            Ok(())
+        }),
+    },
+    Setting {
+        name: "zk-key-store-password",
+        placeholder: "@FILE",
+        default: Preset::Off,
+        purpose: "Password of --zk-key-store.",
+        caution: "It is read once, at the start.",
+        value: Value::Secret(|server, secret| {
+            server.security.passwords.zk_key_store = Some(secret)
         }),
     },
     Setting {
@@ -350,6 +410,14 @@ pub const SETTINGS: &[Setting] = &[
             server.security.authorities = Some(file.into());
             Ok(())
         }),
+    },
+    Setting {
+        name: "tls-ca-password",
+        placeholder: "@FILE",
+        default: Preset::Off,
+        purpose: "Password of --tls-ca, if that is a trust store in PKCS12 or JKS.",
+        caution: "It is read once, at the start.",
+        value: Value::Secret(|server, secret| server.security.passwords.authorities = Some(secret)),
     },
     Setting {
         name: "tls-client-auth",
@@ -410,6 +478,26 @@ pub const SETTINGS: &[Setting] = &[
         }),
     },
     Setting {
+        name: "member-ca-password",
+        placeholder: "@FILE",
+        default: Preset::Off,
+        purpose: "Password of --member-ca, if that is a trust store in PKCS12 or JKS.",
+        caution: "It is read once, at the start.",
+        value: Value::Secret(|server, secret| {
+            server.security.passwords.member_authorities = Some(secret)
+        }),
+    },
+    Setting {
+        name: "member-verify-host",
+        placeholder: "BOOL",
+        default: Preset::Is("false"),
+        purpose: "Accept a member's certificate only if it names the member's IP address or host \
+                  name, like ZooKeeper's ssl.quorum.hostnameVerification.",
+        caution: "The name of a member that connects comes from reverse DNS, so members behind NAT \
+                  are refused.",
+        value: Value::Switch(|server, is_on| server.security.verifies_member_hosts = is_on),
+    },
+    Setting {
         name: "admin-token",
         placeholder: "@FILE",
         default: Preset::Off,
@@ -443,6 +531,28 @@ pub const SETTINGS: &[Setting] = &[
                   administrator.",
         value: Value::Text(|server, address| {
             server.security.admin_listen = Some(host_port(address)?);
+            Ok(())
+        }),
+    },
+    Setting {
+        name: "commands-listen",
+        placeholder: "HOST:PORT",
+        default: Preset::Off,
+        purpose: "Address of a port that serves only /commands, like ZooKeeper's AdminServer.",
+        caution: "It needs no TLS. If the port is taken, the server warns and runs without it.",
+        value: Value::Text(|server, address| {
+            server.commands_listen = Some(host_port(address)?);
+            Ok(())
+        }),
+    },
+    Setting {
+        name: "metrics-listen",
+        placeholder: "HOST:PORT",
+        default: Preset::Off,
+        purpose: "Address of a port that serves only /metrics, like ZooKeeper's Prometheus provider.",
+        caution: "It needs no TLS.",
+        value: Value::Text(|server, address| {
+            server.metrics_listen = Some(host_port(address)?);
             Ok(())
         }),
     },

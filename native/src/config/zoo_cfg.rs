@@ -12,6 +12,7 @@ mod jvm;
 mod keys;
 mod limits;
 mod members;
+mod monitoring;
 mod ports;
 mod server_line;
 mod shell;
@@ -128,6 +129,7 @@ fn translate(draft: &mut Draft, ensemble: &Ensemble, path: &Path) -> anyhow::Res
     jvm::add_properties(draft, path)?;
     members::translate(draft, ensemble);
     let clients = ports::translate(draft, ensemble);
+    monitoring::translate(draft);
     tls::translate(draft, clients, ensemble.is_distributed);
     access::translate(draft, ensemble.is_distributed);
     limits::translate(draft);

@@ -121,7 +121,10 @@ impl Peers {
             (Some(_), Some(_)) => return refuse("it has another --member-secret"),
         }
         let outcome = if security.member_authorities.is_some() && !channel.has_certificate {
-            refuse("it has no certificate of an authority in --member-ca")
+            refuse(match security.verifies_member_hosts {
+                true => "it has no certificate for its host from an authority in --member-ca",
+                false => "it has no certificate of an authority in --member-ca",
+            })
         } else if security.certificate.is_some() && !channel.is_encrypted {
             refuse("it came without TLS: see --allow-plain")
         } else {

@@ -29,6 +29,8 @@ const KEYS: &[(&str, Verdict)] = &[
         "dataDir dynamicConfigFile server.* standaloneEnabled quorumListenOnAllIPs reconfigEnabled \
          clientPort clientPortAddress secureClientPort secureClientPortAddress client.portUnification \
          admin.enableServer admin.serverAddress admin.serverPort \
+         metricsProvider.className metricsProvider.httpHost metricsProvider.httpPort \
+         ssl.keyStore.password* ssl.trustStore.password* ssl.quorum.keyStore.password* ssl.quorum.trustStore.password* \
          sslQuorum ssl.clientAuth ssl.keyStore.location ssl.keyStore.type ssl.trustStore.location ssl.trustStore.type \
          ssl.quorum.keyStore.location ssl.quorum.keyStore.type ssl.quorum.trustStore.location \
          ssl.quorum.trustStore.type ssl.quorum.hostnameVerification X509AuthenticationProvider.superUser \
@@ -145,12 +147,8 @@ const KEYS: &[(&str, Verdict)] = &[
         "admin.forceHttps admin.needClientAuth",
         Refused(
             On,
-            "HTTP follows --tls-cert and --tls-client-auth, so protect it with those or --admin-only and ignore this key",
+            "the AdminServer's port also answers without TLS, so protect it with --admin-only and ignore this key",
         ),
-    ),
-    (
-        "ssl.keyStore.password* ssl.trustStore.password* ssl.quorum.keyStore.password* ssl.quorum.trustStore.password*",
-        Harmless("PEM files are read without a password, and an encrypted key is refused"),
     ),
     (
         "ssl.hostnameVerification ssl.allowReverseDnsLookup ssl.handshakeDetectionTimeoutMillis ssl.sslProvider \
@@ -213,11 +211,11 @@ const KEYS: &[(&str, Verdict)] = &[
     (
         "admin.commandURL admin.httpVersion admin.idleTimeout admin.portUnification admin.rateLimiterIntervalInMS \
          admin.snapshot.enabled admin.restore.enabled IPAuthenticationProvider.usexforwardedfor",
-        Harmless("the AdminServer's commands are at /commands of --listen"),
+        Harmless("the AdminServer's commands are at /commands of --commands-listen"),
     ),
     (
         "metricsProvider.* jvm.pause.* jmx.* pathStats.*",
-        Harmless("the metrics are at /metrics of --listen"),
+        Harmless("the metrics are at /metrics of --listen and --metrics-listen"),
     ),
     (
         "log.* root.logger console.threshold tracelog.* audit.impl.class",

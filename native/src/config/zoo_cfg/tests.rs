@@ -152,15 +152,22 @@ fn a_server_listens_only_where_zookeeper_would() {
         Case::of(&[THREE, more]).gives(expected);
     }
     for (more, expected) in [
-        ("", "listen=127.0.0.1:8080 zk-listen=0.0.0.0:2181"),
-        ("admin.serverPort=9090", "listen=127.0.0.1:9090"),
-        ("admin.serverAddress=::1", "listen=[::1]:8080"),
-        ("admin.serverAddress=0.0.0.0", "listen=127.0.0.1:8080"),
+        (
+            "",
+            "listen=127.0.0.1:0 commands-listen=0.0.0.0:8080 metrics-listen= zk-listen=0.0.0.0:2181",
+        ),
+        ("admin.serverPort=9090", "commands-listen=0.0.0.0:9090"),
+        ("admin.serverAddress=::1", "commands-listen=[::1]:8080"),
         (
             "admin.enableServer=false\nadmin.forceHttps=true",
-            "listen=127.0.0.1:0",
+            "commands-listen=",
         ),
-        ("server.2=0.0.0.0:2888:3888", "listen=127.0.0.1:8080 peer="),
+        ("metricsProvider.httpPort=7001", "metrics-listen="),
+        (
+            "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+            "metrics-listen=0.0.0.0:7000",
+        ),
+        ("server.2=0.0.0.0:2888:3888", "listen=127.0.0.1:0 peer="),
         (
             "server.2=b:1:2\nstandaloneEnabled=false",
             "listen=b:1 peer=2=ws://b:1",
@@ -274,39 +281,35 @@ fn each_side_keeps_its_own_tls() {
     Case::of(&[ALONE, CLIENT_STORES, "client.portUnification=true"])
         .gives("tls-cert=own.pem allow-plain=clients tls-client-auth=need");
     Case::of(&[ALONE, secure, CLIENT_STORES])
-        .refuses("second port")
+        .gives("zk-listen=0.0.0.0:2181 zk-tls=off zk-tls-listen=0.0.0.0:2281")
         .ignoring("clientPort")
         .gives("zk-listen=0.0.0.0:2281 allow-plain=");
-    for (line, why, remedy) in [
+    for (line, expected) in [
+        ("", "zk-key-store= member-verify-host=true"),
         (
-            "ssl.quorum.keyStore.location=other.pem",
-            "one certificate",
-            "tls-cert = 'a'\ntls-key = 'a'",
+            "ssl.quorum.keyStore.location=other.jks",
+            "tls-cert=other.jks zk-key-store=own.pem",
         ),
         (
-            "ssl.quorum.trustStore.location=clients.pem",
-            "pose as members",
-            "member-secret = 'x'",
+            "ssl.trustStore.password=a\nssl.trustStore.passwordPath=DIR/myid",
+            "tls-ca-password=@DIR/myid",
         ),
         (
-            "ssl.quorum.trustStore.location=",
-            "needs ssl.quorum.trustStore",
-            "member-ca = 'a'",
+            "ssl.quorum.hostnameVerification=false",
+            "member-verify-host=",
         ),
-        (
-            "ssl.trustStore.location=a.jks",
-            "keytool -list",
-            "tls-ca = 'a'",
-        ),
+        ("server.2=b:1:2;127.0.0.1:12181", "zk-tls=off allow-plain="),
     ] {
-        let case = Case::of(&[THREE, secure, CLIENT_STORES, MEMBER_STORES, line]).flags(token);
-        case.refuses(why).flags(remedy).gives("allow-plain=");
+        Case::of(&[THREE, secure, CLIENT_STORES, MEMBER_STORES, line])
+            .flags(token)
+            .gives(expected);
     }
-    for line in [
-        "ssl.crl=true",
-        "ssl.enabledProtocols=TLSv1.3",
-        "server.2=b:1:2;127.0.0.1:12181",
-    ] {
+    Case::of(&[THREE, MEMBER_STORES, "ssl.quorum.trustStore.location="])
+        .flags(token)
+        .refuses("needs ssl.quorum.trustStore")
+        .flags("member-ca = 'a'")
+        .gives("allow-plain= tls-client-auth=need");
+    for line in ["ssl.crl=true", "ssl.enabledProtocols=TLSv1.3"] {
         Case::of(&[THREE, secure, CLIENT_STORES, line]).refuses("not supported");
     }
 }
