@@ -218,6 +218,23 @@ fn the_ports_for_monitoring_serve_nothing_else() {
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
+fn a_single_server_has_its_api_at_the_admin_port_on_one_address_only() {
+    let site = Site::new();
+    let admin = "admin.enableServer=true\nadmin.serverPort={6}\n";
+    site.configure(1, &[PLAIN, admin].concat());
+    let _server = site.start(1);
+    let status = |host: &str, path| {
+        let address = site.fill(&format!("{host}:{{6}}"));
+        http(&address, "GET", path).map(|(status, _)| status)
+    };
+    let api = || status("127.0.0.1", "/api/v1/znodes/");
+    wait_until("it serves", api, |it| *it == Some(200));
+    assert_eq!(status("127.0.0.2", "/commands/srvr"), Some(200));
+    assert_eq!(status("127.0.0.2", "/api/v1/znodes/"), Some(404));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
 fn a_taken_secure_port_stops_the_start() {
     let site = Site::new();
     let _taken = TcpListener::bind(site.fill("127.0.0.1:{1}")).unwrap();

@@ -24,6 +24,7 @@ mod status;
 mod visit;
 mod znodes;
 
+use core::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -64,6 +65,8 @@ pub(crate) struct SidePorts {
     pub(crate) administration: Option<TcpListener>,
     pub(crate) commands: Option<TcpListener>,
     pub(crate) metrics: Option<TcpListener>,
+    /// Set if the main port listens on all addresses for `/commands`: the one address at which it serves everything.
+    pub(crate) main_address: Option<IpAddr>,
 }
 
 /// Serves HTTP until the future is dropped.
@@ -116,8 +119,10 @@ pub(crate) async fn serve_behind(
         .layer(Extension(stage))
         .layer(from_fn_with_state(handle.clone(), guard::check))
         .with_state(handle.clone());
-    let monitoring = [(side.commands, commands), (side.metrics, metrics)];
-    let monitoring = monitoring::serve(monitoring, &gate, handle);
+    let [commands, metrics] = [commands, metrics].map(|it| monitoring::guarded(it, handle.clone()));
+    let only_at = side.main_address.map(|address| (address, commands.clone()));
+    let routes = port::Routes::from(router.clone()).only_at(only_at);
+    let monitoring = monitoring::serve([(side.commands, commands), (side.metrics, metrics)], &gate);
     let run_calls = async {
         while let Some(call) = calls.recv().await {
             call(&site, &monitor);
@@ -129,13 +134,7 @@ pub(crate) async fn serve_behind(
             port::serve(listener, true, gate, router, SILENCE_LIMIT).await;
         }
     };
-    let others = port::serve(
-        listener,
-        false,
-        Rc::clone(&gate),
-        router.clone(),
-        SILENCE_LIMIT,
-    );
+    let others = port::serve(listener, false, Rc::clone(&gate), routes, SILENCE_LIMIT);
     let survey = Survey::new(site.peers.clone()).run(wishes);
     let answers = answer_members(site.peers.clone());
     tokio::join!(

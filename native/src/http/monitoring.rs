@@ -14,17 +14,17 @@ use super::port::{self, SILENCE_LIMIT};
 use super::site::SiteHandle;
 use crate::gate::Gate;
 
-/// Serves each port's routes until the future is dropped. As in ZooKeeper, they need no TLS. `admin-only` still applies.
-pub(super) async fn serve(
-    ports: [(Option<TcpListener>, Router<SiteHandle>); 2],
-    gate: &Rc<Gate>,
-    mut site: SiteHandle,
-) {
+/// Puts routes behind the access table. As in ZooKeeper, they need no TLS. `admin-only` still applies.
+pub(super) fn guarded(routes: Router<SiteHandle>, mut site: SiteHandle) -> Router {
     Arc::make_mut(&mut site.security).allows_plain_clients = true;
-    let served = ports.into_iter().filter_map(|(listener, routes)| {
-        let router = routes
-            .route_layer(from_fn_with_state(site.clone(), guard::check))
-            .with_state(site.clone());
+    routes
+        .route_layer(from_fn_with_state(site.clone(), guard::check))
+        .with_state(site)
+}
+
+/// Serves each port's routes until the future is dropped.
+pub(super) async fn serve(ports: [(Option<TcpListener>, Router); 2], gate: &Rc<Gate>) {
+    let served = ports.into_iter().filter_map(|(listener, router)| {
         let gate = Rc::clone(gate);
         Some(port::serve(listener?, false, gate, router, SILENCE_LIMIT))
     });

@@ -1,6 +1,6 @@
 //! The HTTP port: each connection gets a task of its own, and is closed when it stays silent.
 
-use core::net::SocketAddr;
+use core::net::{IpAddr, SocketAddr};
 use core::time::Duration;
 use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
@@ -10,7 +10,7 @@ use axum::{Extension, Router};
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
 use tokio::task::spawn_local;
 
@@ -39,18 +39,53 @@ pub(super) struct Arrival {
     pub(super) proof: Proof,
 }
 
+/// What a port serves.
+pub(super) struct Routes {
+    router: Router,
+    /// The only local address that gets `router`, and what all others get.
+    only_at: Option<(IpAddr, Router)>,
+}
+
+impl From<Router> for Routes {
+    fn from(router: Router) -> Self {
+        Self {
+            router,
+            only_at: None,
+        }
+    }
+}
+
+impl Routes {
+    pub(super) fn only_at(self, only_at: Option<(IpAddr, Router)>) -> Self {
+        Self { only_at, ..self }
+    }
+
+    fn of(&self, stream: &TcpStream) -> Router {
+        let is_at = |address| {
+            stream
+                .local_addr()
+                .is_ok_and(|it| it.ip().to_canonical() == address)
+        };
+        match &self.only_at {
+            Some((address, elsewhere)) if !is_at(*address) => elsewhere.clone(),
+            _ => self.router.clone(),
+        }
+    }
+}
+
 /// Serves the port until the future is dropped. Handlers get the [`Arrival`] as an extension.
 pub(super) async fn serve(
     listener: TcpListener,
     is_for_administrators: bool,
     gate: Rc<Gate>,
-    router: Router,
+    routes: impl Into<Routes>,
     silence_limit: Duration,
 ) {
+    let routes = routes.into();
     loop {
         let (stream, address) = next_connection(&listener, Purpose::Http).await;
         let may_stay = has_room(&stream, Purpose::Session);
-        let (gate, router) = (Rc::clone(&gate), router.clone());
+        let (gate, router) = (Rc::clone(&gate), routes.of(&stream));
         spawn_local(async move {
             let Some((stream, proof)) = gate.enter(stream, &address.to_string()).await else {
                 return;
@@ -85,7 +120,6 @@ mod tests {
 
     use axum::routing::get;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::TcpStream;
 
     use super::*;
 

@@ -1,6 +1,6 @@
 //! The ports of a server, and what protects them.
 
-use core::net::SocketAddr;
+use core::net::{IpAddr, SocketAddr};
 use std::io;
 use std::rc::Rc;
 
@@ -40,7 +40,11 @@ impl Ports {
         for warning in warnings::of_settings(&server.security) {
             tracing::warn!("{}", warning.message);
         }
-        let http = bind("--listen", &server.listen).await?;
+        let shared = shared_port(server);
+        let http = match shared {
+            Some((_, everywhere)) => bind("--commands-listen", everywhere).await?,
+            None => bind("--listen", &server.listen).await?,
+        };
         if server.listen.ends_with(":0") {
             tracing::info!(
                 "the page and the command line are served at {}",
@@ -54,13 +58,17 @@ impl Ports {
         let admin = server.security.admin_listen.as_deref();
         let (metrics, commands) = (
             server.metrics_listen.as_deref(),
-            server.commands_listen.as_deref(),
+            server
+                .commands_listen
+                .as_deref()
+                .filter(|_| shared.is_none()),
         );
         let side = SidePorts {
             administration: bind_optional("--admin-listen", admin, false).await?,
             metrics: bind_optional("--metrics-listen", metrics, is_mirror).await?,
             // A member of a ZooKeeper ensemble starts although its AdminServer's port is taken.
             commands: bind_optional("--commands-listen", commands, true).await?,
+            main_address: shared.map(|(address, _)| address),
         };
         Ok(Self {
             gate,
@@ -84,6 +92,16 @@ impl Ports {
         // If the configured port is 0, the system has chosen one.
         Ok(format!("{host}:{}", listener.local_addr()?.port()))
     }
+}
+
+/// The address of `--listen` and all of `--commands-listen`, if the second includes the first, so that they need one socket.
+fn shared_port(server: &Setup) -> Option<(IpAddr, &str)> {
+    let commands = server.commands_listen.as_deref()?;
+    let (one, all): (SocketAddr, SocketAddr) =
+        (server.listen.parse().ok()?, commands.parse().ok()?);
+    let is_shared = one.port() == all.port() && one.port() != 0 && one.is_ipv4() == all.is_ipv4();
+    (is_shared && all.ip().is_unspecified() && !one.ip().is_unspecified())
+        .then_some((one.ip(), commands))
 }
 
 /// The settings that the four-letter word `conf` lists.

@@ -1,8 +1,9 @@
 //! The ports of the AdminServer and of the Prometheus provider.
 
 use super::draft::{Draft, Entry};
-use super::ports::{take_host, take_port};
-use crate::address::host_port;
+use super::ports::{ANY_LOCAL_PORT, take_host, take_port};
+use crate::address::{host_of, host_port};
+use crate::security::is_loopback;
 
 const PROMETHEUS: &str = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 
@@ -59,7 +60,20 @@ fn open(
         let note = format!("--listen has the port of {port_key}, and serves all of HTTP there");
         return draft.notes.push(note);
     }
+    // A single server has the page and the API at the AdminServer's port, but on loopback only.
+    let sets_listen =
+        setting == "commands-listen" && listen == ANY_LOCAL_PORT && !draft.is_given("listen");
     match host_port(&format!("{host}:{port}")) {
+        Ok(address) if sets_listen && is_loopback(&address) => draft.set("listen", address),
+        Ok(address) if sets_listen => {
+            let local = if host_of(&address).contains(':') {
+                "[::1]"
+            } else {
+                "127.0.0.1"
+            };
+            draft.set("listen", format_args!("{local}:{port}"));
+            draft.set(setting, address);
+        }
         Ok(address) => draft.set(setting, address),
         Err(why) => draft.refuse(
             &Entry::new(host_key, "", "zoo.cfg"),

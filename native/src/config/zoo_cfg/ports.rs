@@ -5,6 +5,9 @@ use super::members::Ensemble;
 use crate::address::{host_of, host_port, is_any};
 use crate::security::is_loopback;
 
+/// The `listen` of a single server, until the AdminServer's port is known.
+pub(super) const ANY_LOCAL_PORT: &str = "127.0.0.1:0";
+
 /// What the ports for clients take.
 pub(super) struct Clients {
     /// The value of `zk-tls`, if `zk-listen` takes plain connections.
@@ -19,7 +22,8 @@ pub(super) struct Clients {
 pub(super) fn translate(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
     match ensemble.is_distributed {
         true => listen_as_member(draft, ensemble),
-        false => listen_alone(draft),
+        // A single ZooKeeper has no port that could serve data over HTTP to other machines.
+        false => draft.set("listen", ANY_LOCAL_PORT),
     }
     listen_for_clients(draft, ensemble)
 }
@@ -35,15 +39,6 @@ fn listen_as_member(draft: &mut Draft, ensemble: &Ensemble) {
     if !listen.ends_with(&format!(":{port}")) && !draft.is_given("peer") {
         let why = format_args!("sends the members to port {port}, but --listen is {listen}");
         draft.note(entry, why);
-    }
-}
-
-/// A single ZooKeeper has no port that could serve data and backups over HTTP.
-fn listen_alone(draft: &mut Draft) {
-    if !draft.is_given("listen") {
-        draft.set("listen", "127.0.0.1:0");
-        let why = "the page and the command line get any free port on loopback: set --listen for a fixed one";
-        draft.notes.push(why.into());
     }
 }
 

@@ -154,20 +154,26 @@ fn a_server_listens_only_where_zookeeper_would() {
     for (more, expected) in [
         (
             "",
-            "listen=127.0.0.1:0 commands-listen=0.0.0.0:8080 metrics-listen= zk-listen=0.0.0.0:2181",
+            "listen=127.0.0.1:8080 commands-listen=0.0.0.0:8080 metrics-listen= zk-listen=0.0.0.0:2181",
         ),
-        ("admin.serverPort=9090", "commands-listen=0.0.0.0:9090"),
-        ("admin.serverAddress=::1", "commands-listen=[::1]:8080"),
+        (
+            "admin.serverPort=9090",
+            "listen=127.0.0.1:9090 commands-listen=0.0.0.0:9090",
+        ),
+        (
+            "admin.serverAddress=::1",
+            "listen=[::1]:8080 commands-listen=",
+        ),
         (
             "admin.enableServer=false\nadmin.forceHttps=true",
-            "commands-listen=",
+            "listen=127.0.0.1:0 commands-listen=",
         ),
         ("metricsProvider.httpPort=7001", "metrics-listen="),
         (
             "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
             "metrics-listen=0.0.0.0:7000",
         ),
-        ("server.2=0.0.0.0:2888:3888", "listen=127.0.0.1:0 peer="),
+        ("server.2=0.0.0.0:2888:3888", "listen=127.0.0.1:8080 peer="),
         (
             "server.2=b:1:2\nstandaloneEnabled=false",
             "listen=b:1 peer=2=ws://b:1",
