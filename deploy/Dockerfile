@@ -7,6 +7,10 @@ RUN cargo xtask dist
 FROM debian:bookworm-slim
 RUN groupadd --gid 10001 otterkeeper && useradd --uid 10001 --gid 10001 --create-home --home-dir /data otterkeeper
 COPY --from=build /otterkeeper/target/dist/root/usr/bin/otterkeeper /usr/bin/otterkeeper
+COPY --from=build /otterkeeper/target/dist/root/usr/share/otterkeeper /usr/share/otterkeeper
+# With zkServer.sh, zoo.cfg names the data and the ports, not the defaults below.
+RUN printf '%s\n' '#!/bin/sh' 'unset OTTERKEEPER_DATA OTTERKEEPER_LISTEN OTTERKEEPER_ZK_LISTEN' \
+    'exec /usr/share/otterkeeper/bin/zkServer.sh "$@"' > /usr/local/bin/zkServer.sh && chmod 755 /usr/local/bin/zkServer.sh
 USER 10001
 VOLUME /data
 EXPOSE 8080 2181

@@ -297,6 +297,7 @@ fn the_packages_hold_what_a_system_needs() {
     for list in [Some(archive), debian].into_iter().flatten() {
         for file in [
             "usr/bin/otterkeeper",
+            "usr/share/otterkeeper/bin/zkServer.sh",
             "usr/lib/systemd/system/otterkeeper.service",
             "etc/otterkeeper/otterkeeper.toml",
             "usr/share/man/man1/otterkeeper-serve.1.gz",

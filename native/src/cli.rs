@@ -77,6 +77,7 @@ mod verb;
 mod watch;
 mod whoami;
 mod whole_file;
+mod zk_server;
 
 use self::help::with_help;
 use self::verb::{Online, behind_the_command, with_dashes};
@@ -93,6 +94,7 @@ struct Cli {
 enum Command {
     Serve(Box<serve::Args>),
     Dev(dev::Args),
+    ZkServer(Box<zk_server::Args>),
     Backup(Box<backup::Args>),
     Restore(restore::Args),
     Flight(Box<flight::Args>),
@@ -153,6 +155,7 @@ pub fn main() -> ExitCode {
     let outcome = match cli.command {
         Command::Serve(args) => serve::run(*args),
         Command::Dev(args) => dev::run(args),
+        Command::ZkServer(args) => zk_server::run(&args),
         Command::Backup(args) => backup::run(&args),
         Command::Restore(args) => restore::run(&args),
         Command::Flight(args) => flight::run(&args),

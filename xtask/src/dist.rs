@@ -15,6 +15,8 @@ use crate::{install, page, trained};
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Where a system has the server.
 const BINARY: &str = "usr/bin/otterkeeper";
+/// Outside `PATH`, so that it hides no script of ZooKeeper.
+const SCRIPT: &str = "usr/share/otterkeeper/bin/zkServer.sh";
 /// Where each shell looks for completions.
 const COMPLETIONS: [(&str, &str); 3] = [
     ("bash", "usr/share/bash-completion/completions/otterkeeper"),
@@ -71,6 +73,7 @@ fn lay_out(server: &Path, root: &Path) -> Result<()> {
     let documents = root.join("usr/share/doc/otterkeeper");
     for (from, to) in [
         ("otterkeeper.toml", "etc/otterkeeper/otterkeeper.toml"),
+        ("zkServer.sh", SCRIPT),
         (
             "otterkeeper.service",
             "usr/lib/systemd/system/otterkeeper.service",
@@ -107,7 +110,7 @@ fn lay_out(server: &Path, root: &Path) -> Result<()> {
         .run()?;
     // Whatever this user's own files look like, others may read these.
     for path in files(root)? {
-        let is_program = path == binary;
+        let is_program = path == binary || path.ends_with(SCRIPT);
         let mode = if is_program { 0o755 } else { 0o644 };
         fs::set_permissions(path, fs::Permissions::from_mode(mode))?;
     }

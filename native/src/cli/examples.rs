@@ -315,6 +315,13 @@ pub(super) const EXAMPLES: &[(&str, [&str; 2])] = &[
             "certificate renew certificates authority",
         ],
     ),
+    (
+        "zk-server",
+        [
+            "zk-server --config /etc/zookeeper/conf start",
+            "zk-server status conf/zoo.cfg",
+        ],
+    ),
     ("bench", ["bench -c 64 -w 16", "bench --reads 100"]),
     ("sim", ["sim --seeds 100", "sim --speed"]),
     ("replay", ["replay failure.trace", "replay --help"]),

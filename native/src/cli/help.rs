@@ -54,6 +54,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
         &[
             "dev",
             "serve",
+            "zk-server",
             "cluster",
             "doctor",
             "flight",

@@ -15,7 +15,7 @@ pub(super) type Check = (&'static str, fn(&str) -> Result<()>);
 pub(super) const FORMAT: Check = ("format", format);
 
 /// Features follow from the packages that are compiled together, so the server and the client are also linted alone.
-pub(super) const LINTS: [Check; 5] = [
+pub(super) const LINTS: [Check; 6] = [
     ("clippy", |what| {
         clippy(what, &["--workspace", "--features=otterkeeper-web/draft"])
     }),
@@ -27,6 +27,7 @@ pub(super) const LINTS: [Check; 5] = [
     }),
     ("ruff", ruff),
     ("eslint", eslint),
+    ("shellcheck", shellcheck),
 ];
 
 pub(super) const BUILDS: [Check; 3] = [
@@ -60,6 +61,15 @@ fn clippy(what: &str, packages: &[&str]) -> Result<()> {
 fn ruff(what: &str) -> Result<()> {
     let step = Step::new(what, install::ruff()?).args(&["-m", "ruff", "check", "--no-cache"]);
     lint_new_files(step, &["*.py"])
+}
+
+fn shellcheck(what: &str) -> Result<()> {
+    install::debian(&["shellcheck"], "to check shell scripts")?;
+    let script = crate::root().join("deploy/zkServer.sh");
+    Step::new(what, "shellcheck")
+        .args(&[script])
+        .run()
+        .map(drop)
 }
 
 fn eslint(what: &str) -> Result<()> {
