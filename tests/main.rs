@@ -53,3 +53,5 @@ mod tidy;
 mod tree_size;
 mod upgrade;
 mod wasm;
+mod zk_monitors;
+mod zk_server;

@@ -26,8 +26,10 @@ use std::time::Instant;
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
 use otterkeeper_core::node::{Input, Node, Note, Notice, Output};
 use otterkeeper_core::raft::configuration::Configuration;
+use otterkeeper_core::raft::message::Message as RaftMessage;
 use otterkeeper_core::raft::note::Note as RaftNote;
 use otterkeeper_core::raft::note::Role;
+use otterkeeper_core::wire::message::Message;
 
 pub(crate) use self::changes::RoleChanges;
 pub use self::clock::Clock;
@@ -47,6 +49,7 @@ use self::handle::TOUCH_EVERY;
 use crate::durations::{COMMITS, LEADERLESS};
 use crate::incidents::{Incident, note};
 use crate::service_manager;
+use crate::tallies::{COMMITTED, SNAPSHOTS_SENT};
 
 /// Inputs of one kind that go into one step; the rest waits for the next.
 const INPUTS_PER_STEP: usize = 8_192;
@@ -68,6 +71,8 @@ pub struct Driver<S, N> {
     saved: SaveId,
     /// The last entries of writes that are not committed, and when they were written.
     uncommitted: VecDeque<(Index, Instant)>,
+    /// The commit index after the last step.
+    commit: Index,
     /// Since when there has been no leader.
     leaderless: Option<Instant>,
     /// Role, term and leader as they were logged last.
@@ -86,6 +91,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
         storage: S,
         network: N,
     ) -> (Self, NodeHandle) {
+        let commit = node.view().commit();
         let builder = Builder::start(Arc::clone(&disk)).ok();
         let handle = NodeHandle::new(node, clock, connections, disk);
         let long = u32::try_from(handle.flow().step).unwrap_or(u32::MAX);
@@ -102,6 +108,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
             written: WriteId(0),
             saved: SaveId(0),
             uncommitted: VecDeque::new(),
+            commit,
             leaderless: Some(Instant::now()),
             logged: None,
             configuration: Configuration::default(),
@@ -242,6 +249,9 @@ impl<S: Storage, N: Network> Driver<S, N> {
                     counters.sent += 1;
                     let is_queued = self.network.send(to, &message);
                     counters.dropped += u64::from(!is_queued);
+                    if let Message::Raft(RaftMessage::SnapshotPart { next: None, .. }) = message {
+                        SNAPSHOTS_SENT.add(is_queued.into());
+                    }
                     shared.flight.send(to, &message, is_queued);
                 }
                 Output::Reply { conn, .. }
@@ -287,6 +297,10 @@ impl<S: Storage, N: Network> Driver<S, N> {
     fn time_commits(&mut self) {
         let node = self.handle.0.node.borrow();
         let (commit, leads) = (node.view().commit(), node.view().role() == Role::Leader);
+        let before = core::mem::replace(&mut self.commit, commit);
+        if leads {
+            COMMITTED.add(commit.0.saturating_sub(before.0));
+        }
         while let Some((_, since)) = self.uncommitted.pop_front_if(|(last, _)| *last <= commit) {
             if leads {
                 COMMITS.add(since.elapsed());

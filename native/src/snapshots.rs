@@ -166,6 +166,6 @@ pub(crate) fn read(folder: &Path, meta: &SnapshotMeta) -> Option<SnapshotImage> 
     (image.meta == *meta).then_some(image)
 }
 
-fn name_of(last: LogId) -> String {
+pub(crate) fn name_of(last: LogId) -> String {
     format!("{:016x}-{:016x}.snap", last.index.0, last.term.0)
 }

@@ -1,26 +1,49 @@
-//! `/commands`, where ZooKeeper's AdminServer has its commands: the same answers as of the four-letter words, in JSON.
-//! Monitoring such as Zabbix' template for ZooKeeper reads them. What the setting `four-letter-words` does not allow, only
-//! administrators see.
+//! `/commands`, where ZooKeeper's AdminServer has its commands. Probes and monitoring such as Zabbix' template read them.
+//! Each command has the access of a four-letter word.
+
+mod ensemble;
+mod fields;
 
 use axum::Json;
 use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::guard::{is_administrator, permit};
 use super::port::Arrival;
 use super::refusal::Refusal;
-use super::site::{SiteHandle, may_read};
+use super::site::{Site, SiteHandle, may_read};
 use crate::access::{Access, WORDS};
+use crate::security::Part;
 use crate::zk::Monitor;
-use crate::zk::four_letter_words::{Connection, Facts, VERSION};
+
+const NOT_SERVING: &str = "This ZooKeeper instance is not currently serving requests";
+
+/// The commands that have no four-letter word of their own, each with the word whose access it has.
+const WITHOUT_WORD: &[(&str, &[&str])] = &[
+    ("envi", &["get_trace_mask", "gtmk"]),
+    ("conf", &["initial_configuration", "icfg"]),
+    ("srvr", &["last_snapshot", "lsnp"]),
+    ("srvr", &["leader", "lead"]),
+    ("srvr", &["observers", "obsr"]),
+    ("envi", &["system_properties", "sysp"]),
+    ("srvr", &["voting_view"]),
+    ("srvr", &["zabstate"]),
+];
+
+/// The word and the names of each command. ZooKeeper lists the first name.
+fn commands() -> impl Iterator<Item = (&'static str, &'static [&'static str])> {
+    let with_word = WORDS.iter().map(|(word, names, _)| (*word, *names));
+    with_word.chain(WITHOUT_WORD.iter().copied())
+}
 
 /// `GET /commands` lists the commands.
 pub(super) async fn list() -> Response {
-    let names = WORDS.iter().filter_map(|(_, names, _)| names.first());
-    let links = names.map(|name| format!("<a href=\"/commands/{name}\">{name}</a>\n<br/>\n"));
-    axum::response::Html(links.collect::<String>()).into_response()
+    let mut names: Vec<_> = commands().filter_map(|(_, names)| names.first()).collect();
+    names.sort_unstable();
+    let link = |name| format!("<a href=\"/commands/{name}\">{name}</a>\n<br/>\n");
+    axum::response::Html(names.into_iter().map(link).collect::<String>()).into_response()
 }
 
 /// `GET /commands/monitor` and the others.
@@ -30,163 +53,63 @@ pub(super) async fn run(
     Path(command): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
-    let known = WORDS
-        .iter()
-        .find(|(_, names, _)| names.contains(&&*command));
-    let Some((word, names, access)) = known else {
+    let known = commands().find(|(_, names)| names.contains(&&*command));
+    let known = known.and_then(|(word, names)| Some((word, names[0], Access::of_word(word)?)));
+    let Some((word, name, access)) = known else {
         let answer = json!({ "command": command, "error": format!("Unknown command: {command}") });
         return Ok((StatusCode::NOT_FOUND, Json(answer)).into_response());
     };
-    if let Access::Clients(_) = access {
-        // Only `four-letter-words` opens these to others, and that is checked below, in ZooKeeper's JSON.
+    let lists_clients = matches!(access, Access::Clients(_));
+    if lists_clients {
+        // Only the settings open these to others, and they are checked below, in ZooKeeper's JSON.
         may_read(&headers, &site.get(|site| site.host_names.clone()).await?)?;
     } else {
-        permit(*access, &site, &arrival, &headers).await?;
+        permit(access, &site, &arrival, &headers).await?;
     }
     let may_see_all = is_administrator(&site, &arrival, &headers).await?;
-    let answer = site.monitor(move |monitor| {
-        if !may_see_all && !monitor.allows(word) {
-            return Err(format!("{word} is not allowed by --four-letter-words"));
+    // Whoever may not see the status may not see the clients either.
+    let stays_closed = matches!(word, "crst" | "srst")
+        || lists_clients && site.security.closed.contains(&Part::Status);
+    let answer = site.call(move |site, monitor| {
+        let is_open = monitor.allows(word) || monitor.opens_commands() && !stays_closed;
+        // Before the cluster is formed there is nothing to hide.
+        if !may_see_all && !is_open && site.hub.get().is_some() {
+            let why = format!("{word} is not allowed by --four-letter-words");
+            return (StatusCode::FORBIDDEN, json!({ "error": why }));
         }
-        monitor.reset(word);
-        let serving = "This ZooKeeper instance is not currently serving requests";
-        let facts = monitor.facts(word).ok_or_else(|| serving.to_owned())?;
-        Ok(fields(word, &facts, monitor))
+        // Liveness probes rely on the 200 of a server that has no leader.
+        let answer = answer(name, word, site, monitor);
+        (
+            StatusCode::OK,
+            answer.unwrap_or_else(|| json!({ "error": NOT_SERVING })),
+        )
     });
-    let (code, mut fields, error) = match answer.await? {
-        Ok(fields) => (StatusCode::OK, fields, Value::Null),
-        Err(why) => (StatusCode::FORBIDDEN, Map::new(), why.into()),
-    };
-    fields.insert("command".into(), names[0].into());
-    fields.insert("error".into(), error);
-    Ok((code, Json(Value::Object(fields))).into_response())
+    let (code, mut answer) = answer.await?;
+    answer["command"] = name.into();
+    answer["error"] = answer["error"].take();
+    Ok((code, Json(answer)).into_response())
 }
 
-/// What a command says, by ZooKeeper's names.
-fn fields(word: &str, facts: &Facts, monitor: &Monitor) -> Map<String, Value> {
-    let connections =
-        |show: fn(&Connection) -> Value| facts.connections.iter().map(show).collect::<Vec<_>>();
-    let read_only = facts.mode == Some("read-only");
-    let value = match word {
-        "mntr" => {
-            let values = monitor.values().into_iter();
-            // Numbers are numbers there.
-            let typed = |value: String| match value.parse::<serde_json::Number>() {
-                Ok(number) => number.into(),
-                Err(_) => Value::from(value),
-            };
-            return values.map(|(key, value)| (key, typed(value))).collect();
-        }
-        "envi" => json!({
-            "zookeeper.version": VERSION,
-            "os.name": std::env::consts::OS,
-            "os.arch": std::env::consts::ARCH,
-        }),
-        "isro" => json!({ "read_only": read_only }),
-        "dirs" => {
-            let (snapshots, log) = facts.directory_bytes;
-            json!({ "datadir_size": snapshots, "logdir_size": log })
-        }
-        "hash" => json!({ "zxid": facts.zxid, "digest": format!("{:x}", facts.digest) }),
-        "cons" => json!({ "connections": connections(connection), "secure_connections": [] }),
-        "conf" => json!({
-            "client_port": facts.conf.client_port,
-            "data_dir": facts.conf.data,
-            "data_log_dir": facts.conf.data,
-            "tick_time": facts.conf.heartbeat_ms,
-            "max_client_cnxns": facts.conf.connections,
-            "min_session_timeout": facts.conf.session_min_ms,
-            "max_session_timeout": facts.conf.session_max_ms,
-            "server_id": facts.conf.id,
-        }),
-        "dump" => {
-            let sessions = facts.listed.iter();
-            let owners = sessions.filter(|session| !session.ephemerals.is_empty());
-            let paths = |session: &crate::zk::four_letter_words::Session| {
-                (session.id.to_string(), json!(session.ephemerals))
-            };
-            json!({ "session_id_to_ephemeral_paths": owners.map(paths).collect::<Map<_, _>>() })
-        }
-        "wchc" => {
-            let watched = facts.watched.iter();
-            let watched = watched.map(|(session, paths)| (session.to_string(), json!(paths)));
-            json!({ "session_id_to_watched_paths": watched.collect::<Map<_, _>>() })
-        }
-        "wchp" => {
-            let mut paths = Map::new();
-            for (session, watched) in &facts.watched {
-                for path in watched {
-                    let sessions = paths.entry(path).or_insert_with(|| json!([]));
-                    if let Some(sessions) = sessions.as_array_mut() {
-                        sessions.push((*session).into());
-                    }
-                }
-            }
-            json!({ "path_to_session_ids": paths })
-        }
-        "srvr" | "stat" => {
-            let mut stats = json!({
-                "version": VERSION,
-                "read_only": read_only,
-                "server_stats": server_stats(facts),
-                "node_count": facts.znodes,
-            });
-            if word == "stat" {
-                stats["connections"] = connections(brief).into();
-            }
-            stats
-        }
-        _ => json!({}),
-    };
-    match value {
-        Value::Object(fields) => fields,
-        _ => Map::new(),
+/// The fields of a command; `None` if it needs a server that is serving.
+fn answer(name: &str, word: &str, site: &Site, monitor: &Monitor) -> Option<Value> {
+    match name {
+        "environment" | "system_properties" => return Some(fields::environment()),
+        // Nothing is traced.
+        "get_trace_mask" => return Some(json!({ "tracemask": 0 })),
+        "zabstate" => return Some(site.hub.get()?.with_view(ensemble::zabstate)),
+        _ => monitor.reset(word),
     }
-}
-
-fn server_stats(facts: &Facts) -> Value {
-    let (least, mean, most) = facts.latency_us;
-    json!({
-        "packets_sent": facts.sent,
-        "packets_received": facts.received,
-        "max_latency": most.div_ceil(1_000),
-        "min_latency": least / 1_000,
-        "avg_latency": mean as f64 / 1_000.0,
-        "server_state": facts.mode.unwrap_or("unknown"),
-        "outstanding_requests": facts.outstanding,
-        "num_alive_client_connections": facts.connections.len(),
-        "last_processed_zxid": facts.zxid,
-        "uptime": facts.uptime_ms,
-    })
-}
-
-/// What the word `stat` shows of a connection, which is nothing about its session.
-fn brief(connection: &Connection) -> Value {
-    json!({
-        "remote_socket_address": connection.address,
-        "interest_ops": u8::from(!connection.paused),
-        "outstanding_requests": connection.queued,
-        "packets_received": connection.received,
-        "packets_sent": connection.sent,
-    })
-}
-
-fn connection(connection: &Connection) -> Value {
-    let (least, mean, most) = connection.latency_us;
-    json!({
-        "remote_socket_address": connection.address,
-        "interest_ops": u8::from(!connection.paused),
-        "outstanding_requests": connection.queued,
-        "packets_received": connection.received,
-        "packets_sent": connection.sent,
-        "session_id": connection.session,
-        "last_operation": connection.last_op,
-        "last_zxid": format!("{:#x}", connection.last_zxid),
-        "session_timeout": connection.timeout_ms,
-        "established": connection.established_ms,
-        "last_latency": connection.last_us / 1_000,
-        "min_latency": least / 1_000,
-        "avg_latency": mean / 1_000,
-        "max_latency": most.div_ceil(1_000),
+    let (hub, facts) = (site.hub.get()?, monitor.facts(word)?);
+    Some(match name {
+        "leader" => hub.with_view(ensemble::leader),
+        "observers" => hub.with_view(ensemble::observers),
+        "voting_view" => hub.with_view(ensemble::voting_view),
+        "last_snapshot" => {
+            hub.with_view(|view| ensemble::last_snapshot(view, facts.conf.data.as_ref()))
+        }
+        "initial_configuration" => fields::initial_configuration(facts),
+        "monitor" => fields::monitor(monitor),
+        "server_stats" | "stats" => fields::stats(word, &facts, hub.proposal_bytes()),
+        _ => fields::of_word(word, &facts),
     })
 }

@@ -8,6 +8,7 @@ use otterkeeper_core::service::acl::SUPER;
 
 use crate::access::Access;
 use crate::security::Security;
+use crate::tallies;
 
 mod facts;
 mod listing;
@@ -42,7 +43,11 @@ const NOT_SERVING: &str = "This ZooKeeper instance is not currently serving requ
 
 /// The four-letter words that an operator allows.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Allowed(Vec<String>);
+pub struct Allowed {
+    words: Vec<String>,
+    /// Whether the read-only `/commands` are answered even if their words are not.
+    opens_commands: bool,
+}
 
 impl Allowed {
     /// Parses the value of `--four-letter-words`: words with commas between them. A `*` among them stands for all. As
@@ -54,22 +59,37 @@ impl Allowed {
             true => ALL.to_vec(),
             false => listed().collect(),
         };
-        let mut allowed = Self(words.into_iter().map(str::to_owned).collect());
+        let mut allowed = Self::of(&words);
         allowed.add("srvr");
         allowed
+    }
+
+    fn of(words: &[&str]) -> Self {
+        Self {
+            words: words.iter().map(|&word| word.to_owned()).collect(),
+            opens_commands: false,
+        }
+    }
+
+    pub(crate) const fn open_commands(&mut self, is_open: bool) {
+        self.opens_commands = is_open;
+    }
+
+    pub(super) const fn opens_commands(&self) -> bool {
+        self.opens_commands
     }
 
     /// Allows one more word.
     pub(crate) fn add(&mut self, word: &str) {
         if !self.has(word) {
-            self.0.push(word.to_owned());
+            self.words.push(word.to_owned());
         }
     }
 }
 
 impl Default for Allowed {
     fn default() -> Self {
-        Self(HARMLESS.iter().map(|&word| word.to_owned()).collect())
+        Self::of(HARMLESS)
     }
 }
 
@@ -84,7 +104,7 @@ impl Allowed {
     /// Whether the server answers this word.
     #[must_use]
     pub fn has(&self, word: &str) -> bool {
-        Access::of_word(word).is_some() && self.0.iter().any(|one| one == word)
+        Access::of_word(word).is_some() && self.words.iter().any(|one| one == word)
     }
 }
 
@@ -102,6 +122,11 @@ pub(super) fn refusal(word: &str, security: &Security, ids: &[Identity]) -> Opti
 /// The reply to a word, from these facts alone.
 pub fn answer(word: &str, allowed: &Allowed, facts: impl FnOnce() -> Facts) -> String {
     answer_whole(word, allowed, || (facts(), MoreFacts::default()))
+}
+
+/// The text of `conf`.
+pub(crate) fn settings_text(facts: Facts) -> String {
+    answer("conf", &Allowed::of(&["conf"]), || facts)
 }
 
 /// The reply to a word.
@@ -204,6 +229,13 @@ fn monitor(text: &mut String, facts: &Facts, more: &MoreFacts) -> fmt::Result {
     let (least, mean, most) = facts.latency_us;
     line("version", &VERSION)?;
     line("server_state", &facts.mode.unwrap_or("unknown"))?;
+    // A member that is not in step with its leader has no mode, and gives no values.
+    match facts.mode {
+        Some("leader") => line("peer_state", &"leading - broadcast")?,
+        Some("follower") => line("peer_state", &"following - broadcast")?,
+        Some("observer") => line("peer_state", &"observing - broadcast")?,
+        _ => {}
+    }
     line("avg_latency", &Millis(mean))?;
     line("max_latency", &most.div_ceil(1_000))?;
     line("min_latency", &(least / 1_000))?;
@@ -217,6 +249,7 @@ fn monitor(text: &mut String, facts: &Facts, more: &MoreFacts) -> fmt::Result {
     line("ephemerals_count", &facts.ephemerals)?;
     line("approximate_data_size", &facts.data_bytes)?;
     line("global_sessions", &facts.sessions)?;
+    line("local_sessions", &0)?;
     line("quorum_size", &facts.quorum_size)?;
     line("open_file_descriptor_count", &more.files.0)?;
     line("max_file_descriptor_count", &more.files.1)?;
@@ -225,6 +258,22 @@ fn monitor(text: &mut String, facts: &Facts, more: &MoreFacts) -> fmt::Result {
         line("synced_followers", &synced)?;
         line("synced_observers", &more.synced_observers)?;
         line("pending_syncs", &more.pending_syncs)?;
+        line("synced_non_voting_followers", &0)?;
+        line("leader_uptime", &more.role_ms)?;
+        let sizes = more.proposal_bytes.map(<[u64; 3]>::from);
+        let sizes = sizes.map_or([-1; 3], |sizes| sizes.map(u64::cast_signed));
+        for (which, size) in ["last", "min", "max"].into_iter().zip(sizes) {
+            line(&format!("{which}_proposal_size"), &size)?;
+        }
+    }
+    for (name, value) in tallies::counters() {
+        line(name, &value)?;
+    }
+    for summary in tallies::summaries() {
+        let (name, (count, sum_us)) = (summary.name, summary.totals());
+        line(&format!("avg_{name}"), &Millis(sum_us / count.max(1)))?;
+        line(&format!("cnt_{name}"), &count)?;
+        line(&format!("sum_{name}"), &(sum_us / 1_000))?;
     }
     Ok(())
 }
@@ -310,6 +359,7 @@ mod tests {
             synced_observers: 1,
             pending_syncs: 3,
             proposal_bytes,
+            role_ms: 9,
             host: "keeper".into(),
         };
         let say = |word, mode, proposals| {
@@ -340,6 +390,9 @@ mod tests {
             "synced_followers\t2",
             "synced_observers\t1",
             "pending_syncs\t3",
+            "peer_state\tleading - broadcast",
+            "leader_uptime\t9",
+            "max_proposal_size\t-1",
         ] {
             assert!(text.contains(&format!("\nzk_{line}\n")), "{line}: {text}");
         }

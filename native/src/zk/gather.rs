@@ -10,11 +10,38 @@ use otterkeeper_core::raft::configuration::{self, Reader};
 use otterkeeper_core::raft::note::Role;
 use otterkeeper_core::raft::view::PeerView;
 
-use super::Server;
 use super::four_letter_words::{self, Facts, MoreFacts};
+use super::{Monitor, Server};
 use crate::open_files;
 
+impl Monitor {
+    pub(crate) fn host_name() -> String {
+        host_name()
+    }
+
+    /// Whether the settings open the read-only `/commands` to all.
+    pub(crate) fn opens_commands(&self) -> bool {
+        self.0
+            .get()
+            .is_some_and(|server| server.words.opens_commands())
+    }
+}
+
 impl Server {
+    /// As `facts`, for a word that came from `address`. As in ZooKeeper, `cons` lists that connection too.
+    pub(super) fn facts_for(&self, word: &str, address: &str) -> (Facts, MoreFacts) {
+        let (mut facts, more) = self.facts(word);
+        if word == "cons" {
+            facts.connections.push(four_letter_words::Connection {
+                address: address.to_owned(),
+                received: 1,
+                paused: true,
+                ..four_letter_words::Connection::default()
+            });
+        }
+        (facts, more)
+    }
+
     /// Collects the facts for a word. The long lists are made only for the words that show them.
     pub(super) fn facts(&self, word: &str) -> (Facts, MoreFacts) {
         let (mut facts, mut more) = self.hub.with_view(|view| {
@@ -70,11 +97,19 @@ impl Server {
             facts.connections.push(out.shown(address.clone()));
         }
         facts.conf = self.conf.clone();
+        facts.conf.connections =
+            (self.hub.limits().connections_per_address).min(self.conf.connections);
         if matches!(word, "conf" | "dirs") {
             facts.directory_bytes = directory_bytes(&self.conf.data);
         }
         if word == "mntr" {
             more.files = (open_files::count(), open_files::limit());
+            let changes = self.hub.role_changes();
+            let since = changes
+                .iter()
+                .last()
+                .and_then(|change| change.at.elapsed().ok());
+            more.role_ms = since.map_or(0, |since| since.as_millis() as u64);
         }
         more.proposal_bytes = self.hub.proposal_bytes();
         more.host = host_name();

@@ -60,6 +60,8 @@ pub(in crate::zk) struct MoreFacts {
     pub(in crate::zk) pending_syncs: u64,
     /// On a leader: bytes of the last, the smallest and the largest proposal.
     pub(in crate::zk) proposal_bytes: Option<(u64, u64, u64)>,
+    /// Time since the role, the term or the leader changed, in milliseconds.
+    pub(in crate::zk) role_ms: u64,
     /// Name of this machine.
     pub(in crate::zk) host: String,
 }
@@ -108,7 +110,7 @@ pub struct Conf {
     pub session_min_ms: u64,
     /// Longest session timeout in milliseconds.
     pub session_max_ms: u64,
-    /// Limit on all client connections together. ZooKeeper's limit applies to each address.
+    /// Limit on client connections. `conf` shows the limit for one address if that is lower.
     pub connections: u32,
     /// Number of this member.
     pub id: u64,
