@@ -275,3 +275,24 @@ fn the_foreground_process_is_the_server_and_status_uses_tls() {
     );
     assert!(server.end_with(libc::SIGTERM).success());
 }
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_restricted_admin_server_keeps_the_commands_closed_on_the_members_port() {
+    let machine = Machine::new();
+    machine.write("data/myid", "1");
+    let members = "server.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4";
+    for (line, is_open) in [
+        ("", true),
+        ("admin.enableServer=false", false),
+        ("admin.serverAddress=127.0.0.1", false),
+    ] {
+        machine.configure(&format!("{members}\n{line}"));
+        let mut check = Command::new(binary());
+        check.args(["serve", "--check", "--zoo-cfg"]);
+        let output = check.arg(machine.path("zk/conf/zoo.cfg")).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let settings = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(settings.contains("open-commands = true"), is_open, "{line}");
+    }
+}

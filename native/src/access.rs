@@ -125,7 +125,7 @@ pub(crate) const WORDS: &[(&str, &[&str], Access)] = &[
     ("srst", &["stat_reset", "srst"],              Metrics),
     ("wchc", &["watches", "wchc"],                 Clients("wchc")),
     ("wchp", &["watches_by_path", "wchp"],         Clients("wchp")),
-    ("wchs", &[],                                  Metrics),
+    ("wchs", &["watch_summary", "wchs"],           Metrics),
 ];
 
 impl Access {

@@ -87,7 +87,7 @@ pub(super) const WORDS: &[(&str, Option<&str>, Gives, bool)] = &[
     ("ruok", Some("ruok"), Nothing, true),
     ("isro", Some("is_read_only"), Nothing, true),
     ("mntr", Some("monitor"), Metrics, true),
-    ("wchs", None, Metrics, false),
+    ("wchs", Some("watch_summary"), Metrics, false),
     ("srst", Some("stat_reset"), Metrics, false),
     ("crst", Some("connection_stat_reset"), Metrics, false),
     ("srvr", Some("server_stats"), Status, true),

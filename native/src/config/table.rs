@@ -286,6 +286,16 @@ pub const SETTINGS: &[Setting] = &[
             Ok(())
         }),
     },
+    // After `four-letter-words`, which replaces `words`.
+    Setting {
+        name: "open-commands",
+        placeholder: "BOOL",
+        default: Preset::Is("false"),
+        purpose: "Answer all read-only /commands as ZooKeeper's AdminServer does, whatever \
+                  --four-letter-words allows.",
+        caution: "Some list sessions and paths. --admin-only still applies.",
+        value: Value::Switch(|server, on| server.words.open_commands(on)),
+    },
     Setting {
         name: "super-digest",
         placeholder: "USER:HASH",

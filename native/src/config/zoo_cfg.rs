@@ -4,6 +4,8 @@
 //! `sources` collects the keys, each step takes those that it translates, and `keys` judges the rest.
 
 mod access;
+mod commands;
+pub(crate) mod control;
 mod draft;
 mod files;
 mod image;
@@ -128,6 +130,7 @@ fn identify<'a>(path: &Path, around: &'a Surroundings) -> anyhow::Result<(Draft<
 fn translate(draft: &mut Draft, ensemble: &Ensemble, path: &Path) -> anyhow::Result<()> {
     jvm::add_properties(draft, path)?;
     members::translate(draft, ensemble);
+    commands::translate(draft, ensemble.is_distributed);
     let clients = ports::translate(draft, ensemble);
     monitoring::translate(draft);
     tls::translate(draft, clients, ensemble.is_distributed);

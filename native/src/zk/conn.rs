@@ -38,6 +38,7 @@ use crate::open_files::{Purpose, has_room};
 use crate::security::Security;
 use crate::socket::Socket;
 use crate::stream::Stream;
+use crate::tallies::{BYTES_RECEIVED, DROPPED, RESUMED};
 
 /// A connection to a server without a cluster is closed after this time.
 pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
@@ -116,7 +117,7 @@ pub(super) async fn run(
     }
     match end {
         End::Done => conn.end_in_order().await,
-        End::Gone => {}
+        End::Gone => DROPPED.add(1),
         End::Late => conn.socket().reset_on_close(),
         End::CutOff(Incident::TooManyFiles, _) => turned_away(address),
         End::CutOff(incident, why) => {
@@ -289,6 +290,7 @@ impl Connection {
             Poll::Ready(0) => Err(End::Gone),
             Poll::Ready(len) => {
                 self.last_read = len;
+                BYTES_RECEIVED.add(len as u64);
                 Ok(Poll::Ready(()))
             }
             Poll::Pending => Ok(Poll::Pending),
@@ -369,7 +371,8 @@ impl Connection {
             if server.words.has(word) {
                 server.reset(word);
             }
-            four_letter_words::answer_whole(word, &server.words, || server.facts(word))
+            let facts = || server.facts_for(word, &self.address);
+            four_letter_words::answer_whole(word, &server.words, facts)
         });
         let mut out = self.out.borrow_mut();
         out.buffer.bytes.extend_from_slice(text.as_bytes());
@@ -383,6 +386,7 @@ impl Connection {
         if !has_room(&self.stream, Purpose::Session) {
             return Err(End::CutOff(Incident::TooManyFiles, String::new()));
         }
+        RESUMED.add((hello.connect.session.0 != 0).into());
         self.seen = hello.connect.last_zxid;
         if self.server.hub.is_crowded(&self.address) {
             let why = "its address has as many clients as --connections-per-address permits";

@@ -97,7 +97,10 @@ fn follow_scripts(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Result<Shell> {
         if draft.is_ignored(name) {
             continue;
         }
-        let path = zoo_cfg.with_file_name(name);
+        let path = match draft.variable("ZOOCFGDIR") {
+            Some(folder) => Path::new(folder).join(name),
+            None => zoo_cfg.with_file_name(name),
+        };
         let Some(script) = files::read_if_present(&path)? else {
             continue;
         };
