@@ -200,6 +200,7 @@ fn the_ports_for_monitoring_serve_nothing_else() {
         || status(&commands, "GET", "/commands/srvr"),
         |it| *it == Some(200),
     );
+    assert_eq!(status(&commands, "GET", "/commands/cons"), Some(200));
     assert_eq!(status(&commands, "GET", "/metrics"), Some(404));
     assert_eq!(status(&metrics, "GET", "/commands/srvr"), Some(404));
     for (method, path) in [

@@ -11,6 +11,7 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 
 use super::guard::{is_administrator, permit};
+use super::monitoring::OwnPort;
 use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{Site, SiteHandle, may_read};
@@ -50,6 +51,7 @@ pub(super) async fn list() -> Response {
 pub(super) async fn run(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
+    own_port: Option<Extension<OwnPort>>,
     Path(command): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
@@ -71,7 +73,8 @@ pub(super) async fn run(
     let stays_closed = matches!(word, "crst" | "srst")
         || lists_clients && site.security.closed.contains(&Part::Status);
     let answer = site.call(move |site, monitor| {
-        let is_open = monitor.allows(word) || monitor.opens_commands() && !stays_closed;
+        let opens_all = own_port.is_some() || monitor.opens_commands();
+        let is_open = monitor.allows(word) || opens_all && !stays_closed;
         // Before the cluster is formed there is nothing to hide.
         if !may_see_all && !is_open && site.hub.get().is_some() {
             let why = format!("{word} is not allowed by --four-letter-words");

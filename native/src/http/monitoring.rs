@@ -4,8 +4,8 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use axum::Router;
 use axum::middleware::from_fn_with_state;
+use axum::{Extension, Router};
 use futures_util::future::join_all;
 use tokio::net::TcpListener;
 
@@ -14,11 +14,16 @@ use super::port::{self, SILENCE_LIMIT};
 use super::site::SiteHandle;
 use crate::gate::Gate;
 
+/// Marks a request that came to one of these ports.
+#[derive(Clone)]
+pub(super) struct OwnPort;
+
 /// Puts routes behind the access table. As in ZooKeeper, they need no TLS. `admin-only` still applies.
 pub(super) fn guarded(routes: Router<SiteHandle>, mut site: SiteHandle) -> Router {
     Arc::make_mut(&mut site.security).allows_plain_clients = true;
     routes
         .route_layer(from_fn_with_state(site.clone(), guard::check))
+        .layer(Extension(OwnPort))
         .with_state(site)
 }
 

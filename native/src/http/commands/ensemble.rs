@@ -30,7 +30,7 @@ pub(super) fn leader(view: View<'_>) -> Value {
     let leader = view.leader().and_then(|id| view.configuration().member(id));
     json!({
         "is_leader": view.role() == Role::Leader,
-        "leader_id": leader.map_or(json!(-1), |leader| leader.id.0.into()),
+        "leader_id": leader.map_or(json!(-1), |leader| leader.id.server_id().into()),
         "leader_ip": leader.map_or("", |leader| host_of(&leader.address)),
     })
 }
@@ -58,7 +58,7 @@ pub(super) fn zabstate(view: View<'_>) -> Value {
     let zxid = view.applied().0;
     let (epoch, counter) = (zxid >> 32, zxid & 0xffff_ffff);
     json!({
-        "myid": own.id.0,
+        "myid": own.id.server_id(),
         "is_leader": view.role() == Role::Leader,
         "quorum_address": own.address,
         "election_address": own.address,
@@ -83,7 +83,7 @@ pub(super) fn observers(view: View<'_>) -> Value {
         let is_synced = answers && peer.state == PeerState::Replicate;
         (is_synced && !view.voters().contains(&peer.id)).then(|| {
             json!({
-                "sid": peer.id.0,
+                "sid": peer.id.server_id(),
                 "remote_socket_address": member.address,
                 "queued_packets": peer.inflight,
                 "queued_packets_size": peer.inflight_bytes,
