@@ -2,6 +2,7 @@
 
 pub mod credentials;
 pub mod fuzz;
+pub mod kdc;
 pub mod process;
 
 #[cfg(doctest)]
