@@ -8,6 +8,7 @@ pub(crate) mod answer;
 pub(crate) mod compare;
 mod deadly;
 mod digest;
+mod logins;
 mod members_text;
 mod reconfig;
 mod same_files;

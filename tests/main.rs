@@ -30,6 +30,7 @@ mod key_stores;
 mod lesson;
 mod limits;
 mod linear;
+mod logins;
 mod lost_log;
 mod members;
 mod monitoring;

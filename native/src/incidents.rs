@@ -32,6 +32,10 @@ pub(crate) enum Incident {
     CrowdedAddress,
     /// A connection was closed: its client has seen a later state than this server's.
     ClientAhead,
+    /// A connection was closed: its client expects another cluster.
+    WrongEnsemble,
+    /// A SASL login has failed.
+    FailedLogin,
     /// A write was refused, because it is too long.
     LongWrite,
     /// A session has expired.
@@ -44,7 +48,7 @@ pub(crate) enum Incident {
 
 impl Incident {
     /// All kinds. Their order is that of the enum.
-    pub(crate) const ALL: [Self; 13] = [
+    pub(crate) const ALL: [Self; 15] = [
         Self::TooManyConnections,
         Self::TooManyFiles,
         Self::NoSession,
@@ -54,6 +58,8 @@ impl Incident {
         Self::NoTls,
         Self::CrowdedAddress,
         Self::ClientAhead,
+        Self::WrongEnsemble,
+        Self::FailedLogin,
         Self::LongWrite,
         Self::SessionExpired,
         Self::SlowSync,
@@ -72,7 +78,12 @@ impl Incident {
             Self::NoTls => "no_tls",
             Self::CrowdedAddress => "too_many_from_address",
             Self::ClientAhead => "client_ahead",
-            Self::LongWrite | Self::SessionExpired | Self::SlowSync | Self::DiskFull => {
+            Self::WrongEnsemble => "wrong_ensemble",
+            Self::FailedLogin
+            | Self::LongWrite
+            | Self::SessionExpired
+            | Self::SlowSync
+            | Self::DiskFull => {
                 return None;
             }
         })

@@ -32,6 +32,7 @@ pub mod http;
 pub mod identity;
 mod incidents;
 mod logging;
+mod login;
 mod memory;
 mod new_cluster;
 mod open_files;

@@ -3,10 +3,9 @@
 
 use std::process::ExitCode;
 
-use otterkeeper_core::node::digest_id;
-
 use super::remote::Remote;
 use super::{get_acl, set_acl};
+use crate::login::schemes::Algorithm;
 
 /// Show or replace the ACL of a znode, which lists permissions.
 #[derive(clap::Args)]
@@ -37,6 +36,14 @@ enum Command {
         /// arguments of a process.
         #[arg(value_name = "USER:PASSWORD", value_parser = secret)]
         secret: String,
+        /// The hash function that the servers use.
+        #[arg(
+            long,
+            value_name = "NAME",
+            default_value = "SHA-1",
+            env = "OTTERKEEPER_DIGEST_ALGORITHM"
+        )]
+        digest_algorithm: Algorithm,
     },
 }
 
@@ -60,8 +67,11 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Command::Set { remote, set } => {
             remote.run(async |session| set_acl::run(set, session).await)
         }
-        Command::Digest { secret } => {
-            println!("{}", digest_id(&secret));
+        Command::Digest {
+            secret,
+            digest_algorithm,
+        } => {
+            println!("{}", digest_algorithm.id(&secret));
             Ok(ExitCode::SUCCESS)
         }
     }

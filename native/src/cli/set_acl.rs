@@ -4,6 +4,7 @@ use otterkeeper_core::request::{Acl, Op, Request, Response};
 use otterkeeper_core::service::acl;
 
 use super::remote::{Failure, Session, znode};
+use crate::login::schemes::Algorithm;
 
 /// Replace the ACL of a znode.
 #[derive(clap::Args)]
@@ -45,10 +46,7 @@ pub(crate) fn list(text: &str) -> Result<AclList, String> {
 
 /// Whether the id of the digest scheme has the form USER:DIGEST. As ZooKeeper does, the servers accept any text.
 fn may_match(entry: &Acl) -> bool {
-    /// Letters of a SHA-1 in base64.
-    const DIGEST: usize = 28;
-    let digest = entry.id.rsplit_once(':').map(|(_, digest)| digest);
-    entry.scheme != "digest" || digest.is_some_and(|digest| digest.len() == DIGEST)
+    entry.scheme != "digest" || Algorithm::all().any(|algorithm| algorithm.fits(&entry.id))
 }
 
 impl Args {

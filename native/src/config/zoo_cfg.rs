@@ -11,6 +11,7 @@ mod files;
 mod image;
 mod jaas;
 mod jvm;
+mod kerberos;
 mod keys;
 mod limits;
 mod members;

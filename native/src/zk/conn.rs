@@ -2,6 +2,7 @@
 //! node, and writes all replies that are there with one call. A connection that idles holds no buffers. It knows when
 //! to stop reading and when to close, but not what requests mean.
 
+mod login;
 mod outbox;
 mod writing;
 
@@ -27,13 +28,14 @@ use tokio::time::Sleep;
 pub(super) use self::outbox::Outbox;
 pub(super) use self::writing::linger;
 
+use self::login::Sasl;
 use self::outbox::{Phase, Sink};
 use super::decode::{self, op};
 use super::encode::{self, Tag};
-use super::sasl::{self, Step};
 use super::{Server, four_letter_words};
 use crate::accept::turned_away;
 use crate::incidents::{Incident, client_is_ahead, note};
+use crate::login::schemes::WrongEnsemble;
 use crate::open_files::{Purpose, has_room};
 use crate::security::Security;
 use crate::socket::Socket;
@@ -47,12 +49,6 @@ const READ_BYTES: usize = 64 << 10;
 
 /// The buffer that a server's connections read into, one at a time.
 pub(super) type Scratch = RefCell<BytesMut>;
-
-/// An unpredictable text for one SASL conversation; `None` if the system has no entropy.
-fn nonce() -> Option<String> {
-    let random = crate::identity::random::<16>().ok()?;
-    Some(random.iter().map(|byte| format!("{byte:02x}")).collect())
-}
 
 /// Why a connection ends.
 enum End {
@@ -78,6 +74,14 @@ impl From<super::jute::Malformed> for End {
     }
 }
 
+/// The client gets no error, so that it tries its next server.
+impl From<WrongEnsemble> for End {
+    fn from(WrongEnsemble(name): WrongEnsemble) -> Self {
+        let why = format!("it expects the ensemble {name:?}, which is no --ensemble-name");
+        Self::CutOff(Incident::WrongEnsemble, why)
+    }
+}
+
 /// Serves one connection to its end. Its client has these identities already.
 pub(super) async fn run(
     server: Rc<Server>,
@@ -99,7 +103,7 @@ pub(super) async fn run(
         rest: BytesMut::new(),
         out,
         stage: Stage::Fresh,
-        sasl: sasl::Conversation::default(),
+        sasl: Sasl::NEW,
         limit: Some(Box::pin(tokio::time::sleep(login))),
         marks: VecDeque::new(),
         seen: Index(0),
@@ -142,7 +146,7 @@ struct Connection {
     rest: BytesMut,
     out: Rc<RefCell<Outbox>>,
     stage: Stage,
-    sasl: sasl::Conversation,
+    sasl: Sasl,
     /// Ends a handshake that takes too long, and a closing connection whose client takes no more bytes.
     limit: Option<Pin<Box<Sleep>>>,
     /// For each read that brought packets: the count of replies that answers all of them, and the time of the read.
@@ -197,6 +201,9 @@ impl Connection {
             {
                 continue;
             }
+            if self.poll_login(cx) {
+                continue;
+            }
             if !self.may_read() {
                 self.read_ahead(cx);
                 return Ok(());
@@ -242,11 +249,16 @@ impl Connection {
         }
     }
 
+    /// Whether a packet has been read that the node does not have yet.
+    fn is_waiting(&self) -> bool {
+        self.held.is_some() || self.sasl.is_checking()
+    }
+
     fn may_read(&self) -> bool {
         let out = self.out.borrow();
         match self.stage {
             Stage::Fresh => true,
-            Stage::Open(_) => out.phase == Phase::Open && !out.is_full() && self.held.is_none(),
+            Stage::Open(_) => out.phase == Phase::Open && !out.is_full() && !self.is_waiting(),
             Stage::Ending => false,
         }
     }
@@ -340,7 +352,7 @@ impl Connection {
                 _ => self.open(&frame)?,
             }
         }
-        let received = self.out.borrow().window.asked() + u64::from(self.held.is_some());
+        let received = self.out.borrow().window.asked() + u64::from(self.is_waiting());
         if before < received {
             self.marks.push_back((received, Instant::now()));
         }
@@ -415,21 +427,6 @@ impl Connection {
         Ok(())
     }
 
-    /// Answers one step of a SASL conversation. The identity that it proves counts for the requests behind it.
-    fn converse(&mut self, id: ConnId, xid: i32, token: &[u8]) {
-        let hub = &self.server.hub;
-        let (token, close) = match self.sasl.take(token, nonce, &self.server.users) {
-            Ok(Step::Challenge(token)) => (Some(token), None),
-            Ok(Step::Done { token, user }) => {
-                let scheme = "sasl".to_owned();
-                hub.identify(id, Identity { scheme, id: user });
-                (Some(token), None)
-            }
-            Err(sasl::Failed) => (None, Some(CloseReason::AuthFailed)),
-        };
-        self.answer(id, xid, op::SASL, encode::sasl(token.as_deref()), close);
-    }
-
     /// Answers a packet without the node, which only keeps the reply until its turn.
     fn answer(&self, id: ConnId, xid: i32, op: i32, reply: Bytes, close: Option<CloseReason>) {
         self.out.borrow_mut().window.ask(0, None);
@@ -469,7 +466,10 @@ impl Connection {
         }
         let decode::Packet { xid, op, body } = decode::packet(frame)?;
         match body {
-            Ok(request) => {
+            Ok(mut request) => {
+                for identity in self.security.logins.schemes.screen(&mut request)? {
+                    self.server.hub.identify(id, identity);
+                }
                 if request == Request::Close {
                     self.out.borrow_mut().phase = Phase::Parting;
                 }

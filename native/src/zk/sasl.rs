@@ -76,29 +76,38 @@ impl Conversation {
             && field("authzid").is_none_or(|authzid| authzid == user)
             && uri.split('/').next() == Some("zookeeper");
         let password = users.get(user).ok_or(Failed)?;
+        let secrets = secrets(user, password);
         let proof = Proof {
-            user,
-            password,
             nonce: &nonce,
             cnonce: field("cnonce").ok_or(Failed)?,
             uri,
             authzid: field("authzid"),
         };
         let response = field("response").ok_or(Failed)?;
-        if !right || !is_same(&proof.response("AUTHENTICATE"), response) {
-            return Err(Failed);
-        }
+        let fits = |secret: &&Secret| is_same(&proof.response(secret, "AUTHENTICATE"), response);
+        let secret = secrets.iter().find(fits).filter(|_| right).ok_or(Failed)?;
         Ok(Step::Done {
-            token: format!("rspauth={}", proof.response("")),
+            token: format!("rspauth={}", proof.response(secret, "")),
             user: user.to_owned(),
         })
     }
 }
 
-/// The values that both sides hash.
+/// The hash of user, realm and password.
+type Secret = [u8; 16];
+
+/// The RFC and Java hash a name or password in Latin-1 if it fits. Python's clients always hash UTF-8.
+fn secrets(user: &str, password: &str) -> [Secret; 2] {
+    let latin_1 = |text: &str| {
+        let bytes: Result<Vec<u8>, _> = text.chars().map(u8::try_from).collect();
+        bytes.unwrap_or_else(|_| text.into())
+    };
+    let parts = [user, HOST, password];
+    [parts.map(latin_1), parts.map(Vec::from)].map(|parts| Md5::digest(parts.join(&b':')).into())
+}
+
+/// The other values that both sides hash.
 struct Proof<'a> {
-    user: &'a str,
-    password: &'a str,
     nonce: &'a str,
     cnonce: &'a str,
     uri: &'a str,
@@ -106,16 +115,13 @@ struct Proof<'a> {
 }
 
 impl Proof<'_> {
-    fn response(&self, method: &str) -> String {
+    fn response(&self, secret: &Secret, method: &str) -> String {
         let Self {
-            user,
-            password,
             nonce,
             cnonce,
             uri,
             authzid,
         } = self;
-        let secret = Md5::digest(format!("{user}:{HOST}:{password}"));
         let mut session = Md5::new();
         session.update(secret);
         session.update(format!(":{nonce}:{cnonce}"));
@@ -195,8 +201,6 @@ mod tests {
 
     fn answer(user: &str, password: &str, nonce: &str) -> String {
         let proof = Proof {
-            user,
-            password,
             nonce,
             cnonce: "c",
             uri: "zookeeper/zk-sasl-md5",
@@ -205,7 +209,7 @@ mod tests {
         format!(
             "charset=utf-8,username=\"{user}\",realm=\"zk-sasl-md5\",nonce=\"{nonce}\",nc=00000001,cnonce=\"c\",\
              digest-uri=\"zookeeper/zk-sasl-md5\",maxbuf=65536,response={},qop=auth",
-            proof.response("AUTHENTICATE")
+            proof.response(&secrets(user, password)[0], "AUTHENTICATE")
         )
     }
 
@@ -255,18 +259,20 @@ mod tests {
     /// Python's hashlib for this realm.
     #[test]
     fn hashes_are_those_of_the_rfc() {
+        let [secret, _] = secrets("chris", "secret");
         let proof = Proof {
-            user: "chris",
-            password: "secret",
             nonce: "OA6MG9tEQGm2hh",
             cnonce: "OA6MHXh6VqTrRk",
             uri: "imap/elwood.innosoft.com",
             authzid: None,
         };
         assert_eq!(
-            proof.response("AUTHENTICATE"),
+            proof.response(&secret, "AUTHENTICATE"),
             "735619b305f481a0dee42c34fa7e7c6a"
         );
-        assert_eq!(proof.response(""), "8da0ad0179febf80a103ab04bcab090c");
+        assert_eq!(
+            proof.response(&secret, ""),
+            "8da0ad0179febf80a103ab04bcab090c"
+        );
     }
 }

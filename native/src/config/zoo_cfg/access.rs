@@ -1,12 +1,18 @@
 //! Who must authenticate, and who has special rights.
 
 use super::draft::{Draft, Entry};
-use super::jaas;
+use super::{jaas, kerberos};
 use crate::security::is_loopback;
 
 pub(super) fn translate(draft: &mut Draft, is_distributed: bool) {
     jaas::translate(draft);
+    kerberos::translate(draft);
+    sasl_rights(draft);
+    ensemble_names(draft);
     enforce_schemes(draft);
+    if let Some(algorithm) = draft.take("DigestAuthenticationProvider.digestAlg") {
+        draft.set("digest-algorithm", algorithm.value);
+    }
     if let Some(digest) = draft.take("DigestAuthenticationProvider.superDigest") {
         draft.set("super-digest", digest.value);
     }
@@ -28,6 +34,43 @@ pub(super) fn translate(draft: &mut Draft, is_distributed: bool) {
     }
 }
 
+fn sasl_rights(draft: &mut Draft) {
+    for user in draft.take_all(|key| key == "superUser" || key.starts_with("superUser.")) {
+        if !user.value.is_empty() {
+            draft.push("sasl-super-user", user.value);
+        }
+    }
+    match draft.take_on("allowSaslFailedClients") {
+        Some(on) if on.value.eq_ignore_ascii_case("true") => draft.set("sasl-allow-failed", true),
+        Some(other) => draft.note(&other, "is off: ZooKeeper takes only `true`"),
+        None => {}
+    }
+}
+
+/// The scheme exists only with its provider, which accepts any name unless it is given some.
+fn ensemble_names(draft: &mut Draft) {
+    const PROVIDER: &str = "org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider";
+    let mut has_provider = false;
+    for provider in draft.take_all(|key| key.starts_with("authProvider.")) {
+        match provider.value == PROVIDER {
+            true => has_provider = true,
+            false => draft.add(provider),
+        }
+    }
+    if !has_provider {
+        return;
+    }
+    let Some(names) = draft.take("ensembleAuthName") else {
+        return draft.set("ensemble-name", "*");
+    };
+    for name in names.value.split(',').map(str::trim) {
+        match name {
+            "*" => draft.refuse(&names, "has the name *, which would mean any name here"),
+            name => draft.push("ensemble-name", name),
+        }
+    }
+}
+
 fn enforce_schemes(draft: &mut Draft) {
     if draft.take_on("sessionRequireClientSASLAuth").is_some() {
         draft.set("enforce-auth", "sasl");
@@ -44,9 +87,13 @@ fn enforce_schemes(draft: &mut Draft) {
             }
         }
     }
-    if draft.value("enforce-auth").as_deref() == Some("sasl") && draft.value("sasl-user").is_none()
+    if draft.value("enforce-auth").as_deref() == Some("sasl")
+        && draft
+            .value("sasl-user")
+            .or(draft.value("kerberos-keytab"))
+            .is_none()
     {
-        let why = "SASL is enforced, but it has no users: name the JAAS file in SERVER_JVMFLAGS, or set --sasl-user";
+        let why = "SASL is enforced, but it has no users: name the JAAS file in SERVER_JVMFLAGS, or set --sasl-user or --kerberos-keytab";
         draft.notes.push(why.into());
     }
 }

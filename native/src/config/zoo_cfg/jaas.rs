@@ -1,12 +1,13 @@
-//! The users for SASL with DIGEST-MD5 in a JAAS file: `Server { MODULE required user_NAME="PASSWORD"; };`.
+//! The server's logins in a JAAS file: a keytab, or users for DIGEST-MD5 as in `Server { MODULE required user_NAME="PASSWORD"; };`.
 
 use std::path::Path;
 
 use super::draft::{Draft, Entry};
-use super::files;
+use super::{files, kerberos};
 
 /// Login modules that do nothing but carry the users.
 const WITH_PASSWORDS: [&str; 2] = [".DigestLoginModule", ".PlainLoginModule"];
+const WITH_KEYTAB: &str = ".Krb5LoginModule";
 
 #[derive(PartialEq, Eq)]
 enum Token {
@@ -41,14 +42,21 @@ pub(super) fn translate(draft: &mut Draft) {
         let why = format_args!("has no effect: {path} has no section {section}");
         draft.note(&file, why);
     }
+    let uses_kerberos = modules.iter().any(|it| it.class.ends_with(WITH_KEYTAB));
     for Module { class, options, .. } in modules {
-        if !WITH_PASSWORDS.iter().any(|end| class.ends_with(end)) {
+        if class.ends_with(WITH_KEYTAB) {
+            kerberos::add_keytab(draft, &file, &options);
+        } else if !WITH_PASSWORDS.iter().any(|end| class.ends_with(end)) {
             let why =
-                "Kerberos and custom logins are not supported, so use DIGEST-MD5 or certificates";
+                "custom logins are not supported, so use Kerberos, DIGEST-MD5 or certificates";
             draft.refuse(&file, format_args!("uses {class} in {path}: {why}"));
         }
         for (option, password) in options {
             match option.strip_prefix("user_") {
+                Some(name) if uses_kerberos => draft.note(
+                    &file,
+                    format_args!("has the user {name}, whom ZooKeeper ignores beside Kerberos: see --sasl-user"),
+                ),
                 Some(name) if password.contains("${") => draft.refuse(
                     &file,
                     format_args!("takes the password of {name} from a property: write it out"),
@@ -67,7 +75,7 @@ pub(super) fn add_user(draft: &mut Draft, source: &Entry, name: &str, password: 
         return draft.refuse(source, why);
     }
     if name == "super" {
-        let why = "has the user super, who has no special rights here: see --super-digest";
+        let why = "has the user super, who has no special rights here: see --sasl-super-user";
         draft.note(source, why);
     }
     draft.push("sasl-user", format_args!("{name}:{password}"));
