@@ -237,6 +237,7 @@ async fn client(
         text_of(&headers, header::ORIGIN),
     );
     let ids = site.security.identities(arrival.proof.subject.as_deref());
+    let known = (ids, Arc::clone(&site.security));
     let wants_causes = query.as_deref() == Some("causes");
     let site_again = site.clone();
     let checked = site.get(move |site| {
@@ -256,7 +257,7 @@ async fn client(
                             (socket, Some(arrival.socket)),
                             hub.clone(),
                             address,
-                            ids,
+                            known,
                             wants_causes,
                         ));
                     }

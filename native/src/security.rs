@@ -9,6 +9,7 @@ use otterkeeper_core::request::Identity;
 use otterkeeper_core::service::acl::SUPER;
 
 use crate::address::host_of;
+use crate::login::Logins;
 use crate::text_file::text_of;
 
 /// The settings that protect a server.
@@ -48,6 +49,7 @@ pub struct Security {
     pub(crate) verifies_member_hosts: bool,
     #[cfg_attr(not(feature = "tls"), allow(dead_code))]
     pub(crate) passwords: Passwords,
+    pub(crate) logins: Logins,
 }
 
 /// The passwords of the files with the same names in [`Security`].
@@ -233,6 +235,7 @@ impl Security {
         if let Some(Err(why)) = self.admin_token.as_ref().map(Secret::token) {
             wrong.push(format!("--admin-token {why}"));
         }
+        self.logins.check(wrong);
         let has_tls = self.certificate.is_some();
         let mut demand = |holds: bool, why: &str| {
             if !holds {

@@ -55,6 +55,7 @@ use core::time::Duration;
 use std::borrow::Cow;
 use std::os::fd::RawFd;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
 use bytes::Bytes;
@@ -73,6 +74,7 @@ use crate::access::Access;
 use crate::cause::{Asked, TOO_MANY_CLIENTS};
 use crate::driver::NodeHandle;
 use crate::incidents::{Incident, client_is_ahead, note};
+use crate::security::Security;
 use crate::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 
 /// Limit on the frames that are read before replies are written.
@@ -90,7 +92,7 @@ pub(crate) const fn message_limit(request_bytes: u32) -> usize {
 
 /// Serves one client until its connection ends.
 pub async fn serve(socket: WebSocket, hub: NodeHandle, address: String) {
-    serve_known((socket, None), hub, address, Vec::new(), false).await;
+    serve_known((socket, None), hub, address, Default::default(), false).await;
 }
 
 /// Serves one client that has these identities already. The WebSocket comes with its TCP socket, if that is known. A
@@ -99,7 +101,7 @@ pub(crate) async fn serve_known(
     (mut socket, tcp): (WebSocket, Option<RawFd>),
     hub: NodeHandle,
     address: String,
-    ids: Vec<Identity>,
+    (ids, security): (Vec<Identity>, Arc<Security>),
     wants_causes: bool,
 ) {
     let _served = hub.serving();
@@ -135,6 +137,7 @@ pub(crate) async fn serve_known(
     }
     let mut client = Client {
         hub,
+        security,
         id,
         socket,
         tcp: tcp.map(Socket).inspect(|it| it.buffer_little(0)),
@@ -200,6 +203,7 @@ async fn part(socket: &mut WebSocket, code: u16, reason: Cow<'static, str>) {
 
 struct Client {
     hub: NodeHandle,
+    security: Arc<Security>,
     id: ConnId,
     socket: WebSocket,
     tcp: Option<Socket>,
@@ -412,7 +416,7 @@ impl Client {
         self.out.borrow_mut().push(refusal);
     }
 
-    fn request(&mut self, id: u64, request: Request, length: usize) {
+    fn request(&mut self, id: u64, mut request: Request, length: usize) {
         let mut out = self.out.borrow_mut();
         let access = Access::of_operation(&request);
         let is_first = out.session_ms.is_none() && access != Access::Connect;
@@ -437,6 +441,11 @@ impl Client {
             self.seen = connect.last_zxid;
         }
         drop(out);
+        // The node refuses the name of another ensemble.
+        let screened = self.security.logins.schemes.screen(&mut request);
+        for identity in screened.unwrap_or_default() {
+            self.hub.identify(self.id, identity);
+        }
         let is_write = access == Access::Write;
         let wait = match reply_bytes {
             Some(bytes) if large <= bytes => Some(Wait::Turn(bytes)),

@@ -4,7 +4,7 @@
 //!
 //! Supported: create, create2, createContainer, createTTL, delete, exists, getData, setData, getACL, setACL,
 //! getChildren, getChildren2, sync, multi, multiRead, checkWatches, removeWatches, setWatches, setWatches2,
-//! addWatch, getEphemerals, getAllChildrenNumber, auth, sasl (DIGEST-MD5), reconfig, whoAmI, ping,
+//! addWatch, getEphemerals, getAllChildrenNumber, auth, sasl, reconfig, whoAmI, ping,
 //! closeSession. Any other operation gets error -6 (unimplemented), and the connection is closed after that
 //! reply.
 

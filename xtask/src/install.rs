@@ -304,6 +304,11 @@ pub(crate) fn prometheus() -> Result<PathBuf> {
     }
 }
 
+/// MIT's KDC, for the tests of Kerberos.
+pub(crate) fn kerberos() -> Result<()> {
+    debian(&["krb5-kdc", "krb5-admin-server"], "to test Kerberos")
+}
+
 /// The library that gives a process another clock.
 pub(crate) fn faketime() -> Result<PathBuf> {
     let library = format!(

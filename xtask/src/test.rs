@@ -24,7 +24,7 @@ const ZOOKEEPER: &str = "test(/^against::/) | test(/^from_zookeeper::(running|ta
 /// Ignored tests that compile the programs written for earlier releases.
 const PROGRAMS: &str = "test(/^released::program::/)";
 /// Other ignored tests that need more than a debug server and kazoo. Those that no filter names run in the main suite.
-const STAGING: &str = "test(/^(gathered::mixed|monitoring|nemesis|packages|promises::(clocks|disks)|rolling|wasm)::/)";
+const STAGING: &str = "test(/^(gathered::mixed|logins::kerberos|monitoring|nemesis|packages|promises::(clocks|disks)|rolling|wasm)::/)";
 
 /// How many random clusters run with `--quick`, `--rest` and `--long`. The main suite runs the tests' default numbers.
 const QUICK_SEEDS: &str = "30";
@@ -197,6 +197,7 @@ fn rest(report: &Report, seeds: &str) {
 fn against_zookeeper(report: &Report) {
     report.prepare((|| {
         let runner = Runner::build(report)?;
+        install::kerberos()?;
         let others = versus::other_zookeepers()?.into_iter();
         let others: Vec<String> = others
             .map(|(version, path)| format!("{version}={path}"))
@@ -222,6 +223,7 @@ fn staging_environment(server: &Path) -> Result<Vec<(&'static str, PathBuf)>> {
     // Not `target/dist`, which holds the user's own packages.
     let packages = crate::target("packages");
     dist::pack(server, &packages)?;
+    install::kerberos()?;
     let mut variables = vec![
         ("OTTERKEEPER_DIST", packages),
         ("OTTERKEEPER_DIGEST_WASM", digest()?),

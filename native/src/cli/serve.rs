@@ -73,7 +73,8 @@ fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitC
     let settings = args.files.below(args.settings);
     let checked = settings.and_then(|(settings, mut notes)| {
         let text = settings.to_toml();
-        let server = settings.into_setup()?;
+        let mut server = settings.into_setup()?;
+        server.security.logins.load()?;
         if is_check {
             notes.extend(check::files(&server)?);
         }

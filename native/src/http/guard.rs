@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use otterkeeper_core::service::machine::Machine;
 use sha2::{Digest, Sha256};
 
-use super::input::Caller;
+use super::input::{Caller, credentials};
 use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, running};
@@ -271,7 +271,7 @@ async fn may_see_clients(
 /// The names under which the audit log lists the sender of a request.
 fn users(site: &SiteHandle, arrival: &Arrival, headers: &HeaderMap) -> Vec<String> {
     let token = has_token(&site.security, headers).then_some("admin-token");
-    let proofs = Caller::new(site, arrival, headers).map_or_else(|_| Vec::new(), |it| it.proofs);
+    let proofs = credentials(headers).unwrap_or_default();
     // A proof without a colon may be a password alone.
     let digests = proofs.iter().filter(|(scheme, _)| scheme == "digest");
     let digests = digests.filter_map(|(_, proof)| Some(proof.split_once(':')?.0));

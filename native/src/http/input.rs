@@ -82,17 +82,28 @@ impl Caller {
         arrival: &Arrival,
         headers: &HeaderMap,
     ) -> Result<Self, Refusal> {
+        let mut verified = site.security.identities(arrival.proof.subject.as_deref());
+        let mut proofs = credentials(headers)?;
+        for (scheme, proof) in &mut proofs {
+            // The node refuses the name of another ensemble.
+            let settled = site
+                .security
+                .logins
+                .schemes
+                .settle(scheme, proof.as_bytes());
+            verified.extend(settled.unwrap_or_default());
+        }
         Ok(Self {
             address: arrival.address.to_string(),
-            verified: site.security.identities(arrival.proof.subject.as_deref()),
-            proofs: credentials(headers)?,
+            verified,
+            proofs,
         })
     }
 }
 
 /// The credentials of a request, each with its scheme: `Authorization: Basic` as of `curl --user`, or a scheme of
 /// ZooKeeper, such as `Authorization: digest USER:PASSWORD`. A client may send several.
-fn credentials(headers: &HeaderMap) -> Result<Vec<(String, String)>, Refusal> {
+pub(super) fn credentials(headers: &HeaderMap) -> Result<Vec<(String, String)>, Refusal> {
     const UNREADABLE: &str = "the header Authorization is not `digest USER:PASSWORD`, nor what `curl --user USER:PASSWORD` sends";
     let read = |value: &header::HeaderValue| {
         let (scheme, proof) = value.to_str().ok()?.split_once(' ')?;

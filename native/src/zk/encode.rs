@@ -98,15 +98,11 @@ pub(super) fn refusal(code: i32) -> Bytes {
     Bytes::copy_from_slice(&code.to_be_bytes())
 }
 
-/// The rest of a SASL reply behind its xid and zxid. Without a token the client has failed; this is the one refusal
-/// with a body.
-pub(super) fn sasl(token: Option<&str>) -> Bytes {
+/// The rest of a SASL reply behind its xid and zxid. A failed login is the one refusal with a body.
+pub(super) fn sasl(token: Result<Option<&[u8]>, Error>) -> Bytes {
     let mut rest = Vec::new();
-    rest.int(match token {
-        Some(_) => 0,
-        None => Error::AuthFailed.code(),
-    });
-    rest.buffer(token.map(str::as_bytes));
+    rest.int(token.err().map_or(0, Error::code));
+    rest.buffer(token.ok().flatten());
     rest.into()
 }
 

@@ -36,6 +36,9 @@ const KEYS: &[(&str, Verdict)] = &[
          ssl.quorum.trustStore.type ssl.quorum.hostnameVerification X509AuthenticationProvider.superUser \
          sessionRequireClientSASLAuth enforce.auth.enabled enforce.auth.schemes quorum.auth.enableSasl \
          java.security.auth.login.config sasl.serverconfig DigestAuthenticationProvider.superDigest \
+         DigestAuthenticationProvider.digestAlg ensembleAuthName superUser superUser.* allowSaslFailedClients \
+         kerberos.removeHostFromPrincipal kerberos.removeRealmFromPrincipal security.auth_to_local \
+         java.security.krb5.conf java.security.krb5.realm \
          tickTime minSessionTimeout maxSessionTimeout maxClientCnxns maxCnxns jute.maxbuffer \
          4lw.commands.whitelist readonlymode.enabled znode.container.checkIntervalMs",
         Translated,
@@ -55,26 +58,22 @@ const KEYS: &[(&str, Verdict)] = &[
         ),
     ),
     (
-        "kerberos.removeHostFromPrincipal kerberos.removeRealmFromPrincipal kerberos.canonicalizeHostNames \
-         requireKerberosConfig sun.security.jgss.native",
-        Refused(On, NO_KERBEROS),
+        "kerberos.canonicalizeHostNames kerberos.minReLoginTimeMs kinit requireKerberosConfig java.security.krb5.kdc \
+         sun.security.jgss.native sun.security.jgss.lib sun.security.jgss.debug",
+        Harmless("the server checks tickets with its keytab alone, and never asks a KDC"),
     ),
     (
-        "kerberos.* kinit security.auth_to_local java.security.krb5.* sun.security.jgss.*",
-        Refused(Always, NO_KERBEROS),
-    ),
-    (
-        "superUser superUser.* SASLAuthenticationProvider.superPassword letAnySaslUserDoX",
+        "SASLAuthenticationProvider.superPassword",
         Refused(
             Always,
-            "SASL users have no special rights, so use --super-digest or --admin-cert",
+            "the SASL user super has no special rights, so use --sasl-user with --sasl-super-user",
         ),
     ),
     (
-        "allowSaslFailedClients",
+        "letAnySaslUserDoX",
         Refused(
-            On,
-            "a client whose login fails is disconnected, so correct the passwords of such clients",
+            Always,
+            "a sasl entry matches one identity, so list the users in the ACLs",
         ),
     ),
     (
@@ -85,13 +84,6 @@ const KEYS: &[(&str, Verdict)] = &[
         ),
     ),
     (
-        "DigestAuthenticationProvider.digestAlg",
-        Refused(
-            Unless(|value| ["SHA", "SHA1", "SHA-1"].contains(&&*value.to_uppercase())),
-            "digests use SHA-1, so set the ACLs again with such digests",
-        ),
-    ),
-    (
         "authProvider.*",
         Refused(Unless(is_built_in), ONLY_BUILT_IN),
     ),
@@ -99,7 +91,6 @@ const KEYS: &[(&str, Verdict)] = &[
         "ssl.authProvider",
         Refused(Unless(|value| value == "x509"), ONLY_BUILT_IN),
     ),
-    ("ensembleAuthName", Refused(Always, ONLY_BUILT_IN)),
     (
         "audit.enable",
         Refused(
@@ -238,9 +229,7 @@ const KEYS: &[(&str, Verdict)] = &[
         Harmless("it tunes ZooKeeper's threads and caches"),
     ),
 ];
-const NO_KERBEROS: &str = "there is no Kerberos, so use SASL with DIGEST-MD5 or certificates";
-const ONLY_BUILT_IN: &str =
-    "only the schemes digest, ip, sasl and x509 exist, so move the clients to one of them";
+const ONLY_BUILT_IN: &str = "only the schemes digest, ensemble, ip, sasl and x509 exist, so move the clients to one of them";
 /// Parts of an unknown key which suggest that it concerns security, addresses or membership.
 const SENSITIVE: &str = "acl addr admin allow audit auth bind cert cipher client cnxn crypt deny digest dynamic \
                          enforce ensemble host jaas kerberos key krb list login member observer pass peer port \

@@ -188,9 +188,7 @@ fn refusals_name_the_line_and_can_be_overridden_by_key() {
     for (line, why) in [
         ("skipACL=yes", "ACLs always apply"),
         ("weight.1=2", "one vote each"),
-        ("superUser=admin", "no special rights"),
-        ("kerberos.removeHostFromPrincipal=true", "no Kerberos"),
-        ("DigestAuthenticationProvider.digestAlg=SHA-256", "SHA-1"),
+        ("letAnySaslUserDoX=anyone", "matches one identity"),
         ("DigestAuthenticationProvider.enabled=false", "always on"),
         ("authProvider.1=com.example.Provider", "only the schemes"),
         ("audit.enable=true", "--audit-log"),
@@ -431,7 +429,7 @@ fn the_flags_of_java_count() {
             "\nJVMFLAGS=-Dzookeeper.skipACL=yes",
             "DIR/java.env:2: skipACL",
         ),
-        ("JVMFLAGS=-Djava.security.krb5.conf=x", "no Kerberos"),
+        ("JVMFLAGS=-Djava.security.krb5.other=x", "is unknown"),
         ("JVMFLAGS=$(cat flags)", "write them out"),
         (
             "JVMFLAGS=-Djute.maxbuffer=`cat size`",
