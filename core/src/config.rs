@@ -63,6 +63,9 @@ pub(crate) const GAP_LEVEL: u32 = 3;
 /// The feature level from which all members can log, relay and snapshot requests of [`MAX_REQUEST_BYTES`].
 pub(crate) const LONG_REQUEST_LEVEL: u32 = 3;
 
+/// The feature level from which writes may have [extensions](crate::request::Extension).
+pub const EXTENSIONS_LEVEL: u32 = 3;
+
 /// Upper bound of [`Config::request_bytes`].
 pub const MAX_REQUEST_BYTES: u32 = 64 << 20;
 

@@ -13,10 +13,12 @@ use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
 
 mod error;
 mod explain;
+mod extension;
 mod znode;
 
 pub use error::Error;
 pub use explain::{ChangeKind, ChangeRecord, Explained, Moment, SessionStatus, Subject};
+pub use extension::{Extended, Extension};
 pub use znode::{Acl, CreateMode, Identity, MAX_TTL_MS, Stat};
 
 /// A request on a client connection. The first request on each connection is `Connect`.

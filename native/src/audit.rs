@@ -11,7 +11,9 @@ use std::sync::OnceLock;
 use std::time::SystemTime;
 
 use otterkeeper_core::base::id::SessionId;
-use otterkeeper_core::request::{Change, CreateMode, Identity, Op, Reply, Request, Response};
+use otterkeeper_core::request::{
+    Change, CreateMode, Extension, Identity, Op, Reply, Request, Response,
+};
 use otterkeeper_core::service::acl;
 
 use crate::logging::LineWriter;
@@ -56,13 +58,18 @@ struct Changed {
 }
 
 impl Changed {
-    fn of(op: &Op) -> Option<Self> {
+    fn of(op: &Op, extension: Option<&Extension>) -> Option<Self> {
         let (operation, detail) = match op {
             Op::Create { mode, .. } => ("create", Some(("znode_type", type_of(*mode).into()))),
             Op::Delete { .. } => ("delete", None),
             Op::SetData { .. } => ("setData", None),
             Op::SetAcl { acl, .. } => ("setAcl", Some(("acl", acl::text(&acl::masked(acl))))),
             Op::Check { .. } => return None,
+        };
+        let operation = match extension {
+            Some(Extension::CreateIfNotExists) => "createIfNotExists",
+            Some(Extension::RemoveRecursive { .. }) => "removeRecursive",
+            _ => operation,
         };
         Some(Self {
             operation,
@@ -74,14 +81,15 @@ impl Changed {
 
 impl Audited {
     /// The changes of a request; `None` if it has none, or nothing is audited.
-    pub(crate) fn of(request: &Request) -> Option<Self> {
+    pub(crate) fn of(request: &Request, extensions: &[Extension]) -> Option<Self> {
         LOG.get()?;
-        let all = |ops: &[Op]| ops.iter().map(Changed::of).collect();
+        let changed = |(at, op): (usize, &Op)| Changed::of(op, extensions.get(at));
+        let all = |ops: &[Op]| ops.iter().enumerate().map(changed).collect();
         Some(Self(match request {
-            Request::Write(op) => vec![Changed::of(op)],
+            Request::Write(op) => vec![changed((0, op))],
             Request::Multi(ops) => all(ops),
             Request::Once(once) => match &once.change {
-                Change::One(op) => vec![Changed::of(op)],
+                Change::One(op) => vec![changed((0, op))],
                 Change::All(ops) => all(ops),
             },
             Request::Reconfig(_) => vec![Some(Changed {

@@ -10,7 +10,7 @@ use crate::base::id::{Index, SessionId};
 use crate::raft::SharedEntries;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, Payload};
-use crate::request::{Error, Response};
+use crate::request::{Error, Extension, Response};
 use crate::service::command::{Applied, Asker, Command, Directive, Origin};
 use crate::service::machine::Machine;
 use crate::service::znode_write::ZnodeWrite;
@@ -63,6 +63,9 @@ impl Node {
         match self.replica.read_znode_write(bytes) {
             Some(write) => self.apply_znode_write(index, &write),
             None => match wire::decode_directive(bytes) {
+                Some(Directive::ExtendedWrite { write, extensions }) => {
+                    self.apply_extended(index, &write, &extensions);
+                }
                 Some(directive) => self.direct(directive),
                 None => self.apply(index, &wire::decode_command(bytes)?),
             },
@@ -97,6 +100,15 @@ impl Node {
             .apply(index, replica.stamp, command, changes);
         let at = replica.moment(index);
         replica.audit_log.record(at, command, &applied, changes);
+        self.publish(index, applied);
+    }
+
+    fn apply_extended(&mut self, index: Index, write: &Command, extensions: &[Extension]) {
+        let (replica, changes) = (&mut self.replica, &mut self.changes);
+        let machine = &mut replica.machine;
+        let applied = machine.apply_extended(index, replica.stamp, write, extensions, changes);
+        let at = replica.moment(index);
+        replica.audit_log.record(at, write, &applied, changes);
         self.publish(index, applied);
     }
 

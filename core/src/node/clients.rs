@@ -38,7 +38,7 @@ use super::outage::Outage;
 use super::replica::Replica;
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::{Span, Time};
-use crate::request::{Acl, CloseReason, Error, Identity, Request};
+use crate::request::{Acl, CloseReason, Error, Extension, Identity, Request};
 use crate::service::acl;
 use crate::service::command::{Change, Origin, WriteRequest};
 use crate::service::watch::Watches;
@@ -151,6 +151,7 @@ impl Clients {
         conn: ConnId,
         tag: u64,
         request: Request,
+        extensions: &[Extension],
         replica: &mut Replica,
     ) {
         // Without an entry, the node has closed the connection, and the driver had not noticed yet.
@@ -168,12 +169,19 @@ impl Clients {
                 }
                 self.keepalive.touch(session, replica);
                 if !self.limit_rate(conn, tag, &request, replica) {
-                    self.attached_request(conn, (session, epoch), tag, request, replica);
+                    self.attached_request(
+                        conn,
+                        (session, epoch),
+                        tag,
+                        request,
+                        extensions,
+                        replica,
+                    );
                 }
             }
             (ConnState::Parting { .. }, _) => {}
             (ConnState::ReadOnly { .. }, request) => {
-                self.read_only_request(conn, tag, request, replica);
+                self.read_only_request(conn, tag, request, extensions, replica);
             }
             (ConnState::Fresh | ConnState::Attaching { .. } | ConnState::Attached { .. }, _) => {
                 self.close(conn, CloseReason::Refused, replica);
@@ -188,6 +196,7 @@ impl Clients {
         attachment: (SessionId, Index),
         tag: u64,
         request: Request,
+        extensions: &[Extension],
         replica: &mut Replica,
     ) {
         let Some(client) = self.conns.get(&conn) else {
@@ -201,16 +210,44 @@ impl Clients {
             }
             _ if !enough => return self.refuse_unproved(conn, tag, replica),
             Request::Write(op) => {
-                return self.write(conn, attachment, tag, WriteRequest::Op(op), replica);
+                return self.write(
+                    conn,
+                    attachment,
+                    tag,
+                    WriteRequest::Op(op),
+                    extensions,
+                    replica,
+                );
             }
             Request::Multi(ops) => {
-                return self.write(conn, attachment, tag, WriteRequest::Multi(ops), replica);
+                return self.write(
+                    conn,
+                    attachment,
+                    tag,
+                    WriteRequest::Multi(ops),
+                    extensions,
+                    replica,
+                );
             }
             Request::Once(once) => {
-                return self.write(conn, attachment, tag, WriteRequest::Once(once), replica);
+                return self.write(
+                    conn,
+                    attachment,
+                    tag,
+                    WriteRequest::Once(once),
+                    extensions,
+                    replica,
+                );
             }
             Request::Close => {
-                return self.write(conn, attachment, tag, WriteRequest::Close, replica);
+                return self.write(
+                    conn,
+                    attachment,
+                    tag,
+                    WriteRequest::Close,
+                    extensions,
+                    replica,
+                );
             }
             Request::Reconfig(request) if replica.config.reconfig => {
                 return self.reconfig(conn, attachment, tag, request, replica);
@@ -219,6 +256,9 @@ impl Clients {
             Request::Reconfig(_) => PendingReply::Known(Err(Error::ReconfigDisabled)),
             Request::WhoAmI => PendingReply::Known(Ok(ids.named())),
             Request::Ping => PendingReply::Ping,
+            reads @ (Request::Read(_) | Request::MultiRead(_)) if !extensions.is_empty() => {
+                PendingReply::filtered(ids, reads, extensions)
+            }
             Request::Read(read) => PendingReply::Read(ids, read),
             Request::Sync { path } => PendingReply::Sync(self.confirm(conn, replica), path),
             Request::Latest(read) => PendingReply::Latest(self.confirm(conn, replica), ids, read),

@@ -64,7 +64,7 @@ impl ForwardedStreams {
             // An unreadable command in the log would halt every member.
             let attachment = match replica.read_znode_write(&command) {
                 Some(write) => Some((write.session, write.epoch)),
-                None => match wire::decode_command(&command) {
+                None => match wire::decode_plain_command(&command) {
                     Ok(Command::Write { session, epoch, .. }) => Some((session, epoch)),
                     Ok(_) => None,
                     Err(_) => return,

@@ -10,6 +10,7 @@ use crate::base::id::NodeId;
 use crate::config::{FEATURE_LEVEL, SHORT_REQUEST_BYTES};
 use crate::raft::Effect;
 use crate::raft::message::Message as RaftMessage;
+use crate::request::Extended;
 use crate::service::command::{Command, Origin};
 use crate::wire;
 use crate::wire::message::{Message, Signal};
@@ -33,7 +34,7 @@ impl Node {
             }
             Input::ClientOpened { conn, address } => self.clients.open(conn, address, replica),
             Input::Client { conn, tag, request } => {
-                self.clients.request(conn, tag, request, replica);
+                self.clients.request(conn, tag, request, &[], replica);
             }
             Input::ClientIdentified { conn, identity } => {
                 self.clients.identify(conn, identity, replica);
@@ -69,6 +70,18 @@ impl Node {
             Notice::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
             Notice::ZooKeeperClient(conn) => self.clients.replay_nothing(conn, replica),
             Notice::Provisional(is) => expiry::set_provisional(is, replica),
+            Notice::ExtendedRequest {
+                conn,
+                tag,
+                extended:
+                    Extended {
+                        request,
+                        extensions,
+                    },
+            } => {
+                self.clients
+                    .request(conn, tag, request, &extensions, replica);
+            }
             Notice::ProbeLeader => self.clients.probe_leader(replica),
             Notice::Plant(flaw) => {
                 replica.raft.plant(flaw);

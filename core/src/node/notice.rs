@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::io::Input;
 use crate::base::id::{ConnId, NodeId};
 use crate::config::Flaw;
+use crate::request::Extended;
 use crate::wire::message::Message;
 
 /// The sender of notices. No member has this number, so no peer can forge one.
@@ -44,6 +45,15 @@ pub enum Notice {
     /// Whether this cluster was made from existing data, and may still turn out to be one of several. It then serves no
     /// clients, but its members can change.
     Provisional(bool),
+    /// As `Input::Client`, for a request with extensions.
+    ExtendedRequest {
+        /// The client's connection.
+        conn: ConnId,
+        /// A number of the driver that comes back with the reply.
+        tag: u64,
+        /// The request.
+        extended: Extended,
+    },
 }
 
 impl From<Notice> for Input {

@@ -4,6 +4,7 @@
 //! The log and the messages between members hold these types as they are: their fields never change, and a
 //! new variant comes last. `tests/golden` holds their bytes.
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -13,7 +14,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::raft::configuration::{self, Configuration};
-use crate::request::{Acl, Error, EventKind, Identity, Once, Op, Password, Reconfig, Response};
+use crate::request::{
+    Acl, Error, EventKind, Extension, Identity, Once, Op, Password, Reconfig, Response,
+};
 use crate::service::stored::StoredStat;
 
 /// A client connection, as the whole cluster names it.
@@ -119,13 +122,20 @@ pub enum Command {
 }
 
 /// The successor of [`Command`], which takes no new variants. Versions before 0.1.2 halt at such an entry.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Directive {
     /// Raises the cluster's feature level. The leader proposes it once every member has reported that it supports it.
     RaiseLevel {
         /// The new level.
         level: u32,
+    },
+    /// A client's write whose operations have extensions.
+    ExtendedWrite {
+        /// A `Command::Write` of one operation or of a multi.
+        write: Box<Command>,
+        /// One for each operation.
+        extensions: Vec<Extension>,
     },
 }
 

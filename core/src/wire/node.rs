@@ -61,8 +61,16 @@ pub fn encode_directive(directive: Directive) -> Bytes {
 #[must_use]
 pub fn decode_directive(bytes: &[u8]) -> Option<Directive> {
     let directive = decoded(format::DIRECTIVE, bytes).ok()?;
-    let Directive::RaiseLevel { level } = directive;
-    (level <= FEATURE_LEVEL).then_some(directive)
+    let is_later = matches!(directive, Directive::RaiseLevel { level } if FEATURE_LEVEL < level);
+    (!is_later).then_some(directive)
+}
+
+/// As [`decode_command`], but it also reads a write with extensions, and leaves those out.
+pub(crate) fn decode_plain_command(bytes: &[u8]) -> Result<Command, WireError> {
+    match decode_directive(bytes) {
+        Some(Directive::ExtendedWrite { write, .. }) => Ok(*write),
+        _ => decode_command(bytes),
+    }
 }
 
 /// Applies a log entry to a state that has no clients or watches.
@@ -71,6 +79,9 @@ pub(crate) fn apply_entry(machine: &mut Machine, entry: &Entry) -> Result<(), Wi
     match &entry.payload {
         Payload::Noop => {}
         Payload::Command(bytes) => match decode_directive(bytes) {
+            Some(Directive::ExtendedWrite { write, extensions }) => {
+                machine.apply_extended(index, entry.stamp, &write, &extensions, changes);
+            }
             Some(directive) => machine.direct(directive),
             None => drop(machine.apply(index, entry.stamp, &decode_command(bytes)?, changes)),
         },

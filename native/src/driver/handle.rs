@@ -16,7 +16,7 @@ use otterkeeper_core::node::{
 };
 use otterkeeper_core::raft::configuration::Reader;
 use otterkeeper_core::raft::message::Entry;
-use otterkeeper_core::request::{Identity, Read, Reply, Request};
+use otterkeeper_core::request::{Extended, Extension, Identity, Read, Reply, Request};
 use otterkeeper_core::wire::message::Message;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
@@ -293,6 +293,17 @@ impl NodeHandle {
     /// answer at once, else after a later step. Requests of a connection that is gone are dropped, and all while the server
     /// stops.
     pub fn request(&self, conn: ConnId, tag: u64, request: Request) {
+        self.extended_request(conn, tag, request, Vec::new());
+    }
+
+    /// As [`Self::request`], with an extension for each operation, or with none.
+    pub(crate) fn extended_request(
+        &self,
+        conn: ConnId,
+        tag: u64,
+        request: Request,
+        extensions: Vec<Extension>,
+    ) {
         let mut clients = self.0.clients.borrow_mut();
         let Some(client) = clients.get_mut(&conn).filter(|_| !self.is_leaving()) else {
             return;
@@ -302,6 +313,7 @@ impl NodeHandle {
         let may_be_now = operation == Operation::Read || operation == Operation::Other;
         let since = may_be_now.then(|| self.begin_read()).flatten();
         if may_be_now
+            && extensions.is_empty()
             && client.is_in_step(queues.stepped)
             && let ReadNow::Now(reply) = self.0.node.borrow().read_at(self.now(), conn, &request)
         {
@@ -314,9 +326,23 @@ impl NodeHandle {
         client.waiting.push_back(Waiting {
             operation,
             since: *queues.since.get_or_insert_with(Instant::now),
-            audited: Audited::of(&request),
+            audited: Audited::of(&request, &extensions),
         });
-        queues.push(client, Input::Client { conn, tag, request });
+        let input = if extensions.is_empty() {
+            Input::Client { conn, tag, request }
+        } else {
+            let extended = Extended {
+                request,
+                extensions,
+            };
+            Notice::ExtendedRequest {
+                conn,
+                tag,
+                extended,
+            }
+            .into()
+        };
+        queues.push(client, input);
         self.0.disk.bell.notify_one();
     }
 

@@ -11,6 +11,9 @@ use otterkeeper_core::service::path;
 pub use super::jute::Malformed;
 use super::jute::Reader;
 
+/// The znode from which ClickHouse learns a server's extensions.
+pub(super) const FEATURE_FLAGS: &str = "/keeper/feature_flags";
+
 /// ZooKeeper's operation numbers.
 pub(super) mod op {
     pub(crate) const ERROR: i32 = -1;
@@ -43,22 +46,31 @@ pub(super) mod op {
     pub(crate) const SET_WATCHES2: i32 = 105;
     pub(crate) const ADD_WATCH: i32 = 106;
     pub(crate) const CLOSE: i32 = -11;
+    // ClickHouse Keeper's.
+    pub(crate) const FILTERED_LIST: i32 = 500;
+    pub(crate) const CHECK_NOT_EXISTS: i32 = 501;
+    pub(crate) const CREATE_IF_NOT_EXISTS: i32 = 502;
+    pub(crate) const REMOVE_RECURSIVE: i32 = 503;
 }
 
 /// ZooKeeper's abbreviation of an operation, as shown by `cons`.
 pub(super) const fn letters(op: i32) -> &'static str {
     match op {
-        op::CREATE | op::CREATE2 | op::CREATE_CONTAINER | op::CREATE_TTL => "CREA",
-        op::DELETE => "DELE",
+        op::CREATE
+        | op::CREATE2
+        | op::CREATE_CONTAINER
+        | op::CREATE_TTL
+        | op::CREATE_IF_NOT_EXISTS => "CREA",
+        op::DELETE | op::REMOVE_RECURSIVE => "DELE",
         op::EXISTS => "EXIS",
         op::GET_DATA => "GETD",
         op::SET_DATA => "SETD",
         op::GET_ACL => "GETA",
         op::SET_ACL => "SETA",
-        op::GET_CHILDREN | op::GET_CHILDREN2 => "GETC",
+        op::GET_CHILDREN | op::GET_CHILDREN2 | op::FILTERED_LIST => "GETC",
         op::SYNC => "SYNC",
         op::PING => "PING",
-        op::CHECK => "CHEC",
+        op::CHECK | op::CHECK_NOT_EXISTS => "CHEC",
         op::MULTI => "MULT",
         op::RECONFIG => "RECO",
         op::CLOSE => "CLOS",
@@ -150,12 +162,13 @@ pub(super) fn is_write(frame: &[u8]) -> bool {
                 | op::SET_ACL
                 | op::MULTI
                 | op::RECONFIG
+                | op::CHECK_NOT_EXISTS..=op::REMOVE_RECURSIVE
         )
     })
 }
 
 /// The xid and the path of a `getData` without a watch, the most frequent request. `None` for all others, for unusual
-/// paths, and for `/zookeeper/config`, whose text depends on the client.
+/// paths, and for `/zookeeper/config` and the feature flags, whose replies are rewritten.
 pub(super) fn get_data(frame: &[u8]) -> Option<(i32, &str)> {
     let (&[xid, op, length], _) = frame.as_chunks().0.split_first_chunk()?;
     if i32::from_be_bytes(op) != op::GET_DATA {
@@ -163,7 +176,9 @@ pub(super) fn get_data(frame: &[u8]) -> Option<(i32, &str)> {
     }
     let (path, behind) = frame[12..].split_at_checked(u32::from_be_bytes(length) as usize)?;
     let path = str::from_utf8(path).ok()?;
-    let is_plain = behind.first() == Some(&0) && !path.is_empty() && path != path::CONFIG;
+    let is_plain = behind.first() == Some(&0)
+        && !path.is_empty()
+        && !matches!(path, path::CONFIG | FEATURE_FLAGS);
     is_plain.then_some((i32::from_be_bytes(xid), path))
 }
 
@@ -222,7 +237,7 @@ fn request(op: i32, reader: &mut Reader<'_>) -> Result<Request, Refusal> {
         op::SYNC => Request::Sync {
             path: reader.text()?,
         },
-        op::MULTI_READ => Request::MultiRead(multi_read(reader)?),
+        op::MULTI_READ => Request::MultiRead(parts(reader, read_part)?),
         op::GET_ALL_CHILDREN_NUMBER => quiet(ReadKind::Descendants, reader)?,
         op::GET_EPHEMERALS => quiet(ReadKind::Ephemerals, reader)?,
         op::SET_WATCHES | op::SET_WATCHES2 => Request::SetWatches(set_watches(op, reader)?),
@@ -244,7 +259,7 @@ fn request(op: i32, reader: &mut Reader<'_>) -> Result<Request, Refusal> {
             kind: watch_kind(reader)?,
         },
         op::PING => Request::Ping,
-        op::MULTI => Request::Multi(multi(reader)?),
+        op::MULTI => Request::Multi(parts(reader, write_part)?),
         op::CLOSE => Request::Close,
         op::GET_ACL => Request::Read(Read {
             kind: ReadKind::Acl,
@@ -287,7 +302,7 @@ fn auth(reader: &mut Reader<'_>) -> Result<Request, Malformed> {
 /// Reads a create, which has other rules `inside` a multi, as in ZooKeeper. There the flags alone can make a
 /// container and cancel a TTL. TTL flags without the TTL operation, or a missing ACL, make the whole multi
 /// invalid.
-fn create(op: i32, reader: &mut Reader<'_>, inside: bool) -> Result<Op, Refusal> {
+pub(super) fn create(op: i32, reader: &mut Reader<'_>, inside: bool) -> Result<Op, Refusal> {
     let (path, data) = (reader.text()?, reader.buffer()?);
     if inside && op != op::CREATE_TTL && reader.is_null() {
         return Err(Malformed.into());
@@ -389,48 +404,48 @@ fn watch_kind(reader: &mut Reader<'_>) -> Result<WatchKind, Malformed> {
     })
 }
 
-/// Reads a multi of reads. Their watch flags are ignored, as in ZooKeeper.
-fn multi_read(reader: &mut Reader<'_>) -> Result<Vec<Read>, Malformed> {
-    let mut reads = Vec::new();
+/// Reads headers and records until the header that ends a multi. Any invalid part makes the whole request invalid.
+pub(super) fn parts<T>(
+    reader: &mut Reader<'_>,
+    mut part: impl FnMut(i32, &mut Reader<'_>) -> Result<T, Malformed>,
+) -> Result<Vec<T>, Malformed> {
+    let mut parts = Vec::new();
     loop {
         let (op, done, _error) = (reader.int()?, reader.bool()?, reader.int()?);
         if done {
-            return Ok(reads);
+            return Ok(parts);
         }
-        let kind = match op {
-            op::GET_DATA => ReadKind::Data,
-            op::GET_CHILDREN => ReadKind::Children,
-            _ => return Err(Malformed),
-        };
-        let (path, _watch) = (reader.text()?, reader.bool()?);
-        reads.push(Read {
-            kind,
-            path,
-            watch: false,
-        });
+        parts.push(part(op, reader)?);
     }
 }
 
-/// Reads headers and records until the header that ends the list. Any invalid part makes the whole request
-/// invalid.
-fn multi(reader: &mut Reader<'_>) -> Result<Vec<Op>, Malformed> {
-    let mut ops = Vec::new();
-    loop {
-        let (op, done, _error) = (reader.int()?, reader.bool()?, reader.int()?);
-        if done {
-            return Ok(ops);
+/// Reads a part of a multi-read. Its watch flag is ignored, as in ZooKeeper.
+fn read_part(op: i32, reader: &mut Reader<'_>) -> Result<Read, Malformed> {
+    let kind = match op {
+        op::GET_DATA => ReadKind::Data,
+        op::GET_CHILDREN => ReadKind::Children,
+        _ => return Err(Malformed),
+    };
+    let (path, _watch) = (reader.text()?, reader.bool()?);
+    Ok(Read {
+        kind,
+        path,
+        watch: false,
+    })
+}
+
+/// Reads a part of a multi.
+pub(super) fn write_part(op: i32, reader: &mut Reader<'_>) -> Result<Op, Malformed> {
+    match op {
+        op::CREATE | op::CREATE2 | op::CREATE_CONTAINER | op::CREATE_TTL => {
+            create(op, reader, true).map_err(|_| Malformed)
         }
-        ops.push(match op {
-            op::CREATE | op::CREATE2 | op::CREATE_CONTAINER | op::CREATE_TTL => {
-                create(op, reader, true).map_err(|_| Malformed)?
-            }
-            op::DELETE => delete(reader)?,
-            op::SET_DATA => set_data(reader)?,
-            op::CHECK => Op::Check {
-                path: reader.text()?,
-                version: reader.int()?,
-            },
-            _ => return Err(Malformed),
-        });
+        op::DELETE => delete(reader),
+        op::SET_DATA => set_data(reader),
+        op::CHECK => Ok(Op::Check {
+            path: reader.text()?,
+            version: reader.int()?,
+        }),
+        _ => Err(Malformed),
     }
 }

@@ -132,6 +132,37 @@ pub(super) fn reply(out: &mut Vec<u8>, xid: i32, op: i32, reply: &Reply) {
     }
 }
 
+/// The reply to a multi or a multi-read in ClickHouse Keeper's format, given the operations of its parts. Unlike in
+/// ZooKeeper's, a read that failed keeps its operation and has no body.
+pub(super) fn keeper_multi(out: &mut Vec<u8>, xid: i32, op: i32, parts: &[i32], whole: &Reply) {
+    let results = match &whole.result {
+        Ok(Response::Multi(results))
+            if op == op::MULTI_READ || results.iter().all(Result::is_ok) =>
+        {
+            results
+        }
+        _ => return reply(out, xid, op, whole),
+    };
+    out.frame(|out| {
+        head(out, xid, whole.zxid, 0);
+        for (result, &part) in results.iter().zip(parts) {
+            let part = match (part, result) {
+                (op::FILTERED_LIST, _) => op::GET_CHILDREN2,
+                (op::CREATE_CONTAINER | op::CREATE_TTL | op::CREATE2 | op::CREATE, Ok(created)) => {
+                    kind(created)
+                }
+                _ => part,
+            };
+            let code = result.as_ref().map_or_else(|error| error.code(), |_| 0);
+            multi_header(out, part, false, code);
+            if let Ok(response) = result {
+                body(out, part, response);
+            }
+        }
+        multi_header(out, op::ERROR, true, -1);
+    });
+}
+
 /// The reply to a `getData`.
 pub(super) fn data(out: &mut Vec<u8>, xid: i32, reply: &DataNow<'_>) {
     match &reply.result {
@@ -192,7 +223,7 @@ fn body(out: &mut Vec<u8>, op: i32, response: &Response) {
         }
         Response::Children { names, stat } => {
             out.texts(names);
-            if op == op::GET_CHILDREN2 {
+            if matches!(op, op::GET_CHILDREN2 | op::FILTERED_LIST) {
                 out.stat(stat);
             }
         }

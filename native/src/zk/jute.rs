@@ -30,6 +30,11 @@ impl<'a> Reader<'a> {
         Ok(self.take(1)?[0] != 0)
     }
 
+    /// One byte.
+    pub(super) fn byte(&mut self) -> Result<u8, Malformed> {
+        self.take(1)?.first().copied().ok_or(Malformed)
+    }
+
     /// Reads four bytes.
     pub(super) fn int(&mut self) -> Result<i32, Malformed> {
         let bytes = self.take(4)?.try_into().map_err(|_| Malformed)?;

@@ -14,7 +14,7 @@ use crate::node::access::Identities;
 use crate::node::io::Output;
 use crate::node::reads::multi_read;
 use crate::node::replica::Replica;
-use crate::request::{Read, Reply, Request};
+use crate::request::{Extension, Read, Reply, Request};
 use crate::service::machine::Machine;
 use crate::service::path;
 
@@ -26,6 +26,7 @@ pub struct Deferred {
     session: SessionId,
     ids: Identities,
     reads: Vec<Read>,
+    extensions: Vec<Extension>,
     is_multi: bool,
 }
 
@@ -34,10 +35,12 @@ impl Deferred {
     #[must_use]
     pub fn reply(self) -> Reply {
         let read = |read: &Read| self.machine.read(self.session, read, self.ids.all());
-        let result = match &*self.reads {
+        let mut result = match &*self.reads {
             [only] if !self.is_multi => read(only),
             reads => multi_read(reads, read),
         };
+        self.machine
+            .filter(&self.reads, &self.extensions, self.ids.all(), &mut result);
         let zxid = self.zxid;
         Reply { zxid, result }
     }
@@ -64,11 +67,16 @@ impl Clients {
         pending: &PendingReply,
         replica: &mut Replica,
     ) -> bool {
-        let (ids, reads, is_multi) = match pending {
+        let (ids, reads, extensions, is_multi) = match pending {
             PendingReply::Read(ids, read) | PendingReply::Latest(_, ids, read) => {
-                (ids, slice::from_ref(read), false)
+                (ids, slice::from_ref(read), &[][..], false)
             }
-            PendingReply::Local(ids, Request::MultiRead(reads)) => (ids, &**reads, true),
+            PendingReply::Local(ids, Request::MultiRead(reads)) => (ids, &**reads, &[][..], true),
+            PendingReply::Filtered(ids, it) => match &it.request {
+                Request::Read(read) => (ids, slice::from_ref(read), &*it.extensions, false),
+                Request::MultiRead(reads) => (ids, &**reads, &*it.extensions, true),
+                _ => return false,
+            },
             _ => return false,
         };
         if !self.is_long(reads, replica)
@@ -82,6 +90,7 @@ impl Clients {
             session,
             ids: ids.clone(),
             reads: reads.to_vec(),
+            extensions: extensions.to_vec(),
             is_multi,
         };
         self.deferred.push((conn, deferred));

@@ -9,7 +9,7 @@ use super::conn::ConnState;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, SessionId};
 use crate::node::replica::Replica;
-use crate::request::{CloseReason, Error, Reply, Request, Response};
+use crate::request::{CloseReason, Error, Extension, Reply, Request, Response};
 
 /// Session ids of read-only mode begin here. Indexes of the log never get so high, but imported sessions may.
 const FIRST: u64 = 1 << 62;
@@ -51,6 +51,7 @@ impl Clients {
         conn: ConnId,
         tag: u64,
         request: Request,
+        extensions: &[Extension],
         replica: &mut Replica,
     ) {
         let Some(client) = self.conns.get(&conn) else {
@@ -66,6 +67,9 @@ impl Clients {
             }
             _ if !enough => return self.refuse_unproved(conn, tag, replica),
             Request::WhoAmI => PendingReply::Known(Ok(ids.named())),
+            reads @ (Request::Read(_) | Request::MultiRead(_)) if !extensions.is_empty() => {
+                PendingReply::filtered(ids, reads, extensions)
+            }
             Request::Read(read) => PendingReply::Read(ids, read),
             Request::Ping => PendingReply::Ping,
             Request::Close => {

@@ -10,7 +10,7 @@ use crate::base::time::Time;
 use crate::node::io::{DataNow, Note, Output, ReadNow};
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
-use crate::request::{Acl, CloseReason, Identity, Reply, Request, Response};
+use crate::request::{Acl, CloseReason, Error, Extended, Identity, Reply, Request, Response};
 use crate::service::command::Command;
 use crate::wire;
 
@@ -143,7 +143,7 @@ impl Clients {
                 epoch,
                 number,
                 ..
-            }) = wire::decode_command(bytes)
+            }) = wire::decode_plain_command(bytes)
             && let Some(&conn) = self.serving.get(&session)
             && let Some(client) = self.conns.get_mut(&conn)
             && client.state.attachment() == Some((session, epoch))
@@ -184,10 +184,35 @@ impl Clients {
                 PendingReply::Local(ids, request) => {
                     self.answer_local(conn, session, request, ids.all(), replica)
                 }
+                PendingReply::Filtered(ids, reads) => {
+                    self.read_filtered(conn, session, &reads, ids.all(), replica)
+                }
                 PendingReply::Ping | PendingReply::Write(_) => Ok(Response::Pong),
             };
             replica.reply(conn, tag, result);
         }
+    }
+
+    fn read_filtered(
+        &mut self,
+        conn: ConnId,
+        session: SessionId,
+        extended: &Extended,
+        ids: &[Identity],
+        replica: &Replica,
+    ) -> Result<Response, Error> {
+        let (reads, mut result) = match &extended.request {
+            Request::Read(read) => {
+                let result = self.read_and_watch(conn, session, read, ids, replica);
+                (slice::from_ref(read), result)
+            }
+            Request::MultiRead(reads) => (&**reads, replica.multi_read(session, reads, ids)),
+            _ => return Err(Error::BadArguments),
+        };
+        replica
+            .machine
+            .filter(reads, &extended.extensions, ids, &mut result);
+        result
     }
 
     /// Takes the first request of a connection, if it can be answered. Behind the last request of a connection that parts

@@ -1,13 +1,14 @@
 //! The order of replies on a connection. Each request waits in line until all earlier ones are answered: a write until it
 //! is applied, a linearizable read until its read index is confirmed, and all others until they are first.
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 
 use bytes::Bytes;
 
 use crate::node::access::Identities;
-use crate::request::{Error, List, Read, Reply, Request, Response};
+use crate::request::{Error, Extended, Extension, List, Read, Reply, Request, Response};
 
 /// The requests of a connection that have no reply yet, oldest first.
 #[derive(Clone)]
@@ -27,6 +28,8 @@ pub(super) enum PendingReply {
     LatestList(u64, Identities, List),
     /// A request that this node answers from its state and its watches.
     Local(Identities, Request),
+    /// One or several reads with filters.
+    Filtered(Identities, Box<Extended>),
     Ping,
     /// The result is known, and the reply shows the state at the time when it is sent.
     Known(Result<Response, Error>),
@@ -38,12 +41,24 @@ pub(super) enum PendingReply {
 }
 
 impl PendingReply {
+    pub(super) fn filtered(ids: Identities, request: Request, extensions: &[Extension]) -> Self {
+        let extensions = extensions.to_vec();
+        Self::Filtered(
+            ids,
+            Box::new(Extended {
+                request,
+                extensions,
+            }),
+        )
+    }
+
     /// Whether the request can be answered once it is first. Confirmations up to `passed` have come.
     const fn is_ready(&self, passed: u64) -> bool {
         match self {
             Self::Write(_) => false,
             Self::Read(..)
             | Self::Local(..)
+            | Self::Filtered(..)
             | Self::Ping
             | Self::Known(_)
             | Self::Answered(_)

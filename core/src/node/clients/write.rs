@@ -1,6 +1,7 @@
 //! Methods of [`Clients`] for writes. Each write gets the next number of its attachment, becomes a command, and is
 //! answered once that has been applied.
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::slice;
@@ -12,11 +13,13 @@ use super::commands::CommandOrigin;
 use super::conn::ConnState;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, NodeId, ReplicaId, SessionId};
-use crate::config::SHORT_REQUEST_BYTES;
+use crate::config::{EXTENSIONS_LEVEL, SHORT_REQUEST_BYTES};
 use crate::node::io::Output;
 use crate::node::replica::Replica;
-use crate::request::{Change, CloseReason, CreateMode, Error, Op, Reconfig, Reply, Response};
-use crate::service::command::WriteRequest;
+use crate::request::{
+    Change, CloseReason, CreateMode, Error, Extension, Op, Reconfig, Reply, Response,
+};
+use crate::service::command::{Command, Directive, WriteRequest};
 use crate::wire;
 
 /// Bytes that a command has beside the request and the identities.
@@ -66,13 +69,14 @@ impl Clients {
         attachment: (SessionId, Index),
         tag: u64,
         request: WriteRequest,
+        extensions: &[Extension],
         replica: &mut Replica,
     ) {
         let once = match &request {
             WriteRequest::Once(once) => Some(once.number),
             _ => None,
         };
-        match self.accept_write(conn, attachment, tag, request, replica) {
+        match self.accept_write(conn, attachment, tag, request, extensions, replica) {
             Ok((number, command)) if self.held.holds(conn) => {
                 self.held.hold(conn, number, command, 0);
             }
@@ -105,12 +109,13 @@ impl Clients {
         unknown.truncate(NEW_MEMBERS);
         let request = WriteRequest::Reconfig(request);
         if unknown.is_empty() {
-            return self.write(conn, attachment, tag, request, replica);
+            return self.write(conn, attachment, tag, request, &[], replica);
         }
-        let (number, command) = match self.accept_write(conn, attachment, tag, request, replica) {
-            Ok(write) => write,
-            Err(error) => return self.refuse(conn, tag, None, error, replica),
-        };
+        let (number, command) =
+            match self.accept_write(conn, attachment, tag, request, &[], replica) {
+                Ok(write) => write,
+                Err(error) => return self.refuse(conn, tag, None, error, replica),
+            };
         self.held.hold(conn, number, command, unknown.len());
         for (id, address) in unknown {
             let absent = learners.contains(&id).then_some(ReplicaId::NOT_STARTED);
@@ -173,8 +178,12 @@ impl Clients {
         (session, epoch): (SessionId, Index),
         tag: u64,
         request: WriteRequest,
+        extensions: &[Extension],
         replica: &Replica,
     ) -> Result<(u64, Bytes), Error> {
+        if !extensions.is_empty() && replica.machine.features() < EXTENSIONS_LEVEL {
+            return Err(Error::Unimplemented);
+        }
         if self.only_deletes && operations(&request).iter().any(stores_data) {
             return Err(Error::QuotaExceeded);
         }
@@ -192,7 +201,19 @@ impl Clients {
         let ids = client.ids.encoded();
         let beside = ids.len() + BESIDE_REQUEST;
         let attachment = (session, epoch, number);
-        let command = wire::encode_write(attachment, ids, &request, &mut self.room);
+        let command = match extensions {
+            [] => wire::encode_write(attachment, ids, &request, &mut self.room),
+            _ => wire::encode_directive(Directive::ExtendedWrite {
+                write: Box::new(Command::Write {
+                    session,
+                    epoch,
+                    number,
+                    ids: client.ids.all().to_vec(),
+                    request: request.clone(),
+                }),
+                extensions: extensions.to_vec(),
+            }),
+        };
         // ZooKeeper's clients could not read what they cannot write.
         if is_too_long(&request, command.len().saturating_sub(beside), replica) {
             return Err(Error::MarshallingError);

@@ -1,6 +1,8 @@
 //! The operations on znodes, with ZooKeeper's order of errors. One transaction is one log entry: all its
 //! changes share a zxid and a time.
 
+mod extensions;
+
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
@@ -12,7 +14,9 @@ use bytes::Bytes;
 use crate::base::id::{Index, SessionId};
 use crate::base::map::Place;
 use crate::config::Flaw;
-use crate::request::{Acl, CreateMode, Error, EventKind, Identity, MAX_TTL_MS, Op, Response, Stat};
+use crate::request::{
+    Acl, CreateMode, Error, EventKind, Extension, Identity, MAX_TTL_MS, Op, Response, Stat,
+};
 use crate::service::acl;
 use crate::service::command::{Change, ExpiredZnode};
 use crate::service::path;
@@ -120,13 +124,26 @@ impl<'a> Transaction<'a> {
 
     /// Runs all operations or none; each sees the changes of those before. After a failure the results are
     /// errors: `Error::Ok` before the failed operation, `RuntimeInconsistency` after it.
-    pub(super) fn multi(mut self, ops: &[Op]) -> Response {
+    pub(super) fn multi(self, ops: &[Op]) -> Response {
+        Response::Multi(self.all(ops, &[]))
+    }
+
+    /// The results of a multi whose operations have these extensions, or none.
+    pub(super) fn all(
+        mut self,
+        ops: &[Op],
+        extensions: &[Extension],
+    ) -> Vec<Result<Response, Error>> {
         let changes_before = self.changes.len();
         self.journal = Some(Vec::new());
         self.deferred = Some(BTreeMap::new());
         let mut results = Vec::with_capacity(ops.len());
-        for op in ops {
-            let result = self.op(op);
+        let mut removable = extensions::MAX_REMOVED;
+        for (at, op) in ops.iter().enumerate() {
+            let result = match extensions.get(at) {
+                None | Some(Extension::Plain) => self.op(op),
+                Some(extension) => self.extended_op(op, *extension, &mut removable),
+            };
             let failed = result.is_err();
             results.push(result);
             if failed {
@@ -146,7 +163,7 @@ impl<'a> Transaction<'a> {
             }));
         }
         self.finish();
-        Response::Multi(results)
+        results
     }
 
     /// Writes the members into `/zookeeper/config`, with version -1 as in ZooKeeper.

@@ -16,6 +16,7 @@ use otterkeeper_core::request::{Reply, Response, WatchEvent};
 use crate::driver::{ClientSink, Encoder};
 use crate::zk::decode::{self, op};
 use crate::zk::encode::{self, Tag};
+use crate::zk::keeper::Dialect;
 use crate::zk::{Latency, four_letter_words};
 
 /// Packets on their way to a client, and counters of its connection.
@@ -23,6 +24,7 @@ pub(in crate::zk) struct Outbox {
     /// Encoded packets.
     pub(super) buffer: SendBuffer,
     pub(super) phase: Phase,
+    pub(super) dialect: Dialect,
     /// Why the node has closed the connection.
     pub(super) closed: Option<CloseReason>,
     /// Packets from the client, the first one included, and their replies.
@@ -62,6 +64,7 @@ impl Outbox {
         Self {
             buffer: SendBuffer::default(),
             phase: Phase::Handshake,
+            dialect: Dialect::default(),
             closed: None,
             window: Window::new(limits),
             sent: 0,
@@ -177,7 +180,8 @@ impl ClientSink for Sink {
         match Tag::from(tag) {
             Tag::Handshake { long, resumes } => out.shake_hands(long, resumes, reply),
             Tag::Packet { xid, op } => {
-                encode::reply(&mut out.buffer.bytes, xid, op, &reply);
+                let out = &mut *out;
+                out.dialect.reply(&mut out.buffer.bytes, xid, op, &reply);
                 out.last = Some((xid, op));
             }
         }
@@ -205,9 +209,13 @@ impl ClientSink for Sink {
         let Tag::Packet { xid, op } = Tag::from(tag) else {
             return None;
         };
+        let shape = self.0.borrow_mut().dialect.take_shape(xid, op);
         Some(Box::new(move |reply| {
             let mut bytes = Vec::new();
-            encode::reply(&mut bytes, xid, op, &reply);
+            match &shape {
+                Some(shape) => shape.reply(&mut bytes, xid, op, &reply),
+                None => encode::reply(&mut bytes, xid, op, &reply),
+            }
             bytes
         }))
     }
