@@ -14,16 +14,16 @@ use crate::counting::peak_bytes;
 const NOW: Time = Time(1_000_000_000);
 
 /// The only member of its cluster. It leads, and its disk reports at once.
-struct Alone {
+pub(crate) struct Alone {
     node: Node,
     now: Time,
     hung_up: Vec<(ConnId, CloseReason)>,
     answered: usize,
-    results: Vec<Result<Response, Error>>,
+    pub(crate) results: Vec<Result<Response, Error>>,
 }
 
 impl Alone {
-    fn new(adjust: impl Fn(&mut Config)) -> Self {
+    pub(crate) fn new(adjust: impl Fn(&mut Config)) -> Self {
         let mut config = Config::new(NodeId(1), vec![NodeId(1)]);
         adjust(&mut config);
         let node = Node::boot(config, Boot::default(), [5; 32], NOW).expect("an empty disk");
@@ -39,7 +39,7 @@ impl Alone {
         alone
     }
 
-    fn step(&mut self, mut inputs: Vec<Input>) {
+    pub(crate) fn step(&mut self, mut inputs: Vec<Input>) {
         while {
             let mut out = Vec::new();
             self.now += Span::from_ms(1);
@@ -65,7 +65,7 @@ impl Alone {
         self.step(vec![Input::ClientOpened { conn, address }]);
     }
 
-    fn attach(&mut self, conn: u64) {
+    pub(crate) fn attach(&mut self, conn: u64) {
         self.open(conn);
         self.ask_for_session(ConnId(conn));
     }

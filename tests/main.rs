@@ -7,6 +7,7 @@ mod backups;
 mod busy;
 mod causes;
 mod certificates;
+mod clickhouse;
 mod cluster;
 mod counting;
 mod crash;

@@ -6,7 +6,7 @@
 //! getChildren, getChildren2, sync, multi, multiRead, checkWatches, removeWatches, setWatches, setWatches2,
 //! addWatch, getEphemerals, getAllChildrenNumber, auth, sasl, reconfig, whoAmI, ping,
 //! closeSession. Any other operation gets error -6 (unimplemented), and the connection is closed after that
-//! reply.
+//! reply. A setting adds ClickHouse Keeper's extensions.
 
 mod conn;
 pub mod decode;
@@ -15,6 +15,8 @@ mod forming;
 pub mod four_letter_words;
 mod gather;
 pub(crate) mod jute;
+#[doc(hidden)]
+pub mod keeper;
 mod sasl;
 #[doc(hidden)]
 pub use four_letter_words as words;
@@ -51,6 +53,8 @@ struct Server {
     conf: four_letter_words::Conf,
     /// Limit on the length of a packet.
     request_bytes: usize,
+    /// Whether clients may use ClickHouse Keeper's extensions.
+    has_extensions: Cell<bool>,
     started: Instant,
     scratch: conn::Scratch,
     /// An empty out-buffer for long replies, or that of the connection which has borrowed it.
@@ -90,6 +94,13 @@ impl Monitor {
             Some((key.to_owned(), value.to_owned()))
         };
         text.lines().filter_map(line).collect()
+    }
+
+    /// Turns ClickHouse Keeper's extensions on or off.
+    pub(crate) fn set_extensions(&self, is_on: bool) {
+        if let Some(server) = self.0.get() {
+            server.has_extensions.set(is_on);
+        }
     }
 
     /// Whether the settings allow this word to all.
@@ -135,6 +146,7 @@ impl Monitor {
             conf,
             users,
             request_bytes: request_bytes as usize,
+            has_extensions: Cell::new(false),
             started: Instant::now(),
             scratch: RefCell::new(BytesMut::new()),
             lent: RefCell::default(),

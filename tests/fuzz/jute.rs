@@ -11,10 +11,12 @@ use otterkeeper::files::{File, Files};
 use otterkeeper::snapshots::Snapshots;
 use otterkeeper::wal::Wal;
 use otterkeeper::zk::decode::{hello, packet};
+use otterkeeper::zk::keeper::Dialect;
 use otterkeeper_core::base::id::{Index, LogId, NodeId, Term};
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::message::SnapshotMeta;
+use otterkeeper_core::request::{Error, Reply, Request};
 use otterkeeper_core::wire;
 
 use super::Draw;
@@ -31,7 +33,9 @@ pub fn jute(bytes: &[u8]) {
     let mut draw = Draw::new(bytes);
     match draw.below(5) {
         0 => drop(hello(&Bytes::copy_from_slice(draw.rest()))),
-        1 | 2 => packet_of(draw.rest()),
+        1 => packet_of(draw.rest()),
+        2 if draw.is_one_in(2) => packet_of(draw.rest()),
+        2 => keeper_packet(&mut draw),
         3 => segments(&mut draw),
         _ => snapshot_file(&mut draw),
     }
@@ -46,6 +50,48 @@ fn packet_of(bytes: &[u8]) {
         let again = wire::client::decode_client(&wire::client::encode_client(&frame));
         assert_eq!(again, Ok(frame));
     }
+}
+
+/// A packet with ClickHouse Keeper's operations, alone or in a multi, has an extension for each operation or for none.
+fn keeper_packet(draw: &mut Draw<'_>) {
+    const OPS: [i32; 10] = [500, 501, 502, 503, 14, 22, 2, 3, 4, 8];
+    let op = |draw: &mut Draw<'_>| OPS[usize::from(draw.below(10))].to_be_bytes();
+    // Random bytes alone would hardly ever make a record.
+    let record = |draw: &mut Draw<'_>| {
+        let rest: &[u8] = match draw.below(5) {
+            0 => &[0],
+            1 => &[1, draw.below(4)],
+            2 => &[0, 0, 0, draw.byte()],
+            3 => &[0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, draw.below(8)],
+            _ => draw.some(),
+        };
+        [b"\0\0\0\x02/a", rest].concat()
+    };
+    let mut frame = [[0; 4], op(draw)].concat();
+    if matches!(frame[6..], [0, 14 | 22]) {
+        for _ in 0..draw.below(4) {
+            frame.extend(op(draw).into_iter().chain([0; 5]).chain(record(draw)));
+        }
+        frame.extend([1; 9]);
+    } else {
+        frame.extend(record(draw));
+    }
+
+    // Only a client that has read the feature flags gets Keeper's multi-read.
+    let mut dialect = Dialect::default();
+    let flags = Bytes::from_static(b"\0\0\0\0\0\0\0\x04\0\0\0\x15/keeper/feature_flags\0");
+    dialect.packet(&flags, 3).expect("it has a header");
+    let (zxid, result) = (Index(1), Err(Error::NoNode));
+    dialect.reply(&mut Vec::new(), 0, 4, &Reply { zxid, result });
+
+    let (packet, extensions) = dialect.packet(&frame.into(), 3).expect("it has a header");
+    let operations = match &packet.body {
+        Ok(Request::Multi(ops)) => ops.len(),
+        Ok(Request::MultiRead(reads)) => reads.len(),
+        Ok(_) => 1,
+        Err(_) => return,
+    };
+    assert!([0, operations].contains(&extensions.len()));
 }
 
 /// Segments of groups with any records, most with right checksums.

@@ -42,6 +42,9 @@ const PURE_SASL: &str = "pure-sasl==0.6.2";
 /// The package that the documentation uses for the WebSocket.
 const WEBSOCKETS: &str = "websockets==15.0.1";
 
+/// ClickHouse 25.8 as a library. Version 4.5 cannot create a `Replicated` database.
+const CHDB: &str = "chdb==3.7.2";
+
 /// Whether `program` can be started from the search path.
 pub(crate) fn has(program: &str) -> bool {
     find(program).is_some()
@@ -254,6 +257,11 @@ pub(crate) fn python_with_kazoo() -> Result<PathBuf> {
         &[KAZOO, PURE_SASL, WEBSOCKETS],
         "import kazoo, puresasl, websockets",
     )
+}
+
+/// A Python with ClickHouse, which takes about 1 GB.
+pub(crate) fn python_with_chdb() -> Result<PathBuf> {
+    python("chdb", &[CHDB, KAZOO], "import chdb, kazoo")
 }
 
 /// A Python environment below `target/` with these packages. The script `probe` succeeds if they are installed.

@@ -24,7 +24,7 @@ const ZOOKEEPER: &str = "test(/^against::/) | test(/^from_zookeeper::(running|ta
 /// Ignored tests that compile the programs written for earlier releases.
 const PROGRAMS: &str = "test(/^released::program::/)";
 /// Other ignored tests that need more than a debug server and kazoo. Those that no filter names run in the main suite.
-const STAGING: &str = "test(/^(gathered::mixed|logins::kerberos|monitoring|nemesis|packages|promises::(clocks|disks)|rolling|wasm)::/)";
+const STAGING: &str = "test(/^(clickhouse::chdb|gathered::mixed|logins::kerberos|monitoring|nemesis|packages|promises::(clocks|disks)|rolling|wasm)::/)";
 
 /// How many random clusters run with `--quick`, `--rest` and `--long`. The main suite runs the tests' default numbers.
 const QUICK_SEEDS: &str = "30";
@@ -228,6 +228,7 @@ fn staging_environment(server: &Path) -> Result<Vec<(&'static str, PathBuf)>> {
         ("OTTERKEEPER_DIST", packages),
         ("OTTERKEEPER_DIGEST_WASM", digest()?),
         ("OTTERKEEPER_PYTHON", install::python_with_kazoo()?),
+        ("OTTERKEEPER_CHDB", install::python_with_chdb()?),
         ("OTTERKEEPER_PROMETHEUS", install::prometheus()?),
         ("OTTERKEEPER_FAKETIME", install::faketime()?),
     ];

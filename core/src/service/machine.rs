@@ -29,6 +29,7 @@ use crate::service::znode_write::ZnodeWrite;
 
 mod cleaning;
 pub(crate) mod imported;
+mod extended;
 mod members;
 mod mirror;
 mod reconfig;
@@ -226,8 +227,9 @@ impl Machine {
 
     /// Applies the directive of a log entry.
     pub fn direct(&mut self, directive: Directive) {
-        let Directive::RaiseLevel { level } = directive;
-        if let Some(constants) = &mut self.constants {
+        if let Directive::RaiseLevel { level } = directive
+            && let Some(constants) = &mut self.constants
+        {
             constants.features = constants.features.max(level);
         }
     }

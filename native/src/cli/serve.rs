@@ -181,6 +181,7 @@ async fn serve(
     let conf = listed_settings(&server, zookeeper.first());
     let (words, users) = (server.words.clone(), server.users.clone());
     monitor.begin(hub.clone(), server.node.request_bytes, (words, conf), users);
+    monitor.set_extensions(server.clickhouse_extensions);
     match follower {
         Some(follower) => spawn_local(take_over(follower, hub.clone(), zookeeper, monitor)),
         None => spawn_local(zookeeper.serve(monitor)),

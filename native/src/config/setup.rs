@@ -75,6 +75,8 @@ pub(crate) struct Setup {
     pub(crate) auto_join: bool,
     /// How long a member must be silent before an empty server replaces it.
     pub(crate) replace_after: Duration,
+    /// Whether ZooKeeper's port offers ClickHouse Keeper's extensions.
+    pub(crate) clickhouse_extensions: bool,
     pub(crate) backups: Schedule,
 }
 
@@ -90,6 +92,7 @@ impl Setup {
             metrics_listen: None,
             auto_join: false,
             replace_after: Duration::ZERO,
+            clickhouse_extensions: false,
             backups: Schedule::default(),
         }
     }

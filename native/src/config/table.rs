@@ -824,6 +824,14 @@ pub const SETTINGS: &[Setting] = &[
         value: Value::Switch(|server, on| server.node.read_only_mode = on),
     },
     Setting {
+        name: "clickhouse-extensions",
+        placeholder: "BOOL",
+        default: Preset::Is("false"),
+        purpose: "Offer ClickHouse Keeper's extensions on ZooKeeper's port.",
+        caution: "Give all members the same value.",
+        value: Value::Switch(|server, on| server.clickhouse_extensions = on),
+    },
+    Setting {
         name: "connections",
         placeholder: "NUMBER",
         default: Preset::Is("20000"),

@@ -21,7 +21,7 @@ use std::time::Instant;
 use bytes::{Buf, Bytes, BytesMut};
 use otterkeeper_core::base::id::{ConnId, Index};
 use otterkeeper_core::node::{CloseReason, Notice};
-use otterkeeper_core::request::{Identity, Request};
+use otterkeeper_core::request::{Extension, Identity, Request};
 use tokio::io::AsyncReadExt;
 use tokio::time::Sleep;
 
@@ -164,6 +164,7 @@ struct Connection {
 struct Ask {
     tag: Tag,
     request: Request,
+    extensions: Vec<Extension>,
     length: usize,
     is_write: bool,
 }
@@ -454,7 +455,7 @@ impl Connection {
             return false;
         }
         self.out.borrow_mut().window.ask(ask.length, reply_bytes);
-        hub.request(id, ask.tag.into(), ask.request);
+        hub.extended_request(id, ask.tag.into(), ask.request, ask.extensions);
         true
     }
 
@@ -464,7 +465,12 @@ impl Connection {
             self.converse(id, xid, &token);
             return Ok(());
         }
-        let decode::Packet { xid, op, body } = decode::packet(frame)?;
+        let (decode::Packet { xid, op, body }, extensions) = if self.server.has_extensions.get() {
+            let level = self.server.hub.with_view(|view| view.machine().features());
+            self.out.borrow_mut().dialect.packet(frame, level)?
+        } else {
+            (decode::packet(frame)?, Vec::new())
+        };
         match body {
             Ok(mut request) => {
                 for identity in self.security.logins.schemes.screen(&mut request)? {
@@ -476,6 +482,7 @@ impl Connection {
                 let ask = Ask {
                     tag: Tag::Packet { xid, op },
                     request,
+                    extensions,
                     length: frame.len(),
                     is_write: decode::is_write(frame),
                 };
