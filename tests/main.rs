@@ -50,6 +50,7 @@ mod rolling;
 mod script;
 mod secure;
 mod stays_up;
+mod swap;
 mod swarm;
 mod tidy;
 mod tree_size;

@@ -10,6 +10,7 @@ use otterkeeper_core::base::id::{NodeId, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use crate::files::{create_directory, create_file};
+use crate::swap::Record;
 
 /// Version of the file `identity`.
 const VERSION: u32 = 1;
@@ -17,7 +18,8 @@ const VERSION: u32 = 1;
 /// What to do about a data directory that has lost something.
 pub(crate) const START_ANEW: &str = otterkeeper_core::raft::halt::REPLACE_MEMBER;
 
-/// The file that marks a directory which `restore` or an import has not finished writing.
+/// The file that marks a directory which `restore` or an import has not finished writing. It is empty unless a
+/// server was importing by itself, and becomes the file `provisional`.
 const UNFINISHED: &str = "unfinished";
 
 /// The file that marks a provisional cluster. It lists the members of which a majority must join; if it is empty, the
@@ -132,6 +134,11 @@ fn refuse_nested(path: &Path) -> io::Result<()> {
     }
 }
 
+/// Whether a server stopped during its own import. No other server has heard of that cluster, so it can begin again.
+fn has_interrupted_swap(path: &Path) -> bool {
+    fs::metadata(path.join(UNFINISHED)).is_ok_and(|file| 0 < file.len())
+}
+
 /// Names the file in an error of the operating system.
 fn of_file(name: &str) -> impl Fn(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("its file {name}: {error}"))
@@ -163,12 +170,18 @@ pub struct Identity {
     /// The member's address for clients that the configuration has taken over. Another one has yet to be.
     #[serde(default)]
     pub(crate) clients: Option<String>,
+    /// Present if the cluster began by swapping ZooKeeper's servers for these.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) swap: Option<Record>,
 }
 
 impl Identity {
     /// Reads the identity with which member `node` would start in a directory, and changes nothing there. `None` if the
     /// directory has none yet.
     pub(crate) fn for_start(path: &Path, node: NodeId) -> io::Result<Option<Self>> {
+        if has_interrupted_swap(path) {
+            return Ok(None);
+        }
         if path.join(UNFINISHED).exists() {
             let sentence = "a restore or an import into it was interrupted: run that command again";
             return Err(io::Error::other(sentence));
@@ -267,6 +280,10 @@ impl DataDir {
     /// # Errors
     /// If the file cannot be read or written, or if the directory belongs to another member.
     pub fn identity(&self, node: NodeId) -> io::Result<Identity> {
+        if has_interrupted_swap(&self.path) {
+            self.clear(node)?;
+            fs::remove_file(self.path.join(UNFINISHED))?;
+        }
         let Some(identity) = Identity::for_start(&self.path, node)? else {
             return self.draw_identity(node);
         };
@@ -292,6 +309,7 @@ impl DataDir {
             cluster: None,
             contacts: BTreeMap::new(),
             clients: None,
+            swap: None,
         };
         self.store(&identity)?;
         Ok(identity)
@@ -300,13 +318,28 @@ impl DataDir {
     /// Begins to fill the directory with existing data, and returns a new identity for it. No server starts from it until
     /// `finish`. What an interrupted attempt has left is deleted, and so are the files of a server that never joined a cluster.
     pub(crate) fn begin(&self, node: NodeId) -> io::Result<Identity> {
+        self.begin_with(node, "")
+    }
+
+    /// As `begin`, for a server that imports by itself and then waits for these voters. If it is interrupted, the next start
+    /// finds an empty directory.
+    pub(crate) fn begin_swap(&self, node: NodeId, voters: &[NodeId]) -> io::Result<Identity> {
+        self.begin_with(node, &serde_json::to_string(voters)?)
+    }
+
+    fn begin_with(&self, node: NodeId, awaited: &str) -> io::Result<Identity> {
         let is_used = !self.path.join(UNFINISHED).exists() && self.path.join("identity").exists();
         if is_used && Identity::read(&self.path)?.cluster.is_some() {
             let sentence =
                 "it belongs to a member already: move it aside, or name an empty directory";
             return Err(io::Error::other(sentence));
         }
-        self.put(UNFINISHED, "")?;
+        self.put(UNFINISHED, awaited)?;
+        self.clear(node)
+    }
+
+    /// Deletes the log and the snapshots, and draws a new identity.
+    fn clear(&self, node: NodeId) -> io::Result<Identity> {
         for name in ["log", "snapshots"] {
             if self.path.join(name).exists() {
                 fs::remove_dir_all(self.path.join(name))?;

@@ -46,6 +46,7 @@ pub mod snapshots;
 mod socket;
 mod stream;
 mod tallies;
+mod swap;
 mod text_file;
 #[cfg_attr(not(feature = "tls"), path = "tls_absent.rs")]
 mod tls;

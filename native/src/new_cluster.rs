@@ -14,8 +14,9 @@ use otterkeeper_core::service::machine::Machine;
 
 use crate::driver::Clock;
 use crate::files::Dir;
-use crate::identity::{self, Cluster, DataDir, RandomId};
+use crate::identity::{self, Cluster, DataDir, Identity, RandomId};
 use crate::snapshots::Snapshots;
+use crate::swap::Record;
 use crate::wal::{SEGMENT_BYTES, Wal};
 
 /// How far the zxids of a new cluster are at least above those of the ZooKeeper that it replaces, which may go on through
@@ -38,26 +39,53 @@ pub(crate) const NEXT_STEPS: &str = "Start this server, and the others with empt
 pub(crate) fn write(path: &Path, id: NodeId, inheritance: Inheritance) -> anyhow::Result<()> {
     let unusable = || format!("{} cannot be written", path.display());
     let data = DataDir::lock(path).with_context(unusable)?;
-    let mut identity = data.begin(id).with_context(unusable)?;
+    let identity = data.begin(id).with_context(unusable)?;
+    // The server fills in its addresses when it leads.
+    fill(&data, identity, Default::default(), inheritance).with_context(unusable)?;
+    Ok(())
+}
+
+/// As `write`, for a running server without a cluster that imports its ZooKeeper's data. Returns its new identity.
+pub(crate) fn write_swapped(
+    data: &DataDir,
+    id: NodeId,
+    addresses: (String, String),
+    record: Record,
+    inheritance: Inheritance,
+) -> anyhow::Result<Identity> {
+    let unusable = || format!("{} cannot be written", data.path().display());
+    let voters: Vec<_> = record.import.voters.keys().copied().collect();
+    let mut identity = data.begin_swap(id, &voters).with_context(unusable)?;
+    identity.swap = Some(record);
+    fill(data, identity, addresses, inheritance).with_context(unusable)
+}
+
+/// Writes a directory that has been begun. The addresses are those for members and for clients.
+fn fill(
+    data: &DataDir,
+    mut identity: Identity,
+    (address, clients): (String, String),
+    inheritance: Inheritance,
+) -> anyhow::Result<Identity> {
     identity.cluster = Some(Cluster {
         id: RandomId::draw()?,
         members: Vec::new(),
     });
-    data.store(&identity).with_context(unusable)?;
+    data.store(&identity)?;
 
     let own = Member {
-        id,
+        id: identity.node,
         replica: identity.replica.number(),
-        // The server fills in its addresses when it leads.
-        address: String::new(),
-        clients: String::new(),
+        address,
+        clients,
         standing: MemberRole::Voter,
     };
     let (meta, state) = inheritance.found(own, identity::random()?, Clock::start().now());
-    let files = Dir::new(&path.join("snapshots")).with_context(unusable)?;
-    save(&state, &meta, &mut Snapshots::open(files, None)?).with_context(unusable)?;
-    begin_log(path, identity.replica.salt(), meta).with_context(unusable)?;
-    data.finish().with_context(unusable)
+    let files = Dir::new(&data.path().join("snapshots"))?;
+    save(&state, &meta, &mut Snapshots::open(files, None)?)?;
+    begin_log(data.path(), identity.replica.salt(), meta)?;
+    data.finish()?;
+    Ok(identity)
 }
 
 /// Saves the first snapshot of a new cluster.

@@ -9,5 +9,6 @@ pub(crate) mod leader;
 mod log;
 mod probe;
 pub(crate) mod snapshot;
+pub(crate) mod survey;
 mod transaction;
 pub(crate) mod tree;

@@ -32,8 +32,8 @@ pub(super) struct SettingsFiles {
 }
 
 impl SettingsFiles {
-    /// The settings of the files below those of `flags`, and notes on what has no effect among ZooKeeper's.
-    pub(super) fn below(&self, flags: Settings) -> anyhow::Result<(Settings, Vec<String>)> {
+    /// The settings of the files below those of `flags`, and what else ZooKeeper's file says.
+    pub(super) fn below(&self, flags: Settings) -> anyhow::Result<(Settings, ZooCfg)> {
         self.merge(flags, ZooCfg::read)
     }
 
@@ -46,10 +46,10 @@ impl SettingsFiles {
         &self,
         flags: Settings,
         translate: fn(&Path, &Surroundings) -> anyhow::Result<ZooCfg>,
-    ) -> anyhow::Result<(Settings, Vec<String>)> {
+    ) -> anyhow::Result<(Settings, ZooCfg)> {
         let settings = flags.over_file(self.config.as_ref())?;
         let Some(file) = &self.zoo_cfg else {
-            return Ok((settings, Vec::new()));
+            return Ok((settings, ZooCfg::default()));
         };
         let text = |text: OsString| text.to_string_lossy().into_owned();
         let variables = std::env::vars_os().map(|(name, value)| (text(name), text(value)));
@@ -59,7 +59,7 @@ impl SettingsFiles {
             given: &|name| settings.given(name).map(str::to_owned),
         };
         let cfg = translate(file, &around)?;
-        Ok((settings.over_zoo_cfg(&cfg), cfg.notes))
+        Ok((settings.over_zoo_cfg(&cfg), cfg))
     }
 }
 

@@ -5,19 +5,18 @@ mod check;
 mod client_ports;
 mod ports;
 mod stop;
+mod swap;
 
 use core::cell::OnceCell;
 use core::net::SocketAddr;
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::Path;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use anyhow::{Context, anyhow, bail};
 use clap::CommandFactory;
-use otterkeeper_core::base::id::{NodeId, ReplicaId};
+use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::node::Node;
 use otterkeeper_core::raft::configuration::{Configuration, Member, MemberRole};
 use tokio::task::spawn_local;
@@ -25,17 +24,18 @@ use tokio::task::spawn_local;
 use self::client_ports::ClientPorts;
 use self::ports::{Ports, listed_settings};
 use self::stop::{StopSignals, leave};
+use self::swap::Swap;
 use super::place::SettingsFiles;
 use super::remote::{MISUSED, colours, print_error};
 use super::store::Store;
 use crate::audit;
 use crate::backup;
-use crate::config::{Server, Settings, Setup, unknown_variables};
+use crate::config::{Predecessor, Server, Settings, Setup, unknown_variables};
 use crate::disk::Disk;
 use crate::driver::{Clock, DiskStatus, Driver, NodeHandle};
 use crate::files::Patience;
 use crate::http::{self, Site};
-use crate::identity::{self, Cluster, DataDir, Identity};
+use crate::identity::{self, Cluster, DataDir};
 use crate::logging;
 use crate::memory;
 use crate::open_files::{self, Purpose};
@@ -71,16 +71,17 @@ pub(super) fn run_as_mirror(args: Args, follower: Follower) -> anyhow::Result<Ex
 fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitCode> {
     let (is_check, peer_proxy) = (args.check, args.peer_proxy);
     let settings = args.files.below(args.settings);
-    let checked = settings.and_then(|(settings, mut notes)| {
+    let checked = settings.and_then(|(settings, mut cfg)| {
         let text = settings.to_toml();
         let mut server = settings.into_setup()?;
         server.security.logins.load()?;
         if is_check {
-            notes.extend(check::files(&server)?);
+            cfg.notes.extend(check::files(&server)?);
+            swap::check_unchanged(&server, &cfg.predecessor)?;
         }
-        Ok((server, notes, text))
+        Ok((server, cfg.notes, cfg.predecessor, text))
     });
-    let (mut server, notes, text) = match checked {
+    let (mut server, notes, predecessor, text) = match checked {
         Ok(checked) => checked,
         Err(error) => {
             print_error(&format!("{error:#}; see `otterkeeper serve --help`"));
@@ -101,7 +102,7 @@ fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitC
     }
     // One thread owns the node and every connection, so that they need no locks.
     let runtime = tokio::runtime::LocalRuntime::new()?;
-    match runtime.block_on(serve(server, follower, peer_proxy)) {
+    match runtime.block_on(serve(server, predecessor, follower, peer_proxy)) {
         Ok(()) => Ok(ExitCode::SUCCESS),
         Err(error) => {
             tracing::error!("{error:#}");
@@ -117,25 +118,30 @@ pub(super) fn server_of(args: Args) -> anyhow::Result<Server> {
 
 async fn serve(
     server: Setup,
+    predecessor: Predecessor,
     follower: Option<Follower>,
     peer_proxy: Option<SocketAddr>,
 ) -> anyhow::Result<()> {
+    let mut swap = Swap::prepare(&server, predecessor)?;
     let mut stop = StopSignals::listen()?;
     make_room_for_clients(server.node.connections);
     start_audit_log(&server)?;
     let ports = Ports::open(&server, follower.is_some(), peer_proxy).await?;
     let id = server.node.id;
-    let path = server.data.clone();
-    let unusable = || format!("the data directory {} cannot be used", path.display());
+    let unusable = || {
+        format!(
+            "the data directory {} cannot be used",
+            server.data.display()
+        )
+    };
     let data = DataDir::lock(&server.data).with_context(unusable)?;
     let identity = data.identity(id).with_context(unusable)?;
     let patience = Patience::default();
     let store = Store::open(&server.data, &identity, &patience).with_context(unusable)?;
 
-    let replica = identity.replica.number();
     let clients = ports.client_address(&server)?;
     let clients = server.zk_config_entry.clone().unwrap_or(clients);
-    let peers = peers_of(&server, identity, data, clients)?;
+    let peers = swap.peers(&server, identity, data, clients)?;
     peers.set_learner(server.is_learner);
     let Ports {
         gate,
@@ -159,14 +165,13 @@ async fn serve(
     tracing::info!(member = %id, http = server.listen, zookeeper = server.zk_listen, "started");
     service_manager::ready();
 
-    let cluster = tokio::select! {
+    let (cluster, store) = tokio::select! {
         biased;
         () = stop.next() => return Ok(()),
-        formed = peers.formed() => formed.map_err(|sentence| anyhow!(sentence))?,
+        formed = swap.form(&server, &peers, (store, &patience)) => formed?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
-    let (driver, hub) =
-        start_node(&server, replica, &cluster, store, &peers).with_context(unusable)?;
+    let (driver, hub) = start_node(&server, &cluster, store, &peers).with_context(unusable)?;
     patience.set(true);
     hub.set_limits(server.limits);
     peers.attach(hub.clone());
@@ -190,45 +195,6 @@ async fn serve(
     drive(driver, &peers, &patience, (hub, stop)).await
 }
 
-/// The connections to the other members. An empty server beside ZooKeeper's data forms no cluster, because that would serve an
-/// empty tree in ZooKeeper's place.
-fn peers_of(
-    server: &Setup,
-    identity: Identity,
-    data: DataDir,
-    clients: String,
-) -> anyhow::Result<Peers> {
-    let beside = server
-        .data
-        .parent()
-        .filter(|above| identity.cluster.is_none() && holds_zookeeper_data(above));
-    let advice = beside.map(|above| {
-        format!(
-            "{0} holds ZooKeeper's data, and this server is empty: import it on one machine with `otterkeeper \
-             import-zookeeper {0}`, or move {0}/version-2 away",
-            above.display()
-        )
-    });
-    match &advice {
-        Some(advice) if server.members.len() == 1 && !server.joins => bail!("{advice}"),
-        Some(advice) => tracing::warn!("{advice}"),
-        None => warn_if_alone(server, &identity),
-    }
-    let joins = server.joins || advice.is_some();
-    let peers = Peers::new(identity, data, &server.members, joins, clients);
-    peers.set_joining(server.auto_join.then_some(server.replace_after), advice);
-    Ok(peers)
-}
-
-fn holds_zookeeper_data(directory: &Path) -> bool {
-    let files = fs::read_dir(directory.join("version-2"))
-        .into_iter()
-        .flatten()
-        .flatten();
-    let mut names = files.map(|file| file.file_name().to_string_lossy().into_owned());
-    names.any(|name| name.starts_with("snapshot.") || name.starts_with("log."))
-}
-
 fn start_audit_log(server: &Server) -> anyhow::Result<()> {
     let Some(file) = &server.audit_log else {
         return Ok(());
@@ -240,13 +206,12 @@ fn start_audit_log(server: &Server) -> anyhow::Result<()> {
 /// Starts the node of a member that belongs to a cluster, and its disk.
 fn start_node(
     server: &Setup,
-    replica: ReplicaId,
     cluster: &Cluster,
     store: Store,
     peers: &Peers,
 ) -> anyhow::Result<(Driver<Disk, Peers>, NodeHandle)> {
     let mut config = server.node.clone();
-    config.replica = replica;
+    config.replica = peers.replica();
     config.members = first_members(cluster, &server.members);
     let mut clock = Clock::start();
     if config.lease_reads {
@@ -316,17 +281,6 @@ fn warn_of_variables() {
     let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
     for (name, near) in unknown_variables(&super::Cli::command(), names) {
         tracing::warn!("the variable {name} has no effect: the nearest one that has is {near}");
-    }
-}
-
-/// Says at the first start that this server forms a cluster alone, if no setting says so.
-fn warn_if_alone(server: &Server, identity: &Identity) {
-    if server.is_alone && identity.cluster.is_none() {
-        tracing::warn!(
-            "this server forms a cluster of its own, because neither --peer nor --join is set: for a cluster of \
-             several, stop it, remove {}, and start every member with the same --peer list",
-            server.data.display()
-        );
     }
 }
 

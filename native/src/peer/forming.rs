@@ -17,12 +17,13 @@ use super::lane::LaneKind;
 use super::link::{HANDSHAKE_LIMIT, listens};
 use crate::driver::PeerProbe;
 use crate::identity::{Cluster, Identity, Member, RandomId};
+use crate::swap::Record;
 
 /// Time between two log lines about what this member waits for.
 const REMIND_EVERY: Duration = Duration::from_secs(5);
 
 /// Time between two rounds of greetings.
-const GREET_EVERY: Duration = Duration::from_millis(500);
+pub(super) const GREET_EVERY: Duration = Duration::from_millis(500);
 
 /// How long a server with `auto-join` listens before it forms a cluster. Such clusters grow beyond the peer list, and only an
 /// unlisted member can tell that the cluster exists if all listed ones have lost their disks.
@@ -32,7 +33,7 @@ impl Peers {
     /// Waits until this member belongs to a cluster. The member with the lowest number forms the cluster.
     ///
     /// # Errors
-    /// Why the identity cannot be stored.
+    /// Why the identity cannot be stored, or why this server must not join its cluster.
     pub async fn formed(&self) -> Result<Cluster, String> {
         let mut reminder = interval(REMIND_EVERY);
         reminder.reset(); // The first tick would come at once.
@@ -43,16 +44,22 @@ impl Peers {
             if let Some(cluster) = &self.0.identity.borrow().cluster {
                 return Ok(cluster.clone());
             }
+            if let Some(sentence) = self.0.refused.take() {
+                return Err(sentence);
+            }
             if let Some(members) = self.all_empty().filter(|_| may_form) {
                 let id = RandomId::draw().map_err(|error| error.to_string())?;
                 self.0.level.set(self.common_level());
-                self.join(Cluster { id, members })?;
+                self.join(Cluster { id, members }, None)?;
                 continue;
             }
             tokio::select! {
                 () = self.0.news.notified() => {}
                 () = sleep_until(may_form_at), if !may_form => {}
                 _ = reminder.tick() => {
+                    if self.is_swapping() {
+                        continue;
+                    }
                     self.look_for_missing().await;
                     if let Some(sentence) = self.waits_for() {
                         tracing::info!("{sentence}");
@@ -62,11 +69,19 @@ impl Peers {
         }
     }
 
+    /// The replica id of this server, which an import replaces.
+    pub(crate) fn replica(&self) -> ReplicaId {
+        self.0.identity.borrow().replica.number()
+    }
+
     /// What this server waits for before it belongs to a cluster, or before its provisional cluster serves.
     #[must_use]
     pub fn waits_for(&self) -> Option<String> {
         if self.0.identity.borrow().cluster.is_some() {
             return self.waits_for_majority();
+        }
+        if let Some(sentence) = self.waits_for_swap() {
+            return Some(sentence);
         }
         if self.is_joining() {
             return Some(self.waits_to_be_added());
@@ -110,17 +125,16 @@ impl Peers {
     /// Greets all known servers while this one is empty, and the listed ones while its cluster is provisional.
     pub(super) async fn keep_greeting(self) {
         while self.cluster().is_none() || self.is_provisional() {
+            if self.is_swapping() {
+                self.compare_once().await;
+                continue;
+            }
             let mut known = self.0.listed.clone();
             if self.cluster().is_none() {
                 known = self.addresses().into_iter().chain(known).collect();
             }
             known.remove(&self.own_id());
-            let greet = async |(id, address): (&NodeId, &String)| {
-                if let Ok(hello) = self.greet(*id, address).await {
-                    self.greeted(&hello);
-                }
-            };
-            join_all(known.iter().map(greet)).await;
+            join_all(known.iter().map(|(id, at)| self.ask_for_report(*id, at))).await;
             self.0.rivals.has_looked.set(self.cluster().is_some());
             sleep(GREET_EVERY).await;
         }
@@ -129,9 +143,11 @@ impl Peers {
     /// Learns from the greeting of a recognised server, or from its reply to one.
     pub(super) fn greeted(&self, hello: &Hello) {
         self.note_rival(hello);
+        self.note_greeter(hello);
         match (self.cluster(), &hello.cluster) {
             // Whether this server joins or waits shows in its identity.
             (None, Some(_)) => drop(self.check(hello)),
+            (Some(_), None) if self.awaits_observer(hello.from) => {}
             (Some(_), None) if hello.to == self.own_id() => self.note_applicant(hello),
             _ => {}
         }
@@ -142,6 +158,7 @@ impl Peers {
     pub(super) fn join_or_wait(&self, theirs: &Cluster, hello: &Hello) -> Result<(), String> {
         let mut identity = self.0.identity.borrow().clone();
         let (own, replica) = (identity.node, &identity.replica);
+        let record = self.record_for(hello)?;
         self.add_members_of(hello);
         let is_founder = theirs.has(own, replica);
         if is_founder || hello.expected.as_ref() == Some(replica) {
@@ -149,9 +166,12 @@ impl Peers {
             self.inherit_awaited(hello)?;
             let (id, members) = (theirs.id.clone(), theirs.members.clone());
             let members = if is_founder { members } else { Vec::new() };
-            return self.join(Cluster { id, members });
+            return self.join(Cluster { id, members }, record);
         }
-        if identity.contacts.is_empty() {
+        // The leader adds the servers of a swapped ensemble by itself, unless they have lost their disks.
+        let is_invited =
+            hello.expected.is_none() && record.is_some_and(|it| it.import.includes(own));
+        if identity.contacts.is_empty() && !is_invited {
             identity.contacts.insert(hello.from, hello.address.clone());
             identity.contacts.extend(self.addresses());
             self.store(identity)?;
@@ -205,7 +225,20 @@ impl Peers {
     }
 
     /// Exchanges handshakes with the server at `address`, which must be member `id`.
-    async fn greet(&self, id: NodeId, address: &str) -> Result<Hello, String> {
+    pub(super) async fn greet(&self, id: NodeId, address: &str) -> Result<Hello, String> {
+        self.try_greet(id, address).await?.ok_or_else(|| {
+            format!(
+                "no server answers at {address}: check the address, and whether the server runs"
+            )
+        })
+    }
+
+    /// As `greet`, but `None` if nothing answers in this protocol.
+    pub(super) async fn try_greet(
+        &self,
+        id: NodeId,
+        address: &str,
+    ) -> Result<Option<Hello>, String> {
         let greet = async {
             let (mut socket, channel) = self.connect(id, address).await?;
             let proof = self.prove(&channel, End::Dials);
@@ -218,16 +251,14 @@ impl Peers {
                 let recognised = self.recognise(&hello, &channel, End::Answers);
                 recognised.map_err(|refusal| refusal.sentence)?;
                 match hello.from {
-                    from if from == id => Ok(hello),
+                    from if from == id => Ok(Some(hello)),
                     from => Err(format!(
                         "member {from} answers at {address}, not member {id}"
                     )),
                 }
             }
             Ok(Some((Handshake::Refused { sentence, .. }, _))) => Err(sentence),
-            _ => Err(format!(
-                "no server answers at {address}: check the address, and whether the server runs"
-            )),
+            _ => Ok(None),
         }
     }
 
@@ -261,7 +292,7 @@ impl Peers {
         levels.fold(FEATURE_LEVEL, u32::min)
     }
 
-    fn join(&self, cluster: Cluster) -> Result<(), String> {
+    fn join(&self, cluster: Cluster, swap: Option<Record>) -> Result<(), String> {
         let mut identity = self.0.identity.borrow().clone();
         tracing::info!(cluster = %cluster.id, "this member now belongs to a cluster");
         identity.contacts = match cluster.members.is_empty() {
@@ -270,6 +301,7 @@ impl Peers {
             false => BTreeMap::new(),
         };
         identity.cluster = Some(cluster);
+        identity.swap = swap;
         self.store(identity)
     }
 
@@ -284,6 +316,7 @@ impl Peers {
             lane.replace();
         }
         self.0.news.notify_one();
+        self.greet_now();
         Ok(())
     }
 }

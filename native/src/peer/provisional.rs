@@ -150,6 +150,9 @@ impl Peers {
     pub(super) fn waits_for_majority(&self) -> Option<String> {
         let (awaited, rivals) = (self.0.awaited.borrow(), self.rivals(|_| true));
         let remedy = match rivals.is_empty() {
+            true if self.import().is_some() => {
+                "They are added automatically while they run".to_owned()
+            }
             true => {
                 "Start the others with empty data directories, and run `otterkeeper cluster add`"
                     .to_owned()

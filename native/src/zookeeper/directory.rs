@@ -1,6 +1,6 @@
 //! The data directories of ZooKeeper's servers: which of them is the newest, and what it holds.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -49,11 +49,7 @@ pub(crate) fn servers(directories: &[PathBuf]) -> anyhow::Result<Vec<Server>> {
         let found = Server::find(directory)
             .with_context(|| format!("{} cannot be read", directory.display()))?;
         match servers.last_mut() {
-            Some(before) if found.is_log_dir_of(before) => {
-                before.logs.extend(found.logs);
-                // The sort is stable, so of two logs with one name that of the `dataLogDir` is the later.
-                before.logs.sort_by_key(|(zxid, _)| *zxid);
-            }
+            Some(before) if found.is_log_dir_of(before) => before.add_logs_of(found),
             _ if found.snapshots.is_empty() && found.logs.is_empty() => bail!(
                 "{} holds neither snapshots nor logs of ZooKeeper: name the directory that zoo.cfg calls dataDir, and \
                  behind it the one that it calls dataLogDir",
@@ -66,6 +62,37 @@ pub(crate) fn servers(directories: &[PathBuf]) -> anyhow::Result<Vec<Server>> {
 }
 
 impl Server {
+    /// The files in the directories that `zoo.cfg` names, which need not exist.
+    pub(super) fn of(data: &Path, logs: Option<&Path>) -> anyhow::Result<Self> {
+        let find = |directory: &Path| match Self::find(&directory.join("version-2")) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
+            found => found.with_context(|| format!("{} cannot be read", directory.display())),
+        };
+        let mut server = find(data)?;
+        let is_apart = |logs: &&Path| fs::canonicalize(logs).ok() != fs::canonicalize(data).ok();
+        if let Some(logs) = logs.filter(is_apart) {
+            server.add_logs_of(find(logs)?);
+        }
+        Ok(server)
+    }
+
+    fn add_logs_of(&mut self, log_dir: Self) {
+        self.logs.extend(log_dir.logs);
+        // The sort is stable, so of two logs with one name that of the `dataLogDir` is the later.
+        self.logs.sort_by_key(|(zxid, _)| *zxid);
+    }
+
+    /// The name and size of each file.
+    pub(super) fn sizes(&self) -> anyhow::Result<BTreeSet<(String, u64)>> {
+        let size = |(_, path): &(u64, PathBuf)| {
+            let unreadable = || format!("{} cannot be read", path.display());
+            let size = fs::metadata(path).with_context(unreadable)?.len();
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            Ok((name.into_owned(), size))
+        };
+        self.snapshots.iter().chain(&self.logs).map(size).collect()
+    }
+
     fn find(directory: &Path) -> io::Result<Self> {
         let inner = directory.join("version-2");
         let place = if inner.is_dir() { &inner } else { directory };

@@ -1,0 +1,204 @@
+//! The start of a server in place of a ZooKeeper server, whose data it must not ignore.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, anyhow, bail};
+use otterkeeper_core::node::Inheritance;
+
+use crate::cli::store::Store;
+use crate::config::{Predecessor, Setup};
+use crate::files::Patience;
+use crate::identity::{self, Cluster, DataDir, Identity};
+use crate::new_cluster;
+use crate::peer::{Contribution, Peers};
+use crate::swap::{AFTER_A_RERUN, Fingerprint, Report};
+use crate::zookeeper::survey::{Directories, Survey};
+
+/// What a server has found in the directories of `zoo.cfg`.
+#[derive(Default)]
+pub(super) struct Swap {
+    predecessor: Predecessor,
+    /// Absent if the server has a cluster already, or takes no part.
+    contribution: Option<Contribution>,
+    /// The state that this server imports if it is chosen.
+    state: Option<Inheritance>,
+}
+
+impl Swap {
+    /// Reads ZooKeeper's files if the server has no cluster. That can take long, so it comes before the ports are opened: clients
+    /// are then refused at once, and try another server.
+    ///
+    /// # Errors
+    /// If the files cannot be listed, or have changed since the import.
+    pub(super) fn prepare(server: &Setup, predecessor: Predecessor) -> anyhow::Result<Self> {
+        check_unchanged(server, &predecessor)?;
+        let id = server.node.id;
+        let identity = Identity::for_start(&server.data, id).ok().flatten();
+        let has_cluster = identity.is_some_and(|identity| identity.cluster.is_some());
+        let takes_part = !has_cluster && (!server.joins || predecessor.observers.contains_key(&id));
+        let Some(directories) = directories(&predecessor).filter(|_| takes_part) else {
+            return Ok(Self::default());
+        };
+        let Survey {
+            mut report,
+            files,
+            tree,
+        } = directories.survey()?;
+        let mut state = None;
+        if let (
+            Some(mut tree),
+            Report::Data {
+                position, damage, ..
+            },
+        ) = (tree, &mut report)
+        {
+            let (znodes, zxid, epoch) = (tree.count(), position.zxid, position.epoch);
+            tracing::info!(
+                "ZooKeeper's files hold {znodes} znodes as of zxid {zxid:#x} in epoch {epoch}"
+            );
+            match tree.build_machine(identity::random()?) {
+                Ok((machine, last, stamp)) => {
+                    state = Some(new_cluster::of_zookeeper(machine, last, stamp));
+                }
+                Err(error) => *damage = Some(format!("{error:#}")),
+            }
+        }
+        let contribution = Some(Contribution {
+            report,
+            files,
+            observers: predecessor.observers.clone(),
+        });
+        Ok(Self {
+            predecessor,
+            contribution,
+            state,
+        })
+    }
+
+    /// Creates the connections to the other members. Call it once the ports are open, which shows that ZooKeeper has stopped.
+    pub(super) fn peers(
+        &mut self,
+        server: &Setup,
+        identity: Identity,
+        data: DataDir,
+        clients: String,
+    ) -> anyhow::Result<Peers> {
+        let mut contribution = self.contribution.take();
+        if let Some(own) = &contribution {
+            self.check_stopped(&own.files)?;
+        }
+        let has_data = contribution
+            .as_ref()
+            .is_some_and(|own| own.report != Report::Empty);
+        let is_empty = identity.cluster.is_none() && !has_data;
+        let advice = advice_beside_zookeeper(&server.data).filter(|_| is_empty && !server.joins);
+        match &advice {
+            Some(advice) if server.members.len() == 1 => bail!("{advice}"),
+            Some(advice) => {
+                tracing::warn!("{advice}");
+                contribution = None;
+            }
+            None if is_empty && server.is_alone => warn_of_lone_start(&server.data),
+            None => {}
+        }
+        let joins = server.joins || has_data || advice.is_some();
+        let peers = Peers::new(identity, data, &server.members, joins, clients);
+        peers.set_joining(server.auto_join.then_some(server.replace_after), advice);
+        if let Some(contribution) = contribution {
+            peers.contribute(contribution);
+        }
+        Ok(peers)
+    }
+
+    /// Waits until the server belongs to a cluster, which it founds if it has ZooKeeper's newest data.
+    pub(super) async fn form(
+        mut self,
+        server: &Setup,
+        peers: &Peers,
+        (store, patience): (Store, &Patience),
+    ) -> anyhow::Result<(Cluster, Store)> {
+        let record = tokio::select! {
+            biased;
+            formed = peers.formed() => return Ok((formed.map_err(|why| anyhow!(why))?, store)),
+            chosen = peers.chosen() => chosen.map_err(|why| anyhow!(why))?,
+        };
+        self.check_stopped(&record.files)?;
+        let state = self
+            .state
+            .take()
+            .context("this server has nothing to import")?;
+        let zxid = record.import.position.zxid;
+        drop(store);
+        peers.found(record, state)?;
+        tracing::info!("imported ZooKeeper's data as of zxid {zxid:#x}");
+        let identity = Identity::for_start(&server.data, server.node.id)?;
+        let identity = identity.context("the import has left no identity")?;
+        let store = Store::open(&server.data, &identity, patience)?;
+        Ok((peers.formed().await.map_err(|why| anyhow!(why))?, store))
+    }
+
+    fn check_stopped(&self, files: &Fingerprint) -> anyhow::Result<()> {
+        match change_since(&self.predecessor, files)? {
+            None => Ok(()),
+            Some(change) => bail!(
+                "ZooKeeper's files changed after this server read them ({change}): stop ZooKeeper, then start this server \
+                 again. To join a mirror beside a running ZooKeeper, set --join"
+            ),
+        }
+    }
+}
+
+/// Refuses a member whose ZooKeeper has run again, because two histories exist then.
+pub(super) fn check_unchanged(server: &Setup, predecessor: &Predecessor) -> anyhow::Result<()> {
+    // An unusable directory is reported when it is opened.
+    let identity = Identity::for_start(&server.data, server.node.id)
+        .ok()
+        .flatten();
+    let Some(record) = identity.and_then(|identity| identity.swap) else {
+        return Ok(());
+    };
+    match change_since(predecessor, &record.files)? {
+        None => Ok(()),
+        Some(change) => bail!(
+            "ZooKeeper's files changed after they were imported into {} ({change}), so ZooKeeper has run again. \
+             {AFTER_A_RERUN}",
+            server.data.display()
+        ),
+    }
+}
+
+fn change_since(predecessor: &Predecessor, files: &Fingerprint) -> anyhow::Result<Option<String>> {
+    let now = directories(predecessor).map(Directories::fingerprint);
+    Ok(now.transpose()?.and_then(|now| now.change_since(files)))
+}
+
+fn directories(predecessor: &Predecessor) -> Option<Directories<'_>> {
+    Some(Directories {
+        data: predecessor.data_dir.as_deref()?,
+        logs: predecessor.log_dir.as_deref(),
+    })
+}
+
+/// What to do if `data` lies in a `dataDir` that no `zoo.cfg` names. Its logs may be elsewhere, so it is not imported.
+fn advice_beside_zookeeper(data: &Path) -> Option<String> {
+    let above = data.parent()?;
+    let files = fs::read_dir(above.join("version-2")).ok()?.flatten();
+    let mut names = files.map(|file| file.file_name().to_string_lossy().into_owned());
+    let has_data = names.any(|name| name.starts_with("snapshot.") || name.starts_with("log."));
+    has_data.then(|| {
+        format!(
+            "{0} holds ZooKeeper's data, and this server is empty: start it with ZooKeeper's --zoo-cfg, import the data \
+             on one machine with `otterkeeper import-zookeeper {0}`, or move {0}/version-2 away",
+            above.display()
+        )
+    })
+}
+
+fn warn_of_lone_start(data: &Path) {
+    tracing::warn!(
+        "this server forms a cluster of its own, because neither --peer nor --join is set: for a cluster of \
+         several, stop it, remove {}, and start every member with the same --peer list",
+        data.display()
+    );
+}

@@ -1,0 +1,204 @@
+//! The machines of a ZooKeeper ensemble that has been stopped, each with its `zoo.cfg` and its files.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use otterkeeper_tests::process::{
+    Process, binary, free_ports, http, temp_folder, wait_until, wait_until_async,
+};
+use tempfile::TempDir;
+use tokio::runtime::Builder;
+use zookeeper_client::{Acls, Client, CreateMode, Error};
+
+/// ZooKeeper preallocates its logs.
+const LOG_BYTES: usize = 4_096;
+
+pub(super) const fn zxid(epoch: u64, count: u64) -> u64 {
+    epoch << 32 | count
+}
+
+/// Servers are numbered from 1, and the voters come first.
+pub(super) struct Site {
+    folder: TempDir,
+    /// The quorum port and the client port of each server.
+    ports: Vec<u16>,
+}
+
+impl Site {
+    pub(super) fn new(voters: usize, observers: usize) -> Self {
+        let count = voters + observers;
+        let site = Self {
+            folder: temp_folder(),
+            ports: free_ports(2 * count),
+        };
+        let line = |id| {
+            let role = if voters < id { ":observer" } else { "" };
+            format!("server.{id}={}:3888{role}\n", site.quorum(id))
+        };
+        let lines: String = (1..=count).filter(|_| 1 < count).map(line).collect();
+        for id in 1..=count {
+            let [data, logs] = ["data", "logs"].map(|name| site.path(id, name));
+            for directory in [&data, &logs] {
+                fs::create_dir_all(directory.join("version-2")).expect("there is room");
+            }
+            let cfg = format!(
+                "dataDir={}\ndataLogDir={}\nclientPortAddress=127.0.0.1\nclientPort={}\nadmin.enableServer=false\n{lines}",
+                data.display(),
+                logs.display(),
+                site.ports[2 * id - 1]
+            );
+            fs::write(site.cfg(id), cfg).expect("there is room");
+            fs::write(data.join("myid"), id.to_string()).expect("there is room");
+        }
+        site
+    }
+
+    fn path(&self, id: usize, name: &str) -> PathBuf {
+        self.folder.path().join(id.to_string()).join(name)
+    }
+
+    pub(super) fn cfg(&self, id: usize) -> PathBuf {
+        self.path(id, "zoo.cfg")
+    }
+
+    pub(super) fn log_dir(&self, id: usize) -> PathBuf {
+        self.path(id, "logs/version-2")
+    }
+
+    pub(super) fn own_dir(&self, id: usize) -> PathBuf {
+        self.path(id, "data/otterkeeper")
+    }
+
+    pub(super) fn quorum(&self, id: usize) -> String {
+        format!("127.0.0.1:{}", self.ports[2 * id - 2])
+    }
+
+    pub(super) fn clients(&self, id: usize) -> String {
+        format!("127.0.0.1:{}", self.ports[2 * id - 1])
+    }
+
+    /// Writes a log whose transactions create these znodes.
+    pub(super) fn log(&self, id: usize, first: u64, paths: &[&str]) {
+        let buffer = |bytes: &[u8]| [&(bytes.len() as u32).to_be_bytes(), bytes].concat();
+        let int = |number: i32| number.to_be_bytes().to_vec();
+        let open = [int(1), int(31), buffer(b"world"), buffer(b"anyone")].concat();
+        let mut log = [b"ZKLG".to_vec(), int(2), vec![0; 8]].concat();
+        for (zxid, path) in (first..).zip(paths) {
+            let head = [&[0; 12][..], &zxid.to_be_bytes(), &[0; 8], &int(1)].concat();
+            let create = [
+                buffer(path.as_bytes()),
+                int(0),
+                open.clone(),
+                vec![0],
+                int(-1),
+            ];
+            let transaction = [head, create.concat()].concat();
+            log.extend(u64::from(adler2::adler32_slice(&transaction)).to_be_bytes());
+            log.extend(buffer(&transaction));
+            log.push(b'B');
+        }
+        log.resize(LOG_BYTES, 0);
+        fs::create_dir_all(self.log_dir(id)).expect("there is room");
+        fs::write(self.log_dir(id).join(format!("log.{first:x}")), log).expect("there is room");
+    }
+
+    /// Flips a bit in the first transaction of a log.
+    pub(super) fn damage(&self, id: usize, first: u64) {
+        let file = self.log_dir(id).join(format!("log.{first:x}"));
+        let mut log = fs::read(&file).expect("it is there");
+        log[40] ^= 1;
+        fs::write(file, log).expect("there is room");
+    }
+
+    pub(super) fn epoch(&self, id: usize, epoch: u64) {
+        let file = self.path(id, "data/version-2/currentEpoch");
+        fs::write(file, epoch.to_string()).expect("there is room");
+    }
+
+    fn directories(&self, id: usize) -> [PathBuf; 2] {
+        [self.path(id, "data/version-2"), self.log_dir(id)]
+    }
+
+    /// ZooKeeper's files with their contents.
+    pub(super) fn files(&self, id: usize) -> BTreeMap<PathBuf, Vec<u8>> {
+        let list = |directory| fs::read_dir(directory).expect("it is there").flatten();
+        let entries = self.directories(id).into_iter().flat_map(list);
+        let read = |file: PathBuf| (file.clone(), fs::read(file).expect("it is there"));
+        entries.map(|entry| read(entry.path())).collect()
+    }
+
+    pub(super) fn remove_files(&self, id: usize) {
+        for directory in self.directories(id) {
+            fs::remove_dir_all(&directory).expect("it is there");
+        }
+    }
+
+    pub(super) fn start(&self, id: usize) -> Process {
+        self.start_with(id, &[])
+    }
+
+    pub(super) fn start_with(&self, id: usize, flags: &[&str]) -> Process {
+        let mut command = Command::new(binary());
+        command.args(["serve", "--zoo-cfg"]).arg(self.cfg(id));
+        Process::logged(&format!("server {id}"), command.args(flags))
+    }
+
+    pub(super) fn start_all(&self) -> Vec<Process> {
+        (1..=self.ports.len() / 2)
+            .map(|id| self.start(id))
+            .collect()
+    }
+
+    pub(super) fn status(&self, id: usize) -> String {
+        let (_, body) = http(&self.quorum(id), "GET", "/api/status").expect("it runs");
+        body
+    }
+
+    /// Repeats a request in new sessions until it succeeds.
+    fn ask<T: core::fmt::Debug>(
+        &self,
+        id: usize,
+        request: impl AsyncFn(&Client) -> Result<T, Error>,
+    ) -> T {
+        let runtime = Builder::new_current_thread().enable_all().build();
+        let attempt = async || {
+            let connector = Client::connector().with_fail_eagerly();
+            request(&connector.connect(&self.clients(id)).await?).await
+        };
+        let what = format!("server {id} serves");
+        let answer = wait_until_async(&what, attempt, Result::is_ok);
+        let answer = runtime.expect("a runtime").block_on(answer);
+        answer.expect("it has succeeded")
+    }
+
+    /// The names of the znodes at the top, as soon as the server serves.
+    pub(super) fn znodes(&self, id: usize) -> Vec<String> {
+        let mut names = self.ask(id, async |client| client.list_children("/").await);
+        names.retain(|name| name != "zookeeper");
+        names.sort();
+        names
+    }
+
+    pub(super) fn create(&self, id: usize, path: &str) {
+        let mode = CreateMode::Persistent.with_acls(Acls::anyone_all());
+        self.ask(id, async |client| {
+            match client.create(path, b"", &mode).await {
+                Ok(_) | Err(Error::NodeExists) => Ok(()),
+                Err(error) => Err(error),
+            }
+        });
+    }
+
+    /// Waits until the server knows so many voters and observers.
+    #[track_caller]
+    pub(super) fn has_members(&self, id: usize, voters: usize, observers: usize) {
+        let roles = || {
+            let (text, _) = self.ask(id, async |client| client.get_config().await);
+            let text = String::from_utf8_lossy(&text).into_owned();
+            [":participant", ":observer"].map(|role| text.matches(role).count())
+        };
+        wait_until("all are members", roles, |it| *it == [voters, observers]);
+    }
+}
