@@ -116,6 +116,19 @@ fn nothing_is_served_until_the_missing_voter_runs() {
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
+fn files_that_change_during_the_wait_are_not_imported() {
+    let site = ensemble();
+    let first = site.start(1);
+    says(&first, "waiting for member 2");
+    site.log(1, zxid(1, 3), &["/c"]);
+    let _others = [site.start(2), site.start(3)];
+    refuses(first, "changed after this server read them");
+    let _first = site.start(1);
+    assert_eq!(site.znodes(1), ["a", "b", "c"]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
 fn a_voter_with_another_secret_is_not_compared() {
     let site = ensemble();
     let start = |id, secret| site.start_with(id, &["--member-secret", secret]);

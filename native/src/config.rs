@@ -4,6 +4,7 @@
 //! directory, and every mistake is reported at once.
 
 mod client_ports;
+mod predecessor;
 mod properties;
 mod setup;
 mod table;
@@ -25,6 +26,7 @@ use serde::Deserialize;
 use tracing::Level;
 
 pub(crate) use self::client_ports::ClientPorts;
+pub(crate) use self::predecessor::Predecessor;
 pub use self::setup::Server;
 pub(crate) use self::setup::Setup;
 pub use self::table::{Preset, SETTINGS, Setting, markdown};

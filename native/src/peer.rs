@@ -50,6 +50,7 @@ mod pulse;
 mod question;
 mod room;
 mod roster;
+mod swap;
 #[cfg(test)]
 mod tests;
 mod traffic;
@@ -84,6 +85,8 @@ pub(crate) use self::question::NotAsked;
 use self::question::{Answerer, Questions};
 pub(crate) use self::room::Reserve;
 use self::room::Room;
+pub(crate) use self::swap::Contribution;
+use self::swap::Swap;
 pub(crate) use self::traffic::LinkView;
 use self::traffic::Traffic;
 use self::warnings::Warnings;
@@ -122,6 +125,7 @@ struct Shared {
     /// The members of which a majority must join before clients are served; empty once the cluster is established.
     awaited: RefCell<Vec<NodeId>>,
     rivals: Rivals,
+    swap: Swap,
     /// The feature level that the cluster was formed with, or that a peer has reported; 0 if it is unknown.
     level: Cell<u32>,
     peers: RefCell<BTreeMap<NodeId, Rc<Peer>>>,
@@ -215,6 +219,7 @@ impl Peers {
             applicants: RefCell::default(),
             awaited: RefCell::new(awaited),
             rivals: Rivals::default(),
+            swap: Swap::default(),
             level: Cell::default(),
             members: RefCell::default(),
             logged: RefCell::default(),
@@ -270,7 +275,8 @@ impl Peers {
     #[must_use]
     pub fn is_joining(&self) -> bool {
         let identity = self.0.identity.borrow();
-        identity.cluster.is_none() && (self.0.joins || !identity.contacts.is_empty())
+        identity.cluster.is_none()
+            && (self.0.joins || !identity.contacts.is_empty() || self.is_swapping())
     }
 
     /// The id of the cluster that this member belongs to.
@@ -298,6 +304,7 @@ impl Peers {
         hub.notify(Notice::FoundingLevel(self.0.level.get()));
         spawn_local(self.clone().keep_addresses(hub.clone()));
         spawn_local(self.clone().watch_health(hub.clone()));
+        spawn_local(self.clone().add_ensemble(hub.clone()));
         match self.0.auto_join.get() {
             Some(silence) => spawn_local(self.clone().admit_applicants(hub.clone(), silence)),
             None => spawn_local(self.clone().advise_on_growth(hub.clone())),

@@ -33,15 +33,16 @@ use self::draft::Draft;
 pub(crate) use self::draft::Surroundings;
 use self::members::Ensemble;
 use self::server_line::ServerLine;
-use super::properties;
+use super::{Predecessor, properties};
 
 /// What a `zoo.cfg` says.
-#[derive(Debug)]
+#[derive(Default, Debug)]
 pub(crate) struct ZooCfg {
     /// Values by the names of this server's settings.
     pub(super) settings: BTreeMap<&'static str, Vec<String>>,
     /// What has no effect here or works differently, each with the reason.
     pub(crate) notes: Vec<String>,
+    pub(crate) predecessor: Predecessor,
 }
 
 /// A value of the form `server.N=HOST:PORT:PORT`, with an optional role and an optional address for clients.
@@ -89,6 +90,7 @@ impl ZooCfg {
         Ok(Self {
             settings: draft.settings,
             notes: draft.notes,
+            predecessor: draft.predecessor,
         })
     }
 

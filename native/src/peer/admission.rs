@@ -77,6 +77,8 @@ impl Peers {
             learner: self.0.newcomer.is_learner.get(),
             auto_join: self.0.auto_join.get().is_some(),
             awaited: self.0.awaited.borrow().clone(),
+            report: self.report(),
+            import: self.import(),
             listed: self.0.listed.keys().copied().collect(),
             since: since.0,
             members: addresses

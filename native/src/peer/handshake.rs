@@ -12,6 +12,7 @@ use tokio_tungstenite::tungstenite::Message as Frame;
 
 use super::lane::LaneKind;
 use crate::identity::{Cluster, RandomId};
+use crate::swap::{Import, Report};
 
 /// Version of the handshake and of the messages after it.
 pub(super) const VERSION: u32 = 1;
@@ -99,6 +100,12 @@ pub(super) struct Hello {
     /// The members that the sender's cluster waits for, if it is provisional.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) awaited: Vec<NodeId>,
+    /// What the sender has found in ZooKeeper's directories, while it has no cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) report: Option<Report>,
+    /// The import that the sender's cluster began with, if it replaced ZooKeeper by a swap.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) import: Option<Import>,
     /// Numbers of the members on the sender's command line.
     pub(super) listed: Vec<NodeId>,
     /// Index of the newest configuration in the sender's log, or 0.

@@ -148,6 +148,10 @@ impl Peers {
         while !peer.gone.get() {
             let address = peer.address_to_dial(failures);
             self.started().await;
+            if self.holds_back_from(to) {
+                sleep(BACK_OFF.0).await;
+                continue;
+            }
             match timeout(HANDSHAKE_LIMIT, self.dial_once(to, &address, lane)).await {
                 Ok(Some((hello, socket))) => {
                     (pause, failures) = (BACK_OFF.0, 0);

@@ -1,8 +1,10 @@
 //! Reads the files of the ZooKeeper server that this one replaces. It never writes to them.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use anyhow::{Context, bail};
 use indicatif::ProgressBar;
@@ -62,6 +64,14 @@ impl Directories<'_> {
             files: server.sizes()?,
             position: self.position(&server).ok().map(|(position, _)| position),
         })
+    }
+
+    /// When each file was last written. Unlike a fingerprint, this reads none of them.
+    pub(crate) fn dates(self) -> BTreeMap<PathBuf, SystemTime> {
+        let directories = [Some(self.data), self.logs].into_iter().flatten();
+        let listings = directories.flat_map(|it| fs::read_dir(it.join("version-2")));
+        let date = |file: fs::DirEntry| Some((file.path(), file.metadata().ok()?.modified().ok()?));
+        listings.flatten().flatten().filter_map(date).collect()
     }
 
     /// How far the files go, and whether the logs end before that.

@@ -1,7 +1,9 @@
 //! The start of a server in place of a ZooKeeper server, whose data it must not ignore.
 
+use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use anyhow::{Context, anyhow, bail};
 use otterkeeper_core::node::Inheritance;
@@ -12,13 +14,15 @@ use crate::files::Patience;
 use crate::identity::{self, Cluster, DataDir, Identity};
 use crate::new_cluster;
 use crate::peer::{Contribution, Peers};
-use crate::swap::{AFTER_A_RERUN, Fingerprint, Report};
+use crate::swap::{AFTER_A_RERUN, Report};
 use crate::zookeeper::survey::{Directories, Survey};
 
 /// What a server has found in the directories of `zoo.cfg`.
 #[derive(Default)]
 pub(super) struct Swap {
     predecessor: Predecessor,
+    /// The dates of ZooKeeper's files before they were read.
+    dates: BTreeMap<PathBuf, SystemTime>,
     /// Absent if the server has a cluster already, or takes no part.
     contribution: Option<Contribution>,
     /// The state that this server imports if it is chosen.
@@ -40,6 +44,7 @@ impl Swap {
         let Some(directories) = directories(&predecessor).filter(|_| takes_part) else {
             return Ok(Self::default());
         };
+        let dates = directories.dates();
         let Survey {
             mut report,
             files,
@@ -71,6 +76,7 @@ impl Swap {
         });
         Ok(Self {
             predecessor,
+            dates,
             contribution,
             state,
         })
@@ -85,9 +91,7 @@ impl Swap {
         clients: String,
     ) -> anyhow::Result<Peers> {
         let mut contribution = self.contribution.take();
-        if let Some(own) = &contribution {
-            self.check_stopped(&own.files)?;
-        }
+        self.check_stopped()?;
         let has_data = contribution
             .as_ref()
             .is_some_and(|own| own.report != Report::Empty);
@@ -123,7 +127,7 @@ impl Swap {
             formed = peers.formed() => return Ok((formed.map_err(|why| anyhow!(why))?, store)),
             chosen = peers.chosen() => chosen.map_err(|why| anyhow!(why))?,
         };
-        self.check_stopped(&record.files)?;
+        self.check_stopped()?;
         let state = self
             .state
             .take()
@@ -138,14 +142,14 @@ impl Swap {
         Ok((peers.formed().await.map_err(|why| anyhow!(why))?, store))
     }
 
-    fn check_stopped(&self, files: &Fingerprint) -> anyhow::Result<()> {
-        match change_since(&self.predecessor, files)? {
-            None => Ok(()),
-            Some(change) => bail!(
-                "ZooKeeper's files changed after this server read them ({change}): stop ZooKeeper, then start this server \
-                 again. To join a mirror beside a running ZooKeeper, set --join"
-            ),
+    fn check_stopped(&self) -> anyhow::Result<()> {
+        if directories(&self.predecessor).is_some_and(|it| it.dates() != self.dates) {
+            bail!(
+                "ZooKeeper's files changed after this server read them: stop ZooKeeper, then start this server again. To \
+                 join a mirror beside a running ZooKeeper, set --join"
+            );
         }
+        Ok(())
     }
 }
 
@@ -158,7 +162,11 @@ pub(super) fn check_unchanged(server: &Setup, predecessor: &Predecessor) -> anyh
     let Some(record) = identity.and_then(|identity| identity.swap) else {
         return Ok(());
     };
-    match change_since(predecessor, &record.files)? {
+    let now = directories(predecessor).map(Directories::fingerprint);
+    match now
+        .transpose()?
+        .and_then(|now| now.change_since(&record.files))
+    {
         None => Ok(()),
         Some(change) => bail!(
             "ZooKeeper's files changed after they were imported into {} ({change}), so ZooKeeper has run again. \
@@ -166,11 +174,6 @@ pub(super) fn check_unchanged(server: &Setup, predecessor: &Predecessor) -> anyh
             server.data.display()
         ),
     }
-}
-
-fn change_since(predecessor: &Predecessor, files: &Fingerprint) -> anyhow::Result<Option<String>> {
-    let now = directories(predecessor).map(Directories::fingerprint);
-    Ok(now.transpose()?.and_then(|now| now.change_since(files)))
 }
 
 fn directories(predecessor: &Predecessor) -> Option<Directories<'_>> {

@@ -3,6 +3,8 @@
 use core::fmt::Display;
 use std::collections::BTreeMap;
 
+use crate::config::Predecessor;
+
 /// What counts besides ZooKeeper's files.
 pub(crate) struct Surroundings<'a> {
     /// The variables of the environment.
@@ -47,16 +49,18 @@ pub(super) struct Draft<'a> {
     pub(super) settings: BTreeMap<&'static str, Vec<String>>,
     pub(super) notes: Vec<String>,
     pub(super) wrong: Vec<String>,
+    pub(super) predecessor: Predecessor,
 }
 
 impl<'a> Draft<'a> {
-    pub(super) const fn new(around: &'a Surroundings<'a>) -> Self {
+    pub(super) fn new(around: &'a Surroundings<'a>) -> Self {
         Self {
             around,
             entries: BTreeMap::new(),
             settings: BTreeMap::new(),
             notes: Vec::new(),
             wrong: Vec::new(),
+            predecessor: Predecessor::default(),
         }
     }
 

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use otterkeeper_core::base::id::NodeId;
+
 use super::draft::{Draft, Entry};
 use super::server_line::ServerLine;
 use super::{files, image};
@@ -76,6 +78,11 @@ fn data_directory(draft: &mut Draft) -> Option<PathBuf> {
     }
     let directory = PathBuf::from(entry.value);
     draft.set("data", directory.join("otterkeeper").display());
+    draft.predecessor.data_dir = Some(directory.clone());
+    if let Some(entry) = draft.take("dataLogDir").filter(|it| !it.value.is_empty()) {
+        draft.note(&entry, "is only read for the import: the log is in --data");
+        draft.predecessor.log_dir = Some(entry.value.into());
+    }
     Some(directory)
 }
 
@@ -125,6 +132,9 @@ pub(super) fn translate(draft: &mut Draft, ensemble: &Ensemble) {
     if !ensemble.is_distributed {
         return;
     }
+    let observers = ensemble.servers.iter().filter(|(_, it)| it.0.is_observer);
+    let observers = observers.map(|(id, (line, _))| (NodeId::of_server(*id), line.address()));
+    draft.predecessor.observers = observers.collect();
     if let Some((line, _)) = ensemble.own_line() {
         publish_client_address(draft, line);
         if line.is_observer {
