@@ -2,7 +2,7 @@
 //! (`commands`). It reads `README.md`, `CHANGELOG.md` and the pages below `docs/`.
 
 mod commands;
-mod markdown;
+pub(crate) mod markdown;
 mod runbooks;
 
 use std::collections::BTreeSet;
@@ -210,7 +210,7 @@ fn texts(folder: &Path) -> Vec<(PathBuf, String)> {
     found
 }
 
-fn root() -> &'static Path {
+pub(crate) fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .parent()
         .expect("the tests lie in the workspace")

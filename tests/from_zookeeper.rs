@@ -1,8 +1,10 @@
 //! The way from ZooKeeper and back: its files and its settings are taken over, running servers are copied, and they open
 //! what is exported.
 
+mod door;
 mod incomplete;
 mod mirror;
+mod runbook;
 mod running;
 mod stand_in;
 mod takeover;

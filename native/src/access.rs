@@ -100,6 +100,8 @@ const ROUTES: &[(&str, &str, Access)] = &[
     ("POST",   "/api/transfer",                Administration),
     ("DELETE", "/api/transfer",                Administration),
     ("POST",   "/api/v1/feature-level",        Administration),
+    ("POST",   "/api/v1/take-over",            Administration),
+    ("DELETE", "/api/v1/take-over",            Administration),
     ("GET",    "/api/v1/flight",               Administration),
     ("GET",    "/api/v1/flight?data",          Everything),
     ("POST",   "/api/v1/backup",               Everything),

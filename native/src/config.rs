@@ -31,7 +31,7 @@ pub use self::setup::Server;
 pub(crate) use self::setup::Setup;
 pub use self::table::{Preset, SETTINGS, Setting, markdown};
 pub(crate) use self::variables::unknown_variables;
-pub(crate) use self::zoo_cfg::{Surroundings, ZooCfg, ZooServer, control};
+pub(crate) use self::zoo_cfg::{QuorumTls, Surroundings, ZooCfg, ZooServer, control};
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
 use self::table::Value;

@@ -21,6 +21,7 @@ mod port;
 mod refusal;
 mod site;
 mod status;
+mod take_over;
 mod visit;
 mod znodes;
 

@@ -44,6 +44,7 @@ mod health;
 mod lane;
 mod last_append;
 mod link;
+mod listed;
 mod process;
 mod provisional;
 mod pulse;

@@ -6,6 +6,7 @@ mod files;
 mod host;
 mod inspect;
 pub(crate) mod stores;
+mod quorum;
 mod subject;
 mod verifier;
 
@@ -25,6 +26,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use self::files::{Content, Each, Pem, Source};
+pub(crate) use self::quorum::QuorumConnector;
 pub(crate) use self::subject::subject_of;
 use self::verifier::MemberVerifier;
 use crate::expiry::{self, Validity};

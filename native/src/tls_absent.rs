@@ -1,6 +1,7 @@
 //! In place of `tls` in a server that was built without the feature of that name.
 
-use std::io;
+use std::path::Path;
+use std::{io, net};
 
 use tokio::net::TcpStream;
 
@@ -39,6 +40,19 @@ impl Tls {
         _: TcpStream,
         _: &str,
     ) -> io::Result<(Box<dyn Encrypted>, Binding)> {
+        match *self {}
+    }
+}
+
+#[derive(Clone)]
+pub(crate) enum QuorumConnector {}
+
+impl QuorumConnector {
+    pub(crate) fn load(_: &Path, _: &Path, _: bool) -> io::Result<Self> {
+        Err(io::Error::other("this server was built without TLS"))
+    }
+
+    pub(crate) fn connect(&self, _: net::TcpStream, _: &str) -> io::Result<net::TcpStream> {
         match *self {}
     }
 }

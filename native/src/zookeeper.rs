@@ -10,5 +10,6 @@ mod log;
 mod probe;
 pub(crate) mod snapshot;
 pub(crate) mod survey;
+pub(crate) mod take_over;
 mod transaction;
 pub(crate) mod tree;

@@ -166,7 +166,7 @@ impl ZooKeeper {
 }
 
 /// Where Java finds the version that is compared with.
-fn classpath() -> String {
+pub(crate) fn classpath() -> String {
     let jars = std::env::var("OTTERKEEPER_ZOOKEEPER").expect("OTTERKEEPER_ZOOKEEPER has the jars");
     format!("{jars}/*")
 }

@@ -19,8 +19,8 @@ use tempfile::TempDir;
 use super::markdown::Block;
 use super::{pages, root};
 
-/// Marks the blocks that `runbooks` follows.
-const RUNBOOK: &str = "tests/documentation/runbooks.rs follows it";
+/// Ends the comment before a block of a runbook, which has a test of its own.
+const RUNBOOK: &str = ".rs follows it";
 /// Seconds that one block may take.
 const LIMIT: &str = "60";
 /// Seconds after which commands are interrupted that run until Ctrl-C.
@@ -83,7 +83,12 @@ fn other_commands_are_understood() {
     for page in pages() {
         let blocks = page.blocks().into_iter();
         let blocks = blocks
-            .filter(|block| block.not_run.as_ref().is_some_and(|why| why != RUNBOOK))
+            .filter(|block| {
+                block
+                    .not_run
+                    .as_ref()
+                    .is_some_and(|why| !why.ends_with(RUNBOOK))
+            })
             .map(|block| block.text);
         let is_command = |code: &String| {
             ["otterkeeper ", "cargo "]

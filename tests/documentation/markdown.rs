@@ -5,25 +5,25 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// A page, or a section of one.
-pub(super) struct Page {
+pub(crate) struct Page {
     pub(super) path: PathBuf,
     text: String,
 }
 
 /// A block of code.
-pub(super) struct Block {
+pub(crate) struct Block {
     /// The number of its first line on the page.
     pub(super) line: usize,
     /// The anchor of the heading above it.
-    pub(super) section: String,
+    pub(crate) section: String,
     pub(super) language: String,
-    pub(super) text: String,
+    pub(crate) text: String,
     /// Why the block is not run, from a comment `<!-- not run: REASON -->` before it. Readers do not see it.
-    pub(super) not_run: Option<String>,
+    pub(crate) not_run: Option<String>,
 }
 
 impl Page {
-    pub(super) fn read(path: &Path) -> Option<Self> {
+    pub(crate) fn read(path: &Path) -> Option<Self> {
         let is_page = path.extension().is_some_and(|extension| extension == "md");
         let text = is_page.then(|| fs::read_to_string(path).ok()).flatten()?;
         Some(Self {
@@ -104,7 +104,7 @@ impl Page {
         pieces.map(|code| code.replace('\n', " ")).collect()
     }
 
-    pub(super) fn blocks(&self) -> Vec<Block> {
+    pub(crate) fn blocks(&self) -> Vec<Block> {
         let mut blocks = Vec::new();
         let mut lines = self.text.lines().enumerate();
         let (mut not_run, mut section) = (None, String::new());

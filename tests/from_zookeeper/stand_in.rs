@@ -134,7 +134,18 @@ pub(super) struct Port {
 }
 
 impl Port {
-    /// A port of a server that does not allow `conf`, which is ZooKeeper's default.
+    /// The only client port of a server, according to its answer to `conf`.
+    pub(super) fn of(id: u64) -> Self {
+        Self::at(free_address(), id)
+    }
+
+    pub(super) fn at(address: String, id: u64) -> Self {
+        let (_, port) = address.rsplit_once(':').expect("it has a port");
+        let conf = format!("clientPort={port}\nsecureClientPort=-1\nserverId={id}\n");
+        Self::answering(address, conf)
+    }
+
+    /// A secure port, or that of a server that does not allow `conf`, which is ZooKeeper's default.
     pub(super) fn open() -> Self {
         Self::answering(free_address(), "conf is not in the whitelist.\n".into())
     }

@@ -3,11 +3,9 @@
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
 use std::fs;
-use std::io;
-use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::thread::{sleep, spawn};
 
 use otterkeeper_tests::process::{
@@ -16,58 +14,10 @@ use otterkeeper_tests::process::{
 };
 use zookeeper_client::{Acls, Client, CreateMode, Error};
 
+use super::door::Door;
 use super::running::{SNAPSHOTS, fill};
 use super::{Age, SUPER_DIGEST, Znodes, assert_equal, read_all, runtime};
 use crate::against::servers::{Lives, ZooKeeper};
-
-/// A port that leads to a server's port for clients until it is closed.
-struct Door {
-    address: String,
-    is_open: Arc<AtomicBool>,
-    streams: Arc<Mutex<Vec<TcpStream>>>,
-}
-
-impl Door {
-    fn open(address: String, server: String) -> Self {
-        let door = Self {
-            address,
-            is_open: Arc::new(AtomicBool::new(true)),
-            streams: Arc::default(),
-        };
-        let listener = TcpListener::bind(&door.address).expect("the port is free");
-        let (is_open, streams) = (Arc::clone(&door.is_open), Arc::clone(&door.streams));
-        spawn(move || {
-            for near in listener.incoming().flatten() {
-                if !is_open.load(Ordering::Relaxed) {
-                    return;
-                }
-                let Ok(far) = TcpStream::connect(&server) else {
-                    continue;
-                };
-                for (from, to) in [(&near, &far), (&far, &near)] {
-                    let clone = |stream: &TcpStream| stream.try_clone().expect("it is open");
-                    let (mut from, mut to) = (clone(from), clone(to));
-                    streams.lock().expect("no panic").push(clone(&from));
-                    spawn(move || {
-                        // An error ends the connection too.
-                        let _ = io::copy(&mut from, &mut to);
-                        let _ = to.shutdown(Shutdown::Both);
-                    });
-                }
-            }
-        });
-        door
-    }
-
-    fn close(&self) {
-        self.is_open.store(false, Ordering::Relaxed);
-        // The listener ends with this connection.
-        drop(TcpStream::connect(&self.address));
-        for stream in self.streams.lock().expect("no panic").drain(..) {
-            let _ = stream.shutdown(Shutdown::Both);
-        }
-    }
-}
 
 /// The names of the znodes whose creation was acknowledged, until it is told to stop.
 async fn write(servers: String, stop: Arc<AtomicBool>) -> Vec<String> {

@@ -20,7 +20,8 @@ use crate::toolchain::{self, Toolchain};
 use crate::{dist, install, page, play, released, server, versus};
 
 /// Ignored tests that need real ZooKeeper. All filters are in nextest's language.
-const ZOOKEEPER: &str = "test(/^against::/) | test(/^from_zookeeper::(running|takeover)::/)";
+const ZOOKEEPER: &str =
+    "test(/^against::/) | test(/^from_zookeeper::(runbook|running|takeover)::/)";
 /// Ignored tests that compile the programs written for earlier releases.
 const PROGRAMS: &str = "test(/^released::program::/)";
 /// Other ignored tests that need more than a debug server and kazoo. Those that no filter names run in the main suite.

@@ -23,6 +23,7 @@ pub mod names;
 pub mod openapi;
 mod query;
 pub mod status;
+pub mod take_over;
 pub mod znodes;
 
 pub use self::decimal::Decimal;

@@ -10,6 +10,7 @@ use crate::cluster::Cluster;
 use crate::figures::{Figures, FiguresQuery};
 use crate::members::{ForceQuery, Member, Members, NewMember, NextLeader};
 use crate::status::Status;
+use crate::take_over::TakeOver;
 use crate::znodes::{Changed, ExportQuery, GetQuery, PutQuery, Znode};
 
 const BYTES: &str = "application/octet-stream";
@@ -57,7 +58,7 @@ pub fn description() -> Value {
         api.add(request, "This description")
             .raw((200, "The description."), "application/json");
     }
-    for part in [monitoring, members, leader, znodes, files] {
+    for part in [monitoring, members, leader, take_over, znodes, files] {
         part(&mut api);
     }
     api.finish(&json!({
@@ -180,6 +181,22 @@ fn leader(api: &mut Document) {
         .empty(AT_LEADER)
         .errors(ADMINISTRATION)
         .errors(&[(409, "The level was not raised; the message says why.")]);
+}
+
+fn take_over(api: &mut Document) {
+    let no_mirror = (409, "This server does not run `otterkeeper mirror`.");
+    api.add("post /take-over", "Have a mirror take ZooKeeper's place")
+        .details(
+            "The mirror takes over once ZooKeeper's client ports are closed and it has every write. The reply comes at \
+             once: repeat the request until it has `done`.",
+        )
+        .json::<TakeOver>((200, "How far the take-over is."))
+        .errors(ADMINISTRATION)
+        .errors(&[no_mirror]);
+    api.add("delete /take-over", "Withdraw the request to take over")
+        .json::<TakeOver>((200, "With `switching` or `done`, it was too late."))
+        .errors(ADMINISTRATION)
+        .errors(&[no_mirror]);
 }
 
 fn znodes(api: &mut Document) {

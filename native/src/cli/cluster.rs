@@ -5,6 +5,7 @@ mod level;
 mod members;
 mod operator;
 pub(super) mod survey;
+mod take_over;
 mod transfer;
 
 use std::io::{self, Write};
@@ -48,6 +49,8 @@ enum Command {
     Remove(members::One),
     /// Raise the feature level after all members are upgraded. Older versions cannot rejoin afterwards.
     RaiseLevel(operator::Operator),
+    /// Have a mirror take ZooKeeper's place: wait until its client ports are closed and every write is here, then switch.
+    TakeOver(take_over::Args),
 }
 
 #[derive(clap::Args)]
@@ -71,6 +74,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Command::Promote(args) => members::promote(args),
         Command::Remove(args) => members::remove(args),
         Command::RaiseLevel(operator) => level::raise(&operator),
+        Command::TakeOver(args) => take_over::run(&args),
     }
 }
 

@@ -232,6 +232,10 @@ pub(super) const EXAMPLES: &[(&str, [&str; 2])] = &[
             "cluster raise-level --server 10.0.0.1:8080",
         ],
     ),
+    (
+        "cluster take-over",
+        ["cluster take-over", "cluster take-over --timeout 90s"],
+    ),
     ("doctor", ["doctor", "doctor --json"]),
     (
         "reconfig",

@@ -1,38 +1,37 @@
 //! `otterkeeper mirror`: follows a running ZooKeeper, and takes its place when an operator says so.
 
-use core::sync::atomic::{AtomicBool, Ordering};
-use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::Arc;
 
-use anyhow::bail;
+use anyhow::{Context, bail};
 
 use super::remote::{MISUSED, print_error};
 use super::serve;
 use crate::address::host_port;
-use crate::config::{ClientPorts, ZooCfg};
+use crate::config::{ClientPorts, QuorumTls, ZooCfg};
 use crate::identity;
 use crate::new_cluster;
+use crate::tls::QuorumConnector;
 use crate::zookeeper::fence::{Declared, Fence};
 use crate::zookeeper::follower::{Follower, say};
+use crate::zookeeper::take_over;
 
 /// Copy a running ZooKeeper, follow its changes, and take its place without losing a write.
 ///
-/// It joins as an observer, which has no vote. The copy is a cluster, to which members can be added at once; clients can only
-/// read it. SIGUSR1 or --take-over starts the change: once every client port of every server was seen open and now refuses
-/// connections, and nothing is missing, the copy stands on its own and serves all clients.
+/// It joins as an observer, which has no vote. The copy is a cluster, which the servers of the peer list join; clients can only
+/// read it. `otterkeeper cluster take-over`, SIGUSR1 or --take-over starts the change: once every client port of every server was
+/// seen open and now refuses connections, and nothing is missing, the copy stands on its own and serves all clients.
 #[derive(clap::Args)]
 #[group(skip)]
 pub(crate) struct Args {
-    /// The zoo.cfg of the running ZooKeeper, which names its servers.
+    /// The zoo.cfg of the running ZooKeeper, which names its servers and their key stores.
     #[arg(long, value_name = "FILE")]
     from: PathBuf,
     /// Take its place as soon as its ports for clients are closed.
     #[arg(long)]
     take_over: bool,
-    /// A client address of ZooKeeper's server ID, where its configuration does not tell. Repeat it for each port of that server.
-    #[arg(long, value_name = "ID=HOST:PORT", value_parser = server_address)]
+    /// A client address of ZooKeeper's server ID, needed unless that answers `conf`. Give one for each port of that server.
+    #[arg(long, value_name = "ID=HOST:PORT", value_parser = server_address, value_delimiter = ',')]
     client_address: Vec<(u64, String)>,
     /// A ZooKeeper server that is down for good, so that the take-over does not wait for its ports to refuse connections.
     #[arg(long, value_name = "ID", value_delimiter = ',')]
@@ -57,14 +56,22 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             return Ok(ExitCode::from(MISUSED));
         }
     };
-    let wanted = Arc::new(AtomicBool::new(args.take_over));
-    take_over_by_signal(&wanted)?;
+    let tls = QuorumTls::read(&args.from)?;
+    let tls = tls.map(|it| QuorumConnector::load(&it.key_store, &it.trust_store, it.verifies_host));
+    let tls = tls
+        .transpose()
+        .context("the stores of sslQuorum cannot be used")?;
+    if args.take_over {
+        take_over::order();
+    }
+    // SAFETY: the action sets an atomic flag and does nothing else.
+    unsafe { signal_hook_registry::register(libc::SIGUSR1, take_over::order) }?;
     let declared = Declared {
         file: ClientPorts::read(&args.from)?,
         addresses: args.client_address,
         dead: args.dead,
     };
-    let mut follower = Follower::new(servers, Fence::load(declared, &server.data)?, wanted);
+    let mut follower = Follower::new(servers, Fence::load(declared, &server.data)?, tls);
     if !args.serve.check && !server.data.join("identity").exists() {
         follower.copy()?;
         let tree = &mut follower.mirror.tree;
@@ -86,12 +93,4 @@ fn server_address(text: &str) -> Result<(u64, String), String> {
     let parts = parts.and_then(|(id, address)| Some((id.parse().ok()?, address)));
     let (id, address) = parts.ok_or("expected ID=HOST:PORT, such as 2=10.0.0.2:2181")?;
     Ok((id, host_port(address)?))
-}
-
-fn take_over_by_signal(wanted: &Arc<AtomicBool>) -> io::Result<()> {
-    let wanted = Arc::clone(wanted);
-    let note = move || wanted.store(true, Ordering::Relaxed);
-    // SAFETY: the action sets a flag and does nothing else.
-    let noted = unsafe { signal_hook_registry::register(libc::SIGUSR1, note) };
-    noted.map(drop)
 }

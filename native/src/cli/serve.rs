@@ -180,6 +180,7 @@ async fn serve(
         bytes: server.disk_reserve,
     };
     spawn_local(peers.clone().watch_room(hub.clone(), reserve));
+    spawn_local(peers.clone().complete_mirror(hub.clone()));
     hub.set_peer_probe(Box::new(peers.clone()));
     // The cell is set here only, so this cannot fail.
     let _ = site.hub.set(hub.clone());

@@ -17,6 +17,7 @@ mod limits;
 mod members;
 mod monitoring;
 mod ports;
+mod quorum;
 mod server_line;
 mod shell;
 mod sources;
@@ -32,6 +33,7 @@ use anyhow::{Context, bail};
 use self::draft::Draft;
 pub(crate) use self::draft::Surroundings;
 use self::members::Ensemble;
+pub(crate) use self::quorum::QuorumTls;
 use self::server_line::ServerLine;
 use super::{Predecessor, properties};
 

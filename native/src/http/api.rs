@@ -11,7 +11,9 @@ use otterkeeper_core::config::SHORT_REQUEST_BYTES;
 
 use super::refusal::Refusal;
 use super::site::SiteHandle;
-use super::{backup, clients, cluster, export, figures, flight, leader, members, status, znodes};
+use super::{
+    backup, clients, cluster, export, figures, flight, leader, members, status, take_over, znodes,
+};
 
 static DESCRIPTION: LazyLock<String> =
     LazyLock::new(|| format!("{:#}\n", otterkeeper_api::openapi::description()));
@@ -35,7 +37,7 @@ pub(super) fn router(request_bytes: u32) -> Router<SiteHandle> {
 }
 
 /// The routes that the description has, by their paths there. Each needs a row in `access.rs`.
-fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 17] {
+fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 18] {
     [
         ("/api/v1", get(describe)),
         ("/api/v1/openapi.json", get(describe)),
@@ -60,6 +62,10 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 17] {
                 .merge(delete(leader::cancel)),
         ),
         ("/api/v1/feature-level", post(leader::raise_level)),
+        (
+            "/api/v1/take-over",
+            post(take_over::request).merge(delete(take_over::withdraw)),
+        ),
         ("/api/v1/znodes/{*path}", znodes_routes()),
         ("/api/v1/export", post(export::export)),
         ("/api/v1/backup", post(backup::backup)),

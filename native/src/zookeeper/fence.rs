@@ -6,6 +6,7 @@ use core::net::SocketAddr;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 use std::{fs, thread};
 
 use anyhow::Context;
@@ -52,8 +53,8 @@ pub(crate) struct Fence {
     path: PathBuf,
     seen: Seen,
     stored: Seen,
-    /// The servers that were reported for not answering `conf`.
-    warned: BTreeSet<u64>,
+    /// When this process last found a port open.
+    pub(super) last_open: Option<Instant>,
 }
 
 impl Fence {
@@ -70,7 +71,7 @@ impl Fence {
             path,
             stored: seen.clone(),
             seen,
-            warned: BTreeSet::new(),
+            last_open: None,
         })
     }
 
@@ -87,7 +88,16 @@ impl Fence {
             // The servers may have named more ports.
             obstacles = self.survey(&live, is_wanted);
         }
-        self.warn_of_unconfirmed();
+        let unconfirmed = self
+            .seen
+            .open
+            .keys()
+            .filter(|id| !self.knows_ports_of(**id));
+        obstacles.extend(unconfirmed.map(|id| {
+            let why =
+                format!("server {id} does not answer `conf`, so it may have other client ports");
+            unknown(*id, &why)
+        }));
         self.store().map_err(|error| {
             let path = self.path.display();
             io::Error::other(format!("{path} cannot be written: {error}"))
@@ -99,7 +109,7 @@ impl Fence {
         let (targets, mut obstacles) = self.targets(live);
         let test = |((id, address), kind): (&(u64, String), &Kind)| {
             let sockets = resolve(address);
-            let is_due = is_wanted || !self.was_open(*id, address);
+            let is_due = is_wanted || !self.was_open(*id, address) || !self.knows_ports_of(*id);
             let state = is_due.then(|| probe(&sockets, *kind == Kind::Plain));
             (sockets, state)
         };
@@ -135,6 +145,7 @@ impl Fence {
                 Some(unknown(id, &why))
             }
             State::Open(conf) => {
+                self.last_open = Some(Instant::now());
                 let obstacle = is_wanted.then(|| format!("{address} not closed"));
                 self.seen.reported.extend(conf.map(|conf| (id, conf.ports)));
                 self.seen.open.entry(id).or_default().insert(address);
@@ -216,15 +227,11 @@ impl Fence {
         Ok(addresses)
     }
 
-    fn warn_of_unconfirmed(&mut self) {
-        for id in self.seen.open.keys() {
-            if !self.seen.reported.contains_key(id) && self.warned.insert(*id) {
-                tracing::warn!(
-                    "ZooKeeper's server {id} does not answer `conf`: if its zoo.cfg has a client port that the file of \
-                     --from lacks, list all its ports with --client-address before the take-over"
-                );
-            }
-        }
+    /// Whether the server or the operator has listed its ports. Its own `zoo.cfg` may have one that no other file names.
+    fn knows_ports_of(&self, id: u64) -> bool {
+        self.seen.reported.contains_key(&id)
+            || self.declared.dead.contains(&id)
+            || self.declared.addresses.iter().any(|(of, _)| *of == id)
     }
 
     fn store(&mut self) -> io::Result<()> {

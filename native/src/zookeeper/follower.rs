@@ -4,11 +4,13 @@ use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
-use std::sync::{Arc, mpsc};
+use std::sync::mpsc;
 use std::thread;
 use std::time::Instant;
 
 use anyhow::{anyhow, bail};
+use otterkeeper_api::Decimal;
+use otterkeeper_api::take_over::Switch;
 use otterkeeper_core::base::id::Index;
 use otterkeeper_core::node::Admin;
 use otterkeeper_core::service::command::Mirror as Request;
@@ -17,9 +19,11 @@ use tokio::sync::mpsc as asynchronous;
 
 use super::fence::Fence;
 use super::leader::Mirror;
+use super::take_over;
 use super::tree::Tree;
 use crate::config::{ClientPorts, ZooServer};
 use crate::driver::NodeHandle;
+use crate::tls::QuorumConnector;
 
 /// How often the state is told.
 const PERIOD: Duration = Duration::from_secs(5);
@@ -45,14 +49,14 @@ impl Follower {
     pub(crate) fn new(
         servers: BTreeMap<u64, ZooServer>,
         fence: Fence,
-        wanted: Arc<AtomicBool>,
+        tls: Option<QuorumConnector>,
     ) -> Self {
+        take_over::wait_for(Vec::new());
         Self {
-            mirror: Mirror::new(),
+            mirror: Mirror::new(tls),
             servers,
             progress: Progress {
                 fence,
-                wanted,
                 tested: None,
                 told: None,
                 obstacles: Vec::new(),
@@ -76,11 +80,17 @@ impl Follower {
     /// # Errors
     /// If the copy cannot go on.
     pub(crate) async fn feed(self, hub: &NodeHandle) -> anyhow::Result<()> {
+        let outcome = self.feed_until_switch(hub).await;
+        take_over::end(outcome.as_ref().ok().cloned().flatten());
+        outcome.map(drop)
+    }
+
+    async fn feed_until_switch(self, hub: &NodeHandle) -> anyhow::Result<Option<Switch>> {
         while !hub.with_view(|view| view.machine().initialised()) {
             tokio::time::sleep(PAUSE).await;
         }
         if !hub.with_view(|view| view.machine().is_mirror()) {
-            return Ok(());
+            return Ok(None);
         }
         let (questions, mut asked) = asynchronous::unbounded_channel();
         let following = thread::spawn(move || self.run(Cluster::new(questions)));
@@ -101,10 +111,10 @@ impl Follower {
         ended.map_err(|_| anyhow!("the thread that follows ZooKeeper has panicked"))?
     }
 
-    fn run(mut self, mut cluster: Cluster) -> anyhow::Result<()> {
+    fn run(mut self, mut cluster: Cluster) -> anyhow::Result<Option<Switch>> {
         while !cluster.is_on_its_own && !self.follow_until_fenced(&mut cluster)? {}
         if cluster.is_on_its_own {
-            return Ok(());
+            return Ok(None);
         }
         let tree = &mut self.mirror.tree;
         let (begun, zxid, znodes) = (Instant::now(), tree.zxid(), tree.count());
@@ -123,10 +133,16 @@ impl Follower {
             znodes - 1,
             begun.elapsed()
         ))?;
-        Ok(())
+        let last_open = self.progress.fence.last_open;
+        Ok(Some(Switch {
+            zxid: Decimal(zxid),
+            znodes: tree.count() as u64,
+            gap_ms: last_open.map(|at| at.elapsed().as_millis() as u64),
+        }))
     }
 
-    /// Follows until the client ports are closed, and then until ZooKeeper is idle. Returns `false` if a port opens again.
+    /// Follows until the client ports are closed, and then until ZooKeeper is idle. Returns `false` if a port opens again,
+    /// or the request is withdrawn.
     fn follow_until_fenced(&mut self, cluster: &mut Cluster) -> io::Result<bool> {
         let progress = &mut self.progress;
         follow(&mut self.mirror, &self.servers, |mirror, server| {
@@ -147,15 +163,13 @@ impl Follower {
             progress.step(mirror, server, cluster, is_idle)?;
             Ok(!cluster.is_on_its_own && progress.is_fenced && !is_idle)
         })?;
-        Ok(progress.is_fenced)
+        Ok(progress.is_fenced && take_over::begin_switch())
     }
 }
 
 /// How far the take-over is.
 struct Progress {
     fence: Fence,
-    /// Whether the operator wants the mirror to take ZooKeeper's place.
-    wanted: Arc<AtomicBool>,
     tested: Option<Instant>,
     told: Option<Instant>,
     obstacles: Vec<String>,
@@ -173,12 +187,13 @@ impl Progress {
         must_test: bool,
     ) -> io::Result<()> {
         let is_due = |last: Option<Instant>, pause| last.is_none_or(|at| pause <= at.elapsed());
-        let is_wanted = self.wanted.load(Ordering::Relaxed);
+        let is_wanted = take_over::is_wanted();
         let pause = if is_wanted { BETWEEN_TESTS } else { PERIOD };
         if must_test || is_due(self.tested, pause) {
             let obstacles = self.fence.obstacles(&mirror.configuration, is_wanted)?;
             self.tested = Some(Instant::now());
             self.is_fenced = is_wanted && obstacles.is_empty();
+            take_over::wait_for(obstacles.clone());
             if obstacles != self.obstacles {
                 (self.obstacles, self.told) = (obstacles, None);
             }
@@ -208,10 +223,9 @@ fn follow(
             }
             IS_FEEDING.store(false, Ordering::Relaxed);
         }
-        say(&format!(
-            "no server can be followed ({})",
-            reasons.join("; ")
-        ))?;
+        let trouble = format!("no server can be followed ({})", reasons.join("; "));
+        say(&trouble)?;
+        take_over::wait_for(vec![trouble]);
         thread::sleep(PAUSE);
     }
 }

@@ -24,6 +24,10 @@ impl<R: Read> Input<R> {
         }
     }
 
+    pub(super) const fn source(&mut self) -> &mut R {
+        &mut self.from
+    }
+
     /// The number of bytes that have been read.
     pub(super) const fn at(&self) -> u64 {
         self.at

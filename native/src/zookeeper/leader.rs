@@ -3,13 +3,15 @@
 
 use core::time::Duration;
 use std::collections::VecDeque;
-use std::io::{self, BufReader, Write};
+use std::io::{self, BufReader, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 
 use super::input::{Input, malformed};
 use super::snapshot;
 use super::transaction::{Change, Transaction};
 use super::tree::Tree;
+use crate::address::host_of;
+use crate::tls::QuorumConnector;
 use crate::zk::jute::Write as _;
 
 /// The leader sends something each half of its `tickTime`.
@@ -59,10 +61,11 @@ pub(crate) struct Mirror {
     pub(crate) leader: Option<String>,
     /// Transactions that the leader has not committed yet.
     proposed: VecDeque<Transaction>,
+    tls: Option<QuorumConnector>,
 }
 
 impl Mirror {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(tls: Option<QuorumConnector>) -> Self {
         Self {
             tree: Tree::new(),
             leads_to: None,
@@ -71,6 +74,7 @@ impl Mirror {
             configuration: String::new(),
             leader: None,
             proposed: VecDeque::new(),
+            tls,
         }
     }
 
@@ -96,7 +100,7 @@ impl Mirror {
     ) -> io::Result<()> {
         (self.leads_to, self.first_sign, self.signs) = (None, None, 0);
         self.proposed.clear();
-        let mut leader = Leader::connect(server)?;
+        let mut leader = Leader::connect(server, self.tls.as_ref())?;
         let epoch = leader.introduce(self.tree.zxid())?;
         self.leader = Some(server.to_owned());
         match leader.read()? {
@@ -178,22 +182,28 @@ impl Mirror {
     }
 }
 
+trait Stream: Read + Write {}
+
+impl<T: Read + Write> Stream for T {}
+
 /// The connection to a server that leads.
 struct Leader {
-    input: Input<BufReader<TcpStream>>,
-    output: TcpStream,
+    input: Input<BufReader<Box<dyn Stream>>>,
 }
 
 impl Leader {
-    fn connect(server: &str) -> io::Result<Self> {
+    fn connect(server: &str, tls: Option<&QuorumConnector>) -> io::Result<Self> {
         let mut last = io::ErrorKind::NotFound.into();
         for address in server.to_socket_addrs()? {
             match TcpStream::connect_timeout(&address, CONNECT) {
                 Ok(stream) => {
                     stream.set_read_timeout(Some(SILENCE))?;
                     stream.set_nodelay(true)?;
+                    let stream: Box<dyn Stream> = match tls {
+                        Some(tls) => Box::new(tls.connect(stream, host_of(server))?),
+                        None => Box::new(stream),
+                    };
                     return Ok(Self {
-                        output: stream.try_clone()?,
                         input: Input::new(BufReader::with_capacity(1 << 18, stream)),
                     });
                 }
@@ -240,6 +250,8 @@ impl Leader {
         packet.buffer(data);
         // No identities.
         packet.int(-1);
-        self.output.write_all(&packet)
+        let output = self.input.source().get_mut();
+        output.write_all(&packet)?;
+        output.flush()
     }
 }

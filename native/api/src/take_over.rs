@@ -1,0 +1,34 @@
+//! `/api/v1/take-over`: a mirror takes ZooKeeper's place.
+
+use serde::{Deserialize, Serialize};
+
+use crate::Decimal;
+
+/// How far a take-over is.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct TakeOver {
+    /// Whether the mirror takes over as soon as nothing prevents it.
+    pub requested: bool,
+    /// What prevented it at the last check.
+    pub obstacles: Vec<String>,
+    /// Whether the mirror has everything and is switching, which cannot be cancelled.
+    pub switching: bool,
+    /// Present once the cluster has taken ZooKeeper's place.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub done: Option<Switch>,
+}
+
+/// A completed take-over.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Switch {
+    /// ZooKeeper's last zxid.
+    pub zxid: Decimal,
+    pub znodes: u64,
+    /// Milliseconds from when a client port of ZooKeeper was last seen open until the cluster took writes. Null if this
+    /// process never saw one open.
+    pub gap_ms: Option<u64>,
+}

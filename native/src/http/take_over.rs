@@ -1,0 +1,43 @@
+//! The take-over of a mirror over HTTP. Only the member that runs `otterkeeper mirror` can answer.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::HeaderMap;
+use otterkeeper_api::take_over::TakeOver;
+
+use super::refusal::Refusal;
+use super::site::{SiteHandle, on_node};
+use crate::zookeeper::take_over;
+
+/// `POST /api/v1/take-over` requests the take-over, and says how far it is.
+pub(super) async fn request(
+    State(site): State<SiteHandle>,
+    headers: HeaderMap,
+) -> Result<Json<TakeOver>, Refusal> {
+    on_node(&site, &headers, |site, _| {
+        // A cluster that still waits for its members could not serve the clients that ZooKeeper loses.
+        let waits_for = site.peers.waits_for();
+        let mut report = take_over::request(waits_for.is_none());
+        if let Some(report) = &mut report {
+            report.obstacles.extend(waits_for);
+        }
+        Box::pin(async { reply(report) })
+    })
+    .await
+}
+
+/// `DELETE /api/v1/take-over` withdraws the request.
+pub(super) async fn withdraw(
+    State(site): State<SiteHandle>,
+    headers: HeaderMap,
+) -> Result<Json<TakeOver>, Refusal> {
+    on_node(&site, &headers, |_, _| {
+        Box::pin(async { reply(take_over::request(false)) })
+    })
+    .await
+}
+
+fn reply(report: Option<TakeOver>) -> Result<Json<TakeOver>, Refusal> {
+    let why = "this server follows no ZooKeeper: ask the member that runs `otterkeeper mirror`";
+    report.map(Json).ok_or_else(|| Refusal::conflict(why))
+}

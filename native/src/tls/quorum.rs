@@ -1,0 +1,60 @@
+//! TLS from a mirror to the leader of a ZooKeeper ensemble with `sslQuorum`.
+
+use std::io;
+use std::net::TcpStream;
+use std::path::Path;
+use std::sync::Arc;
+
+use otterkeeper_client::pem;
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, ClientConnection, StreamOwned};
+
+use super::verifier::MemberVerifier;
+
+#[derive(Clone)]
+pub(crate) struct QuorumConnector(Arc<ClientConfig>);
+
+impl QuorumConnector {
+    /// Reads the key store `own` and the trust store `trusted`.
+    ///
+    /// # Errors
+    /// If a store cannot be read, or the key does not fit the certificate.
+    pub(crate) fn load(own: &Path, trusted: &Path, verifies_host: bool) -> io::Result<Self> {
+        let keys = pem::read(own)?;
+        let (chain, key) = (
+            pem::certificates(&keys, own)?,
+            pem::private_key(&keys, own)?,
+        );
+        let authorities = pem::authorities(&pem::read(trusted)?, trusted)?;
+
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+        let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
+            .with_safe_default_protocol_versions()
+            .map_err(io::Error::other)?;
+        let config = if verifies_host {
+            config.with_root_certificates(authorities)
+        } else {
+            let any_name = Arc::new(MemberVerifier::new(Some(authorities), provider)?);
+            config
+                .dangerous()
+                .with_custom_certificate_verifier(any_name)
+        };
+        let config = config.with_client_auth_cert(chain, key);
+        let config = config.map_err(|error| pem::unfit(&error, own, own))?;
+        Ok(Self(Arc::new(config)))
+    }
+
+    /// The handshake takes place with the first read or write.
+    pub(crate) fn connect(
+        &self,
+        stream: TcpStream,
+        host: &str,
+    ) -> io::Result<StreamOwned<ClientConnection, TcpStream>> {
+        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+        let connection = ClientConnection::new(Arc::clone(&self.0), name);
+        Ok(StreamOwned::new(
+            connection.map_err(io::Error::other)?,
+            stream,
+        ))
+    }
+}

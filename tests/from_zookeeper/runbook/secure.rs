@@ -1,0 +1,120 @@
+//! The same moves at sites with TLS and Kerberos.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use otterkeeper_tests::credentials::Credentials;
+use otterkeeper_tests::kdc::{Kdc, REALM};
+
+use super::machines::{Machines, Site};
+use super::{MIRROR, SWAP, move_over};
+
+const PASSWORD: &str = "changeit";
+const SERVICE: &str = "zookeeper/localhost";
+
+/// Has `server.pem` for all machines. They all dial from 127.0.0.1.
+fn credentials() -> Credentials {
+    let credentials = Credentials::make("move");
+    let hosts = "127.0.0.1 127.0.10.1 127.0.10.2 127.0.10.3 127.0.11.1 127.0.11.2 127.0.11.3";
+    let issue = ["issue", "server"].into_iter().chain(hosts.split(' '));
+    credentials.certificate(&issue.collect::<Vec<_>>());
+    credentials
+}
+
+/// Runs a line among the files of the credentials.
+fn run(credentials: &Credentials, line: &str) {
+    let mut shell = Command::new("bash");
+    let shell = shell.current_dir(credentials.path("")).args(["-euc", line]);
+    let output = shell.output().expect("bash runs");
+    assert!(output.status.success(), "{line}: {output:?}");
+}
+
+/// The `ssl.*` keys for PKCS12 stores with the certificate of `name`.
+fn stores(credentials: &Credentials, name: &str) -> Vec<String> {
+    let export = format!("-in {name}.pem -inkey {name}-key.pem -out {name}.p12");
+    run(
+        credentials,
+        &format!("openssl pkcs12 -export {export} -passout pass:{PASSWORD}"),
+    );
+    let import = format!("-file authority.pem -keystore {name}-trusts.p12");
+    run(
+        credentials,
+        &format!("keytool -importcert -noprompt {import} -storepass {PASSWORD}"),
+    );
+    let keys = |(store, file): (&str, String)| {
+        [
+            format!("ssl.{store}.location={}", credentials.path(&file)),
+            format!("ssl.{store}.password={PASSWORD}"),
+        ]
+    };
+    let files = [
+        ("keyStore", format!("{name}.p12")),
+        ("trustStore", format!("{name}-trusts.p12")),
+    ];
+    files.into_iter().flat_map(keys).collect()
+}
+
+/// Writes a JAAS file with this section, and returns the flags with which Java logs in by it.
+fn login(kdc: &Kdc, file: &Path, section: &str, principal: &str) -> Vec<String> {
+    let text = format!(
+        "{section} {{\n  com.sun.security.auth.module.Krb5LoginModule required\n  useKeyTab=true\n  keyTab=\"{}\"\n  \
+         storeKey=true\n  useTicketCache=false\n  principal=\"{principal}@{REALM}\";\n}};\n",
+        kdc.keytab(principal).display()
+    );
+    fs::write(file, text).expect("there is room");
+    vec![
+        format!("-Djava.security.auth.login.config={}", file.display()),
+        format!("-Djava.security.krb5.conf={}", kdc.config().display()),
+    ]
+}
+
+#[test]
+#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+fn a_site_with_tls_and_kerberos_is_swapped() {
+    let (kdc, credentials) = (Kdc::start(), credentials());
+    let jaas = |section, principal| {
+        let file = credentials.path(&format!("{section}.jaas"));
+        login(&kdc, Path::new(&file), section, principal)
+    };
+    let mut machines = Machines::start(&Site {
+        has_secure_port: true,
+        keys: format!(
+            "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n\
+             authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n\
+             sessionRequireClientSASLAuth=true\n{}\n",
+            stores(&credentials, "server").join("\n")
+        ),
+        java: jaas("Server", SERVICE),
+        authority: Some(credentials.path("authority.pem")),
+        ..Site::default()
+    });
+    let mut properties = stores(&credentials, "ann");
+    properties.extend([
+        "client.secure=true".to_owned(),
+        "clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty".to_owned(),
+        "sasl.client=true".to_owned(),
+        format!("server.principal={SERVICE}@{REALM}"),
+    ]);
+    let mut java = jaas("Client", "ann");
+    java.extend(properties.iter().map(|it| format!("-Dzookeeper.{it}")));
+    move_over(&mut machines, SWAP, &java).assert_sessions_survived();
+}
+
+#[test]
+#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+fn a_mirror_joins_servers_that_demand_tls_of_each_other() {
+    let credentials = credentials();
+    run(&credentials, "cat server-key.pem server.pem > both.pem");
+    let mut machines = Machines::start(&Site {
+        has_firewall: true,
+        keys: format!(
+            "sslQuorum=true\nssl.quorum.keyStore.location={}\nssl.quorum.trustStore.location={}\n",
+            credentials.path("both.pem"),
+            credentials.path("authority.pem")
+        ),
+        authority: Some(credentials.path("authority.pem")),
+        ..Site::default()
+    });
+    move_over(&mut machines, MIRROR, &[]).assert_sessions_survived();
+}
