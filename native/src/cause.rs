@@ -13,8 +13,8 @@ pub(crate) const TOO_MANY_CLIENTS: &str =
     "this server has as many clients as --connections permits";
 
 /// Why a restored, recovered or imported cluster refuses clients.
-const PROVISIONAL: &str =
-    "this new cluster serves once `otterkeeper cluster add` has added a majority of its peer list";
+const PROVISIONAL: &str = "this new cluster serves once a majority of its peer list has joined: after a restore, a recovery or `import-zookeeper`, run \
+     `otterkeeper cluster add`";
 
 /// What must be remembered of a request to explain its refusal.
 #[derive(Clone, Copy)]

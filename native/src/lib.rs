@@ -45,8 +45,8 @@ mod service_manager;
 pub mod snapshots;
 mod socket;
 mod stream;
-mod tallies;
 mod swap;
+mod tallies;
 mod text_file;
 #[cfg_attr(not(feature = "tls"), path = "tls_absent.rs")]
 mod tls;

@@ -63,6 +63,13 @@ pub(crate) struct Passwords {
     pub(crate) member_authorities: Option<Secret>,
 }
 
+/// A key store or a trust store, in any format.
+#[cfg_attr(not(feature = "tls"), allow(dead_code))]
+pub(crate) struct StoreFile {
+    pub(crate) path: PathBuf,
+    pub(crate) password: Option<Secret>,
+}
+
 /// Whether a port of a server with a certificate takes TLS.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum PortTls {

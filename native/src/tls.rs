@@ -5,8 +5,8 @@ mod encrypted_key;
 mod files;
 mod host;
 mod inspect;
-pub(crate) mod stores;
 mod quorum;
+pub(crate) mod stores;
 mod subject;
 mod verifier;
 

@@ -1,11 +1,10 @@
 //! In place of `tls` in a server that was built without the feature of that name.
 
-use std::path::Path;
 use std::{io, net};
 
 use tokio::net::TcpStream;
 
-use crate::security::Security;
+use crate::security::{Security, StoreFile};
 use crate::stream::{Binding, Encrypted, Proof, Protocol};
 
 /// There is none.
@@ -48,7 +47,7 @@ impl Tls {
 pub(crate) enum QuorumConnector {}
 
 impl QuorumConnector {
-    pub(crate) fn load(_: &Path, _: &Path, _: bool) -> io::Result<Self> {
+    pub(crate) fn load(_: &StoreFile, _: &StoreFile, _: bool) -> io::Result<Self> {
         Err(io::Error::other("this server was built without TLS"))
     }
 

@@ -8,7 +8,7 @@ use otterkeeper_core::request::{
     Subject,
 };
 use otterkeeper_core::service::acl;
-use otterkeeper_core::service::command::{Command, WriteRequest};
+use otterkeeper_core::service::command::{Command, Directive, WriteRequest};
 use otterkeeper_core::sim::{ClientEvent, ClientId};
 use otterkeeper_core::wire;
 
@@ -241,8 +241,11 @@ pub(crate) fn label(entry: &Entry) -> String {
         Payload::Noop => "no-op".to_owned(),
         Payload::Command(bytes) => match wire::decode_command(bytes) {
             Ok(command) => command_label(&command),
-            Err(_) if wire::decode_directive(bytes).is_some() => "raise-level".to_owned(),
-            Err(_) => "?".to_owned(),
+            Err(_) => match wire::decode_directive(bytes) {
+                Some(Directive::RaiseLevel { .. }) => "raise-level".to_owned(),
+                Some(Directive::ExtendedWrite { write, .. }) => command_label(&write),
+                _ => "?".to_owned(),
+            },
         },
         Payload::Membership(configuration) => {
             let voters: Vec<String> = configuration.voters().map(|id| id.to_string()).collect();

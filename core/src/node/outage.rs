@@ -50,7 +50,7 @@ impl fmt::Display for Outage {
             Self::Behind => "this member has not caught up with the leader",
             Self::Unconfirmed => "the leader does not confirm this member's keepalives",
             Self::Provisional => {
-                "this new cluster waits until `otterkeeper cluster add` has added a majority of its peer list"
+                "this new cluster waits until a majority of its peer list has joined"
             }
         })
     }

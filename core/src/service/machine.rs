@@ -28,8 +28,8 @@ use crate::service::tree::{Facts, Record, Tree, Znode};
 use crate::service::znode_write::ZnodeWrite;
 
 mod cleaning;
-pub(crate) mod imported;
 mod extended;
+pub(crate) mod imported;
 mod members;
 mod mirror;
 mod reconfig;

@@ -2,14 +2,15 @@
 
 use std::io;
 use std::net::TcpStream;
-use std::path::Path;
 use std::sync::Arc;
 
 use otterkeeper_client::pem;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 
+use super::stores;
 use super::verifier::MemberVerifier;
+use crate::security::{Secret, StoreFile};
 
 #[derive(Clone)]
 pub(crate) struct QuorumConnector(Arc<ClientConfig>);
@@ -19,13 +20,21 @@ impl QuorumConnector {
     ///
     /// # Errors
     /// If a store cannot be read, or the key does not fit the certificate.
-    pub(crate) fn load(own: &Path, trusted: &Path, verifies_host: bool) -> io::Result<Self> {
-        let keys = pem::read(own)?;
+    pub(crate) fn load(
+        own: &StoreFile,
+        trusted: &StoreFile,
+        verifies_host: bool,
+    ) -> io::Result<Self> {
+        let [own_password, password] =
+            [own, trusted].map(|store| store.password.as_ref().map(Secret::text));
+        let (own, trusted) = (&*own.path, &*trusted.path);
+        let keys = stores::identity(&pem::read(own)?, own, own_password)?;
         let (chain, key) = (
             pem::certificates(&keys, own)?,
             pem::private_key(&keys, own)?,
         );
-        let authorities = pem::authorities(&pem::read(trusted)?, trusted)?;
+        let authorities = stores::trusted(&pem::read(trusted)?, trusted, password)?;
+        let authorities = pem::authorities(&authorities, trusted)?;
 
         let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let config = ClientConfig::builder_with_provider(Arc::clone(&provider))

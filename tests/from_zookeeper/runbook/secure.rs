@@ -105,13 +105,12 @@ fn a_site_with_tls_and_kerberos_is_swapped() {
 #[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
 fn a_mirror_joins_servers_that_demand_tls_of_each_other() {
     let credentials = credentials();
-    run(&credentials, "cat server-key.pem server.pem > both.pem");
+    let stores = stores(&credentials, "server").join("\n");
     let mut machines = Machines::start(&Site {
         has_firewall: true,
         keys: format!(
-            "sslQuorum=true\nssl.quorum.keyStore.location={}\nssl.quorum.trustStore.location={}\n",
-            credentials.path("both.pem"),
-            credentials.path("authority.pem")
+            "sslQuorum=true\n{}\n",
+            stores.replace("ssl.", "ssl.quorum.")
         ),
         authority: Some(credentials.path("authority.pem")),
         ..Site::default()

@@ -59,12 +59,14 @@ impl Swap {
         ) = (tree, &mut report)
         {
             let (znodes, zxid, epoch) = (tree.count(), position.zxid, position.epoch);
+            let sessions = tree.keep_sessions();
             tracing::info!(
-                "ZooKeeper's files hold {znodes} znodes as of zxid {zxid:#x} in epoch {epoch}"
+                "ZooKeeper's files hold {znodes} znodes as of zxid {zxid:#x} in epoch {epoch}. {sessions}"
             );
             match tree.build_machine(identity::random()?) {
                 Ok((machine, last, stamp)) => {
-                    state = Some(new_cluster::of_zookeeper(machine, last, stamp));
+                    let data = new_cluster::of_zookeeper(machine, last, stamp);
+                    state = Some(data.with_sessions(tree.sessions()));
                 }
                 Err(error) => *damage = Some(format!("{error:#}")),
             }

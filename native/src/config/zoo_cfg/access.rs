@@ -2,6 +2,7 @@
 
 use super::draft::{Draft, Entry};
 use super::{jaas, kerberos};
+use crate::identity::RandomId;
 use crate::security::is_loopback;
 
 pub(super) fn translate(draft: &mut Draft, is_distributed: bool) {
@@ -30,7 +31,7 @@ pub(super) fn translate(draft: &mut Draft, is_distributed: bool) {
                 "is not supported between members: set --member-secret or --member-ca instead";
             draft.refuse(&sasl, why);
         }
-        demand_admin_guard(draft, &sasl);
+        guard_administration(draft, &sasl);
     }
 }
 
@@ -99,15 +100,19 @@ fn enforce_schemes(draft: &mut Draft) {
 }
 
 /// With `cause`, ZooKeeper keeps strangers off the port between its servers. Here that port also takes administration.
-pub(super) fn demand_admin_guard(draft: &mut Draft, cause: &Entry) {
+pub(super) fn guard_administration(draft: &mut Draft, cause: &Entry) {
     let guards = ["admin-token", "admin-cert", "admin-listen"];
     let is_guarded = guards.iter().any(|guard| draft.value(guard).is_some());
     let is_local = draft.value("listen").is_none_or(|own| is_loopback(&own));
-    if !is_guarded && !is_local {
-        draft.refuse(
-            cause,
-            "protects the port between members, where clients could fetch backups and remove members here: set \
-             --admin-token",
-        );
+    if is_guarded || is_local {
+        return;
+    }
+    match RandomId::draw() {
+        Ok(unknown) => {
+            draft.set("admin-token", unknown);
+            let why = "protects the port between members, so nobody can administer the cluster until you set --admin-token";
+            draft.note(cause, why);
+        }
+        Err(error) => draft.refuse(cause, format_args!("needs --admin-token: {error}")),
     }
 }

@@ -1,16 +1,18 @@
 //! What the servers of a running ensemble demand of each other, and therefore of a mirror.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 
 use super::draft::{Draft, Surroundings};
+use super::tls::{take_store, verifies_member_hosts};
 use super::{jvm, sources};
+use crate::security::{Secret, StoreFile};
 
 /// The `ssl.quorum.*` settings of an ensemble with `sslQuorum`.
 pub(crate) struct QuorumTls {
-    pub(crate) key_store: PathBuf,
-    pub(crate) trust_store: PathBuf,
+    pub(crate) key_store: StoreFile,
+    pub(crate) trust_store: StoreFile,
     pub(crate) verifies_host: bool,
 }
 
@@ -41,16 +43,22 @@ impl QuorumTls {
             return Ok(None);
         };
         jvm::add_properties(&mut draft, path)?;
-        let location = |draft: &mut Draft, store: &str| {
-            let key = format!("ssl.quorum.{store}.location");
-            let entry = draft.take(&key).filter(|entry| !entry.value.is_empty());
-            let entry = entry.with_context(|| format!("{}: sslQuorum needs {key}", cause.origin));
-            entry.map(|entry| PathBuf::from(entry.value))
+        let mut store = |name: &str| {
+            let key = format!("ssl.quorum.{name}");
+            let store = take_store(&mut draft, &cause, &key, "");
+            let store = store
+                .with_context(|| format!("{}: sslQuorum needs {key}.location", cause.origin))?;
+            let password = store.password.as_deref().map(Secret::read).transpose();
+            anyhow::Ok(StoreFile {
+                path: store.location.into(),
+                password: password.map_err(|why| anyhow!("the password of {key} {why}"))?,
+            })
         };
+        let (key_store, trust_store) = (store("keyStore")?, store("trustStore")?);
         Ok(Some(Self {
-            key_store: location(&mut draft, "keyStore")?,
-            trust_store: location(&mut draft, "trustStore")?,
-            verifies_host: draft.take_off("ssl.quorum.hostnameVerification").is_none(),
+            key_store,
+            trust_store,
+            verifies_host: verifies_member_hosts(&mut draft),
         }))
     }
 }

@@ -263,16 +263,23 @@ fn a_login_is_demanded_when_zookeeper_demands_it() {
     }
     Case::of(&[THREE, "quorum.auth.enableSasl=true"])
         .flags("member-secret = 'x'")
-        .refuses("--admin-token")
+        .notes("until you set --admin-token")
         .flags("admin-token = 'y'")
         .gives("id=2");
+}
+
+#[test]
+fn a_protected_member_port_gets_a_token_that_nobody_knows() {
+    let case = Case::of(&[THREE, MEMBER_STORES]);
+    let token = || case.run(ZooCfg::read).unwrap().0.0["admin-token"].clone();
+    assert_ne!(token(), token());
 }
 
 #[test]
 fn each_side_keeps_its_own_tls() {
     let (secure, token) = ("secureClientPort=2281\n", "admin-token = 'x'");
     Case::of(&[THREE, secure, CLIENT_STORES, MEMBER_STORES])
-        .refuses("--admin-token")
+        .notes("until you set --admin-token")
         .flags(token)
         .gives("tls-cert=own.pem tls-ca=clients.pem member-ca=members.pem tls-client-auth=need allow-plain=");
     Case::of(&[THREE, "server.2=b:1:2;2181\n", CLIENT_STORES, MEMBER_STORES])

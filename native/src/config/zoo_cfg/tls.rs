@@ -1,15 +1,15 @@
 //! TLS for clients and between members, which ZooKeeper configures apart.
 
-use super::access::demand_admin_guard;
+use super::access::guard_administration;
 use super::draft::{Draft, Entry};
 use super::ports::Clients;
 
 /// A key store or a trust store.
 #[derive(PartialEq, Eq)]
-struct Store {
-    location: String,
+pub(super) struct Store {
+    pub(super) location: String,
     /// In the form of a secret setting.
-    password: Option<String>,
+    pub(super) password: Option<String>,
 }
 
 impl Store {
@@ -38,7 +38,7 @@ pub(super) fn translate(draft: &mut Draft, clients: Clients, is_distributed: boo
         Some(cause) => {
             for_members = take_store(draft, cause, "ssl.quorum.keyStore", "tls-cert");
             trust_members(draft, cause);
-            demand_admin_guard(draft, cause);
+            guard_administration(draft, cause);
         }
         None => draft.drop_unused("there is no TLS between servers", is_of_members),
     }
@@ -97,10 +97,7 @@ fn trust_members(draft: &mut Draft, cause: &Entry) {
     if let Some(trusted) = take_store(draft, cause, "ssl.quorum.trustStore", "member-ca") {
         trusted.set(draft, "member-ca", "member-ca-password");
     }
-    // In FIPS mode ZooKeeper skips the check. That is the default of 3.9 only, so the key must say so.
-    if draft.take_off("ssl.quorum.hostnameVerification").is_some()
-        || draft.take_on("fips-mode").is_some()
-    {
+    if !verifies_member_hosts(draft) {
         return;
     }
     draft.set("member-verify-host", true);
@@ -111,8 +108,19 @@ fn trust_members(draft: &mut Draft, cause: &Entry) {
     }
 }
 
+/// In FIPS mode ZooKeeper skips the check. That is the default of 3.9 only, so the key must say so.
+pub(super) fn verifies_member_hosts(draft: &mut Draft) -> bool {
+    draft.take_off("ssl.quorum.hostnameVerification").is_none()
+        && draft.take_on("fips-mode").is_none()
+}
+
 /// The store that `cause` needs, unless the operator has given `setting` in its place.
-fn take_store(draft: &mut Draft, cause: &Entry, store: &str, setting: &str) -> Option<Store> {
+pub(super) fn take_store(
+    draft: &mut Draft,
+    cause: &Entry,
+    store: &str,
+    setting: &str,
+) -> Option<Store> {
     let [location, form, password, password_file] =
         ["location", "type", "password", "passwordPath"].map(|part| {
             let entry = draft.take(&format!("{store}.{part}"));
