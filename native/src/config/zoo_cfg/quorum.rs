@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
 
-use super::draft::{Draft, Surroundings};
+use super::draft::Surroundings;
 use super::tls::{take_store, verifies_member_hosts};
 use super::{jvm, sources};
 use crate::security::{Secret, StoreFile};
