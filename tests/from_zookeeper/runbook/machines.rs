@@ -45,8 +45,8 @@ pub(super) struct Site {
     pub(super) keys: String,
     /// `SERVER_JVMFLAGS`.
     pub(super) java: Vec<String>,
-    /// The operator's `--tls-ca`, if the members speak TLS.
-    pub(super) authority: Option<String>,
+    /// The variables of the operator's shell.
+    pub(super) operator: Vec<(&'static str, String)>,
 }
 
 pub(super) struct Machines {
@@ -60,7 +60,7 @@ pub(super) struct Machines {
     /// The `clientPort`, and the port that clients dial.
     ports: [u16; 2],
     java: Vec<String>,
-    authority: Option<String>,
+    operator: Vec<(&'static str, String)>,
     folder: TempDir,
 }
 
@@ -96,7 +96,7 @@ impl Machines {
             ],
             ports: [plain, dialled],
             java: site.java.clone(),
-            authority: site.authority.clone(),
+            operator: site.operator.clone(),
             folder: temp_folder(),
         };
         symlink(binary(), machines.home().join("otterkeeper")).expect("a new folder");
@@ -290,11 +290,7 @@ impl Machines {
         if let (DESK, Some(member)) = (machine, self.members.keys().next()) {
             let server = self.on(DESK, &format!("{}:2888", member.host()));
             command.env("OTTERKEEPER_SERVER", server);
-            command.envs(
-                self.authority
-                    .iter()
-                    .map(|file| ("OTTERKEEPER_TLS_CA", file)),
-            );
+            command.envs(self.operator.iter().cloned());
         }
         command
     }

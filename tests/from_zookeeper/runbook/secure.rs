@@ -22,6 +22,14 @@ fn credentials() -> Credentials {
     credentials
 }
 
+fn operator(credentials: &Credentials) -> Vec<(&'static str, String)> {
+    vec![
+        ("OTTERKEEPER_TLS_CA", credentials.path("authority.pem")),
+        ("OTTERKEEPER_TLS_CERT", credentials.path("ann.pem")),
+        ("OTTERKEEPER_TLS_KEY", credentials.path("ann-key.pem")),
+    ]
+}
+
 /// Runs a line among the files of the credentials.
 fn run(credentials: &Credentials, line: &str) {
     let mut shell = Command::new("bash");
@@ -86,7 +94,7 @@ fn a_site_with_tls_and_kerberos_is_swapped() {
             stores(&credentials, "server").join("\n")
         ),
         java: jaas("Server", SERVICE),
-        authority: Some(credentials.path("authority.pem")),
+        operator: operator(&credentials),
         ..Site::default()
     });
     let mut properties = stores(&credentials, "ann");
@@ -112,7 +120,7 @@ fn a_mirror_joins_servers_that_demand_tls_of_each_other() {
             "sslQuorum=true\n{}\n",
             stores.replace("ssl.", "ssl.quorum.")
         ),
-        authority: Some(credentials.path("authority.pem")),
+        operator: operator(&credentials),
         ..Site::default()
     });
     move_over(&mut machines, MIRROR, &[]).assert_sessions_survived();

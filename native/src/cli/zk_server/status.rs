@@ -35,7 +35,7 @@ pub(super) fn show(layout: &Layout, access: Access) -> anyhow::Result<bool> {
     let mut tls = None;
     if is_secure {
         let own = Settings::default().over_zoo_cfg(&ZooCfg::place(&layout.zoo_cfg, &around)?);
-        tls = Some(access.or_those_of(&own).tls().unwrap_or_else(Tls::new));
+        tls = Some(access.or_those_of(&own).tls().unwrap_or_default());
     }
     let address = match host.contains(':') {
         true => format!("[{host}]:{port}"),
