@@ -239,6 +239,7 @@ fn no_member_starts_after_zookeeper_has_run_again() {
     let site = ensemble();
     let servers = site.start_all();
     (1..=3).for_each(|id| assert_eq!(site.znodes(id), ["a", "b"]));
+    (1..=3).for_each(|id| site.has_members(id, 3, 0));
     drop(servers);
     site.log(1, zxid(2, 1), &["/later"]);
     site.log(2, zxid(1, 1), &["/a", "/b"]);
@@ -259,6 +260,20 @@ fn no_member_starts_after_zookeeper_has_run_again() {
     (1..=3).for_each(|id| fs::remove_dir_all(site.own_dir(id)).expect("it is there"));
     let _servers = site.start_all();
     assert_eq!(site.znodes(3), ["a", "b", "later"]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_cluster_that_began_without_a_swap_notices_zookeeper_too() {
+    let site = Site::new(1, 0);
+    let server = site.start(1);
+    site.create(1, "/own");
+    drop(server);
+    site.log(1, zxid(1, 1), &["/a"]);
+    refuses(site.start(1), "so ZooKeeper has run again");
+    site.remove_files(1);
+    let _server = site.start(1);
+    assert_eq!(site.znodes(1), ["own"]);
 }
 
 #[test]

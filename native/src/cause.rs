@@ -13,7 +13,7 @@ pub(crate) const TOO_MANY_CLIENTS: &str =
     "this server has as many clients as --connections permits";
 
 /// Why a restored, recovered or imported cluster refuses clients.
-const PROVISIONAL: &str = "this new cluster serves once a majority of its peer list has joined: after a restore, a recovery or `import-zookeeper`, run \
+const PROVISIONAL: &str = "this new cluster serves once a majority of its peer list has joined; after a restore, a recovery or an import by hand, run \
      `otterkeeper cluster add`";
 
 /// What must be remembered of a request to explain its refusal.

@@ -27,7 +27,7 @@ const END_BYTES: usize = 1_000;
 const WAY_BACK: &str = "\
 To go back to ZooKeeper:
 1. Stop all clients. If any could still write during this export, export again into an empty directory.
-2. Stop this cluster and every ZooKeeper server.
+2. Stop this cluster and every ZooKeeper server. Move the members' data directories away, so that none starts again by mistake.
 3. On every ZooKeeper server, move version-2 out of dataDir and out of dataLogDir. Keep myid.
 4. Copy the exported version-2 into every server's dataDir, and give it to ZooKeeper's user.
 5. Start ZooKeeper, then the clients.";

@@ -4,6 +4,7 @@ mod bind;
 mod check;
 mod client_ports;
 mod ports;
+mod rerun;
 mod stop;
 mod swap;
 
@@ -77,7 +78,7 @@ fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitC
         server.security.logins.load()?;
         if is_check {
             cfg.notes.extend(check::files(&server)?);
-            swap::check_unchanged(&server, &cfg.predecessor)?;
+            rerun::Guard::new(&server, &cfg.predecessor, follower.is_some()).check()?;
         }
         Ok((server, cfg.notes, cfg.predecessor, text))
     });
@@ -122,7 +123,9 @@ async fn serve(
     follower: Option<Follower>,
     peer_proxy: Option<SocketAddr>,
 ) -> anyhow::Result<()> {
-    let mut swap = Swap::prepare(&server, predecessor)?;
+    let rerun = rerun::Guard::new(&server, &predecessor, follower.is_some());
+    rerun.check()?;
+    let mut swap = Swap::prepare(&server, predecessor.clone())?;
     let mut stop = StopSignals::listen()?;
     make_room_for_clients(server.node.connections);
     start_audit_log(&server)?;
@@ -171,6 +174,7 @@ async fn serve(
         formed = swap.form(&server, &peers, (store, &patience)) => formed?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
+    rerun.remember()?;
     let (driver, hub) = start_node(&server, &cluster, store, &peers).with_context(unusable)?;
     patience.set(true);
     hub.set_limits(server.limits);

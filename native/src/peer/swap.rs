@@ -348,6 +348,8 @@ impl Peers {
         // A server belongs to this cluster already if an earlier attempt was interrupted.
         let fits = match &hello.cluster {
             Some(theirs) => Some(theirs.id.to_string()) == self.cluster(),
+            // A server that cannot tell how far it got may hide later writes, so it must not complete the first majority.
+            None if matches!(hello.report, Some(Report::Unknown(_))) => !self.is_provisional(),
             None => hello
                 .report
                 .is_some_and(|report| !import.is_behind(&report)),

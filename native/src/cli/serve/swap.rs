@@ -8,14 +8,15 @@ use std::time::SystemTime;
 use anyhow::{Context, anyhow, bail};
 use otterkeeper_core::node::Inheritance;
 
+use super::rerun::directories;
 use crate::cli::store::Store;
 use crate::config::{Predecessor, Setup};
 use crate::files::Patience;
 use crate::identity::{self, Cluster, DataDir, Identity};
 use crate::new_cluster;
 use crate::peer::{Contribution, Peers};
-use crate::swap::{AFTER_A_RERUN, Report};
-use crate::zookeeper::survey::{Directories, Survey};
+use crate::swap::Report;
+use crate::zookeeper::survey::Survey;
 
 /// What a server has found in the directories of `zoo.cfg`.
 #[derive(Default)]
@@ -34,9 +35,8 @@ impl Swap {
     /// are then refused at once, and try another server.
     ///
     /// # Errors
-    /// If the files cannot be listed, or have changed since the import.
+    /// If the files cannot be listed.
     pub(super) fn prepare(server: &Setup, predecessor: Predecessor) -> anyhow::Result<Self> {
-        check_unchanged(server, &predecessor)?;
         let id = server.node.id;
         let identity = Identity::for_start(&server.data, id).ok().flatten();
         let has_cluster = identity.is_some_and(|identity| identity.cluster.is_some());
@@ -153,36 +153,6 @@ impl Swap {
         }
         Ok(())
     }
-}
-
-/// Refuses a member whose ZooKeeper has run again, because two histories exist then.
-pub(super) fn check_unchanged(server: &Setup, predecessor: &Predecessor) -> anyhow::Result<()> {
-    // An unusable directory is reported when it is opened.
-    let identity = Identity::for_start(&server.data, server.node.id)
-        .ok()
-        .flatten();
-    let Some(record) = identity.and_then(|identity| identity.swap) else {
-        return Ok(());
-    };
-    let now = directories(predecessor).map(Directories::fingerprint);
-    match now
-        .transpose()?
-        .and_then(|now| now.change_since(&record.files))
-    {
-        None => Ok(()),
-        Some(change) => bail!(
-            "ZooKeeper's files changed after they were imported into {} ({change}), so ZooKeeper has run again. \
-             {AFTER_A_RERUN}",
-            server.data.display()
-        ),
-    }
-}
-
-fn directories(predecessor: &Predecessor) -> Option<Directories<'_>> {
-    Some(Directories {
-        data: predecessor.data_dir.as_deref()?,
-        logs: predecessor.log_dir.as_deref(),
-    })
 }
 
 /// What to do if `data` lies in a `dataDir` that no `zoo.cfg` names. Its logs may be elsewhere, so it is not imported.

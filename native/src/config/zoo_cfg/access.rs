@@ -1,6 +1,7 @@
 //! Who must authenticate, and who has special rights.
 
 use super::draft::{Draft, Entry};
+use super::ports::reaches_as_far_as_listen;
 use super::{jaas, kerberos};
 use crate::identity::RandomId;
 use crate::security::is_loopback;
@@ -32,6 +33,15 @@ pub(super) fn translate(draft: &mut Draft, is_distributed: bool) {
             draft.refuse(&sasl, why);
         }
         guard_administration(draft, &sasl);
+        let needs_certificate = draft.value("tls-client-auth").as_deref() == Some("need");
+        if !reaches_as_far_as_listen(draft)
+            && !needs_certificate
+            && draft.value("enforce-auth").is_none()
+        {
+            let why = "keeps clients off the port between members, where the HTTP API would serve them here: set \
+                       --enforce-auth, or firewall that port and ignore this key";
+            draft.refuse(&sasl, why);
+        }
     }
 }
 

@@ -91,7 +91,8 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
     }
 }
 
-fn reaches_as_far_as_listen(draft: &Draft) -> bool {
+/// Whether whoever reaches `listen` reaches the port for clients too.
+pub(super) fn reaches_as_far_as_listen(draft: &Draft) -> bool {
     let [clients, listen] = ["zk-listen", "listen"].map(|it| draft.value(it).unwrap_or_default());
     is_any(&clients)
         || host_of(&clients) == host_of(&listen)

@@ -261,7 +261,15 @@ fn a_login_is_demanded_when_zookeeper_demands_it() {
     ] {
         Case::of(&[ALONE, schemes, switch]).gives(expected);
     }
-    Case::of(&[THREE, "quorum.auth.enableSasl=true"])
+    Case::of(&[
+        THREE,
+        "quorum.auth.enableSasl=true\nclientPort=1\nclientPortAddress=127.0.0.1",
+    ])
+    .flags("member-secret = 'x'")
+    .refuses("keeps clients off")
+    .flags("enforce-auth = ['digest']")
+    .gives("id=2");
+    Case::of(&[THREE, "quorum.auth.enableSasl=true\nclientPort=1"])
         .flags("member-secret = 'x'")
         .notes("until you set --admin-token")
         .flags("admin-token = 'y'")
