@@ -156,10 +156,23 @@ fn members_have_their_own_stores_and_must_be_named_by_their_certificates() {
     wait_for_line(&first, "its certificate is not for 127.0.0.1");
     wait_for_line(&second, "no certificate for its host");
     drop(second);
+    let file = "sslQuorum=true\nssl.quorum.keyStore.location=member2.pem\nssl.quorum.trustStore.location=other.pem\n";
+    site.configure(2, &[TWO_MEMBERS, file].concat());
+    let refusal = site.command(2).arg("--check").output().unwrap().stderr;
+    let refusal = String::from_utf8_lossy(&refusal);
+    assert!(refusal.contains("is not for 127.0.0.1"), "{refusal}");
 
     // As in ZooKeeper's guide: only a common name, which reverse DNS confirms.
     let _second = start_member(&site, 2, ("/CN=localhost", ""), "");
     site.wait("127.0.0.1:{0}");
+    assert!(
+        site.command(2)
+            .arg("--check")
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
     assert_eq!(site.admitted("127.0.0.1:{1}", "ann member1"), "ann");
 
     // A member without a plain port for clients gives no data to strangers over HTTP either.

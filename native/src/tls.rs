@@ -54,6 +54,7 @@ struct Present {
     clients: Option<Arc<dyn ClientCertVerifier>>,
     /// Tells the certificates of members.
     members: Option<Arc<dyn ClientCertVerifier>>,
+    own: Vec<CertificateDer<'static>>,
     validities: Vec<Validity>,
     flaw: Option<String>,
 }
@@ -81,6 +82,15 @@ impl Tls {
     /// Why some clients will refuse the certificate of this server, if that is foreseeable.
     pub(crate) fn flaw(&self) -> Option<String> {
         self.present.borrow().flaw.clone()
+    }
+
+    /// Whether members that check host names can accept this server as `host`. It blocks while it asks DNS.
+    pub(crate) fn is_for(&self, host: &str) -> bool {
+        let present = self.present.borrow();
+        present
+            .own
+            .first()
+            .is_some_and(|own| host::may_fit(own, host))
     }
 
     /// Reads the files again. New connections use what they hold. Returns whether that is something new. Also repeats
@@ -151,7 +161,8 @@ impl Tls {
         let chain = session.peer_certificates().unwrap_or_default();
         if !self.fits_host(chain, socket, Some(host)).await {
             return Err(io::Error::other(format!(
-                "its certificate is not for {host}, which --member-verify-host demands"
+                "its certificate is not for {host}, which --member-verify-host demands; in zoo.cfg, \
+                 ssl.quorum.hostnameVerification=false turns that off"
             )));
         }
         let binding = session.export_keying_material([0; 32], BINDING, None);
@@ -203,6 +214,7 @@ impl Present {
             connector: TlsConnector::from(Arc::new(dials)),
             clients,
             members: verifier(members)?,
+            own: certificate.chain()?,
             validities,
             flaw: files.flaw(),
         })

@@ -79,6 +79,15 @@ fn logs_in_both_directories_are_joined() {
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
+fn an_election_without_writes_leaves_no_doubt() {
+    let quiet = directories(&[&ALL]);
+    let file = |name| quiet.path().join("0/version-2").join(name);
+    fs::rename(file("snapshot.20"), file("snapshot.400000000")).expect("it is there");
+    assert_eq!(import(&quiet, &[]), Ok("0x400000000".to_owned()));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
 fn a_forgotten_log_directory_fails_the_import() {
     assert_needs_the_flag(&directories(&[&["snapshot.20"]]), "dataLogDir");
     assert_needs_the_flag(&directories(&[&ALL, &["snapshot.20"]]), "dataLogDir");

@@ -316,11 +316,21 @@ fn listed_servers_join_by_themselves_and_the_command_waits_for_them() {
     says(&command, "serves no clients until 2 of");
     assert!(!mirror.log().contains("Taking over"), "{}", mirror.log());
 
-    let _member = serve(2, &listed);
+    let member = serve(2, &listed);
     assert!(command.ends().success());
     wait_for_success(&["create", "/new", "--server", &listed]);
     let (_, members) = members();
     assert!(members.contains(waits), "{members}");
+
+    // A service manager restarts the same command, after ZooKeeper has gone.
+    drop((mirror, member));
+    let gone = format!("server.1={}:1;{}\n", free_address(), free_address());
+    fs::write(site.folder.path().join("zoo.cfg"), gone).expect("there is room");
+    let _restarted = (site.mirror(&peers), serve(2, &listed));
+    let ask = || http(&site.http, "POST", "/api/v1/take-over").unwrap_or_default();
+    wait_until("it knows", ask, |(_, body)| {
+        body.contains("follows no ZooKeeper")
+    });
 }
 
 #[test]

@@ -31,8 +31,19 @@ pub(super) async fn withdraw(
     State(site): State<SiteHandle>,
     headers: HeaderMap,
 ) -> Result<Json<TakeOver>, Refusal> {
-    on_node(&site, &headers, |_, _| {
-        Box::pin(async { reply(take_over::request(false)) })
+    on_node(&site, &headers, |site, hub| {
+        let report = take_over::request(false);
+        // A provisional cluster has never taken over.
+        let outage = hub.with_view(|view| view.outage());
+        let outage = outage.filter(|_| site.peers.waits_for().is_none());
+        Box::pin(async move {
+            match outage.filter(|_| report.as_ref().is_some_and(|it| it.done.is_none())) {
+                Some(why) => Err(Refusal::conflict(format!(
+                    "this member cannot tell whether its cluster has taken over, because {why}: keep ZooKeeper's ports closed"
+                ))),
+                None => reply(report),
+            }
+        })
     })
     .await
 }

@@ -188,7 +188,8 @@ impl Peers {
                 None => Err(""),
                 Some(Err(refusal)) => Err(&**refusal),
                 Some(Ok(hello)) if !hello.listed.iter().eq(self.0.listed.keys()) => {
-                    Err("its zoo.cfg lists other voters")
+                    Err("it lists other voters: give all servers the newest server.N lines, which after a reconfig are in \
+                         the file of dynamicConfigFile, and restart those that differed")
                 }
                 Some(Ok(hello)) => hello.report.as_ref().ok_or(
                     "it runs without --zoo-cfg, with --join or in an older version, or has met a cluster",

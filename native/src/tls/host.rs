@@ -27,6 +27,15 @@ pub(super) async fn fits(own: &CertificateDer<'_>, ip: IpAddr, dialled: Option<&
     }
 }
 
+/// Whether the certificate names the host, one of its addresses, or the reverse name of one.
+pub(super) fn may_fit(own: &CertificateDer<'_>, host: &str) -> bool {
+    let names_address = |ip: IpAddr| {
+        names(own, &ip.to_string()) || confirmed_name(ip).is_some_and(|name| names(own, &name))
+    };
+    let mut addresses = (host, 0).to_socket_addrs().into_iter().flatten();
+    names(own, host) || addresses.any(|address| names_address(address.ip()))
+}
+
 /// The common name counts only without alternative names, as in the certificates of ZooKeeper's own guide.
 fn names(own: &CertificateDer<'_>, host: &str) -> bool {
     let Ok((_, parsed)) = X509Certificate::from_der(own) else {

@@ -141,7 +141,9 @@ impl Server {
         let snapshot = self.snapshots.last().map_or(0, |(zxid, _)| *zxid);
         Ok(Reach {
             zxid: snapshot.max(logged.unwrap_or(0)),
-            has_current_log: Some(snapshot) <= logged,
+            // An election without later writes leaves a snapshot that is named after its epoch, and no log has that zxid.
+            has_current_log: logged
+                .is_some_and(|logged| snapshot <= logged || snapshot as u32 == 0),
         })
     }
 

@@ -89,12 +89,20 @@ impl Follower {
         while !hub.with_view(|view| view.machine().initialised()) {
             tokio::time::sleep(PAUSE).await;
         }
-        if !hub.with_view(|view| view.machine().is_mirror()) {
+        let is_mirror = || hub.with_view(|view| view.machine().is_mirror());
+        if !is_mirror() {
             return Ok(None);
         }
         let (questions, mut asked) = asynchronous::unbounded_channel();
         let following = thread::spawn(move || self.run(Cluster::new(questions)));
-        while let Some(question) = asked.recv().await {
+        loop {
+            let question = match tokio::time::timeout(BETWEEN_TESTS, asked.recv()).await {
+                Ok(Some(question)) => question,
+                Ok(None) => break,
+                // A member that restarts after the take-over learns of it only when it has applied its log.
+                Err(_) if !is_mirror() && !take_over::is_switching() => return Ok(None),
+                Err(_) => continue,
+            };
             // An error means that the thread has ended.
             match question {
                 Question::State(answer) => {
@@ -222,6 +230,9 @@ fn follow(
                 Err(error) => reasons.push(format!("{address}: {error}")),
             }
             IS_FEEDING.store(false, Ordering::Relaxed);
+        }
+        if take_over::has_ended() {
+            return Err(io::Error::other("the cluster is no mirror any more"));
         }
         let trouble = format!("no server can be followed ({})", reasons.join("; "));
         say(&trouble)?;

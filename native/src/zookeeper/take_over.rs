@@ -10,12 +10,14 @@ static IS_ORDERED: AtomicBool = AtomicBool::new(false);
 static STATE: Mutex<State> = Mutex::new(State {
     report: None,
     is_requested: false,
+    has_ended: false,
 });
 
 struct State {
     /// `None` unless this process follows a ZooKeeper or has replaced it.
     report: Option<TakeOver>,
     is_requested: bool,
+    has_ended: bool,
 }
 
 impl State {
@@ -50,15 +52,29 @@ pub(super) fn is_wanted() -> bool {
 }
 
 pub(super) fn wait_for(obstacles: Vec<String>) {
-    state().report = Some(TakeOver {
-        obstacles,
-        ..TakeOver::default()
-    });
+    let mut state = state();
+    if !state.has_ended {
+        state.report = Some(TakeOver {
+            obstacles,
+            ..TakeOver::default()
+        });
+    }
+}
+
+pub(super) fn is_switching() -> bool {
+    state().report.as_ref().is_some_and(|it| it.switching)
+}
+
+pub(super) fn has_ended() -> bool {
+    state().has_ended
 }
 
 /// The point of no return. Returns `false` if the request has been withdrawn.
 pub(super) fn begin_switch() -> bool {
     let mut state = state();
+    if state.has_ended {
+        return false;
+    }
     let switching = state.is_wanted();
     state.report = Some(TakeOver {
         switching,
@@ -69,7 +85,9 @@ pub(super) fn begin_switch() -> bool {
 
 /// With `None`, this process has stopped following without taking over.
 pub(super) fn end(done: Option<Switch>) {
-    state().report = done.map(|done| TakeOver {
+    let mut state = state();
+    state.has_ended = true;
+    state.report = done.map(|done| TakeOver {
         done: Some(done),
         ..TakeOver::default()
     });

@@ -7,6 +7,7 @@ use std::{fs, io};
 
 use anyhow::{Context, bail};
 
+use crate::address::{host_of, is_any};
 use crate::cli::store::Store;
 use crate::config::Setup;
 use crate::expiry;
@@ -21,7 +22,11 @@ use crate::tls::Tls;
 pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
     let (mut wrong, mut warnings) = (Vec::new(), Vec::new());
     match Tls::load(&server.security) {
-        Ok(tls) => warnings.extend(tls.and_then(|tls| tls.flaw())),
+        Ok(None) => {}
+        Ok(Some(tls)) => {
+            warnings.extend(tls.flaw());
+            wrong.extend(misnamed(server, &tls));
+        }
         Err(error) => wrong.push(error.to_string()),
     }
     warnings.extend(expiry::warnings());
@@ -42,6 +47,18 @@ pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
         bail!("some files cannot be used:\n  {}", wrong.join("\n  "));
     }
     Ok(warnings)
+}
+
+/// Why the other members will reject this server's certificate.
+fn misnamed(server: &Setup, tls: &Tls) -> Option<String> {
+    let host = host_of(server.members.get(&server.node.id)?);
+    let is_checked = server.security.verifies_member_hosts && !is_any(host);
+    (is_checked && !tls.is_for(host)).then(|| {
+        format!(
+            "--tls-cert is not for {host}, which --member-verify-host requires: issue one that is, or turn the check off \
+             on all servers, in zoo.cfg with ssl.quorum.hostnameVerification=false"
+        )
+    })
 }
 
 /// An absent data directory passes, because a service manager may create it.
