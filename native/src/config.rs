@@ -6,6 +6,7 @@
 mod client_ports;
 mod predecessor;
 mod properties;
+mod setting;
 mod setup;
 mod table;
 mod variables;
@@ -27,14 +28,15 @@ use tracing::Level;
 
 pub(crate) use self::client_ports::ClientPorts;
 pub(crate) use self::predecessor::Predecessor;
+pub use self::setting::{Preset, Setting};
 pub use self::setup::Server;
 pub(crate) use self::setup::Setup;
-pub use self::table::{Preset, SETTINGS, Setting, markdown};
+pub use self::table::{SETTINGS, markdown};
 pub(crate) use self::variables::unknown_variables;
 pub(crate) use self::zoo_cfg::{QuorumTls, Surroundings, ZooCfg, ZooServer, control};
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
-use self::table::Value;
+use self::setting::Value;
 use crate::address::{host_of, is_any};
 use crate::zk::{Users, four_letter_words};
 

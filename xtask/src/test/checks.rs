@@ -65,9 +65,9 @@ fn ruff(what: &str) -> Result<()> {
 
 fn shellcheck(what: &str) -> Result<()> {
     install::debian(&["shellcheck"], "to check shell scripts")?;
-    let script = crate::root().join("deploy/zkServer.sh");
+    let scripts = ["deploy/zkServer.sh", "tests/key_stores/make.sh"];
     Step::new(what, "shellcheck")
-        .args(&[script])
+        .args(&scripts.map(|script| crate::root().join(script)))
         .run()
         .map(drop)
 }

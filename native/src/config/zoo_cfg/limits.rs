@@ -1,7 +1,8 @@
 //! Timeouts, limits and four-letter words, with ZooKeeper's defaults where they differ from this server's.
 
 use super::draft::{Draft, Entry};
-use crate::config::table::{SETTINGS, Value};
+use crate::config::setting::Value;
+use crate::config::table::SETTINGS;
 
 pub(super) fn translate(draft: &mut Draft) {
     let tick = draft.take_number("tickTime");
