@@ -24,6 +24,8 @@ impl Door {
         let (is_open, streams) = (Arc::clone(&door.is_open), Arc::clone(&door.streams));
         spawn(move || {
             for near in listener.incoming().flatten() {
+                // Held until this connection is listed, so that `close` cannot miss it.
+                let mut streams = streams.lock().expect("no panic");
                 if !is_open.load(Ordering::Relaxed) {
                     return;
                 }
@@ -34,7 +36,7 @@ impl Door {
                     let _ = to.set_nodelay(true);
                     let clone = |stream: &TcpStream| stream.try_clone().expect("it is open");
                     let (mut from, mut to) = (clone(from), clone(to));
-                    streams.lock().expect("no panic").push(clone(&from));
+                    streams.push(clone(&from));
                     spawn(move || {
                         // An error ends the connection too.
                         let _ = io::copy(&mut from, &mut to);

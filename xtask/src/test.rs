@@ -206,6 +206,7 @@ fn against_zookeeper(report: &Report) {
         let step = runner
             .ignored("against ZooKeeper", ZOOKEEPER)
             .env("OTTERKEEPER_BIN", versus::build_server()?)
+            .env("OTTERKEEPER_PYTHON", install::python_with_kazoo()?)
             .env("OTTERKEEPER_ZOOKEEPER", versus::zookeeper()?)
             .env("OTTERKEEPER_OTHER_ZOOKEEPERS", others.join(","));
         runner.run(step.limit(LONG_LIMIT));
