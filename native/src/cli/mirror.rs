@@ -20,7 +20,7 @@ use crate::zookeeper::take_over;
 ///
 /// It joins as an observer, which has no vote. The copy is a cluster, which the servers of the peer list join; clients can only
 /// read it. `otterkeeper cluster take-over`, SIGUSR1 or --take-over starts the change: once every client port of every server was
-/// seen open and now refuses connections, and nothing is missing, the copy stands on its own and serves all clients.
+/// seen open and now refuses connections, and nothing is missing, the copy becomes independent and serves all clients.
 #[derive(clap::Args)]
 #[group(skip)]
 pub(crate) struct Args {

@@ -98,7 +98,7 @@ pub(super) fn refusal(code: i32) -> Bytes {
     Bytes::copy_from_slice(&code.to_be_bytes())
 }
 
-/// The rest of a SASL reply behind its xid and zxid. A failed login is the one refusal with a body.
+/// The rest of a SASL reply after its xid and zxid. A failed login is the one refusal with a body.
 pub(super) fn sasl(token: Result<Option<&[u8]>, Error>) -> Bytes {
     let mut rest = Vec::new();
     rest.int(token.err().map_or(0, Error::code));

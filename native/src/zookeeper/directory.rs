@@ -41,7 +41,7 @@ pub(crate) struct Found {
     pub(crate) remarks: Vec<String>,
 }
 
-/// The servers whose files lie in these directories. A directory with logs alone is the `dataLogDir` of the server before
+/// The servers whose files are in these directories. A directory with logs alone is the `dataLogDir` of the server before
 /// it, whose `dataDir` may still hold older logs.
 pub(crate) fn servers(directories: &[PathBuf]) -> anyhow::Result<Vec<Server>> {
     let mut servers: Vec<Server> = Vec::new();

@@ -155,7 +155,7 @@ impl Swap {
     }
 }
 
-/// What to do if `data` lies in a `dataDir` that no `zoo.cfg` names. Its logs may be elsewhere, so it is not imported.
+/// What to do if `data` is inside a `dataDir` that no `zoo.cfg` names. Its logs may be elsewhere, so it is not imported.
 fn advice_beside_zookeeper(data: &Path) -> Option<String> {
     let above = data.parent()?;
     let files = fs::read_dir(above.join("version-2")).ok()?.flatten();

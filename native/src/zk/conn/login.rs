@@ -46,7 +46,7 @@ fn nonce() -> Option<String> {
 }
 
 impl Connection {
-    /// Handles one token. The identity that a login proves counts for the requests behind it.
+    /// Handles one token. The identity that a login proves applies to all later requests.
     pub(super) fn converse(&mut self, id: ConnId, xid: i32, token: &[u8]) {
         let login = match mem::replace(&mut self.sasl, Sasl::OVER) {
             Sasl::Digest(Conversation::New) if kerberos::begins_login(token) => None,
