@@ -10,7 +10,7 @@ use std::{env, fs};
 fn main() -> Result<(), Box<dyn core::error::Error>> {
     let name = core_hash::core_hash(Path::new(".."));
     println!("cargo::rustc-env=OTTERKEEPER_CORE={name}");
-    println!("cargo::rerun-if-changed=../core/src");
+    println!("cargo::rerun-if-changed=../core");
     println!("cargo::rerun-if-changed=../Cargo.lock");
     if env::var_os("CARGO_FEATURE_DRAFT").is_some() {
         return Ok(());

@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 /// The name of the core in a workspace: twelve digits.
 pub(crate) fn core_hash(root: &Path) -> String {
     let mut files = vec![root.join("Cargo.lock")];
-    collect(&root.join("core/src"), &mut files);
+    for folder in ["src", "protocol/src", "node/src", "sim/src"] {
+        collect(&root.join("core").join(folder), &mut files);
+    }
     files.sort();
     // FNV-1a over names and contents.
     let mut hash = 0xcbf2_9ce4_8422_2325_u64;

@@ -1,0 +1,646 @@
+//! A persistent ordered map: a B+-tree of shared pages, copied on write. A clone costs one reference count,
+//! and two versions share every page that neither has changed.
+//!
+//! The items lie behind pointers, so a binary search over them would miss the cache at each step. Therefore a
+//! page also holds eight bytes of each key side by side (`heads`), taken from where the keys of the page
+//! begin to differ. Most searches look at one item.
+
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::cmp::Ordering;
+use core::mem;
+use core::ops::Range;
+use core::slice;
+
+use super::prefix;
+
+/// Items of a full page.
+const PAGE: usize = 64;
+/// A page with fewer items joins a neighbour, if both fit into one page.
+const SPARSE: usize = PAGE / 4;
+/// Two pages join if they have at most this many items together, so that the next insert does not split the
+/// page again.
+const JOINED: usize = PAGE / 4 * 3;
+/// The vectors of a page grow by this many items: pages are many and often full, so spare room would add up.
+const GROWTH: usize = 8;
+/// More levels of pages than any map has: sparse neighbours join, so that each level has a tenth of the pages below it or
+/// fewer.
+const HEIGHT: u32 = 10;
+/// The bits of a slot in a page.
+const SLOT_BITS: u32 = PAGE.ilog2();
+
+/// The key of an item: ordered by the number, then by the bytes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Key<'a> {
+    pub first: u64,
+    pub rest: &'a [u8],
+}
+
+/// An item that holds its own key.
+pub trait Item: Clone {
+    /// How many items at the front of a page are found without a look at their keys.
+    const UNSEEN: usize = 0;
+
+    fn key(&self) -> Key<'_>;
+}
+
+/// An ordered map with at most one item for each key.
+#[derive(Clone)]
+pub struct Map<T> {
+    root: Arc<Node<T>>,
+    len: usize,
+}
+
+#[derive(Clone)]
+enum Node<T> {
+    Leaf(Page<T>),
+    Inner(Page<Branch<T>>),
+}
+
+/// A child page. The keys of the child are at least `least`; the first child of a page also holds smaller
+/// keys.
+#[derive(Clone)]
+struct Branch<T> {
+    least: Least,
+    /// The number of items in the child and below.
+    count: usize,
+    child: Arc<Node<T>>,
+}
+
+#[derive(Clone)]
+struct Least {
+    first: u64,
+    rest: Arc<[u8]>,
+}
+
+/// Items in order, with a head for each key.
+#[derive(Clone)]
+struct Page<I> {
+    lens: Lens,
+    heads: Vec<u64>,
+    items: Vec<I>,
+}
+
+/// The eight bytes of a key that are its head. Within a page, heads ascend with the keys, though not
+/// strictly. Keys that are not looked at do not count here.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Lens {
+    /// The head is the number.
+    First,
+    /// The head is eight of the bytes. All keys of the page share the number and the first `skip` bytes.
+    Rest { skip: usize },
+}
+
+/// Where an item lies in a map, until an item is inserted or removed. It saves a second search. It holds the slot in the
+/// page of each level, the root's in the lowest bits.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Place(pub(crate) u64);
+
+impl Place {
+    /// The slot at this level, counted from the root.
+    const fn slot(self, level: u32) -> usize {
+        (self.0 >> (level * SLOT_BITS)) as usize % PAGE
+    }
+
+    const fn with(self, level: u32, slot: usize) -> Self {
+        Self(self.0 | (slot as u64) << (level * SLOT_BITS))
+    }
+}
+
+impl<T: Item> Default for Map<T> {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl<T: Item> Map<T> {
+    pub fn new() -> Self {
+        Self {
+            root: Arc::new(Node::Leaf(Page::new())),
+            len: 0,
+        }
+    }
+
+    pub const fn len(&self) -> usize {
+        self.len
+    }
+
+    pub const fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
+    pub fn get(&self, key: Key<'_>) -> Option<&T> {
+        let mut node = &*self.root;
+        loop {
+            match node {
+                Node::Inner(page) => node = &page.items[page.slot(key)].child,
+                Node::Leaf(page) => return page.find(key).map(|at| &page.items[at]),
+            }
+        }
+    }
+
+    /// The item with this key, and where it lies.
+    pub(crate) fn find(&self, key: Key<'_>) -> Option<(Place, &T)> {
+        let mut place = Place::default();
+        let mut node = &*self.root;
+        for level in 0..HEIGHT {
+            match node {
+                Node::Inner(page) => {
+                    let slot = page.slot(key);
+                    place = place.with(level, slot);
+                    node = &page.items[slot].child;
+                }
+                Node::Leaf(page) => {
+                    let slot = page.find(key)?;
+                    return Some((place.with(level, slot), &page.items[slot]));
+                }
+            }
+        }
+        None
+    }
+
+    /// The item at a place. After a change of the map it can be another one than `find` has returned, or none.
+    pub(crate) fn at(&self, place: Place) -> Option<&T> {
+        let mut node = &*self.root;
+        for level in 0..HEIGHT {
+            match node {
+                Node::Inner(page) => node = &page.items.get(place.slot(level))?.child,
+                Node::Leaf(page) => return page.items.get(place.slot(level)),
+            }
+        }
+        None
+    }
+
+    /// The item at a place that `find` has returned, to be changed in place. The change must keep the key.
+    pub(crate) fn at_mut(&mut self, place: Place) -> Option<&mut T> {
+        let mut node = Arc::make_mut(&mut self.root);
+        for level in 0..HEIGHT {
+            let slot = place.slot(level);
+            match node {
+                Node::Inner(page) => node = Arc::make_mut(&mut page.items.get_mut(slot)?.child),
+                Node::Leaf(page) => return page.items.get_mut(slot),
+            }
+        }
+        None
+    }
+
+    /// The item with this key, to be changed in place. The change must keep the key.
+    pub fn get_mut(&mut self, key: Key<'_>) -> Option<&mut T> {
+        let mut node = Arc::make_mut(&mut self.root);
+        loop {
+            match node {
+                Node::Inner(page) => {
+                    let slot = page.slot(key);
+                    node = Arc::make_mut(&mut page.items[slot].child);
+                }
+                Node::Leaf(page) => return page.find(key).map(|at| &mut page.items[at]),
+            }
+        }
+    }
+
+    /// Inserts an item, and returns the earlier item with the same key.
+    pub fn insert(&mut self, item: T) -> Option<T> {
+        let (old, split) = insert(&mut self.root, item);
+        if let Some(right) = split {
+            let left = Branch::new(self.root.clone());
+            let mut page = Page::new();
+            page.insert(0, left);
+            page.insert(1, right);
+            self.root = Arc::new(Node::Inner(page));
+        }
+        self.len += usize::from(old.is_none());
+        old
+    }
+
+    pub fn remove(&mut self, key: Key<'_>) -> Option<T> {
+        let old = remove(&mut self.root, key)?;
+        self.len -= 1;
+        while let Node::Inner(page) = &*self.root {
+            match &*page.items {
+                [] => self.root = Arc::new(Node::Leaf(Page::new())),
+                [only] => self.root = only.child.clone(),
+                _ => break,
+            }
+        }
+        Some(old)
+    }
+
+    pub(crate) fn retire(self) -> Retired<T> {
+        Retired {
+            nodes: vec![self.root],
+        }
+    }
+
+    /// All items in order.
+    pub fn iter(&self) -> Items<'_, T> {
+        self.range(Key {
+            first: 0,
+            rest: &[],
+        })
+    }
+
+    /// The number of items before `key`. As fast as `get`.
+    pub fn rank(&self, key: Key<'_>) -> usize {
+        let (mut node, mut before) = (&*self.root, 0);
+        loop {
+            match node {
+                Node::Inner(page) => {
+                    let slot = page.slot(key);
+                    before += page.items[..slot]
+                        .iter()
+                        .map(|branch| branch.count)
+                        .sum::<usize>();
+                    node = &page.items[slot].child;
+                }
+                Node::Leaf(page) => return before + page.rank(key, Ordering::is_lt),
+            }
+        }
+    }
+
+    /// The items from `from` on, in order.
+    pub fn range(&self, from: Key<'_>) -> Items<'_, T> {
+        let mut later = Vec::new();
+        let mut node = &*self.root;
+        loop {
+            match node {
+                Node::Inner(page) => {
+                    let slot = page.slot(from);
+                    later.push(page.items[slot + 1..].iter());
+                    node = &page.items[slot].child;
+                }
+                Node::Leaf(page) => {
+                    let leaf = page.items[page.rank(from, Ordering::is_lt)..].iter();
+                    return Items { later, leaf };
+                }
+            }
+        }
+    }
+}
+
+/// An abandoned version of a map, which drops its pages a few at a time. The version may own many pages,
+/// whose items lie all over the memory.
+#[derive(Clone)]
+pub(crate) struct Retired<T> {
+    nodes: Vec<Arc<Node<T>>>,
+}
+
+impl<T: Item> Retired<T> {
+    /// Drops up to `pages` pages, and returns whether more are left.
+    pub(crate) fn drop_pages(&mut self, pages: usize) -> bool {
+        for _ in 0..pages {
+            let Some(node) = self.nodes.pop() else {
+                return false;
+            };
+            if let Ok(Node::Inner(page)) = Arc::try_unwrap(node) {
+                self.nodes
+                    .extend(page.items.into_iter().map(|branch| branch.child));
+            }
+        }
+        !self.nodes.is_empty()
+    }
+}
+
+/// Items in order, from some key on.
+pub struct Items<'a, T> {
+    /// The branches after the current leaf, from the root downwards.
+    later: Vec<slice::Iter<'a, Branch<T>>>,
+    leaf: slice::Iter<'a, T>,
+}
+
+impl<'a, T> Iterator for Items<'a, T> {
+    type Item = &'a T;
+
+    fn next(&mut self) -> Option<&'a T> {
+        loop {
+            if let Some(item) = self.leaf.next() {
+                return Some(item);
+            }
+            let Some(branch) = self.later.last_mut()?.next() else {
+                self.later.pop();
+                continue;
+            };
+            match &*branch.child {
+                Node::Inner(page) => self.later.push(page.items.iter()),
+                Node::Leaf(page) => self.leaf = page.items.iter(),
+            }
+        }
+    }
+}
+
+/// The recursion is as deep as the tree of pages: the logarithm of the number of items.
+fn insert<T: Item>(node: &mut Arc<Node<T>>, item: T) -> (Option<T>, Option<Branch<T>>) {
+    match Arc::make_mut(node) {
+        Node::Leaf(page) => {
+            let at = page.rank(item.key(), Ordering::is_lt);
+            if let Some(there) = page.items.get_mut(at)
+                && there.key() == item.key()
+            {
+                return (Some(mem::replace(there, item)), None);
+            }
+            page.insert(at, item);
+            let split = page
+                .split(at)
+                .map(|right| Branch::new(Arc::new(Node::Leaf(right))));
+            (None, split)
+        }
+        Node::Inner(page) => {
+            let slot = page.slot(item.key());
+            let (old, split) = insert(&mut page.items[slot].child, item);
+            page.items[slot].count += usize::from(old.is_none());
+            let Some(branch) = split else {
+                return (old, None);
+            };
+            page.items[slot].count -= branch.count;
+            if slot == 0 {
+                // The first bound is only an upper estimate until now; after the split it must be exact.
+                page.items[0] = Branch::new(page.items[0].child.clone());
+                page.focus();
+            }
+            page.insert(slot + 1, branch);
+            let split = page
+                .split(slot + 1)
+                .map(|right| Branch::new(Arc::new(Node::Inner(right))));
+            (old, split)
+        }
+    }
+}
+
+fn remove<T: Item>(node: &mut Arc<Node<T>>, key: Key<'_>) -> Option<T> {
+    match Arc::make_mut(node) {
+        Node::Leaf(page) => page.find(key).map(|at| page.remove(at)),
+        Node::Inner(page) => {
+            let slot = page.slot(key);
+            let old = remove(&mut page.items[slot].child, key)?;
+            page.items[slot].count -= 1;
+            page.mend(slot);
+            Some(old)
+        }
+    }
+}
+
+impl<T: Item> Node<T> {
+    fn len(&self) -> usize {
+        match self {
+            Self::Leaf(page) => page.items.len(),
+            Self::Inner(page) => page.items.len(),
+        }
+    }
+
+    /// The number of items in the page and below.
+    fn count(&self) -> usize {
+        match self {
+            Self::Leaf(page) => page.items.len(),
+            Self::Inner(page) => page.items.iter().map(|branch| branch.count).sum(),
+        }
+    }
+}
+
+impl<T: Item> Branch<T> {
+    /// A branch to a page, which must not be empty.
+    fn new(child: Arc<Node<T>>) -> Self {
+        let key = match &*child {
+            Node::Leaf(page) => page.items[0].key(),
+            Node::Inner(page) => page.items[0].key(),
+        };
+        Self {
+            least: Least {
+                first: key.first,
+                rest: key.rest.into(),
+            },
+            count: child.count(),
+            child,
+        }
+    }
+}
+
+impl<T: Item> Item for Branch<T> {
+    // The first child holds all keys below the second one's. Its own keys are often of several depths and all others of
+    // one, so that the heads tell those apart.
+    const UNSEEN: usize = 1;
+
+    fn key(&self) -> Key<'_> {
+        Key {
+            first: self.least.first,
+            rest: &self.least.rest,
+        }
+    }
+}
+
+impl<T: Item> Page<Branch<T>> {
+    /// The position of the child that holds `key`, if any child does.
+    fn slot(&self, key: Key<'_>) -> usize {
+        self.rank(key, Ordering::is_le).saturating_sub(1)
+    }
+
+    /// Repairs the page after a removal from the child at `slot`: drops an empty child, or joins a sparse
+    /// child with a neighbour.
+    fn mend(&mut self, slot: usize) {
+        let len = |at: usize| self.items.get(at).map_or(PAGE, |branch| branch.child.len());
+        let size = len(slot);
+        if SPARSE <= size {
+            return;
+        }
+        if size == 0 {
+            self.remove(slot);
+        } else if size + len(slot + 1) <= JOINED {
+            self.join(slot);
+        } else if slot > 0 && len(slot - 1) + size <= JOINED {
+            self.join(slot - 1);
+        }
+    }
+
+    /// Moves the items of the right neighbour of `slot` into `slot`.
+    fn join(&mut self, slot: usize) {
+        let Branch {
+            least,
+            count,
+            child,
+        } = self.remove(slot + 1);
+        self.items[slot].count += count;
+        match (
+            Arc::make_mut(&mut self.items[slot].child),
+            Arc::unwrap_or_clone(child),
+        ) {
+            (Node::Leaf(left), Node::Leaf(right)) => left.append(right),
+            (Node::Inner(left), Node::Inner(mut right)) => {
+                // The child stops being the first of its page, so its bound must become exact.
+                right.items[0].least = least;
+                left.append(right);
+            }
+            _ => unreachable!("all leaves are at the same height"),
+        }
+    }
+}
+
+impl<I: Item> Page<I> {
+    const fn new() -> Self {
+        Self {
+            lens: Lens::First,
+            heads: Vec::new(),
+            items: Vec::new(),
+        }
+    }
+
+    /// The number of items before `key`, where `before` judges an item's key against `key`.
+    fn rank(&self, key: Key<'_>, before: fn(Ordering) -> bool) -> usize {
+        let Some(sample) = self.items.get(I::UNSEEN) else {
+            return 0;
+        };
+        match self.lens.outside(key, sample.key()) {
+            Ordering::Less => return I::UNSEEN,
+            Ordering::Greater => return self.items.len(),
+            Ordering::Equal => {}
+        }
+        let like = self.like(key);
+        like.start + self.items[like].partition_point(|item| before(item.key().cmp(&key)))
+    }
+
+    fn find(&self, key: Key<'_>) -> Option<usize> {
+        let like = self.like(key);
+        let at = match like.len() {
+            0 => return None,
+            1 => like.start,
+            _ => like.start + self.items[like].partition_point(|item| item.key() < key),
+        };
+        (self.items.get(at)?.key() == key).then_some(at)
+    }
+
+    /// The items that have the same head as `key`: mostly one, but all of a depth in a page of several depths.
+    fn like(&self, key: Key<'_>) -> Range<usize> {
+        let head = self.lens.head(key);
+        let seen = &self.heads[I::UNSEEN..];
+        let low = seen.partition_point(|&other| other < head);
+        let rest = &seen[low..];
+        let same = match rest.get(1) {
+            Some(&next) if next == head => rest.partition_point(|&other| other == head),
+            _ => usize::from(rest.first() == Some(&head)),
+        };
+        let start = I::UNSEEN + low;
+        start..start + same
+    }
+
+    fn insert(&mut self, at: usize, item: I) {
+        let (low, high) = match (self.items.get(I::UNSEEN), self.items.last()) {
+            (Some(first), Some(last)) => (first.key().min(item.key()), last.key().max(item.key())),
+            _ => (item.key(), item.key()),
+        };
+        let sharpest = Lens::between(low, high);
+        if self.items.len() <= I::UNSEEN || !self.lens.orders(sharpest) {
+            self.lens = sharpest;
+            for (head, item) in self.heads.iter_mut().zip(&self.items) {
+                *head = sharpest.head(item.key());
+            }
+        }
+        if self.items.len() == self.items.capacity() {
+            self.heads.reserve_exact(GROWTH);
+            self.items.reserve_exact(GROWTH);
+        }
+        self.heads.insert(at, self.lens.head(item.key()));
+        self.items.insert(at, item);
+    }
+
+    fn remove(&mut self, at: usize) -> I {
+        self.heads.remove(at);
+        self.items.remove(at)
+    }
+
+    /// Splits a full page after an insert at `at`. The split is in the middle, or at the new item if that is near the end:
+    /// items that come in ascending order then leave full pages, even if a few greater keys are there already.
+    fn split(&mut self, at: usize) -> Option<Self> {
+        if self.items.len() < PAGE {
+            return None;
+        }
+        let middle = if PAGE - GROWTH <= at { at } else { PAGE / 2 };
+        let mut right = Self::new();
+        right.append(Self {
+            lens: self.lens,
+            heads: self.heads.split_off(middle),
+            items: self.items.split_off(middle),
+        });
+        // Copies, because an allocator may leave a block that shrinks by half as large as it is.
+        (self.heads, self.items) = (self.heads.clone(), self.items.clone());
+        self.focus();
+        Some(right)
+    }
+
+    /// Appends the items of the next page.
+    fn append(&mut self, other: Self) {
+        self.heads.reserve_exact(other.items.len());
+        self.items.reserve_exact(other.items.len());
+        self.heads.extend(other.heads);
+        self.items.extend(other.items);
+        self.focus();
+    }
+
+    /// Computes the heads again, from where the keys of the page begin to differ.
+    fn focus(&mut self) {
+        let (Some(first), Some(last)) = (self.items.get(I::UNSEEN), self.items.last()) else {
+            return;
+        };
+        let lens = Lens::between(first.key(), last.key());
+        self.lens = lens;
+        for (head, item) in self.heads.iter_mut().zip(&self.items) {
+            *head = lens.head(item.key());
+        }
+    }
+}
+
+impl Lens {
+    /// The sharpest lens for the keys from `low` to `high`.
+    #[inline]
+    fn between(low: Key<'_>, high: Key<'_>) -> Self {
+        if low.first != high.first {
+            return Self::First;
+        }
+        Self::Rest {
+            skip: prefix::shared(low.rest, high.rest),
+        }
+    }
+
+    /// Whether this lens orders keys whose sharpest lens is `sharpest`.
+    #[inline]
+    fn orders(self, sharpest: Self) -> bool {
+        match (self, sharpest) {
+            (Self::First, _) => true,
+            (Self::Rest { .. }, Self::First) => false,
+            (Self::Rest { skip }, Self::Rest { skip: same }) => skip <= same,
+        }
+    }
+
+    #[inline]
+    fn head(self, key: Key<'_>) -> u64 {
+        match self {
+            Self::First => key.first,
+            Self::Rest { skip } => word(key.rest.get(skip..).unwrap_or_default()),
+        }
+    }
+
+    /// Compares `key` with a page whose keys share a beginning that `key` lacks; `sample` is any key of the
+    /// page.
+    #[inline]
+    fn outside(self, key: Key<'_>, sample: Key<'_>) -> Ordering {
+        match self {
+            Self::First => Ordering::Equal,
+            Self::Rest { skip } => {
+                let shared = &sample.rest[..skip.min(sample.rest.len())];
+                let begin = &key.rest[..skip.min(key.rest.len())];
+                key.first.cmp(&sample.first).then_with(|| begin.cmp(shared))
+            }
+        }
+    }
+}
+
+/// Up to eight bytes as a number that orders as the bytes do; missing bytes count as zero.
+#[inline]
+fn word(bytes: &[u8]) -> u64 {
+    if let Some(&whole) = bytes.first_chunk::<8>() {
+        return u64::from_be_bytes(whole);
+    }
+    let mut padded = [0; 8];
+    padded[..bytes.len()].copy_from_slice(bytes);
+    u64::from_be_bytes(padded)
+}
+
+#[cfg(test)]
+mod tests;

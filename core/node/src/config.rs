@@ -1,0 +1,376 @@
+//! A node's settings, and the limits that are the same everywhere. Every queue and every message has a limit
+//! (docs/design-rules.md#limits).
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::id::{NodeId, ReplicaId};
+use crate::base::time::Span;
+use crate::members::Configuration;
+
+mod bug;
+mod flaw;
+
+pub use self::bug::Bug;
+pub use self::flaw::Flaw;
+
+/// Upper bound of terms, indexes, timestamps and rounds. A message with a higher number comes from a faulty
+/// peer and is dropped, so that counting up never overflows and every zxid fits into Java's `long`.
+pub const MAX_COUNTER: u64 = 1 << 62;
+
+/// Answers that a session keeps, so that a client which repeats a write gets the first answer. This limit and
+/// the next are constants because every replica must keep the same answers.
+pub const KEPT_ANSWERS: usize = 32;
+/// Encoded bytes of the answers that a session keeps for repeated writes.
+pub const KEPT_ANSWER_BYTES: u64 = 64 << 10;
+
+/// The default of [`Config::batch_wait`] on a server.
+pub const BATCH_WAIT: Span = Span::from_ms(2);
+
+/// The default of [`Config::reserve_wait`] on a server.
+pub const RESERVE_WAIT: Span = Span::from_ms(10);
+
+/// The value of [`Config::apply_later_from`] on a server. Fewer entries take less time than another step.
+pub const APPLY_LATER_FROM: u32 = 32;
+
+/// The newest feature level that this version supports (docs/design-rules.md#feature-levels).
+pub const FEATURE_LEVEL: u32 = 3;
+
+/// The feature level from which members hold leases on sessions.
+#[doc(hidden)]
+pub const LEASE_LEVEL: u32 = 3;
+
+/// The feature level from which the state remembers which members were removed.
+pub(crate) const REMOVALS_LEVEL: u32 = 3;
+
+/// The feature level from which a cluster can take over ZooKeeper's sessions.
+pub(crate) const IMPORTED_SESSIONS_LEVEL: u32 = 3;
+
+/// The feature level from which a member may have server id 0, or one above 255.
+pub(crate) const ANY_ID_LEVEL: u32 = 3;
+
+/// The feature level from which a leader reports gaps in a follower's stream of commands.
+pub(crate) const GAP_LEVEL: u32 = 3;
+
+/// The feature level from which all members can log, relay and snapshot requests of [`MAX_REQUEST_BYTES`].
+pub(crate) const LONG_REQUEST_LEVEL: u32 = 3;
+
+/// The feature level from which writes may have [extensions](crate::request::Extension).
+pub const EXTENSIONS_LEVEL: u32 = 3;
+
+/// Upper bound of [`Config::request_bytes`].
+pub const MAX_REQUEST_BYTES: u32 = 64 << 20;
+
+/// Upper bound of a request below feature level 3, and at any level of everything in a request but znode data.
+pub const SHORT_REQUEST_BYTES: u32 = 8 << 20;
+
+/// Lower bound of [`Config::stall_limit_max`]. A write can wait for one sync and then need another, of up to 2 s each.
+const STALL_LIMIT_MAX: Span = Span::from_ms(6_000);
+
+/// Lower bound of a server's [`Config::leaderless_limit`], so that an election of 1 s disconnects no client.
+const LEADERLESS_LIMIT: Span = Span::from_ms(1_200);
+
+/// A node's settings. `Config::new` gives the defaults.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Config {
+    /// This member's number.
+    pub id: NodeId,
+    /// The random number of this member's data directory.
+    pub replica: ReplicaId,
+    /// The members at the first start of the cluster, this node included. A configuration in the log or in a
+    /// snapshot replaces them. Empty for a node that will be added to an existing cluster.
+    pub members: Configuration,
+
+    /// Shortest election timeout.
+    pub election_min: Span,
+    /// Upper bound of the random part that is added to each election timeout.
+    pub election_spread: Span,
+    /// Whether a node that asks for pre-votes gives way to one with a lower number, so that the two do not split the votes.
+    /// Servers have this; simulated clusters show Raft as the paper has it. Traces carry it beside the settings.
+    #[serde(skip)]
+    pub gives_way: bool,
+    /// Whether news of a commit goes with the next entries if these follow soon, and otherwise without an answer. Servers
+    /// have this; simulated clusters show each message. Traces carry it beside the settings.
+    #[serde(skip)]
+    pub spares_messages: bool,
+    /// Longest time for which commands wait for those of other clients, to share their messages and syncs
+    /// (docs/design-rules.md#batches). Servers have [`BATCH_WAIT`]; with zero, each command leaves at once.
+    /// Traces carry it beside the settings.
+    #[serde(skip)]
+    pub batch_wait: Span,
+    /// Longest time for which a follower in reserve postpones a write, and for which a commit goes without such followers
+    /// (docs/design-rules.md#reserve). Servers have [`RESERVE_WAIT`]. With zero, a leader keeps no reserve, and a node
+    /// applies only what is on its own disk. Traces carry it beside the settings.
+    #[serde(skip)]
+    pub reserve_wait: Span,
+    /// From this many committed entries on, a step leaves them to the next one, which is due at once. Peers and the disk
+    /// then get their work first, and do it while this node applies. Servers have [`APPLY_LATER_FROM`]; 0 turns it off.
+    /// Traces carry it beside the settings.
+    #[serde(skip)]
+    pub apply_later_from: u32,
+    /// Time between two heartbeats of a leader.
+    pub heartbeat: Span,
+    /// How long a leader's disk may lag behind the commits of the others before it gives up its leadership. The limit
+    /// backs off to [`Config::stall_limit_max`] while the disk is known to be slow.
+    pub disk_stall_limit: Span,
+    /// Time without a leader after which a server closes its client connections, so that clients look for a
+    /// server that has a leader.
+    pub leaderless_limit: Span,
+    /// Time after which an unanswered message between members is sent again: a snapshot part, a probe, a read
+    /// index request or a forwarded command.
+    pub retry: Span,
+
+    /// Whether this node takes part in lease reads: a leader with a lease answers linearizable reads without
+    /// a round trip. A lease needs this setting on the leader and on a quorum of voters. Clocks that drift
+    /// apart by more than `clock_drift_per_mille` make a leader answer with old data.
+    pub lease_reads: bool,
+    /// By how much one member's clock may run faster than another's. A lease ends that much earlier than the
+    /// shortest election timeout.
+    pub clock_drift_per_mille: u32,
+
+    /// How far the timestamps in the log may be ahead of the leader's clock before the leader raises an
+    /// alarm.
+    pub stamp_ahead_limit: Span,
+
+    /// Appends in flight to one peer.
+    pub inflight_messages: u32,
+    /// Rounds of replication in which a learner must catch up; then the change of members that waits for it
+    /// is given up. A learner has caught up after a round shorter than the shortest election timeout.
+    pub catch_up_rounds: u32,
+    /// Time after which an unfinished change of the members is given up.
+    pub change_limit: Span,
+    /// How long a leader keeps sending to a removed member, so that the member learns of its removal.
+    pub farewell: Span,
+    /// Encoded bytes in flight to one peer: of entries, of forwarded commands, or of snapshot parts.
+    pub inflight_bytes: u64,
+    /// Encoded bytes of the entries in one append.
+    pub append_bytes: u64,
+    /// Encoded bytes of uncommitted entries in a leader's log. Beyond this limit the leader refuses proposals
+    /// as busy.
+    pub uncommitted_bytes: u64,
+    /// Encoded bytes of committed entries that a leader has not applied because they are not on its disk yet.
+    /// Beyond this limit the leader refuses proposals as busy.
+    pub unapplied_bytes: u64,
+    /// Encoded bytes of messages that wait until the facts in them are durable. Beyond this limit the oldest
+    /// are dropped, as if the network had lost them.
+    pub withheld_bytes: u64,
+    /// Encoded bytes of commands of this node's clients that wait to be applied. Beyond this limit writes are
+    /// refused as busy.
+    pub pending_bytes: u64,
+    /// Streams of forwarded commands that a leader keeps track of. Beyond this limit the stream that was
+    /// silent longest starts again.
+    pub forward_streams: u32,
+    /// Read index requests that wait at a leader. Further requests are dropped, and their senders repeat
+    /// them.
+    pub waiting_reads: u32,
+    /// Bytes of one snapshot part.
+    pub snapshot_part_bytes: u64,
+    /// Encoded bytes of the log in memory at which a snapshot is taken. A log that is shorter than the last
+    /// snapshot, or than twice `keep_bytes`, waits.
+    pub compact_bytes: u64,
+    /// Entries of the log in memory at which a snapshot is taken, whatever their size.
+    pub compact_entries: u64,
+    /// Entries that stay in the log behind a snapshot, so that slow followers do not need the snapshot.
+    pub keep_entries: u64,
+    /// Encoded bytes of the entries that stay in the log behind a snapshot.
+    pub keep_bytes: u64,
+
+    /// Shortest session timeout that a client can have.
+    pub session_min: Span,
+    /// Longest session timeout that a client can have.
+    pub session_max: Span,
+    /// Whether this server answers reads while it has no leader, to clients that accept read-only servers.
+    pub read_only_mode: bool,
+    /// Time between a leader's searches for empty containers and expired znodes.
+    pub container_check: Span,
+    /// Bytes of past changes that are kept, so that clients which reconnect get the watch events they missed.
+    pub watch_history_bytes: u64,
+    /// Bytes of this server's own record of recent changes and ended sessions, which explains them.
+    pub explain_bytes: u64,
+    /// Unanswered requests of one connection. Beyond this limit the connection is closed.
+    pub requests_per_connection: u32,
+    /// Client connections of this node.
+    pub connections: u32,
+    /// Requests of one identity within a second, or 0 for any number. Those beyond the limit are refused. Traces carry it
+    /// beside the settings.
+    #[serde(skip)]
+    pub requests_per_second: u32,
+    /// Watches of one connection, or 0 for any number. Traces carry it beside the settings.
+    #[serde(skip)]
+    pub watches_per_connection: u32,
+    /// Ephemeral znodes of one session, or 0 for any number. Traces carry it beside the settings.
+    #[serde(skip)]
+    pub ephemerals_per_session: u32,
+    /// Bytes of one client request, and so of one command in the log (ZooKeeper's `jute.maxbuffer`). See
+    /// [`Config::request_bytes_at`].
+    pub request_bytes: u32,
+    /// Elements of one path.
+    pub max_depth: u32,
+    /// Bytes of the identities of one connection. All of them travel with every write.
+    pub identity_bytes: u32,
+
+    /// The superuser, with all permissions: `user:` and the hash of `user:password`, as in the id of a
+    /// digest.
+    pub super_digest: Option<String>,
+    /// Whether clients may change the members through this server. The access control list of
+    /// `/zookeeper/config` must allow it too.
+    pub reconfig: bool,
+    /// Authentication schemes of which each connection must have proved one before it is served. Empty to
+    /// serve every connection.
+    pub enforce_auth: Vec<String>,
+
+    /// Applied entries between two comparisons of the members' states
+    /// (docs/design-rules.md#consistency-check).
+    pub digest_every: u64,
+
+    /// Whether the node emits `Note`s.
+    pub notes: bool,
+    /// Whether the node leaves out what costs a server too much at each write or read, and only simulations need: its
+    /// note, and the hash of the log in `Node::digest`. A lean node also frees old entries and snapshots as soon as it can.
+    #[serde(skip)]
+    pub lean: bool,
+    /// The planted bug of this node. Traces and links carry it beside the settings, so that builds with and
+    /// without planted bugs read both.
+    #[cfg(feature = "planted")]
+    #[serde(skip)]
+    pub planted: Option<Bug>,
+}
+
+impl Config {
+    /// The default settings of member `id` in a cluster of `members`.
+    #[must_use]
+    pub fn new(id: NodeId, members: Vec<NodeId>) -> Self {
+        Self {
+            id,
+            replica: ReplicaId(0),
+            members: Configuration::of_voters(members),
+            election_min: Span::from_ms(200),
+            election_spread: Span::from_ms(200),
+            gives_way: false,
+            spares_messages: false,
+            batch_wait: Span(0),
+            reserve_wait: Span(0),
+            apply_later_from: 0,
+            heartbeat: Span::from_ms(50),
+            disk_stall_limit: Span::from_ms(800),
+            leaderless_limit: Span::from_ms(800),
+            retry: Span::from_ms(200),
+            catch_up_rounds: 10,
+            change_limit: Span::from_ms(60_000),
+            farewell: Span::from_ms(2_000),
+            lease_reads: false,
+            clock_drift_per_mille: 100,
+            stamp_ahead_limit: Span::from_ms(60_000),
+            inflight_messages: 64,
+            inflight_bytes: 8 << 20,
+            append_bytes: 1 << 20,
+            uncommitted_bytes: 64 << 20,
+            unapplied_bytes: 64 << 20,
+            withheld_bytes: 256 << 10,
+            pending_bytes: 64 << 20,
+            forward_streams: 1_024,
+            waiting_reads: 4_096,
+            snapshot_part_bytes: 256 << 10,
+            // The log and the watch history are most of what a node with many small znodes keeps beside them.
+            compact_bytes: 32 << 20,
+            compact_entries: 1_000_000,
+            keep_entries: 10_000,
+            keep_bytes: 12 << 20,
+            session_min: Span::from_ms(4_000),
+            session_max: Span::from_ms(40_000),
+            read_only_mode: false,
+            container_check: Span::from_ms(60_000),
+            watch_history_bytes: 16 << 20,
+            explain_bytes: 8 << 20,
+            requests_per_connection: 10_000,
+            connections: 20_000,
+            requests_per_second: 0,
+            watches_per_connection: 0,
+            ephemerals_per_session: 0,
+            request_bytes: 0xF_FFFF,
+            max_depth: 1_024,
+            identity_bytes: 8 << 10,
+            super_digest: None,
+            reconfig: false,
+            enforce_auth: Vec::new(),
+            digest_every: 256,
+            notes: false,
+            lean: false,
+            #[cfg(feature = "planted")]
+            planted: None,
+        }
+    }
+
+    /// These settings with the options that servers turn on by default. The server, the swarm and the page's rehearsal of
+    /// a real cluster all start from this.
+    #[must_use]
+    pub fn for_server(self) -> Self {
+        let mut config = Self {
+            gives_way: true,
+            spares_messages: true,
+            batch_wait: BATCH_WAIT,
+            reserve_wait: RESERVE_WAIT,
+            apply_later_from: APPLY_LATER_FROM,
+            watches_per_connection: 1_000_000,
+            ephemerals_per_session: 100_000,
+            // The flight recorder keeps the notes.
+            notes: true,
+            lean: true,
+            ..self
+        };
+        config.derive_limits();
+        config
+    }
+
+    /// Sets the limits that a server derives from its election timeout and its longest request.
+    pub fn derive_limits(&mut self) {
+        self.disk_stall_limit = self.election_max().times(2);
+        self.leaderless_limit = self.election_max().times(2).max(LEADERLESS_LIMIT);
+        self.pending_bytes = self.pending_bytes.max(2 * u64::from(self.request_bytes));
+    }
+
+    /// The limit on a request that is in force at this feature level.
+    #[must_use]
+    pub fn request_bytes_at(&self, level: u32) -> u32 {
+        self.request_bytes.min(match level {
+            LONG_REQUEST_LEVEL.. => MAX_REQUEST_BYTES,
+            _ => SHORT_REQUEST_BYTES,
+        })
+    }
+
+    /// How long a member may go without writing or applying what it should. After that it gives up any leadership and
+    /// sends its clients away.
+    #[must_use]
+    pub fn stall_limit_max(&self) -> Span {
+        self.disk_stall_limit.max(STALL_LIMIT_MAX)
+    }
+
+    /// The longest election timeout, before any back-off.
+    #[must_use]
+    pub fn election_max(&self) -> Span {
+        self.election_min + self.election_spread
+    }
+
+    /// Whether this node has this planted bug. The server is built without planted bugs, and there the answer
+    /// is constant (docs/design-rules.md#planted-bugs).
+    #[must_use]
+    #[inline]
+    pub fn has(&self, bug: Bug) -> bool {
+        self.planted_bug() == Some(bug)
+    }
+
+    #[inline]
+    pub(crate) const fn planted_bug(&self) -> Option<Bug> {
+        #[cfg(feature = "planted")]
+        return self.planted;
+        #[cfg(not(feature = "planted"))]
+        None
+    }
+}
+
+/// How much longer than `retry` the answer to a message of this length may take before the message counts as lost.
+pub(crate) const fn transfer_time(retry: Span, bytes: u64) -> Span {
+    retry.times(bytes >> 20)
+}

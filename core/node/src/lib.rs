@@ -1,0 +1,55 @@
+//! One member of an Otterkeeper cluster: a coordination service on Raft as one deterministic state machine.
+//!
+//! The driver owns a [`node::Node`], and keeps five promises:
+//!
+//! 1. It calls `step(now, inputs, &mut out)` whenever something arrives and at the latest at
+//!    `deadline()`. `now` does not decrease; writes reported and peer messages that are already there
+//!    go into the same call as a due deadline.
+//! 2. It carries out every output. Writes are done in the order of their numbers, and `Written(n)` says
+//!    that all up to `n` are durable. A failed write is never reported and never retried: the process stops.
+//! 3. Messages may be lost, repeated, delayed and reordered, but not altered.
+//! 4. On one client connection, replies, events and hang-ups keep their order.
+//! 5. After a crash, `Boot` is any state that the written records allow: all synced ones, then any
+//!    prefix of the rest.
+//!
+//! In return each message leaves the node only when the facts in it are durable, and the same configuration,
+//! boot image, entropy and inputs give the same outputs and digests on every target.
+//!
+//! The modules of `otterkeeper-protocol` are re-exported under the same paths.
+
+#![no_std]
+#![warn(missing_docs)]
+
+extern crate alloc;
+
+pub use otterkeeper_protocol::{client, recipe, request};
+
+// The layers, from the lowest up: a module imports only from layers above it in this list. The exact rule is the table
+// in `tests/tidy/layers.rs`.
+
+// Small tools.
+pub mod base;
+
+// What every layer speaks of: the members of a cluster, and a node's settings.
+pub mod config;
+pub mod members;
+
+// Consensus.
+pub mod raft;
+
+// The service: znodes, sessions, watches, permissions and quotas.
+pub mod service;
+
+// Bytes of all of these.
+pub mod wire;
+
+// Windows, queues and budgets, which the server and the simulator put around a node.
+#[doc(hidden)]
+pub mod flow;
+
+// One member of a cluster, which joins Raft and the service.
+pub mod node;
+
+// Records of what a node did.
+pub mod flight;
+pub mod trace;

@@ -1,0 +1,447 @@
+//! One member of the cluster: consensus, the service and its clients behind one call. This is the only module where
+//! `raft` and `service` meet. [`Node`] itself only routes. Each part of the work has a machine of its own below, and all
+//! of them work on one `Replica`.
+
+mod access;
+mod admin;
+mod apply;
+mod boot;
+mod clients;
+mod consistency_check;
+mod inputs;
+mod io;
+mod leader;
+mod outage;
+mod planted;
+mod replica;
+mod snapshots;
+mod view;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::mem;
+
+pub use self::access::digest_id;
+pub use self::boot::inheritance::Inheritance;
+pub use self::boot::sync_mark::reaches_mark;
+#[doc(hidden)]
+pub use self::boot::sync_mark::reaches_mark_with;
+pub use self::clients::{ConnView, Deferred};
+pub use self::io::notice::Notice;
+pub use self::io::{
+    Admin, Boot, BootError, DataNow, Input, Note, Output, ReadNow, SavePart, SnapshotImage,
+    SnapshotStage,
+};
+pub use self::leader::auto_join::Objection;
+pub use self::outage::Outage;
+pub use self::view::View;
+pub use crate::raft::storage::Records;
+pub use crate::raft::view::{PeerState, PeerView, WithheldView};
+pub use crate::request::CloseReason;
+pub use crate::service::command::Reconfigure;
+
+use self::admin::{PendingAdmin, transfer_result};
+use self::clients::Clients;
+use self::consistency_check::ConsistencyCheck;
+use self::leader::cleaning::Cleaning;
+use self::leader::expiry::{self, Expiry};
+use self::leader::forwarded::ForwardedStreams;
+use self::leader::levels::Levels;
+use self::leader::member_change::Members;
+use self::leader::renewals::Renewals;
+use self::replica::Replica;
+use self::replica::known_identities::KnownIdentities;
+use self::replica::lag::Lag;
+use self::replica::recent_changes::RecentChanges;
+use self::snapshots::{Part, Snapshots};
+use crate::base::id::{ConnId, LogId};
+use crate::base::rng::Rng;
+use crate::base::time::Time;
+use crate::config::{Config, FEATURE_LEVEL};
+use crate::raft::halt::REPLACE_MEMBER;
+use crate::raft::{Effect, Raft};
+use crate::request::Request;
+use crate::service::command::{Change, Command};
+use crate::service::machine::Machine;
+use crate::service::session::Deadlines;
+use crate::service::watch::history::History;
+use crate::wire::message::Message;
+use crate::wire::{self, WireError, snapshot::Rebuild};
+
+/// A member as one value that one task owns. A clone shares the memory that has not changed since.
+#[derive(Clone)]
+pub struct Node {
+    replica: Replica,
+    clients: Clients,
+    forwarded: ForwardedStreams,
+    renewals: Renewals,
+    expiry: Expiry,
+    levels: Levels,
+    cleaning: Cleaning,
+    members: Members,
+    admin: PendingAdmin,
+    snapshots: Snapshots,
+    consistency_check: ConsistencyCheck,
+    /// Becomes the secret of session passwords if this node is the first leader.
+    secret: [u8; 32],
+    /// Kept for their memory. All are empty between steps.
+    effects: Vec<Effect>,
+    changes: Vec<Change>,
+    spare_path: String,
+    /// Whether the committed entries wait for the next step (`Config::apply_later_from`).
+    applies_later: bool,
+}
+
+impl Node {
+    /// A node that starts with the state on its disk. `entropy` is 32 random bytes, the only randomness that the node
+    /// gets.
+    ///
+    /// # Errors
+    /// If the image cannot be the state of any run: it has a gap, a term above the vote's, or a damaged part.
+    pub fn boot(
+        config: Config,
+        boot: Boot,
+        entropy: [u8; 32],
+        now: Time,
+    ) -> Result<Self, BootError> {
+        let mut seed = entropy.chunks_exact(8).fold(0, |seed: u64, chunk| {
+            let word = chunk
+                .iter()
+                .fold(0, |word: u64, byte| word << 8 | u64::from(*byte));
+            Rng::new(seed ^ word).next_u64()
+        });
+        let mut rng = Rng::new(seed);
+        seed = rng.next_u64();
+        let incarnation = rng.next_u64();
+
+        let (mut machine, mut applied, mut stamp) = (Machine::new(), LogId::default(), Time(0));
+        let mut bytes = 0;
+        let meta = boot.snapshot.as_ref().map(|image| image.meta.clone());
+        if let Some(image) = boot.snapshot {
+            machine = rebuild(&image)?;
+            (applied, stamp) = (image.meta.last, image.meta.stamp);
+            bytes = image.parts.iter().map(|part| part.len() as u64).sum();
+        }
+        let frozen = meta.clone().map(|meta| (meta, machine.clone()));
+        let raft = Raft::boot(
+            &config,
+            boot.vote,
+            boot.commit_hint,
+            meta,
+            boot.log,
+            seed,
+            now,
+        )
+        .map_err(BootError)?;
+        let (applied, stamp) = planted::applied_at_boot((applied, stamp), &raft, &config);
+        Ok(Self {
+            clients: Clients::new(incarnation, now, config.retry),
+            forwarded: ForwardedStreams::default(),
+            renewals: Renewals::default(),
+            expiry: Expiry::default(),
+            levels: Levels::new(incarnation),
+            cleaning: Cleaning::new(now),
+            members: Members::default(),
+            admin: PendingAdmin::default(),
+            snapshots: Snapshots::new(frozen, bytes),
+            consistency_check: ConsistencyCheck::default(),
+            secret: entropy,
+            effects: Vec::new(),
+            changes: Vec::new(),
+            spare_path: String::new(),
+            applies_later: false,
+            replica: Replica {
+                now,
+                raft,
+                machine,
+                applied,
+                stamp,
+                history: History::new(applied.index, config.watch_history_bytes),
+                recent_changes: RecentChanges::new(applied.index, config.explain_bytes),
+                leads: None,
+                deadlines: Deadlines::new(),
+                known_identities: KnownIdentities::default(),
+                lag: Lag::default(),
+                is_provisional: false,
+                halted: false,
+                out: Vec::new(),
+                config,
+            },
+        })
+    }
+
+    /// Handles the inputs in order, then due timers, then applies committed entries. Last it forms messages and one
+    /// write, so a larger batch of inputs means larger messages. Outputs are appended to `out`.
+    pub fn step(
+        &mut self,
+        now: Time,
+        inputs: impl IntoIterator<Item = Input>,
+        out: &mut Vec<Output>,
+    ) {
+        if self.replica.halted {
+            return;
+        }
+        mem::swap(&mut self.replica.out, out);
+        self.clients.begin_step(&self.replica);
+        self.forgive_lateness(now);
+        self.replica.now = self.replica.now.max(now);
+        let mut effects = mem::take(&mut self.effects);
+        for input in inputs {
+            self.take(input, &mut effects);
+            self.carry_out(&mut effects);
+        }
+        self.replica.raft.tick(self.replica.now, &mut effects);
+        self.carry_out(&mut effects);
+        self.applies_later = !self.applies_later && self.replica.has_much_to_apply();
+        self.apply_committed();
+        self.lead();
+        self.members.step(&mut self.replica, &mut effects);
+        self.carry_out(&mut effects);
+        self.levels.step(&mut self.replica);
+        self.replica.lag.applied(self.replica.applied.index);
+        self.replica.lag.receives_snapshot = self.snapshots.is_receiving();
+        self.clients.close_during_outage(&mut self.replica);
+        self.clients.flush(&mut self.replica);
+        self.renew_leases();
+        self.snapshots.step(&mut self.replica);
+        self.replica.raft.flush(self.replica.now, &mut effects);
+        self.carry_out(&mut effects);
+        // A cluster of one member commits without a message.
+        self.apply_committed();
+        self.clients.serve_confirmed(&mut self.replica);
+        while let Some((to, answer)) = self.renewals.next_answer(&self.replica) {
+            self.signal(to, answer);
+        }
+        self.clients.hold_unleased(&mut self.replica);
+        self.effects = effects;
+        mem::swap(&mut self.replica.out, out);
+    }
+
+    /// The latest moment by which `step` must be called again, even with no inputs.
+    #[must_use]
+    pub fn deadline(&self) -> Time {
+        let replica = &self.replica;
+        if replica.halted {
+            return Time::NEVER;
+        }
+        if self.applies_later {
+            return replica.now;
+        }
+        // A leader without peers has no heartbeats to send. Without this timer it could not notice that it stood still.
+        let watchdog = match replica.leads.is_some() && 0 < replica.machine.session_count() {
+            true => replica.now + expiry::LATE,
+            false => Time::NEVER,
+        };
+        replica
+            .raft
+            .deadline()
+            .min(watchdog)
+            .min(self.clients.deadline(replica))
+            .min(self.snapshots.deadline(replica))
+            .min(self.members.deadline(replica))
+            .min(self.levels.deadline())
+            .min(self.cleaning.deadline(replica))
+            .min(self.expiry.deadline(replica))
+    }
+
+    /// Answers a request beside `step`, if it changes nothing and no earlier one of its connection waits. The driver
+    /// asks this for every request, after `step` has got all earlier ones of the connection.
+    ///
+    /// `now` must be recent: a process that was suspended may have lost the session's lease.
+    #[must_use]
+    pub fn read_at(&self, now: Time, conn: ConnId, request: &Request) -> ReadNow {
+        self.clients.read_now(now, conn, request, &self.replica)
+    }
+
+    /// [`Node::read_at`] at the time of the last step.
+    #[must_use]
+    pub fn read(&self, conn: ConnId, request: &Request) -> ReadNow {
+        self.read_at(self.replica.now, conn, request)
+    }
+
+    /// Answers the read of a znode's data as `read_at` does, but without a copy: no request is more frequent. The path must not
+    /// be empty.
+    #[must_use]
+    pub fn data_at(&self, now: Time, conn: ConnId, path: &str) -> Option<DataNow<'_>> {
+        self.clients.data_now(now, conn, path, &self.replica)
+    }
+
+    /// [`Node::data_at`] at the time of the last step.
+    #[must_use]
+    pub fn data(&self, conn: ConnId, path: &str) -> Option<DataNow<'_>> {
+        self.data_at(self.replica.now, conn, path)
+    }
+
+    /// After [`Notice::DeferRepliesFrom`], an `Output::ReadyReply` without bytes stands for a long reply. The driver takes
+    /// that reply here before the next step, and holds back the connection's later outputs until it has built and sent it.
+    pub fn take_deferred(&mut self, conn: ConnId) -> Option<Deferred> {
+        self.clients.take_deferred(conn)
+    }
+
+    /// Hash of the replicated state and of the protocol's state. The algorithm is the same on every target.
+    #[must_use]
+    pub fn digest(&self) -> u64 {
+        let mut state = 0;
+        let mut into = |word: u64| state = Rng::new(state ^ word).next_u64();
+        let replica = &self.replica;
+        into(replica.config.id.0);
+        into(replica.applied.index.0);
+        into(replica.applied.term.0);
+        into(replica.stamp.0);
+        into(replica.machine.digest());
+        replica.raft.digest(&mut into);
+        self.clients.digest(&mut into);
+        self.snapshots.digest(&mut into);
+        into(self.clients.watches().len() as u64);
+        into(replica.raft.writes_in_flight() as u64);
+        into(u64::from(replica.halted));
+        state
+    }
+
+    /// Hash of the state that decides what Raft does next, for programs that explore states. It leaves out times,
+    /// randomness and identifiers, and also clients, watches and the deadlines of sessions.
+    #[must_use]
+    pub fn fingerprint(&self) -> u64 {
+        let mut state = 0;
+        let mut into = |word: u64| state = Rng::new(state ^ word).next_u64();
+        let replica = &self.replica;
+        into(replica.config.id.0);
+        into(replica.applied.index.0);
+        into(replica.machine.digest());
+        into(replica.leads.map_or(0, |term| term.0));
+        replica.raft.fingerprint(&mut into);
+        into(u64::from(replica.halted));
+        state
+    }
+
+    /// The earlier name of `fingerprint`.
+    #[deprecated(note = "renamed to `fingerprint`")]
+    pub fn shape(&self) -> u64 {
+        self.fingerprint()
+    }
+
+    /// Carries out what Raft wants done.
+    fn carry_out(&mut self, effects: &mut Vec<Effect>) {
+        let replica = &mut self.replica;
+        for effect in effects.drain(..) {
+            match effect {
+                Effect::Write { id, records } => replica.out.push(Output::Write { id, records }),
+                Effect::Send { to, message } => replica.send(to, Message::Raft(message)),
+                Effect::Note(note) => replica.out.push(Output::Note(Note::Raft(note))),
+                Effect::Halt(why) => replica.halt(why),
+                Effect::Offered { from, meta } => self.snapshots.offered(from, meta, replica),
+                Effect::Pulled { from, last, cursor } => {
+                    self.snapshots.pulled(from, last, cursor, replica);
+                }
+                Effect::Part {
+                    last,
+                    cursor,
+                    next,
+                    bytes,
+                    ..
+                } => self.snapshots.part_received(Part {
+                    last,
+                    cursor,
+                    next,
+                    bytes,
+                }),
+                Effect::Installed { meta } => {
+                    if self.snapshots.install(&meta, replica) {
+                        if planted::closes_clients_on_install(&replica.config) {
+                            self.clients
+                                .close_all(CloseReason::SnapshotInstalled, replica);
+                        }
+                        snapshots::note(meta.last.index, SnapshotStage::Installed, replica);
+                    }
+                }
+                Effect::Confirmed { number, index } => self.clients.confirmed(number, index),
+                Effect::Transferred { to, end } => {
+                    if let Some(tag) = self.admin.transfer.take() {
+                        let result = transfer_result(to, end, replica.config.election_max());
+                        replica.out.push(Output::Done { tag, result });
+                    }
+                }
+            }
+        }
+    }
+
+    /// Does the duties of a leader towards clients: it lets silent sessions expire, and removes expired znodes.
+    fn lead(&mut self) {
+        let replica = &mut self.replica;
+        let term = replica.raft.is_leader().then(|| replica.raft.term());
+        if replica.leads != term {
+            replica.leads = term;
+            self.expiry.restart();
+            self.forwarded.clear();
+            self.renewals.clear();
+            if term.is_some() {
+                self.begin_leadership();
+            }
+        }
+        if self.replica.has_leases() {
+            self.replica.deadlines.grant_grace();
+        }
+        if self.replica.serves_as_leader() {
+            if let Some(command) = self.expiry.step(&mut self.replica) {
+                self.apply(self.replica.applied.index, &command);
+            }
+            // ZooKeeper removes the expired znodes that a mirror has.
+            if !self.replica.machine.is_mirror() {
+                self.cleaning.step(&mut self.replica);
+            }
+        }
+    }
+
+    fn begin_leadership(&mut self) {
+        let replica = &mut self.replica;
+        if planted::renews_sessions(&replica.config) {
+            let sessions = replica.machine.sessions();
+            replica.deadlines.reset_all(replica.now, sessions);
+        }
+        self.cleaning = Cleaning::new(replica.now + replica.config.container_check);
+        if !replica.machine.initialised() {
+            // A new leader is never too busy: only its no-op entry is uncommitted.
+            replica.propose(&Command::Init {
+                secret: self.secret,
+                features: self.levels.founding,
+                max_depth: replica.config.max_depth,
+                members: replica.raft.configuration().clone(),
+            });
+        }
+    }
+
+    /// Time in which this process stood still does not count against sessions.
+    fn forgive_lateness(&mut self, now: Time) {
+        if self.replica.leads.is_none() {
+            return;
+        }
+        let late = now.since(self.deadline().max(self.replica.now));
+        if expiry::LATE < late {
+            expiry::extend_deadlines(late, &mut self.replica);
+        }
+    }
+}
+
+fn rebuild(image: &SnapshotImage) -> Result<Machine, BootError> {
+    let damaged = |error: WireError| {
+        BootError(alloc::format!(
+            "the snapshot up to {} cannot be read, because {}: {REPLACE_MEMBER}",
+            image.meta.last,
+            wire::format::SNAPSHOT_OF_LEVEL_3.describe(error)
+        ))
+    };
+    let mut rebuild = Rebuild::new();
+    for part in &image.parts {
+        rebuild.add(part).map_err(damaged)?;
+    }
+    let machine = rebuild.finish().map_err(damaged)?;
+    match machine.features() {
+        ..=FEATURE_LEVEL => Ok(machine),
+        level => Err(BootError(alloc::format!(
+            "the data is at feature level {level}, and this version supports up to {FEATURE_LEVEL}: upgrade this node"
+        ))),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,275 @@
+//! Methods of [`Node`] that apply committed entries, and tell clients and operators what they did.
+
+use alloc::string::ToString;
+use core::mem;
+
+use super::io::{Note, Output};
+use super::replica::Replica;
+use super::{Node, planted};
+use crate::base::id::{Index, SessionId};
+use crate::raft::SharedEntries;
+use crate::raft::halt::Halt;
+use crate::raft::message::{Entry, Payload};
+use crate::request::{Error, Extension, Response};
+use crate::service::command::{Applied, Asker, Command, Directive, Origin};
+use crate::service::machine::Machine;
+use crate::service::znode_write::ZnodeWrite;
+use crate::wire::{self, WireError};
+
+impl Node {
+    /// Applies the entries up to `Raft::applicable`, one after the other. The events of an entry go out before the
+    /// reply to its client, so that no client sees new data before the event of its watch.
+    pub(super) fn apply_committed(&mut self) {
+        if self.applies_later {
+            return;
+        }
+        let mut in_a_row = 0;
+        let mut entries = SharedEntries::default();
+        while self.replica.applied.index < self.replica.raft.applicable() && !self.replica.halted {
+            let index = self.replica.applied.index.next();
+            if entries.get(index).is_none() {
+                entries = self.replica.raft.shared_entries(index);
+            }
+            let Some(entry) = entries.get(index) else {
+                return self.replica.halt(Halt::EntryMissing { index });
+            };
+            self.clients.before_entry(&entry.payload, &mut self.replica);
+            (self.replica.applied, self.replica.stamp) = (entry.id, entry.stamp);
+            if let Payload::Membership(configuration) = &entry.payload {
+                let moment = (index, entry.stamp.as_ms());
+                let machine = &mut self.replica.machine;
+                let applied = machine.configured(moment, configuration, &mut self.changes);
+                self.publish(index, applied);
+            } else if let Payload::Command(bytes) = &entry.payload
+                && let Err(error) = self.apply_encoded(index, bytes)
+            {
+                // A leader must not propose commands above the feature level in the log.
+                let why = error.to_string();
+                return self.replica.halt(Halt::Unreadable { index, why });
+            }
+            self.replica.usual_note(Note::Applied { index });
+            self.consistency_check.applied(index, &mut self.replica);
+            in_a_row += 1;
+            let replica = &mut self.replica;
+            if let Some(Entry { id, stamp, .. }) =
+                planted::skips_to(in_a_row, &replica.raft, &replica.config)
+            {
+                (replica.applied, replica.stamp) = (*id, *stamp);
+            }
+        }
+    }
+
+    fn apply_encoded(&mut self, index: Index, bytes: &[u8]) -> Result<(), WireError> {
+        match self.replica.read_znode_write(bytes) {
+            Some(write) => self.apply_znode_write(index, &write),
+            None => match wire::decode_directive(bytes) {
+                Some(Directive::ExtendedWrite { write, extensions }) => {
+                    self.apply_extended(index, &write, &extensions);
+                }
+                Some(directive) => self.direct(directive),
+                None => self.apply(index, &wire::decode_command(bytes)?),
+            },
+        }
+        Ok(())
+    }
+
+    fn direct(&mut self, directive: Directive) {
+        let replica = &mut self.replica;
+        let had_leases = replica.has_leases();
+        replica.machine.direct(directive);
+        if replica.has_leases() && !had_leases {
+            self.clients.require_leases(replica);
+        }
+    }
+
+    pub(super) fn apply(&mut self, index: Index, command: &Command) {
+        let replica = &mut self.replica;
+        if !planted::applies(index, &replica.config) {
+            return;
+        }
+        if let Command::Write {
+            session, number, ..
+        } = command
+        {
+            planted::allow_repeat(&mut replica.machine, *session, *number, &replica.config);
+        }
+        planted::forget_answers(&mut replica.machine, command, &replica.config);
+        let changes = &mut self.changes;
+        let applied = replica
+            .machine
+            .apply(index, replica.stamp, command, changes);
+        let at = replica.moment(index);
+        replica
+            .recent_changes
+            .record(at, command, &applied, changes);
+        self.publish(index, applied);
+    }
+
+    fn apply_extended(&mut self, index: Index, write: &Command, extensions: &[Extension]) {
+        let (replica, changes) = (&mut self.replica, &mut self.changes);
+        let machine = &mut replica.machine;
+        let applied = machine.apply_extended(index, replica.stamp, write, extensions, changes);
+        let at = replica.moment(index);
+        replica.recent_changes.record(at, write, &applied, changes);
+        self.publish(index, applied);
+    }
+
+    /// Applies a command that writes one znode, and which is most frequent. It was the last that the replica read.
+    fn apply_znode_write(&mut self, index: Index, write: &ZnodeWrite<'_>) {
+        let replica = &mut self.replica;
+        if !planted::applies(index, &replica.config) {
+            return;
+        }
+        let (session, number) = (write.session, write.number);
+        planted::allow_repeat(&mut replica.machine, session, number, &replica.config);
+        let Some(author) = replica.known_identities.last() else {
+            return;
+        };
+        let (at, changes) = (replica.moment(index), &mut self.changes);
+        let (moment, spare) = ((at.zxid, at.ms), mem::take(&mut self.spare_path));
+        let machine = &mut replica.machine;
+        let applied = machine.apply_znode_write(moment, write, &author.ids, changes, spare);
+        replica
+            .recent_changes
+            .record_write(at, (session, &author.named), changes);
+        self.publish(index, applied);
+    }
+
+    /// Tells clients and operators what an entry did: first the events of its changes, then the reply.
+    fn publish(&mut self, index: Index, applied: Applied) {
+        let replica = &mut self.replica;
+        debug_assert!(
+            !is_digest_due(index, &replica.machine) || replica.machine.is_digest_right(),
+            "the digest of the state is not that of the state"
+        );
+        for change in self.changes.drain(..) {
+            self.clients.notify(index, &change, replica);
+            self.spare_path = replica.history.push(index, change);
+        }
+        match applied {
+            Applied::Nothing => {}
+            Applied::Attached {
+                origin,
+                session,
+                epoch,
+                timeout_ms,
+                password,
+                moved_from,
+                replaced,
+            } => {
+                if let Some(old) = replaced {
+                    session_ended(old, false, replica);
+                    self.clients.expired(old, replica);
+                }
+                if replica.leads.is_some() {
+                    replica.deadlines.arm(replica.now, session, timeout_ms);
+                }
+                if moved_from.is_none() {
+                    replica.note(Note::SessionOpened { session });
+                }
+                let response = Response::Connected {
+                    session,
+                    password,
+                    timeout_ms,
+                    read_only: false,
+                };
+                self.clients
+                    .attached(&origin, session, epoch, response, replica);
+            }
+            Applied::Refused { origin } => self.clients.attach_refused(&origin, replica),
+            Applied::Wrote {
+                session,
+                epoch,
+                number,
+                result,
+            } => {
+                // A follower reports live sessions by messages that may be lost. The write itself cannot be lost.
+                replica.touch(session);
+                if matches!(result, Ok(Response::Closed)) {
+                    session_ended(session, false, replica);
+                }
+                self.clients
+                    .wrote((session, epoch), number, result, replica);
+            }
+            Applied::Pending(asker) => self.change_pending(asker),
+            Applied::Reconfigured { asker, result } => self.change_ended(asker, result),
+            Applied::Expired { sessions } => {
+                for session in sessions {
+                    session_ended(session, true, replica);
+                    self.clients.expired(session, replica);
+                }
+            }
+            Applied::Mirrored { origin, result } => self.mirrored(origin, result),
+        }
+    }
+
+    /// A change of the members is in the log and pending. Its request need not be sent again.
+    fn change_pending(&mut self, asker: Asker) {
+        match asker {
+            Asker::Operator(origin) if self.clients.is_own(&origin, &self.replica) => {
+                self.clients.settle_admin(origin.ticket, &self.replica);
+            }
+            Asker::Operator(_) => {}
+            Asker::Client {
+                session, number, ..
+            } => self.clients.settle_write(session, number, &self.replica),
+        }
+    }
+
+    /// A change of the members has come to its end. The client or the operator that asked for it gets the result.
+    fn change_ended(&mut self, asker: Asker, result: Result<Response, Error>) {
+        let replica = &mut self.replica;
+        match asker {
+            Asker::Operator(origin) => self.admin_applied(origin, result.map(|_| ())),
+            Asker::Client {
+                session,
+                epoch,
+                number,
+            } => self
+                .clients
+                .wrote((session, epoch), number, result, replica),
+        }
+    }
+
+    /// Changes of a mirrored ZooKeeper have been applied. The last ones bring its sessions, whose timeouts start now.
+    fn mirrored(&mut self, origin: Origin, result: Result<(), Error>) {
+        let replica = &mut self.replica;
+        if result.is_ok() && replica.leads.is_some() && !replica.machine.is_mirror() {
+            let sessions = replica.machine.sessions();
+            replica.deadlines.reset_all(replica.now, sessions);
+        }
+        self.admin_applied(origin, result);
+    }
+
+    /// The command of an operator's request has been applied.
+    fn admin_applied(&mut self, origin: Origin, result: Result<(), Error>) {
+        let replica = &mut self.replica;
+        if !self.clients.is_own(&origin, replica) {
+            return;
+        }
+        self.clients.settle_admin(origin.ticket, replica);
+        if let Some(tag) = self.admin.changes.remove(&origin.ticket) {
+            let result = result.map_err(|error| error.to_string());
+            replica.out.push(Output::Done { tag, result });
+        }
+    }
+}
+
+/// A session has expired, or was closed or replaced by its client.
+fn session_ended(session: SessionId, expired: bool, replica: &mut Replica) {
+    replica.deadlines.remove(session);
+    let note = Note::SessionClosed { session, expired };
+    if expired {
+        // A server counts these even if `Config::notes` is off.
+        replica.out.push(Output::Note(note));
+    } else {
+        replica.note(note);
+    }
+}
+
+/// Whether a debug build recomputes the digest at this index. That takes time in proportion to the size of the state, so a
+/// larger state is checked less often.
+fn is_digest_due(index: Index, machine: &Machine) -> bool {
+    let size = machine.tree().count().max(256);
+    index.0.is_multiple_of(size.next_power_of_two())
+}

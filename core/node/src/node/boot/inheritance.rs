@@ -1,0 +1,122 @@
+//! The start of a new cluster from existing data: a backup, a surviving member, or another system
+//! (docs/design-rules.md#new-histories).
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use crate::base::id::{Index, LogId, NodeId, Term};
+use crate::base::time::Time;
+use crate::config::{Config, FEATURE_LEVEL, Flaw};
+use crate::members::{Configuration, Member};
+use crate::node::{Boot, BootError, Node};
+use crate::raft::message::SnapshotMeta;
+use crate::service::command::Directive;
+use crate::service::machine::{ImportedSession, Machine};
+use crate::wire;
+
+/// A state that a new cluster starts from.
+#[derive(Clone)]
+pub struct Inheritance {
+    state: Machine,
+    last: LogId,
+    stamp: Time,
+    sessions: Vec<ImportedSession>,
+}
+
+impl Inheritance {
+    /// The state after the entry `last`, whose timestamp is `stamp`.
+    #[must_use]
+    pub const fn new(state: Machine, last: LogId, stamp: Time) -> Self {
+        Self {
+            state,
+            last,
+            stamp,
+            sessions: Vec::new(),
+        }
+    }
+
+    /// Adds sessions of ZooKeeper, which their clients can resume in the new cluster.
+    #[must_use]
+    pub fn with_sessions(self, sessions: Vec<ImportedSession>) -> Self {
+        Self { sessions, ..self }
+    }
+
+    /// The state at the end of a member's log, committed or not: the lost members may have committed all of it.
+    ///
+    /// # Errors
+    /// If the snapshot or an entry is damaged, or of a later version.
+    pub fn of_disk(boot: Boot) -> Result<Self, BootError> {
+        let config = Config::new(NodeId(1), Vec::new());
+        let replica = Node::boot(config, boot, [0; 32], Time(0))?.replica;
+        let mut own = Self::new(replica.machine, replica.applied, replica.stamp);
+        while let Some(entry) = replica.raft.entry(own.last.index.next()) {
+            wire::apply_entry(&mut own.state, entry).map_err(|error| {
+                BootError(format!("entry {} cannot be read: {error}", entry.id.index))
+            })?;
+            (own.last, own.stamp) = (entry.id, entry.stamp);
+        }
+        Ok(own)
+    }
+
+    /// The first snapshot of a cluster whose only member is `own`, founded at the date `now`.
+    ///
+    /// `secret` must be newly drawn. The sessions of the state can then not be attached, and expire with their ephemeral znodes
+    /// after their timeout.
+    #[must_use]
+    pub fn found(self, own: Member, secret: [u8; 32], now: Time) -> (SnapshotMeta, Machine) {
+        self.found_with(None, own, secret, now)
+    }
+
+    /// Like [`Inheritance::found`], with a flaw that the simulator has planted.
+    #[doc(hidden)]
+    pub fn found_with(
+        mut self,
+        flaw: Option<Flaw>,
+        own: Member,
+        secret: [u8; 32],
+        now: Time,
+    ) -> (SnapshotMeta, Machine) {
+        if !Flaw::SessionsSurviveRestore.is(flaw) {
+            self.state.replace_secret(secret);
+        }
+        let level = FEATURE_LEVEL;
+        self.state.direct(Directive::RaiseLevel { level });
+        for session in self.sessions {
+            self.state.import_session(session);
+        }
+        let index = match Flaw::RestoreRepeatsZxids.is(flaw) {
+            false => first_index(self.last.index, self.stamp, now),
+            true => Index(self.last.index.0 + (1 << 40)),
+        };
+        let meta = SnapshotMeta {
+            last: LogId {
+                term: self.last.term.max(Term(1)),
+                index,
+            },
+            stamp: self.stamp,
+            configuration: Configuration::new(Vec::from([own.clone()])),
+        };
+        (meta, self.state.taken_over_by(own, index, self.stamp))
+    }
+}
+
+/// An index above all that the lost cluster can have reached, because none commits an entry in every microsecond.
+fn first_index(last: Index, stamp: Time, now: Time) -> Index {
+    let elapsed = now.since(stamp).0.max(1);
+    Index(now.0.max(last.0.saturating_add(elapsed)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_index_grows_with_the_date() {
+        assert_eq!(first_index(Index(7), Time(900), Time(1_000)), Index(1_000));
+        let high = Index(5_000);
+        assert_eq!(first_index(high, Time(900), Time(1_000)), Index(5_100));
+        assert_eq!(first_index(high, Time(900), Time(1_001)), Index(5_101));
+        // A clock that is behind the data still never repeats one of its zxids.
+        assert_eq!(first_index(high, Time(900), Time(0)), Index(5_001));
+    }
+}

@@ -1,0 +1,492 @@
+//! The clients of a node: their connections, the session of each, their watches, and their requests on the way to a
+//! reply. The files below hold one concern each; those that add methods to [`Clients`] say so in their first line.
+
+mod attach;
+mod auth;
+mod commands;
+mod confirmations;
+mod conn;
+mod deferred;
+mod held;
+mod keepalive;
+mod rates;
+mod read_only;
+mod replies;
+mod reply_queue;
+mod session_lease;
+mod watches;
+mod write;
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use bytes::{Bytes, BytesMut};
+
+use self::commands::{CommandOrigin, Commands};
+use self::confirmations::Confirmations;
+use self::conn::{Conn, ConnState};
+pub use self::deferred::Deferred;
+use self::held::HeldWrites;
+use self::keepalive::Keepalive;
+use self::rates::Rates;
+use self::read_only::serves_readers;
+use self::reply_queue::PendingReply;
+use super::access::Identities;
+use super::io::Output;
+use super::outage::Outage;
+use super::replica::Replica;
+use crate::base::id::{ConnId, Index, SessionId};
+use crate::base::time::{Span, Time};
+use crate::request::{Acl, CloseReason, Error, Extension, Identity, Request};
+use crate::service::acl;
+use crate::service::command::{Change, Origin, WriteRequest};
+use crate::service::watch::Watches;
+
+#[derive(Clone)]
+pub(super) struct Clients {
+    /// Drawn at boot, so that a command of an earlier run of this node is not taken for one of this run.
+    incarnation: u64,
+    /// Number of the last command of this run that has no session yet. The state machine takes each number once.
+    tickets: u64,
+    conns: BTreeMap<ConnId, Conn>,
+    /// The connection that serves each session.
+    serving: BTreeMap<SessionId, ConnId>,
+    /// The connection that waits for each ticket.
+    attaching: BTreeMap<u64, ConnId>,
+    /// Connections that are served reads only.
+    read_only: BTreeSet<ConnId>,
+    watches: Watches,
+    commands: Commands,
+    held: HeldWrites,
+    confirmations: Confirmations,
+    keepalive: Keepalive,
+    /// The outputs of the step up to this position have been checked against the leases.
+    checked: usize,
+    /// Replies of this many bytes or more are left to the driver.
+    defers_from: Option<usize>,
+    /// The replies that the driver has yet to take, oldest first.
+    deferred: Vec<(ConnId, Deferred)>,
+    rates: Rates,
+    /// Whether clients may only delete, because the members' disks have no room for more.
+    only_deletes: bool,
+    /// Memory for the next commands.
+    room: BytesMut,
+}
+
+/// A client connection of a node.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ConnView {
+    /// The connection.
+    pub conn: ConnId,
+    /// Its session; 0 until it has one.
+    pub session: SessionId,
+    /// The client's address, as the driver gave it.
+    pub address: String,
+    /// Requests without a reply.
+    pub pending: usize,
+}
+
+impl Clients {
+    pub(super) fn new(incarnation: u64, now: Time, retry: Span) -> Self {
+        Self {
+            incarnation,
+            tickets: 0,
+            conns: BTreeMap::new(),
+            serving: BTreeMap::new(),
+            attaching: BTreeMap::new(),
+            read_only: BTreeSet::new(),
+            watches: Watches::new(),
+            commands: Commands::new(incarnation, retry),
+            held: HeldWrites::default(),
+            confirmations: Confirmations::default(),
+            keepalive: Keepalive::new(incarnation, now),
+            checked: 0,
+            defers_from: None,
+            deferred: Vec::new(),
+            rates: Rates::default(),
+            only_deletes: false,
+            room: BytesMut::new(),
+        }
+    }
+
+    pub(super) fn client(&self, conn: ConnId) -> Option<(SessionId, &[Identity])> {
+        let client = self.conns.get(&conn)?;
+        let session = client
+            .state
+            .attachment()
+            .map_or(SessionId(0), |(session, _)| session);
+        Some((session, client.ids.all()))
+    }
+
+    pub(super) fn set_room(&mut self, is_left: bool) {
+        self.only_deletes = !is_left;
+    }
+
+    /// Accepts a connection, if there is room for one more.
+    pub(super) fn open(&mut self, conn: ConnId, address: String, replica: &mut Replica) {
+        if self.conns.len() >= replica.config.connections as usize {
+            let reason = CloseReason::Refused;
+            replica.out.push(Output::Hangup { conn, reason });
+            return;
+        }
+        let ids = Identities::of_address(&address);
+        self.conns.insert(conn, Conn::new(address, ids));
+    }
+
+    /// Adds an identity that the driver vouches for.
+    pub(super) fn identify(&mut self, conn: ConnId, identity: Identity, replica: &mut Replica) {
+        let Some(client) = self.conns.get_mut(&conn) else {
+            return;
+        };
+        let Identity { scheme, id } = identity;
+        if client.ids.add(&scheme, id, &replica.config).is_err() {
+            self.close(conn, CloseReason::AuthFailed, replica);
+        }
+    }
+
+    /// Takes a request. It is answered at once or in a later step, in its turn.
+    pub(super) fn request(
+        &mut self,
+        conn: ConnId,
+        tag: u64,
+        request: Request,
+        extensions: &[Extension],
+        replica: &mut Replica,
+    ) {
+        // Without an entry, the node has closed the connection, and the driver had not noticed yet.
+        let Some(client) = self.conns.get(&conn) else {
+            return;
+        };
+        let full = client.replies.len() >= replica.config.requests_per_connection as usize;
+        match (client.state, request) {
+            (ConnState::Fresh, Request::Connect(connect)) => {
+                self.connect(conn, tag, &connect, replica);
+            }
+            (ConnState::Attached { session, epoch }, request) if !full => {
+                if !client.lease.allows(replica.now) {
+                    self.keepalive.hurry();
+                }
+                self.keepalive.touch(session, replica);
+                if !self.limit_rate(conn, tag, &request, replica) {
+                    self.attached_request(
+                        conn,
+                        (session, epoch),
+                        tag,
+                        request,
+                        extensions,
+                        replica,
+                    );
+                }
+            }
+            (ConnState::Parting { .. }, _) => {}
+            (ConnState::ReadOnly { .. }, request) => {
+                self.read_only_request(conn, tag, request, extensions, replica);
+            }
+            (ConnState::Fresh | ConnState::Attaching { .. } | ConnState::Attached { .. }, _) => {
+                self.close(conn, CloseReason::Refused, replica);
+            }
+        }
+    }
+
+    /// Takes a request of a client that has a session.
+    fn attached_request(
+        &mut self,
+        conn: ConnId,
+        attachment: (SessionId, Index),
+        tag: u64,
+        request: Request,
+        extensions: &[Extension],
+        replica: &mut Replica,
+    ) {
+        let Some(client) = self.conns.get(&conn) else {
+            return;
+        };
+        let enough = client.ids.suffice(&replica.config);
+        let ids = client.ids.clone();
+        let pending = match request {
+            Request::Auth { scheme, proof } => {
+                return self.prove(conn, tag, &scheme, &proof, replica);
+            }
+            _ if !enough => return self.refuse_unproved(conn, tag, replica),
+            Request::Write(op) => {
+                return self.write(
+                    conn,
+                    attachment,
+                    tag,
+                    WriteRequest::Op(op),
+                    extensions,
+                    replica,
+                );
+            }
+            Request::Multi(ops) => {
+                return self.write(
+                    conn,
+                    attachment,
+                    tag,
+                    WriteRequest::Multi(ops),
+                    extensions,
+                    replica,
+                );
+            }
+            Request::Once(once) => {
+                return self.write(
+                    conn,
+                    attachment,
+                    tag,
+                    WriteRequest::Once(once),
+                    extensions,
+                    replica,
+                );
+            }
+            Request::Close => {
+                return self.write(
+                    conn,
+                    attachment,
+                    tag,
+                    WriteRequest::Close,
+                    extensions,
+                    replica,
+                );
+            }
+            Request::Reconfig(request) if replica.config.reconfig => {
+                return self.reconfig(conn, attachment, tag, request, replica);
+            }
+            Request::Connect(_) => return self.close(conn, CloseReason::Refused, replica),
+            Request::Reconfig(_) => PendingReply::Known(Err(Error::ReconfigDisabled)),
+            Request::WhoAmI => PendingReply::Known(Ok(ids.named())),
+            Request::Ping => PendingReply::Ping,
+            reads @ (Request::Read(_) | Request::MultiRead(_)) if !extensions.is_empty() => {
+                PendingReply::filtered(ids, reads, extensions)
+            }
+            Request::Read(read) => PendingReply::Read(ids, read),
+            Request::Sync { path } => PendingReply::Sync(self.confirm(conn, replica), path),
+            Request::Latest(read) => PendingReply::Latest(self.confirm(conn, replica), ids, read),
+            Request::List(list) if list.latest => {
+                PendingReply::LatestList(self.confirm(conn, replica), ids, list)
+            }
+            local @ (Request::MultiRead(_)
+            | Request::List(_)
+            | Request::Explain(_)
+            | Request::AddWatch { .. }
+            | Request::SetWatches(_)
+            | Request::CheckWatches { .. }
+            | Request::RemoveWatches { .. }) => PendingReply::Local(ids, local),
+        };
+        self.wait(conn, tag, pending, replica);
+    }
+
+    /// Puts a reply that the driver has made behind those to earlier requests.
+    pub(super) fn ready_reply(
+        &mut self,
+        conn: ConnId,
+        tag: u64,
+        reply: Bytes,
+        close: Option<CloseReason>,
+        replica: &mut Replica,
+    ) {
+        let Some(client) = self.conns.get_mut(&conn) else {
+            return;
+        };
+        let full = client.replies.len() >= replica.config.requests_per_connection as usize;
+        match client.state {
+            ConnState::Parting { .. } => return,
+            ConnState::Attached { session, .. } if !full => {
+                if !client.lease.allows(replica.now) {
+                    self.keepalive.hurry();
+                }
+                self.keepalive.touch(session, replica);
+            }
+            ConnState::ReadOnly { .. } if !full => {}
+            _ => return self.close(conn, CloseReason::Refused, replica),
+        }
+        if let Some(reason) = close {
+            client.part(reason);
+        }
+        self.wait(conn, tag, PendingReply::Ready(reply), replica);
+    }
+
+    /// Clients on these connections have read beside the steps, so their sessions are alive.
+    pub(super) fn touched(&mut self, conns: &[ConnId], replica: &mut Replica) {
+        for conn in conns {
+            if let Some(client) = self.conns.get(conn)
+                && let ConnState::Attached { session, .. } = client.state
+            {
+                self.keepalive.touch(session, replica);
+            }
+        }
+    }
+
+    /// Forgets a connection. Its session may live on.
+    pub(super) fn gone(&mut self, conn: ConnId) {
+        let Some(client) = self.conns.remove(&conn) else {
+            return;
+        };
+        if let Some((session, _)) = client.state.attachment()
+            && self.serving.get(&session) == Some(&conn)
+        {
+            self.serving.remove(&session);
+        }
+        self.read_only.remove(&conn);
+        self.attaching.retain(|_, waiting| *waiting != conn);
+        self.commands.forget(conn);
+        self.held.forget(conn);
+        self.watches.forget(conn);
+    }
+
+    /// Closes a connection.
+    pub(super) fn close(&mut self, conn: ConnId, reason: CloseReason, replica: &mut Replica) {
+        if self.conns.contains_key(&conn) {
+            self.end_lease(conn, reason, replica);
+            self.gone(conn);
+            replica.out.push(Output::Hangup { conn, reason });
+        }
+    }
+
+    pub(super) fn close_all(&mut self, reason: CloseReason, replica: &mut Replica) {
+        while let Some(conn) = self.conns.keys().next().copied() {
+            self.close(conn, reason, replica);
+        }
+    }
+
+    /// Sends or proposes the commands that have not been sent yet, and tells the leader which sessions are alive.
+    pub(super) fn flush(&mut self, replica: &mut Replica) {
+        while let Some(question) = self.held.overdue(replica.now) {
+            self.server_identified(question, None);
+        }
+        let leader = replica.raft.leader();
+        if leader.is_some() {
+            self.keepalive.is_led(replica.now);
+        }
+        self.commands.flush(leader, replica);
+        if let Some(leader) = leader.filter(|_| !replica.has_leases()) {
+            self.keepalive.report(leader, replica);
+        }
+    }
+
+    /// Starts the stream of commands to the leader again, because some of it may have been lost.
+    pub(super) fn restart_stream(&mut self) {
+        self.commands.restart_stream();
+    }
+
+    /// The leader has taken only this many commands of a stream.
+    pub(super) fn fill_gap(&mut self, stream: u64, taken: u64) {
+        self.commands.fill_gap(stream, taken);
+    }
+
+    /// The outage for which this node sends its clients away, if any.
+    pub(super) fn outage(&self, replica: &Replica) -> Option<Outage> {
+        let own = replica.own_outage();
+        own.or_else(|| self.keepalive.outage(replica))
+    }
+
+    /// Closes the connections during an outage, so that clients find a better server. Those that are served reads only
+    /// stay until this one can do more.
+    pub(super) fn close_during_outage(&mut self, replica: &mut Replica) {
+        let outage = self.outage(replica);
+        if outage.is_some() && replica.has_leases() {
+            self.keepalive.forget_sessions();
+        }
+        if outage.is_some() || replica.machine.is_mirror() {
+            let reason = outage.map_or(CloseReason::Leaderless, Outage::close_reason);
+            if serves_readers(replica) {
+                self.keep_read_only(reason, replica);
+            } else {
+                self.close_all(reason, replica);
+            }
+        } else if replica.raft.leader().is_some() {
+            self.end_read_only(replica);
+        }
+    }
+
+    /// When the clients need the next step.
+    pub(super) fn deadline(&self, replica: &Replica) -> Time {
+        let keepalive = self.keepalive.deadline(!self.conns.is_empty(), replica);
+        let commands = self.commands.deadline();
+        let due = commands.min(self.held.deadline()).min(keepalive);
+        due.min(replica.outage_due())
+    }
+
+    /// Sends the events of a change to the clients that watch it and may read it.
+    pub(super) fn notify(&mut self, index: Index, change: &Change, replica: &mut Replica) {
+        let conns = &self.conns;
+        self.watches.fire(change, index, &mut |conn, event| {
+            if may_see(conns, conn, change) {
+                replica.out.push(Output::Notify { conn, event });
+            }
+        });
+    }
+
+    /// The origin of a command that has no session yet and is to run once.
+    pub(super) fn next_origin(&mut self, replica: &Replica) -> Origin {
+        self.tickets += 1;
+        Origin {
+            node: replica.config.id,
+            incarnation: self.incarnation,
+            ticket: self.tickets,
+        }
+    }
+
+    /// Whether a command comes from this run of this node.
+    pub(super) fn is_own(&self, origin: &Origin, replica: &Replica) -> bool {
+        origin.node == replica.config.id && origin.incarnation == self.incarnation
+    }
+
+    /// Queues a command of an operator.
+    pub(super) fn queue_admin(&mut self, ticket: u64, command: Bytes) {
+        self.commands.push(CommandOrigin::Admin { ticket }, command);
+    }
+
+    /// A command of an operator has been applied.
+    pub(super) fn settle_admin(&mut self, ticket: u64, replica: &Replica) {
+        let origin = CommandOrigin::Admin { ticket };
+        self.commands.settle(origin, replica);
+    }
+
+    pub(super) fn views(&self) -> Vec<ConnView> {
+        let view = |(conn, client): (&ConnId, &Conn)| ConnView {
+            conn: *conn,
+            session: client.state.session().unwrap_or_default(),
+            address: client.address.clone(),
+            pending: client.replies.len(),
+        };
+        self.conns.iter().map(view).collect()
+    }
+
+    pub(super) const fn watches(&self) -> &Watches {
+        &self.watches
+    }
+
+    /// Commands that wait to be applied.
+    pub(super) fn pending_commands(&self) -> usize {
+        self.commands.len()
+    }
+
+    /// Bytes of the commands that wait to be applied, the held ones included.
+    pub(super) const fn pending_bytes(&self) -> u64 {
+        self.commands.bytes() + self.held.bytes()
+    }
+
+    /// Hashes the state that decides what this node does for its clients.
+    pub(super) fn digest(&self, into: &mut impl FnMut(u64)) {
+        into(self.incarnation);
+        into(self.tickets);
+        self.commands.digest(into);
+        for (conn, client) in &self.conns {
+            into(conn.0);
+            into(client.numbered);
+            into(client.replies.len() as u64);
+            into(client.state.session().unwrap_or_default().0);
+            if let Some((_, epoch)) = client.state.attachment() {
+                into(epoch.0);
+            }
+        }
+    }
+}
+
+/// Whether a client may learn of a change: only if it may read the znode.
+fn may_see(conns: &BTreeMap<ConnId, Conn>, conn: ConnId, change: &Change) -> bool {
+    let Some(list) = &change.acl else { return true };
+    let client = conns.get(&conn);
+    client.is_some_and(|client| acl::permits(list, client.ids.all(), Acl::READ))
+}

@@ -1,0 +1,101 @@
+//! One client connection: its identities, its session, and its requests without a reply.
+
+use alloc::string::String;
+
+use super::reply_queue::ReplyQueue;
+use super::session_lease::Lease;
+use crate::base::id::{Index, SessionId};
+use crate::base::time::Time;
+use crate::node::access::Identities;
+use crate::request::CloseReason;
+
+#[derive(Clone)]
+pub(super) struct Conn {
+    pub(super) address: String,
+    /// The identities that count for the next request.
+    pub(super) ids: Identities,
+    pub(super) state: ConnState,
+    /// Number of the last write on this attachment.
+    pub(super) numbered: u64,
+    pub(super) replies: ReplyQueue,
+    /// When the client asked for its session.
+    pub(super) asked_at: Time,
+    pub(super) lease: Lease,
+    /// Whether persistent watches that are set again replay the events that they missed.
+    pub(super) replays: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ConnState {
+    /// The client has not asked for a session yet.
+    Fresh,
+    /// The command that opens or attaches the session is on its way.
+    Attaching {
+        tag: u64,
+    },
+    Attached {
+        session: SessionId,
+        epoch: Index,
+    },
+    /// No more requests are taken. Once the earlier ones are answered, the connection is closed for this reason.
+    Parting {
+        session: SessionId,
+        epoch: Index,
+        reason: CloseReason,
+    },
+    /// While there is no leader, the connection is served reads. Only this node knows the session.
+    ReadOnly {
+        session: SessionId,
+    },
+}
+
+impl Conn {
+    pub(super) const fn new(address: String, ids: Identities) -> Self {
+        Self {
+            address,
+            ids,
+            state: ConnState::Fresh,
+            numbered: 0,
+            replies: ReplyQueue::new(),
+            asked_at: Time(0),
+            lease: Lease::unlimited(),
+            replays: true,
+        }
+    }
+
+    /// Takes no more requests. The connection is closed once the earlier ones are answered.
+    pub(super) fn part(&mut self, reason: CloseReason) {
+        let (session, epoch) = match self.state {
+            ConnState::Attached { session, epoch } => (session, epoch),
+            ConnState::ReadOnly { session } => (session, Index(0)),
+            ConnState::Fresh | ConnState::Attaching { .. } | ConnState::Parting { .. } => return,
+        };
+        self.state = ConnState::Parting {
+            session,
+            epoch,
+            reason,
+        };
+    }
+}
+
+impl ConnState {
+    /// The session whose requests are answered on this connection.
+    pub(super) const fn session(self) -> Option<SessionId> {
+        match self {
+            Self::Attached { session, .. }
+            | Self::Parting { session, .. }
+            | Self::ReadOnly { session } => Some(session),
+            Self::Fresh | Self::Attaching { .. } => None,
+        }
+    }
+
+    /// The session and the epoch whose writes are answered on this connection.
+    pub(super) const fn attachment(self) -> Option<(SessionId, Index)> {
+        match self {
+            Self::Attached { session, epoch } | Self::Parting { session, epoch, .. } => {
+                Some((session, epoch))
+            }
+            Self::Fresh | Self::Attaching { .. } | Self::ReadOnly { .. } => None,
+        }
+    }
+}

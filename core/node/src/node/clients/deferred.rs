@@ -1,0 +1,106 @@
+//! Long replies, which the driver builds from a frozen state while the node goes on
+//! (docs/design-rules.md#flow-control).
+
+use alloc::vec::Vec;
+use core::slice;
+
+use bytes::Bytes;
+
+use super::Clients;
+use super::reply_queue::PendingReply;
+use crate::base::id::{ConnId, Index, SessionId};
+use crate::flow;
+use crate::node::access::Identities;
+use crate::node::io::Output;
+use crate::node::replica::Replica;
+use crate::node::replica::reads::multi_read;
+use crate::request::{Extension, Read, Reply, Request};
+use crate::service::machine::Machine;
+use crate::service::path;
+
+/// A read, and the state at its turn.
+#[derive(Clone)]
+pub struct Deferred {
+    machine: Machine,
+    zxid: Index,
+    session: SessionId,
+    ids: Identities,
+    reads: Vec<Read>,
+    extensions: Vec<Extension>,
+    is_multi: bool,
+}
+
+impl Deferred {
+    /// Builds the reply. This can take long, and may run on any thread.
+    #[must_use]
+    pub fn reply(self) -> Reply {
+        let read = |read: &Read| self.machine.read(self.session, read, self.ids.all());
+        let mut result = match &*self.reads {
+            [only] if !self.is_multi => read(only),
+            reads => multi_read(reads, read),
+        };
+        self.machine
+            .filter(&self.reads, &self.extensions, self.ids.all(), &mut result);
+        let zxid = self.zxid;
+        Reply { zxid, result }
+    }
+}
+
+impl Clients {
+    pub(in crate::node) const fn defer_from(&mut self, bytes: u32) {
+        self.defers_from = Some(bytes as usize);
+    }
+
+    /// Whether the driver builds the reply to these reads. It rewrites `/zookeeper/config` only in the node's own replies.
+    pub(super) fn is_long(&self, reads: &[Read], replica: &Replica) -> bool {
+        let bytes = |read| flow::read_bytes(read, replica.machine.tree());
+        self.defers_from
+            .is_some_and(|from| from <= reads.iter().map(bytes).sum())
+            && reads.iter().all(|read| read.path != path::CONFIG)
+    }
+
+    /// Leaves a reply that is due to the driver, if it is long. Returns whether it is.
+    pub(super) fn defer(
+        &mut self,
+        (conn, session): (ConnId, SessionId),
+        tag: u64,
+        pending: &PendingReply,
+        replica: &mut Replica,
+    ) -> bool {
+        let (ids, reads, extensions, is_multi) = match pending {
+            PendingReply::Read(ids, read) | PendingReply::Latest(_, ids, read) => {
+                (ids, slice::from_ref(read), &[][..], false)
+            }
+            PendingReply::Local(ids, Request::MultiRead(reads)) => (ids, &**reads, &[][..], true),
+            PendingReply::Filtered(ids, it) => match &it.request {
+                Request::Read(read) => (ids, slice::from_ref(read), &*it.extensions, false),
+                Request::MultiRead(reads) => (ids, &**reads, &*it.extensions, true),
+                _ => return false,
+            },
+            _ => return false,
+        };
+        if !self.is_long(reads, replica)
+            || !is_multi && !self.watch_unread(conn, &reads[0], ids.all(), replica)
+        {
+            return false;
+        }
+        let deferred = Deferred {
+            machine: replica.machine.clone(),
+            zxid: replica.zxid(),
+            session,
+            ids: ids.clone(),
+            reads: reads.to_vec(),
+            extensions: extensions.to_vec(),
+            is_multi,
+        };
+        self.deferred.push((conn, deferred));
+        let reply = Bytes::new();
+        replica.out.push(Output::ReadyReply { conn, tag, reply });
+        true
+    }
+
+    pub(in crate::node) fn take_deferred(&mut self, conn: ConnId) -> Option<Deferred> {
+        let place = self.deferred.iter().position(|(of, _)| *of == conn)?;
+        Some(self.deferred.remove(place).1)
+    }
+}

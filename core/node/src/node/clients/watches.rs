@@ -1,0 +1,290 @@
+//! Methods of [`Clients`] for requests about watches, and for reads that may register one.
+
+use alloc::collections::BTreeSet;
+use alloc::string::String;
+
+use super::{Clients, may_see};
+use crate::base::id::{ConnId, Index, SessionId};
+use crate::config::Flaw;
+use crate::node::io::Output;
+use crate::node::planted;
+use crate::node::replica::Replica;
+use crate::node::replica::reads::check_path;
+use crate::request::{
+    Acl, Error, EventKind, Identity, Read, ReadKind, Request, Response, SetWatches, WatchEvent,
+    WatchKind, WatchMode,
+};
+use crate::service::command::Change;
+use crate::service::watch::Watches;
+
+const fn watch_kind(read: &Read) -> WatchKind {
+    match read.kind {
+        ReadKind::Children => WatchKind::Children,
+        _ => WatchKind::Data,
+    }
+}
+
+impl Clients {
+    /// Answers a read, and registers its watch if it has one.
+    pub(super) fn read_and_watch(
+        &mut self,
+        conn: ConnId,
+        session: SessionId,
+        read: &Read,
+        ids: &[Identity],
+        replica: &Replica,
+    ) -> Result<Response, Error> {
+        if read.watch {
+            self.check_watches(conn, watch_kind(read), &read.path, replica)?;
+        }
+        let result = replica.read(session, read, ids);
+        let found =
+            result.is_ok() || (read.kind == ReadKind::Exists && result == Err(Error::NoNode));
+        if read.watch && found {
+            self.watches.add(conn, read.kind, &read.path);
+        }
+        result
+    }
+
+    /// Registers the watch of a read without doing the read. Returns false if the read would be refused.
+    pub(super) fn watch_unread(
+        &mut self,
+        conn: ConnId,
+        read: &Read,
+        ids: &[Identity],
+        replica: &Replica,
+    ) -> bool {
+        if !read.watch {
+            return true;
+        }
+        let has_room = self.check_watches(conn, watch_kind(read), &read.path, replica);
+        let found = replica.machine.open_znode(&read.path, Acl::READ, ids);
+        let is_taken = has_room.is_ok() && found.is_ok();
+        if is_taken {
+            self.watches.add(conn, read.kind, &read.path);
+        }
+        is_taken
+    }
+
+    /// Turns off the replay of missed events for a connection that cannot say which events it has received.
+    pub(in crate::node) fn replay_nothing(&mut self, conn: ConnId, replica: &Replica) {
+        if let Some(client) = self.conns.get_mut(&conn) {
+            client.replays = replica.raft.has_flaw(Flaw::ReplaysFromClientZxid);
+        }
+    }
+
+    /// Refuses a new watch beyond the connection's limit. One that is registered already stays, so it is not refused.
+    fn check_watches(
+        &self,
+        conn: ConnId,
+        kind: WatchKind,
+        path: &str,
+        replica: &Replica,
+    ) -> Result<(), Error> {
+        let limit = replica.config.watches_per_connection as usize;
+        let is_full = limit != 0 && limit <= self.watches.count_of(conn);
+        match is_full && !self.watches.has(conn, kind, path) {
+            true => Err(Error::QuotaExceeded),
+            false => Ok(()),
+        }
+    }
+
+    /// Refuses to restore any of these watches if all of them would exceed the connection's limit.
+    fn check_restored_watches(
+        &self,
+        conn: ConnId,
+        had: &SetWatches,
+        replica: &Replica,
+    ) -> Result<(), Error> {
+        let count_new = |kind, lists: &[&[String]]| {
+            let paths = lists.iter().copied().flatten();
+            let new = paths.filter(|path| !self.watches.has(conn, kind, path));
+            new.collect::<BTreeSet<_>>().len()
+        };
+        let new = count_new(WatchKind::Data, &[&had.data, &had.exist])
+            + count_new(WatchKind::Children, &[&had.child])
+            + count_new(WatchKind::Persistent, &[&had.persistent])
+            + count_new(WatchKind::Recursive, &[&had.recursive]);
+        let limit = replica.config.watches_per_connection as usize;
+        match limit != 0 && limit < self.watches.count_of(conn) + new {
+            true => Err(Error::QuotaExceeded),
+            false => Ok(()),
+        }
+    }
+
+    /// Answers a request from the state and the watches of this node.
+    pub(super) fn answer_local(
+        &mut self,
+        conn: ConnId,
+        session: SessionId,
+        request: Request,
+        ids: &[Identity],
+        replica: &mut Replica,
+    ) -> Result<Response, Error> {
+        match request {
+            Request::MultiRead(reads) => replica.multi_read(session, &reads, ids),
+            Request::List(list) => replica.list(&list, ids),
+            Request::Explain(subject) => replica.explain(&subject, ids),
+            Request::AddWatch { path, mode, since } => {
+                check_path(&path)?;
+                let kind = match mode {
+                    WatchMode::Persistent => WatchKind::Persistent,
+                    WatchMode::Recursive => WatchKind::Recursive,
+                };
+                self.check_watches(conn, kind, &path, replica)?;
+                if since.is_some_and(|zxid| replica.zxid() < zxid) {
+                    return Err(Error::BadArguments);
+                }
+                let hears = |change: &Change| hears(&path, mode, change);
+                let complete = since.is_none_or(|zxid| self.replay(conn, zxid, hears, replica));
+                self.watches.add_persistent(conn, mode, &path);
+                Ok(Response::Watching { complete })
+            }
+            Request::SetWatches(had) => {
+                self.check_restored_watches(conn, &had, replica)?;
+                self.restore_one_shot_watches(conn, &had, replica);
+                let complete = self.restore_persistent_watches(conn, &had, replica);
+                Ok(Response::WatchesSet { complete })
+            }
+            Request::CheckWatches { path, kind } => {
+                check_path(&path)?;
+                let has = self.watches.has(conn, kind, &path);
+                has.then_some(Response::WatchesFound)
+                    .ok_or(Error::NoWatcher)
+            }
+            Request::RemoveWatches { path, kind } => {
+                check_path(&path)?;
+                let had = self.watches.remove(conn, kind, &path);
+                had.then_some(Response::WatchesRemoved)
+                    .ok_or(Error::NoWatcher)
+            }
+            // All other requests are answered elsewhere.
+            _ => Err(Error::Unimplemented),
+        }
+    }
+
+    /// Sends events for the changes behind `zxid` that a watch would have heard. Returns false if the history does not
+    /// reach so far back.
+    fn replay(
+        &self,
+        conn: ConnId,
+        zxid: Index,
+        hears: impl Fn(&Change) -> bool,
+        replica: &mut Replica,
+    ) -> bool {
+        replica.history.since(zxid, |zxid, change| {
+            if hears(change) && may_see(&self.conns, conn, change) {
+                let (kind, path) = (change.kind, change.path.clone());
+                let event = WatchEvent { kind, path, zxid };
+                replica.out.push(Output::Notify { conn, event });
+            }
+        })
+    }
+
+    /// Registers the one-shot watches of an earlier connection again. A watch whose znode has changed since then fires
+    /// instead.
+    fn restore_one_shot_watches(&mut self, conn: ConnId, had: &SetWatches, replica: &mut Replica) {
+        use EventKind::{NodeChildrenChanged, NodeCreated, NodeDataChanged, NodeDeleted};
+
+        let tree = replica.machine.tree();
+        let stat = |path: &String| tree.get(path).map(|znode| znode.stat());
+        let mut fire = |kind, path| replica.out.push(fired(conn, kind, path));
+        for path in &had.data {
+            match stat(path) {
+                None => fire(NodeDeleted, path),
+                Some(stat) if had.zxid < stat.mzxid => fire(NodeDataChanged, path),
+                Some(_) => self.watches.add(conn, ReadKind::Data, path),
+            }
+        }
+        for path in &had.exist {
+            match stat(path) {
+                Some(_) => fire(NodeCreated, path),
+                None => self.watches.add(conn, ReadKind::Exists, path),
+            }
+        }
+        for path in &had.child {
+            match stat(path) {
+                None => fire(NodeDeleted, path),
+                Some(stat) if had.zxid < stat.pzxid => fire(NodeChildrenChanged, path),
+                Some(_) => self.watches.add(conn, ReadKind::Children, path),
+            }
+        }
+    }
+
+    /// Registers the persistent watches of an earlier connection again, and sends the events that they missed, except
+    /// to ZooKeeper's clients. If the history does not reach so far back, the client gets at least the events that the
+    /// Stat proves, and the result is false.
+    fn restore_persistent_watches(
+        &mut self,
+        conn: ConnId,
+        had: &SetWatches,
+        replica: &mut Replica,
+    ) -> bool {
+        use WatchMode::{Persistent, Recursive};
+
+        let persistent = had.persistent.iter().map(|path| (Persistent, path));
+        let recursive = had.recursive.iter().map(|path| (Recursive, path));
+        if persistent.len() + recursive.len() == 0
+            || !planted::restores_persistent_watches(&replica.config)
+        {
+            return true;
+        }
+        // A client with very many watches restores them by several requests. Each replays the events of its own.
+        let mut restored = Watches::new();
+        for (mode, path) in persistent.clone().chain(recursive.clone()) {
+            restored.add_persistent(conn, mode, path);
+            self.watches.add_persistent(conn, mode, path);
+        }
+        if !self.conns.get(&conn).is_some_and(|client| client.replays) {
+            return false;
+        }
+        let hears = |change: &Change| restored.fires_for(conn, change);
+        if self.replay(conn, had.zxid, hears, replica) {
+            return true;
+        }
+        for (mode, path) in persistent.chain(recursive) {
+            let Some(znode) = replica.machine.tree().get(path) else {
+                continue;
+            };
+            let stat = znode.stat();
+            let mut fire = |kind| replica.out.push(fired(conn, kind, path));
+            if had.zxid < stat.czxid {
+                fire(EventKind::NodeCreated);
+            } else if had.zxid < stat.mzxid {
+                fire(EventKind::NodeDataChanged);
+            }
+            let children = had.zxid < stat.pzxid && stat.czxid < stat.pzxid;
+            if mode == Persistent && children {
+                fire(EventKind::NodeChildrenChanged);
+            }
+        }
+        false
+    }
+}
+
+/// An event for a change whose zxid is unknown.
+fn fired(conn: ConnId, kind: EventKind, path: &str) -> Output {
+    let event = WatchEvent {
+        kind,
+        path: path.into(),
+        zxid: Index(0),
+    };
+    Output::Notify { conn, event }
+}
+
+/// Whether a persistent watch hears of a change.
+fn hears(path: &str, mode: WatchMode, change: &Change) -> bool {
+    match mode {
+        WatchMode::Persistent => change.path == path,
+        WatchMode::Recursive => {
+            change.kind != EventKind::NodeChildrenChanged
+                && change
+                    .path
+                    .strip_prefix(path)
+                    .is_some_and(|rest| rest.is_empty() || path == "/" || rest.starts_with('/'))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,351 @@
+//! The inputs and outputs of a node. What a driver must do with them is on the crate's first page.
+
+pub(super) mod notice;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SaveId, SessionId, WriteId};
+use crate::base::time::Time;
+use crate::members::Configuration;
+use crate::raft::halt::Halt;
+use crate::raft::message::{Entry, SnapshotMeta, Vote};
+use crate::raft::storage::Records;
+use crate::request::{CloseReason, Error, Identity, Reply, Request, Stat, WatchEvent};
+use crate::service::command::{Command, Mirror, Reconfigure};
+use crate::service::machine::{FIRST_LEVEL, Machine};
+use crate::wire::message::Message;
+
+/// The content of the disk when a node starts. The server builds it from its log and snapshot, the simulator from its
+/// simulated disk. Everything is empty at the first start.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub struct Boot {
+    /// The last durable term and vote.
+    pub vote: Vote,
+    /// A commit index that was written down, or 0.
+    pub commit_hint: Index,
+    /// The snapshot in force.
+    pub snapshot: Option<SnapshotImage>,
+    /// The entries on disk without a gap. Some may lie at or below the snapshot.
+    pub log: Vec<Entry>,
+}
+
+/// A whole snapshot as it lies on disk.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct SnapshotImage {
+    /// The entries that the snapshot replaces.
+    pub meta: SnapshotMeta,
+    /// The parts in order.
+    pub parts: Vec<Bytes>,
+}
+
+impl SnapshotImage {
+    /// The snapshot of a cluster with these members whose clients have no znodes.
+    #[must_use]
+    pub fn of_empty_tree(members: Configuration, max_depth: u32, last: LogId, stamp: Time) -> Self {
+        let init = Command::Init {
+            secret: [1; 32],
+            features: FIRST_LEVEL,
+            max_depth,
+            members: members.clone(),
+        };
+        let mut machine = Machine::new();
+        machine.apply(last.index, stamp, &init, &mut Vec::new());
+        let parts = machine.parts(u64::MAX).map(|(part, _)| part).collect();
+        let meta = SnapshotMeta {
+            last,
+            stamp,
+            configuration: members,
+        };
+        Self { meta, parts }
+    }
+}
+
+/// The reason why a node cannot start from a [`Boot`]. The text says what to do.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct BootError(pub String);
+
+/// An event for a node. Inputs of one step are handled in order.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Input {
+    /// A message from a peer. Messages may be lost, repeated, delayed and reordered.
+    Peer {
+        /// The peer that sent the message.
+        from: NodeId,
+        /// The decoded message.
+        message: Message,
+    },
+    /// Messages to a peer may have been lost, because the connection broke or refused one.
+    PeerLost {
+        /// The peer.
+        peer: NodeId,
+    },
+    /// A client connected.
+    ClientOpened {
+        /// The new connection.
+        conn: ConnId,
+        /// The client's address. One of the form `IP:PORT` identifies the client by its IP address.
+        address: String,
+    },
+    /// The driver has verified an identity of a client, for example by SASL. It counts for later requests.
+    ClientIdentified {
+        /// The connection.
+        conn: ConnId,
+        /// The verified identity.
+        identity: Identity,
+    },
+    /// A request on a client connection.
+    Client {
+        /// The connection.
+        conn: ConnId,
+        /// A number of the driver that comes back with the reply.
+        tag: u64,
+        /// The request.
+        request: Request,
+    },
+    /// A client connection is gone. Its session may live on.
+    ClientGone {
+        /// The connection.
+        conn: ConnId,
+    },
+    /// Clients whose requests were answered by `Node::read` since the last step. This keeps their sessions alive.
+    Touched {
+        /// The connections in ascending order.
+        conns: Vec<ConnId>,
+    },
+    /// Every write up to this one is durable.
+    Written(WriteId),
+    /// Every snapshot part up to this one is durable.
+    Saved(SaveId),
+    /// A request of an operator.
+    Admin {
+        /// A number of the driver that comes back in `Output::Done`.
+        tag: u64,
+        /// The request.
+        wish: Admin,
+    },
+    /// The driver has answered a client's request itself, for example one that it could not decode. The reply waits until
+    /// all earlier requests of the connection are answered.
+    ReadyReply {
+        /// The connection.
+        conn: ConnId,
+        /// A number of the driver that comes back with the reply.
+        tag: u64,
+        /// The reply, in a form that only the driver understands.
+        reply: Bytes,
+        /// If the connection is to be closed after this reply, the reason.
+        close: Option<CloseReason>,
+    },
+    /// The answer to `Output::Identify`.
+    Identified {
+        /// The number of the question.
+        question: u64,
+        /// The replica id of the server, if it answered and can become this member.
+        replica: Option<ReplicaId>,
+    },
+    /// Whether the members' disks have room for more data. Without it, clients may only delete.
+    Room {
+        /// Whether there is room.
+        is_left: bool,
+    },
+}
+
+/// A request of an operator to a node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Admin {
+    /// Take a snapshot now and cut the log, whatever its size.
+    TakeSnapshot,
+    /// Campaign at once, as if the election timeout had run out.
+    Campaign,
+    /// Transfer the leadership. Only the leader can do this. `Done` comes at the end of the transfer, at the latest after
+    /// the longest election timeout.
+    Transfer {
+        /// The member that is to lead; `None` for the voter with the most complete log.
+        to: Option<NodeId>,
+    },
+    /// Give up the leadership transfer under way.
+    CancelTransfer,
+    /// Change the members. `Done` comes when the new configuration is in force, or when the change has failed.
+    Reconfigure(Reconfigure),
+    /// Take over changes of the ZooKeeper that this cluster mirrors. `Done` comes when they are applied here.
+    Mirror(Mirror),
+}
+
+/// A task for the driver. Three kinds of outputs must keep their order: writes, snapshot parts, and everything for one
+/// client connection. All others may be carried out in any order.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Output {
+    /// Make these records durable, then report `Input::Written(id)`. Several writes may share one sync, and be reported by
+    /// the highest number alone.
+    Write {
+        /// The number of the write.
+        id: WriteId,
+        /// The records to append to the log on disk.
+        records: Records,
+    },
+    /// Save a part of a snapshot, then report `Input::Saved(id)`. Writes must not wait behind parts, so both need queues of
+    /// their own.
+    Save {
+        /// The number of the part, counted over all snapshots.
+        id: SaveId,
+        /// The part.
+        part: SavePart,
+    },
+    /// Send a message to a peer. The message may be dropped, but not altered.
+    Send {
+        /// The peer.
+        to: NodeId,
+        /// The message.
+        message: Message,
+    },
+    /// Send a reply on a client connection.
+    Reply {
+        /// The connection.
+        conn: ConnId,
+        /// The tag of the request.
+        tag: u64,
+        /// The reply.
+        reply: Reply,
+    },
+    /// Send the event of a watch that fired.
+    Notify {
+        /// The connection.
+        conn: ConnId,
+        /// The event.
+        event: WatchEvent,
+    },
+    /// Close a client connection after everything that was emitted for it before.
+    Hangup {
+        /// The connection.
+        conn: ConnId,
+        /// The reason.
+        reason: CloseReason,
+    },
+    /// An operator's request has come to its end.
+    Done {
+        /// The tag of the request.
+        tag: u64,
+        /// `Err` holds the reason why the request failed.
+        result: Result<(), String>,
+    },
+    /// Information for people and checkers. The driver may drop it.
+    Note(Note),
+    /// Stop this member: acknowledged data is missing, or an invariant is broken.
+    Halt(Halt),
+    /// It is the turn of a reply that came with `Input::ReadyReply`: send it on the client connection.
+    ReadyReply {
+        /// The connection.
+        conn: ConnId,
+        /// The tag of the request.
+        tag: u64,
+        /// The reply, as the driver made it.
+        reply: Bytes,
+    },
+    /// Ask the server at this address for its replica id, and report it with `Input::Identified`. A client wants this
+    /// server to become a member.
+    Identify {
+        /// A number that comes back with the answer.
+        question: u64,
+        /// The number that the server is to have as a member.
+        id: NodeId,
+        /// Where the server is reached by other members, as the client wrote it.
+        address: String,
+    },
+}
+
+/// A part of a snapshot on its way to disk. The parts of a snapshot come in order. The first part of another snapshot
+/// means that the unfinished one is given up.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct SavePart {
+    /// The snapshot that the part belongs to.
+    pub meta: SnapshotMeta,
+    /// The number of the part in its snapshot, from 0.
+    pub number: u32,
+    /// The encoded part.
+    pub bytes: Bytes,
+    /// Whether this is the last part. Then the file is synced and gets its name before `Saved` is reported.
+    pub last: bool,
+}
+
+/// Information for people and checkers.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Note {
+    /// A note of consensus.
+    Raft(crate::raft::note::Note),
+    /// An entry was applied to the service.
+    Applied {
+        /// The index of the entry.
+        index: Index,
+    },
+    /// A session was opened.
+    SessionOpened {
+        /// The session.
+        session: SessionId,
+    },
+    /// The leader is about to let a session expire, because its deadline has passed.
+    SessionExpiring {
+        /// The session.
+        session: SessionId,
+    },
+    /// A session has ended, and its ephemeral znodes with it.
+    SessionClosed {
+        /// The session.
+        session: SessionId,
+        /// Whether the session expired, rather than being closed by its client.
+        expired: bool,
+    },
+    /// All sessions got more time, because this node stood still.
+    StallForgiven {
+        /// The additional time in microseconds.
+        us: u64,
+    },
+    /// A snapshot was begun, finished, or installed.
+    Snapshot {
+        /// The last index that the snapshot covers.
+        last: Index,
+        /// The stage that the snapshot has reached.
+        stage: SnapshotStage,
+    },
+    /// A read was answered.
+    ReadServed {
+        /// The connection.
+        conn: ConnId,
+        /// The zxid of the state that the reply shows.
+        zxid: Index,
+    },
+}
+
+/// The stages of a snapshot, for notes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum SnapshotStage {
+    /// This node has frozen its state for the snapshot.
+    Taken,
+    /// The snapshot is durable, and the log was cut.
+    InForce,
+    /// A leader has offered the snapshot.
+    Offered,
+    /// The snapshot has replaced this node's state.
+    Installed,
+}
+
+/// The result of [`Node::read`](super::Node::read).
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ReadNow {
+    /// The reply. Send it behind everything that was emitted for the connection before, and name the connection in the
+    /// next `Input::Touched`.
+    Now(Reply),
+    /// The request must go to `step`.
+    Later,
+}
+
+/// The reply of [`Node::data`](super::Node::data), to be treated as `ReadNow::Now`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DataNow<'a> {
+    /// The last transaction that the reply may reflect.
+    pub zxid: Index,
+    /// The znode's data and Stat.
+    pub result: Result<(Option<&'a [u8]>, Stat), Error>,
+}

@@ -1,0 +1,91 @@
+//! Decides whether a leader may take in an empty server without an operator (docs/design-rules.md#auto-join). The driver
+//! finds and authenticates such servers.
+
+use alloc::vec::Vec;
+use core::fmt;
+
+use crate::base::time::Span;
+use crate::config::{Flaw, REMOVALS_LEVEL};
+use crate::members::{Change, Member};
+use crate::node::View;
+use crate::service::command::Reconfigure;
+
+/// Why a leader does not take in an empty server by itself, or not yet.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Objection {
+    /// This member does not lead, or another change is under way.
+    Busy,
+    /// The server is a member already.
+    Member,
+    /// An operator has removed the member with this number.
+    Removed,
+    /// At this feature level, the cluster does not remember removals.
+    FeatureLevel,
+    /// The member with this number has not been silent for long enough.
+    NotSilent,
+    /// A majority of the voters has not answered lately.
+    NoQuorum,
+}
+
+impl fmt::Display for Objection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Busy => "another change of the members is under way",
+            Self::Member => "it is a member already",
+            Self::Removed => {
+                "an operator removed this number, so only `otterkeeper cluster add` brings it back"
+            }
+            Self::FeatureLevel => {
+                "new numbers are added only after `otterkeeper cluster raise-level`"
+            }
+            Self::NotSilent => "the member that it replaces has not been silent for long enough",
+            Self::NoQuorum => "a majority of the voters does not answer",
+        })
+    }
+}
+
+impl View<'_> {
+    /// The change that adds `applicant` in the role that it asks for, or swaps it in for the member with its number once that member has not
+    /// answered this leader for `silence`. Like every change, it begins with the new replica as a learner.
+    ///
+    /// # Errors
+    /// Why the applicant must wait.
+    pub fn auto_join(&self, applicant: &Member, silence: Span) -> Result<Reconfigure, Objection> {
+        let replica = &self.node.replica;
+        let (raft, members) = (&replica.raft, replica.machine.members());
+        if !replica.serves_as_leader() || members.pending().is_some() {
+            return Err(Objection::Busy);
+        }
+        let standing = match members.settled().member(applicant.id) {
+            Some(old) if old.replica == applicant.replica => return Err(Objection::Member),
+            Some(old) => {
+                let is_silent = raft.silence_of(old.id).is_some_and(|span| silence <= span);
+                if !is_silent && !raft.has_flaw(Flaw::ReplacesLiveMember) {
+                    return Err(Objection::NotSilent);
+                }
+                old.standing
+            }
+            None if replica.machine.features() < REMOVALS_LEVEL => {
+                return Err(Objection::FeatureLevel);
+            }
+            None if members.was_removed(applicant.id) && !raft.has_flaw(Flaw::RemovalForgotten) => {
+                return Err(Objection::Removed);
+            }
+            None => applicant.standing,
+        };
+        let voters: Vec<_> = members.settled().voters().collect();
+        if !raft.reaches_majority_without(&voters, Some(applicant.id)) {
+            return Err(Objection::NoQuorum);
+        }
+        let joining = Vec::from([Member {
+            standing,
+            ..applicant.clone()
+        }]);
+        let leaving = Vec::new();
+        Ok(Reconfigure {
+            version: Some(members.version()),
+            change: Change::Incremental { joining, leaving },
+        })
+    }
+}

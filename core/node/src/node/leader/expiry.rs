@@ -1,0 +1,108 @@
+//! The end of silent sessions. A leader lets a session expire by a log entry, and proposes it only after a majority
+//! has confirmed that this node still leads. Time in which the leader's process stood still does not count against
+//! sessions, because it could hear no keepalives.
+
+use alloc::vec::Vec;
+
+use crate::base::id::{Index, SessionId};
+use crate::base::time::{Span, Time};
+use crate::node::io::Note;
+use crate::node::planted;
+use crate::node::replica::Replica;
+use crate::service::command::Command;
+
+/// A step this much later than its deadline means that the process stood still.
+pub(in crate::node) const LATE: Span = Span::from_ms(100);
+
+/// The most encoded bytes of one session in the command that lets it expire.
+const SESSION_BYTES: usize = 30;
+
+#[derive(Clone, Default)]
+pub(in crate::node) struct Expiry {
+    /// Overdue sessions, and the round that must confirm the leadership first.
+    confirming: Option<(u64, Vec<SessionId>)>,
+}
+
+impl Expiry {
+    /// Forgets what an earlier term began.
+    pub(in crate::node) fn restart(&mut self) {
+        self.confirming = None;
+    }
+
+    /// Lets overdue sessions expire, one stage a step: the leadership is confirmed, then the end is proposed. Returns
+    /// the end as a command if it is to be applied beside the log, which only a planted bug does.
+    pub(in crate::node) fn step(&mut self, replica: &mut Replica) -> Option<Command> {
+        if let Some((round, sessions)) = &self.confirming {
+            if replica.raft.confirmed_round() < *round {
+                return None;
+            }
+            // A session may have been touched while the round was under way.
+            let mut sessions = overdue(sessions, replica);
+            let most = (replica.own_bytes() / SESSION_BYTES).max(1);
+            let later = sessions.split_off(most.min(sessions.len()));
+            // A leader that is busy tries again at the next step.
+            if sessions.is_empty() || replica.propose(&replica.expire(&sessions)) {
+                let later: Vec<SessionId> = later.into_iter().map(|(id, _)| id).collect();
+                self.confirming = (!later.is_empty()).then_some((*round, later));
+                // No keepalive can save these sessions now, so none may be confirmed.
+                for (session, _) in sessions {
+                    replica.deadlines.remove(session);
+                }
+            }
+            return None;
+        }
+        if replica.is_provisional {
+            return None;
+        }
+        let due = replica.deadlines.due(replica.now);
+        if due.is_empty() {
+            return None;
+        }
+        let sessions = overdue(&due, replica);
+        for (session, _) in &sessions {
+            replica.note(Note::SessionExpiring { session: *session });
+        }
+        if !planted::expires_through_the_log(&replica.config) {
+            return Some(replica.expire(&sessions));
+        }
+        self.confirming = Some((replica.raft.begin_round(replica.now), due));
+        None
+    }
+
+    /// When the next session is overdue. A leader that may not let sessions expire yet sets no timer for them: the
+    /// event that allows it causes a step anyway.
+    pub(in crate::node) fn deadline(&self, replica: &Replica) -> Time {
+        match self.confirming {
+            None if replica.serves_as_leader() && !replica.is_provisional => {
+                replica.deadlines.next()
+            }
+            _ => Time::NEVER,
+        }
+    }
+}
+
+/// Those of the sessions that are overdue, with their epochs.
+fn overdue(sessions: &[SessionId], replica: &Replica) -> Vec<(SessionId, Index)> {
+    let with_epoch = |&id: &SessionId| {
+        let epoch = replica.machine.session(id)?.epoch;
+        let is_overdue = replica.deadlines.is_overdue(replica.now, id);
+        is_overdue.then_some((id, epoch))
+    };
+    sessions.iter().filter_map(with_epoch).collect()
+}
+
+/// Gives all sessions more time after a stall of this node.
+pub(in crate::node) fn extend_deadlines(stall: Span, replica: &mut Replica) {
+    replica.deadlines.extend_all(stall);
+    replica.note(Note::StallForgiven { us: stall.0 });
+}
+
+/// No client can reach a provisional cluster, so the timeouts of its sessions start when it begins to serve.
+pub(in crate::node) fn set_provisional(is_provisional: bool, replica: &mut Replica) {
+    if replica.is_provisional && !is_provisional {
+        for (session, _) in replica.machine.sessions() {
+            replica.deadlines.touch(replica.now, session);
+        }
+    }
+    replica.is_provisional = is_provisional;
+}

@@ -1,0 +1,119 @@
+//! The commands that followers forward to this node while it leads.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use litemap::LiteMap;
+
+use crate::base::id::NodeId;
+use crate::base::time::Time;
+use crate::config::GAP_LEVEL;
+use crate::node::replica::Replica;
+use crate::raft::message::Payload;
+use crate::service::command::Command;
+use crate::wire;
+use crate::wire::message::Signal;
+
+/// How much of each follower's stream this leader has taken.
+#[derive(Clone, Default)]
+pub(in crate::node) struct ForwardedStreams(LiteMap<NodeId, Stream>);
+
+#[derive(Clone)]
+struct Stream {
+    number: u64,
+    /// Commands taken of this stream.
+    taken: u64,
+    /// When commands of this follower came last.
+    heard: Time,
+}
+
+impl ForwardedStreams {
+    /// Proposes the commands of a follower's clients, if they continue its stream.
+    pub(in crate::node) fn take(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        at: u64,
+        commands: Vec<Bytes>,
+        replica: &mut Replica,
+    ) {
+        // The duties of a new leader come before all commands.
+        if replica.leads != Some(replica.raft.term()) || !replica.raft.is_leader() {
+            return;
+        }
+        let limit = replica.config.forward_streams as usize;
+        let stream = self.stream(from, number, replica.now, limit);
+        if stream.number != number && at == 0 {
+            (stream.number, stream.taken) = (number, 0);
+        }
+        // After a gap the rest of the stream is useless. Only the follower's periodic question is answered, so that a busy
+        // leader does not get the rest again and again.
+        if (stream.number, stream.taken) != (number, at) {
+            if commands.is_empty() && GAP_LEVEL <= replica.machine.features() {
+                let taken = if stream.number == number {
+                    stream.taken
+                } else {
+                    0
+                };
+                let stream = number;
+                replica.send(from, Signal::Gap { stream, taken }.into());
+            }
+            return;
+        }
+        for command in commands {
+            // An unreadable command in the log would halt every member.
+            let attachment = match replica.read_znode_write(&command) {
+                Some(write) => Some((write.session, write.epoch)),
+                None => match wire::decode_plain_command(&command) {
+                    Ok(Command::Write { session, epoch, .. }) => Some((session, epoch)),
+                    Ok(_) => None,
+                    Err(_) => return,
+                },
+            };
+            let payload = Payload::Command(command);
+            let Ok(entry) = replica.raft.propose(replica.now, payload) else {
+                return;
+            };
+            replica.raft.await_commit(from, entry.index);
+            stream.taken += 1;
+            // The session counts as alive at once, and not only when the write is applied: the end of the session may be
+            // under way, and would come behind the write in the log.
+            if let Some((session, epoch)) = attachment
+                && let Some(known) = replica.machine.session(session)
+                && known.epoch == epoch
+            {
+                replica.deadlines.touch(replica.now, session);
+            }
+        }
+    }
+
+    /// The stream of a follower. Beyond the limit the follower that was silent for longest is forgotten: if it goes on,
+    /// there is a gap, and it starts again.
+    fn stream(&mut self, from: NodeId, number: u64, now: Time, limit: usize) -> &mut Stream {
+        let silent = |(id, stream): (&NodeId, &Stream)| (stream.heard, *id);
+        if limit <= self.0.len()
+            && !self.0.contains_key(&from)
+            && let Some((_, oldest)) = self.0.iter().map(silent).min()
+        {
+            self.0.remove(&oldest);
+        }
+        let stream = self.0.entry(from).or_insert(Stream {
+            number,
+            taken: 0,
+            heard: now,
+        });
+        stream.heard = now;
+        stream
+    }
+
+    /// Forgets all streams, which belong to a term that is over.
+    pub(in crate::node) fn clear(&mut self) {
+        self.0.clear();
+    }
+
+    /// How many followers' streams are known.
+    #[cfg(test)]
+    pub(in crate::node) fn len(&self) -> usize {
+        self.0.len()
+    }
+}

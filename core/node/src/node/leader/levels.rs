@@ -1,0 +1,156 @@
+//! Raises the cluster's feature level (docs/design-rules.md#feature-levels). The leader asks every member afresh, because
+//! any of them may have been downgraded since it last said what it supports.
+
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use crate::base::id::NodeId;
+use crate::base::time::{Span, Time};
+use crate::config::{FEATURE_LEVEL, Flaw};
+use crate::node::io::Output;
+use crate::node::replica::Replica;
+use crate::raft::message::Payload;
+use crate::service::command::Directive;
+use crate::service::machine::FIRST_LEVEL;
+use crate::wire;
+use crate::wire::message::Signal;
+
+/// How long members have to answer.
+const ASK_LIMIT: Span = Span::from_ms(3_000);
+/// How long the entry has to be committed.
+const COMMIT_LIMIT: Span = Span::from_ms(10_000);
+
+#[derive(Clone)]
+pub(in crate::node) struct Levels {
+    /// The level of a cluster whose first leader is this node.
+    pub(in crate::node) founding: u32,
+    raising: Option<Raising>,
+    /// The number of the last question. It starts at random, so that no answer from before a restart matches.
+    asked: u64,
+}
+
+#[derive(Clone)]
+struct Raising {
+    tag: u64,
+    level: u32,
+    supporters: Vec<NodeId>,
+    /// When to ask the other members again; never once the entry is proposed.
+    ask_at: Time,
+    until: Time,
+}
+
+impl Levels {
+    pub(in crate::node) const fn new(incarnation: u64) -> Self {
+        Self {
+            founding: FIRST_LEVEL,
+            raising: None,
+            asked: incarnation,
+        }
+    }
+
+    /// Takes an operator's request.
+    pub(in crate::node) fn raise(&mut self, tag: u64, level: u32, replica: &mut Replica) {
+        let refusal = if FEATURE_LEVEL < level {
+            format!("this version supports feature levels up to {FEATURE_LEVEL}")
+        } else if self.raising.is_some() {
+            "the feature level is already being raised".into()
+        } else {
+            self.asked = self.asked.wrapping_add(1);
+            self.raising = Some(Raising {
+                tag,
+                level,
+                supporters: Vec::from([replica.config.id]),
+                ask_at: replica.now,
+                until: replica.now + ASK_LIMIT,
+            });
+            return;
+        };
+        let result = Err(refusal);
+        replica.out.push(Output::Done { tag, result });
+    }
+
+    /// A member has said which level it supports.
+    pub(in crate::node) fn answered(&mut self, from: NodeId, number: u64, level: u32) {
+        if let Some(raising) = &mut self.raising
+            && number == self.asked
+            && raising.level <= level
+            && !raising.supporters.contains(&from)
+        {
+            raising.supporters.push(from);
+        }
+    }
+
+    pub(in crate::node) fn step(&mut self, replica: &mut Replica) {
+        if let Some(raising) = &mut self.raising
+            && let Some(result) = raising.advance(self.asked, replica)
+        {
+            let tag = raising.tag;
+            replica.out.push(Output::Done { tag, result });
+            self.raising = None;
+        }
+    }
+
+    pub(in crate::node) fn deadline(&self) -> Time {
+        let due = |raising: &Raising| raising.ask_at.min(raising.until);
+        self.raising.as_ref().map_or(Time::NEVER, due)
+    }
+}
+
+impl Raising {
+    /// Takes the next step. Returns the result once there is one.
+    fn advance(&mut self, number: u64, replica: &mut Replica) -> Option<Result<(), String>> {
+        let (level, is_late) = (self.level, self.until <= replica.now);
+        if level <= replica.machine.features() {
+            return Some(Ok(()));
+        }
+        if self.ask_at == Time::NEVER {
+            let unknown =
+                "the new feature level was proposed but is not committed yet: check it again";
+            return is_late.then(|| Err(unknown.into()));
+        }
+        if !replica.raft.is_leader() {
+            return Some(Err("only the leader can raise the feature level".into()));
+        }
+        if replica.machine.members().pending().is_some() {
+            return Some(Err("a membership change is in progress".into()));
+        }
+        let missing = self.missing(replica);
+        let entry = Payload::Command(wire::encode_directive(Directive::RaiseLevel { level }));
+        if missing.is_empty()
+            && replica.serves_as_leader()
+            && replica.raft.propose(replica.now, entry).is_ok()
+        {
+            (self.ask_at, self.until) = (Time::NEVER, replica.now + COMMIT_LIMIT);
+        } else if is_late {
+            return Some(Err(refusal(&missing, level)));
+        } else if self.ask_at <= replica.now {
+            self.ask_at = replica.now + replica.config.retry;
+            for to in missing {
+                replica.send(to, Signal::AskLevel { number }.into());
+            }
+        }
+        None
+    }
+
+    /// The members, learners included, that have not confirmed the level.
+    fn missing(&self, replica: &Replica) -> Vec<NodeId> {
+        if replica.raft.has_flaw(Flaw::RaisesLevelUnasked) {
+            return Vec::new();
+        }
+        let members = replica.raft.configuration().members().iter();
+        let ids = members.map(|member| member.id);
+        ids.filter(|id| !self.supporters.contains(id)).collect()
+    }
+}
+
+fn refusal(missing: &[NodeId], level: u32) -> String {
+    if missing.is_empty() {
+        return "the leader is too busy to raise the feature level: try again".into();
+    }
+    let missing: Vec<String> = missing.iter().map(ToString::to_string).collect();
+    format!(
+        "member {} did not confirm feature level {level}: every member must be running and upgraded",
+        missing.join(" and member ")
+    )
+}

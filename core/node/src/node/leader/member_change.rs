@@ -1,0 +1,170 @@
+//! Carries out a pending change of the members. The state machine remembers the members that are wanted, and Raft knows
+//! those in force. The leader goes from the one to the other step by step, each when the one before is committed.
+
+use alloc::vec::Vec;
+
+use crate::base::id::Index;
+use crate::base::time::Time;
+use crate::members::Step;
+use crate::node::replica::Replica;
+use crate::raft::Effect;
+use crate::raft::halt::Halt;
+use crate::service::command::Command;
+
+/// The change that this leader carries out.
+#[derive(Clone, Default)]
+pub(in crate::node) struct Members {
+    /// The index of the change, and since when this leader is at it.
+    begun: Option<(Index, Time)>,
+    /// The change that was refused, because a majority of the new voters does not answer.
+    refused: Option<Index>,
+    /// When the change is given up, if its present step cannot be taken by then.
+    give_up_at: Option<Time>,
+}
+
+impl Members {
+    /// Takes the next step of the pending change. A change that makes no progress is given up.
+    pub(in crate::node) fn step(&mut self, replica: &mut Replica, effects: &mut Vec<Effect>) {
+        // Only a step that cannot be taken needs a timer.
+        self.give_up_at = None;
+        if replica.leads.is_none() || !replica.machine.initialised() {
+            return;
+        }
+        let members = replica.machine.members();
+        let pending = members.pending().map(|pending| pending.at);
+        if self.begun.map(|(at, _)| at) != pending {
+            self.begun = pending.map(|at| (at, replica.now));
+        }
+        let target = members.pending().map_or(members.settled(), |p| &p.target);
+        if target.voters().next().is_none() {
+            // A cluster without voters could commit nothing, not even its way back.
+            return replica.halt(Halt::NobodyVotes);
+        }
+        if replica.raft.configuration().is_joint() {
+            return; // Raft leaves the joint configuration by itself.
+        }
+        let step = match replica.raft.configuration().towards(target) {
+            Some(step) => step,
+            // The wanted members are in force already, but the entry that ends the change must come after its request.
+            None if pending.is_some_and(|at| replica.raft.configuration_index() < at) => {
+                Step::Simple(target.clone())
+            }
+            None => return,
+        };
+        // An operator may know that the members come back, and the driver has asked. A client is refused, as by
+        // ZooKeeper.
+        if let (Step::Joint(next), Some(pending)) = (&step, members.pending())
+            && pending.is_by_client()
+            && !replica
+                .raft
+                .reaches_majority_of(&next.voters().collect::<Vec<_>>())
+        {
+            return self.refuse(pending.at, replica);
+        }
+        if replica.raft.reconfigure(step, effects).is_err()
+            && let Some((change, since)) = self.begun
+        {
+            self.give_up(change, since, replica);
+        }
+    }
+
+    /// Gives up a change at once. One proposal is enough, as in `give_up`.
+    fn refuse(&mut self, change: Index, replica: &mut Replica) {
+        if self.refused != Some(change) && replica.propose(&Command::Abandon { change }) {
+            self.refused = Some(change);
+        }
+    }
+
+    /// Gives up a change whose next step cannot be taken, once its time is over or a new member is too slow.
+    fn give_up(&mut self, change: Index, since: Time, replica: &mut Replica) {
+        let limit = replica.config.change_limit;
+        let mut due = since + limit;
+        let is_over = due <= replica.now || replica.raft.too_slow().is_some();
+        // One proposal is enough: it stays in this leader's log, and another leader starts its own clock.
+        if is_over && replica.propose(&Command::Abandon { change }) {
+            self.begun = Some((change, replica.now));
+            due = replica.now + limit;
+        }
+        // A leader that is too busy to propose tries again in each step, and needs no timer for that.
+        self.give_up_at = Some(due).filter(|due| replica.now < *due);
+    }
+
+    /// When the pending change is to be given up.
+    pub(in crate::node) fn deadline(&self, replica: &Replica) -> Time {
+        match self.give_up_at {
+            Some(due) if replica.leads.is_some() => due,
+            _ => Time::NEVER,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+    use alloc::vec::Vec;
+
+    use super::*;
+    use crate::base::id::{LogId, NodeId, Term};
+    use crate::config::Config;
+    use crate::members::Configuration;
+    use crate::node::{Boot, Input, Node, Output, SnapshotImage};
+    use crate::raft::message::{SnapshotMeta, Vote};
+    use crate::service::machine::Machine;
+
+    /// The reason why a node halts whose snapshot holds these members.
+    fn halts_with(members: Configuration) -> Option<Halt> {
+        let mut machine = Machine::new();
+        let init = Command::Init {
+            members,
+            secret: [7; 32],
+            features: 1,
+            max_depth: 10,
+        };
+        machine.apply(Index(1), Time(0), &init, &mut Vec::new());
+        let (part, _) = machine.part(&[], u64::MAX);
+        let term = Term(1);
+        let vote = Vote {
+            term,
+            voted_for: None,
+        };
+        let meta = SnapshotMeta {
+            last: LogId {
+                term,
+                index: Index(1),
+            },
+            stamp: Time(0),
+            configuration: Configuration::of_voters([NodeId(1)]),
+        };
+        let boot = Boot {
+            vote,
+            commit_hint: Index(1),
+            snapshot: Some(SnapshotImage {
+                meta,
+                parts: vec![part],
+            }),
+            log: Vec::new(),
+        };
+        let config = Config::new(NodeId(1), vec![NodeId(1)]);
+        let mut node = Node::boot(config, boot, [7; 32], Time(0)).unwrap();
+        let (mut inputs, mut out) = (Vec::new(), Vec::new());
+        for ms in 0..100 {
+            node.step(Time(ms * 1_000), inputs.drain(..), &mut out);
+            for output in out.drain(..) {
+                match output {
+                    Output::Write { id, .. } => inputs.push(Input::Written(id)),
+                    Output::Halt(why) => return Some(why),
+                    _ => {}
+                }
+            }
+        }
+        assert!(node.replica.raft.serving());
+        None
+    }
+
+    #[test]
+    fn a_state_without_voters_ends_the_leader_and_does_not_stall_it() {
+        assert_eq!(halts_with(Configuration::of_voters([NodeId(1)])), None);
+        let without = halts_with(Configuration::default());
+        assert_eq!(without, Some(Halt::NobodyVotes));
+    }
+}

@@ -1,0 +1,74 @@
+//! The leader's side of session leases (docs/design-rules.md#session-leases).
+
+use alloc::vec::Vec;
+
+use crate::base::id::{NodeId, SessionId};
+use crate::node::replica::Replica;
+use crate::wire::message::Signal;
+
+/// The requests that wait for a quorum to confirm this leader, at most one for each member.
+#[derive(Clone, Default)]
+pub(in crate::node) struct Renewals(Vec<Renewal>);
+
+#[derive(Clone)]
+struct Renewal {
+    from: NodeId,
+    number: u64,
+    sessions: Vec<SessionId>,
+    /// A heartbeat round that began after the request arrived. Any later leader is elected after that, and gives each
+    /// session its full timeout.
+    round: u64,
+}
+
+impl Renewals {
+    /// Takes a member's request, or this node's own.
+    pub(in crate::node) fn take(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        sessions: Vec<SessionId>,
+        replica: &mut Replica,
+    ) {
+        let is_repeat = |known: &Renewal| (known.from, known.number) == (from, number);
+        if !replica.raft.is_leader()
+            || replica.leads != Some(replica.raft.term())
+            || self.0.iter().any(is_repeat)
+        {
+            return;
+        }
+        sessions.iter().for_each(|session| replica.touch(*session));
+        self.0.retain(|known| known.from != from);
+        self.0.push(Renewal {
+            from,
+            number,
+            sessions,
+            round: replica.raft.begin_round(replica.now),
+        });
+    }
+
+    /// The next answer that is due, with its receiver.
+    pub(in crate::node) fn next_answer(&mut self, replica: &Replica) -> Option<(NodeId, Signal)> {
+        // Earlier leaders may have ended sessions in entries that this one has not applied yet.
+        let is_current = replica.applied.term == replica.raft.term();
+        if self.0.is_empty() || !is_current || !replica.has_leases() {
+            return None;
+        }
+        let confirmed = replica.raft.confirmed_round();
+        let place = self.0.iter().position(|known| known.round <= confirmed)?;
+        let mut renewal = self.0.swap_remove(place);
+        // A session loses its deadline as soon as its expiry is proposed.
+        let is_ending = |session: &SessionId| replica.deadlines.of(*session).is_none();
+        renewal.sessions.retain(is_ending);
+        let answer = Signal::Renewed {
+            number: renewal.number,
+            refused: renewal.sessions,
+            commit: replica.raft.commit(),
+        };
+        Some((renewal.from, answer))
+    }
+
+    /// Forgets the requests of a term that is over.
+    pub(in crate::node) fn clear(&mut self) {
+        self.0.clear();
+    }
+}

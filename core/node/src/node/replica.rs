@@ -1,0 +1,163 @@
+//! What all parts of a node work on: the settings, the time, consensus, the replicated state as far as it is applied,
+//! and the outputs of the step under way.
+
+pub(super) mod known_identities;
+pub(super) mod lag;
+pub(super) mod reads;
+pub(super) mod recent_changes;
+
+use alloc::vec::Vec;
+
+use self::known_identities::KnownIdentities;
+use self::lag::Lag;
+use self::recent_changes::RecentChanges;
+use super::io::{Note, Output};
+use super::planted;
+use crate::base::id::{ConnId, Index, LogId, NodeId, SessionId, Term};
+use crate::base::time::Time;
+use crate::config::{Config, Flaw, LEASE_LEVEL, SHORT_REQUEST_BYTES};
+use crate::raft::Raft;
+use crate::raft::halt::Halt;
+use crate::raft::message::{Payload, SnapshotMeta};
+use crate::request::{Error, Moment, Reply, Response};
+use crate::service::command::Command;
+use crate::service::machine::Machine;
+use crate::service::session::Deadlines;
+use crate::service::watch::history::History;
+use crate::service::znode_write::ZnodeWrite;
+use crate::wire;
+use crate::wire::message::Message;
+
+#[derive(Clone)]
+pub(super) struct Replica {
+    pub(super) config: Config,
+    /// The latest time of a step. It never goes back.
+    pub(super) now: Time,
+    pub(super) raft: Raft,
+    pub(super) machine: Machine,
+    /// The last applied entry.
+    pub(super) applied: LogId,
+    /// The time stamp of the last applied entry.
+    pub(super) stamp: Time,
+    /// The last changes, for watches that were away.
+    pub(super) history: History,
+    pub(super) recent_changes: RecentChanges,
+    /// The term in which this leader has taken up its duties towards clients.
+    pub(super) leads: Option<Term>,
+    /// When this leader lets each session expire.
+    pub(super) deadlines: Deadlines,
+    pub(super) known_identities: KnownIdentities,
+    pub(super) lag: Lag,
+    /// See [`Notice::Provisional`](super::Notice::Provisional).
+    pub(super) is_provisional: bool,
+    pub(super) halted: bool,
+    /// The outputs of the step under way.
+    pub(super) out: Vec<Output>,
+}
+
+impl Replica {
+    /// The zxid of the state that clients see here.
+    pub(super) const fn zxid(&self) -> Index {
+        self.applied.index
+    }
+
+    /// The present state, and a description of the entries that it includes.
+    pub(super) fn frozen(&self) -> (SnapshotMeta, Machine) {
+        let last = self.applied;
+        let configuration = planted::snapshot_configuration(last.index, &self.raft, &self.config);
+        let meta = SnapshotMeta {
+            last,
+            stamp: self.stamp,
+            configuration: configuration.clone(),
+        };
+        (meta, self.machine.clone())
+    }
+
+    /// Whether this node leads and may propose.
+    pub(super) fn serves_as_leader(&self) -> bool {
+        self.leads.is_some() && self.raft.serving()
+    }
+
+    /// Whether this node needs a lease to send anything to a session (docs/design-rules.md#session-leases).
+    pub(super) fn has_leases(&self) -> bool {
+        LEASE_LEVEL <= self.machine.features() && !self.raft.has_flaw(Flaw::ServesWithoutLease)
+    }
+
+    /// The limit on a client's request.
+    pub(super) fn request_bytes(&self) -> u32 {
+        self.config.request_bytes_at(self.machine.features())
+    }
+
+    /// The limit on what this node assembles itself: the leader's own commands, and a page of a list.
+    pub(super) fn own_bytes(&self) -> usize {
+        self.config.request_bytes.min(SHORT_REQUEST_BYTES) as usize
+    }
+
+    /// Whether `Config::apply_later_from` entries can be applied. The first of a term never waits, because the duties of a
+    /// leader need the state up to there.
+    pub(super) fn has_much_to_apply(&self) -> bool {
+        let much = u64::from(self.config.apply_later_from);
+        0 < much
+            && self.applied.term == self.raft.term()
+            && self.applied.index.0 + much <= self.raft.applicable().0
+    }
+
+    /// The moment of the entry at `index`, which is being applied.
+    pub(super) const fn moment(&self, index: Index) -> Moment {
+        Moment {
+            zxid: index,
+            ms: self.stamp.as_ms(),
+        }
+    }
+
+    /// Reads a command that writes one znode; `None` for all others. The identities of its client are then the last known
+    /// ones.
+    pub(super) fn read_znode_write<'a>(&mut self, bytes: &'a [u8]) -> Option<ZnodeWrite<'a>> {
+        let write = wire::read_znode_write(bytes)?;
+        self.known_identities.find(write.ids).then_some(write)
+    }
+
+    /// Proposes a command. Returns false if the leader is too busy for it.
+    pub(super) fn propose(&mut self, command: &Command) -> bool {
+        let payload = Payload::Command(wire::encode_command(command));
+        self.raft.propose(self.now, payload).is_ok()
+    }
+
+    pub(super) fn send(&mut self, to: NodeId, message: Message) {
+        self.out.push(Output::Send { to, message });
+    }
+
+    /// Sends a reply that shows the present state.
+    pub(super) fn reply(&mut self, conn: ConnId, tag: u64, result: Result<Response, Error>) {
+        let zxid = self.zxid();
+        let reply = Reply { zxid, result };
+        self.out.push(Output::Reply { conn, tag, reply });
+    }
+
+    /// Emits a note, if the settings ask for notes.
+    pub(super) fn note(&mut self, note: Note) {
+        if self.config.notes {
+            self.out.push(Output::Note(note));
+        }
+    }
+
+    /// Emits a note that comes with each write or read.
+    pub(super) fn usual_note(&mut self, note: Note) {
+        if !self.config.lean {
+            self.note(note);
+        }
+    }
+
+    /// Stops this node for good.
+    pub(super) fn halt(&mut self, why: Halt) {
+        self.halted = true;
+        self.out.push(Output::Halt(why));
+    }
+
+    /// Gives a session its full timeout again, as far as this leader counts it.
+    pub(super) fn touch(&mut self, session: SessionId) {
+        if self.leads.is_some() {
+            self.deadlines.touch(self.now, session);
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! Replies to reads, from the replicated state as it is.
+
+use alloc::vec::Vec;
+
+use super::Replica;
+use crate::base::id::{Index, SessionId};
+use crate::node::planted;
+use crate::request::{
+    Acl, Error, Explained, Identity, List, Read, Response, SessionStatus, Subject,
+};
+use crate::service::acl;
+use crate::service::command::{Command, IdleSession};
+use crate::service::path;
+
+/// Limit on the data and names in the reply to one multi-read. A short request could otherwise ask for gigabytes.
+const MULTI_READ_BYTES: usize = 64 << 20;
+
+impl Replica {
+    pub(in crate::node) fn read(
+        &self,
+        session: SessionId,
+        read: &Read,
+        ids: &[Identity],
+    ) -> Result<Response, Error> {
+        planted::read(&self.machine, session, read, ids, &self.config)
+    }
+
+    pub(in crate::node) fn multi_read(
+        &self,
+        session: SessionId,
+        reads: &[Read],
+        ids: &[Identity],
+    ) -> Result<Response, Error> {
+        multi_read(reads, |read| self.read(session, read, ids))
+    }
+
+    pub(in crate::node) fn list(&self, list: &List, ids: &[Identity]) -> Result<Response, Error> {
+        check_path(&list.path)?;
+        self.machine.list(list, ids, self.own_bytes() as u64)
+    }
+
+    /// Explains the last change of a znode, or the state of a session. A znode is explained to clients that may read
+    /// it; one that is gone, to clients that may read its nearest ancestor.
+    pub(in crate::node) fn explain(
+        &self,
+        subject: &Subject,
+        ids: &[Identity],
+    ) -> Result<Response, Error> {
+        let since = self.recent_changes.start();
+        Ok(Response::Explained(match subject {
+            Subject::Znode(path) => {
+                if !path::is_valid(path) {
+                    return Err(Error::BadArguments);
+                }
+                self.may_explain(path, ids)?;
+                let znode = self.machine.tree().get(path);
+                Explained::Znode {
+                    mode: znode.map(|znode| znode.mode()),
+                    last: self.recent_changes.last_change(path),
+                    since,
+                }
+            }
+            Subject::Session(id) => Explained::Session {
+                fate: self.session_status(*id),
+                since,
+            },
+        }))
+    }
+
+    fn may_explain(&self, path: &str, ids: &[Identity]) -> Result<(), Error> {
+        let tree = self.machine.tree();
+        let mut at = path;
+        let znode = loop {
+            match tree.get(at) {
+                Some(znode) => break znode,
+                None if at == "/" => return Ok(()),
+                None => at = path::parent(at),
+            }
+        };
+        let list = tree.acl(znode.open().0.acl);
+        match list.is_none_or(|list| acl::permits(list, ids, Acl::READ)) {
+            true => Ok(()),
+            false => Err(Error::NoAuth),
+        }
+    }
+
+    fn session_status(&self, id: SessionId) -> SessionStatus {
+        let Some(session) = self.machine.session(id) else {
+            let end = self.recent_changes.end_of(id);
+            return end.unwrap_or(SessionStatus::Unknown);
+        };
+        let idle = self.leads.and_then(|_| self.deadlines.silent(self.now, id));
+        SessionStatus::Alive {
+            member: session.origin.node,
+            timeout_ms: session.timeout_ms,
+            ephemerals: u32::try_from(self.machine.ephemerals(id).count()).unwrap_or(u32::MAX),
+            silent_ms: idle.map(|idle| idle.as_ms()),
+        }
+    }
+
+    /// The command that lets these sessions expire, each in its epoch.
+    pub(in crate::node) fn expire(&self, sessions: &[(SessionId, Index)]) -> Command {
+        let idle = |&(session, epoch): &(SessionId, Index)| {
+            let idle = self.deadlines.silent(self.now, session);
+            IdleSession {
+                session,
+                epoch,
+                ms: idle.map_or(0, |idle| idle.as_ms()),
+            }
+        };
+        let sessions: Vec<_> = sessions.iter().map(idle).collect();
+        Command::Expire {
+            sessions,
+            leader: self.config.id,
+        }
+    }
+}
+
+/// The result of a multi-read, given a way to do one read.
+pub(in crate::node) fn multi_read(
+    reads: &[Read],
+    read: impl Fn(&Read) -> Result<Response, Error>,
+) -> Result<Response, Error> {
+    let (mut results, mut bytes) = (Vec::with_capacity(reads.len()), 0);
+    for result in reads.iter().map(read) {
+        bytes += result.as_ref().map_or(0, content_bytes);
+        if MULTI_READ_BYTES < bytes {
+            return Err(Error::QuotaExceeded);
+        }
+        results.push(result);
+    }
+    Ok(Response::Multi(results))
+}
+
+/// The bytes of a reply's data or names, the latter with their lengths.
+fn content_bytes(response: &Response) -> usize {
+    match response {
+        Response::Data { data, .. } => data.as_ref().map_or(0, |data| data.len()),
+        Response::Children { names, .. } | Response::Paths(names) => {
+            names.iter().map(|name| 4 + name.len()).sum()
+        }
+        _ => 0,
+    }
+}
+
+/// Refuses a text that cannot be a path, not even of a znode that does not exist.
+pub(in crate::node) fn check_path(path: &str) -> Result<(), Error> {
+    if path.is_empty() || path.contains('\0') {
+        return Err(Error::BadArguments);
+    }
+    Ok(())
+}

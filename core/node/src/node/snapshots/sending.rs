@@ -1,0 +1,83 @@
+//! The parts of a snapshot on their way to one peer (docs/design-rules.md#catching-up).
+//!
+//! The peer asks for each part after it has the one before. The sender takes these requests as acknowledgements, and
+//! keeps a window of parts ahead of them.
+
+use alloc::collections::VecDeque;
+
+use bytes::Bytes;
+
+use super::Frozen;
+use crate::base::id::LogId;
+use crate::base::time::Time;
+use crate::config::{Flaw, transfer_time};
+use crate::node::replica::Replica;
+use crate::raft::message::Message;
+
+/// The most parts in flight. With the default size, that is 50 MB/s to a peer 80 ms away.
+pub(super) const WINDOW: usize = 16;
+
+#[derive(Clone, Default)]
+pub(super) struct Sending {
+    last: LogId,
+    /// The cursor and the length of each part in flight, oldest first.
+    in_flight: VecDeque<(Bytes, u64)>,
+    /// The cursor of the next part; `None` once all are sent.
+    next: Option<Bytes>,
+    /// How many parts may be in flight. It grows with each acknowledged part.
+    window: usize,
+    /// When the last part was acknowledged, or the first one sent.
+    moved_at: Time,
+}
+
+impl Sending {
+    /// The peer asks for the part at `cursor`. A request that acknowledges nothing means that a part was lost, and that
+    /// the peer has dropped those after it.
+    pub(super) fn pulled(&mut self, last: LogId, cursor: Bytes, replica: &Replica) {
+        let now = replica.now;
+        let oldest = self.in_flight.front().map_or(0, |(_, bytes)| *bytes);
+        let is_on_the_wire = now < self.moved_at + transfer_time(replica.config.retry, oldest);
+        let sent = self.in_flight.iter().map(|(at, _)| at);
+        let received = sent.chain(&self.next).position(|at| *at == cursor);
+        match received.filter(|_| last == self.last) {
+            Some(received @ 1..) => {
+                self.in_flight.drain(..received);
+                self.window = WINDOW.min(self.window + received);
+                self.moved_at = now;
+            }
+            Some(0) if is_on_the_wire => {}
+            _ => {
+                *self = Self {
+                    last,
+                    in_flight: VecDeque::new(),
+                    next: Some(cursor),
+                    window: 1,
+                    moved_at: now,
+                }
+            }
+        }
+    }
+
+    /// The next part, if the window has room for it.
+    pub(super) fn next_part(&mut self, frozen: &Frozen, replica: &Replica) -> Option<Message> {
+        let config = &replica.config;
+        let bytes: u64 = self.in_flight.iter().map(|(_, bytes)| bytes).sum();
+        let is_full = self.window <= self.in_flight.len()
+            || config.inflight_bytes <= bytes
+            || replica.raft.has_flaw(Flaw::SnapshotPartPerRoundTrip);
+        let cursor = self
+            .next
+            .take_if(|_| self.in_flight.is_empty() || !is_full)?;
+        let (bytes, next) = frozen.machine.part(&cursor, config.snapshot_part_bytes);
+        self.in_flight
+            .push_back((cursor.clone(), bytes.len() as u64));
+        self.next.clone_from(&next);
+        Some(Message::SnapshotPart {
+            term: replica.raft.term(),
+            last: self.last,
+            cursor,
+            next,
+            bytes,
+        })
+    }
+}

@@ -1,0 +1,178 @@
+//! Sessions that came from ZooKeeper.
+
+use super::*;
+use crate::base::id::{LogId, Term};
+use crate::members::Configuration;
+use crate::raft::message::Vote;
+use crate::service::command::{Mirror, MirroredChange};
+use crate::service::machine::imported::password;
+use crate::service::machine::{ImportedSession, StoredStat, StoredZnode};
+use crate::service::path;
+
+const TIMEOUT_MS: u32 = 10_000;
+/// The top byte of an id is the number of the ZooKeeper server that opened the session.
+const IDS: [u64; 5] = [
+    0x0000_0123_4567_0001,
+    0x0100_0123_4567_0001,
+    0x4000_0123_4567_0001,
+    0xC800_0123_4567_0001,
+    0xFF00_0123_4567_0001,
+];
+
+fn sessions() -> Vec<ImportedSession> {
+    IDS.map(|id| (SessionId(id), TIMEOUT_MS)).into()
+}
+
+/// ZooKeeper's state, with one ephemeral znode for each of [`IDS`].
+fn data(is_mirror: bool) -> Inheritance {
+    let paths = IDS.map(|id| format!("/{id:x}"));
+    let znode = |path, owner, num_children| StoredZnode {
+        path,
+        data: None,
+        acl: None,
+        stat: StoredStat {
+            owner,
+            num_children,
+            ..StoredStat::default()
+        },
+    };
+    let mut znodes = vec![znode("/", 0, 1 + IDS.len() as u32)];
+    znodes.extend(paths.iter().zip(IDS).map(|(path, id)| znode(path, id, 0)));
+    znodes.extend(is_mirror.then(|| znode(path::MIRROR, 0, 0)));
+    let last = LogId {
+        term: Term(1),
+        index: Index(7),
+    };
+    Inheritance::new(Machine::of_stored([1; 32], 10, znodes), last, Time(0))
+}
+
+/// A cluster that starts from this data, through the bytes of a snapshot.
+fn found(data: Inheritance, first_inputs: Vec<Input>) -> Alone {
+    let mut alone = Alone::new();
+    let own = Configuration::of_voters([NodeId(1)]).members()[0].clone();
+    let (meta, state) = data.found(own, [2; 32], alone.now);
+    let parts = state.parts(64).map(|(part, _)| part).collect();
+    let boot = Boot {
+        vote: Vote {
+            term: meta.last.term,
+            voted_for: None,
+        },
+        commit_hint: meta.last.index,
+        snapshot: Some(SnapshotImage { meta, parts }),
+        log: Vec::new(),
+    };
+    let config = Config::new(NodeId(1), vec![NodeId(1)]);
+    alone.node = Node::boot(config, boot, [3; 32], alone.now).unwrap();
+    alone.step(first_inputs);
+    alone.pass(1_000);
+    alone
+}
+
+fn imported() -> Alone {
+    found(data(false).with_sessions(sessions()), Vec::new())
+}
+
+/// The connection, if the session could be resumed with ZooKeeper's password for `password_of`.
+fn resume(alone: &mut Alone, id: u64, password_of: u64) -> Option<ConnId> {
+    let conn = alone.dial();
+    let connect = Connect {
+        session: SessionId(id),
+        password: password(SessionId(password_of)),
+        ..hello()
+    };
+    match alone.ask(conn, Request::Connect(connect)) {
+        Ok(Response::Connected { session, .. }) if session.0 == id => Some(conn),
+        Ok(Response::Expired) => None,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn ephemerals(alone: &Alone) -> usize {
+    let machine = &alone.node.replica.machine;
+    let owned = IDS.iter().flat_map(|id| machine.ephemerals(SessionId(*id)));
+    owned.count()
+}
+
+#[test]
+fn a_session_of_any_server_is_resumed_and_owns_its_znode() {
+    let mut alone = imported();
+    for (closed, id) in IDS.into_iter().enumerate() {
+        assert_eq!(resume(&mut alone, id, id + 1), None);
+        assert!(resume(&mut alone, id, id).is_some());
+        let conn = resume(&mut alone, id, id).expect("the password still works");
+        let exists = read(ReadKind::Exists, &format!("/{id:x}"), false);
+        let Ok(Response::Stat(stat)) = alone.ask(conn, exists) else {
+            panic!("{id:x} has lost its znode")
+        };
+        assert_eq!(stat.ephemeral_owner, SessionId(id));
+        assert_eq!(alone.ask(conn, Request::Close), Ok(Response::Closed));
+        assert_eq!(ephemerals(&alone), IDS.len() - closed - 1);
+        assert_eq!(resume(&mut alone, id, id), None);
+    }
+}
+
+#[test]
+fn zookeepers_password_does_not_open_our_own_sessions() {
+    let mut alone = imported();
+    let (_, own, _) = alone.open();
+    assert_eq!(resume(&mut alone, own.0, own.0), None);
+}
+
+#[test]
+fn a_new_session_avoids_an_imported_id() {
+    let next = imported().zxid().next().0;
+    let taken = [next, next + (1 << 58)].map(|id| (SessionId(id), TIMEOUT_MS));
+    let mut alone = found(data(false).with_sessions(taken.into()), Vec::new());
+    let (conn, own, _) = alone.open();
+    assert_eq!(own.0, next + (2 << 58));
+    alone.ask(conn, write("create -e /own")).unwrap();
+    assert_eq!(alone.node.replica.machine.ephemerals(own).count(), 1);
+    assert!(resume(&mut alone, next, next).is_some());
+}
+
+#[test]
+fn a_restore_ends_imported_sessions() {
+    let before = imported().node.replica;
+    let backup = Inheritance::new(before.machine, before.applied, before.stamp);
+    let mut alone = found(backup, Vec::new());
+    assert!(IDS.iter().all(|id| resume(&mut alone, *id, *id).is_none()));
+    assert_eq!(ephemerals(&alone), IDS.len());
+    alone.pass(15_000);
+    assert_eq!(ephemerals(&alone), 0);
+}
+
+#[track_caller]
+fn assert_timeouts_start_now(alone: &mut Alone) {
+    alone.pass(u64::from(TIMEOUT_MS) - 1);
+    assert_eq!(ephemerals(alone), IDS.len());
+    assert!(resume(alone, IDS[3], IDS[3]).is_some());
+    alone.pass(5_000);
+    assert_eq!(ephemerals(alone), 1);
+}
+
+#[test]
+fn no_session_expires_while_the_cluster_is_provisional() {
+    let data = data(false).with_sessions(sessions());
+    let mut alone = found(data, vec![Notice::Provisional(true).into()]);
+    alone.pass(60_000);
+    alone.step(vec![Notice::Provisional(false).into()]);
+    assert_timeouts_start_now(&mut alone);
+}
+
+#[test]
+fn a_mirror_gets_the_sessions_when_it_takes_over() {
+    let mut alone = found(data(true), Vec::new());
+    alone.pass(60_000);
+    let end = MirroredChange {
+        path: path::MIRROR.into(),
+        znode: None,
+    };
+    let wish = Admin::Mirror(Mirror {
+        version: 0,
+        changes: vec![end, MirroredChange::sessions(&sessions())],
+    });
+    alone.step(vec![Input::Admin { tag: 1, wish }]);
+    let machine = &alone.node.replica.machine;
+    assert!(!machine.is_mirror() && machine.is_digest_right());
+    assert_timeouts_start_now(&mut alone);
+}

@@ -1,0 +1,399 @@
+//! What the page, metrics and checkers see of a node.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::access::Identities;
+use super::{ConnView, Node, Outage};
+use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SessionId, Term};
+use crate::base::time::{Span, Time};
+use crate::config::Config;
+use crate::members::Configuration;
+use crate::raft::message::{Entry, SnapshotMeta};
+use crate::raft::note::Role;
+use crate::raft::view::{PeerView, WithheldView};
+use crate::request::{Error, Identity, Reconfig};
+use crate::service::machine::Machine;
+use crate::service::watch::Watches;
+
+/// A look at a node between two steps.
+#[derive(Clone, Copy)]
+pub struct View<'a> {
+    pub(super) node: &'a Node,
+}
+
+impl Node {
+    /// A look at the node, for the page, metrics and tests. The driver does not decide anything by it.
+    #[must_use]
+    pub fn view(&self) -> View<'_> {
+        View { node: self }
+    }
+
+    /// Whether this replica may use a link to this node under this number. Both ends of a link ask this before they use
+    /// it. `since` is the other end's [`View::configuration_index`]; 0 for an empty node.
+    ///
+    /// # Errors
+    /// The reason, with the remedy.
+    pub fn admits(&self, id: NodeId, replica: ReplicaId, since: Index) -> Result<(), String> {
+        self.replica.raft.admits(id, replica, since)
+    }
+}
+
+impl<'a> View<'a> {
+    /// The number of this member.
+    #[must_use]
+    pub fn id(&self) -> NodeId {
+        self.node.replica.config.id
+    }
+
+    /// The latest time of a step.
+    #[must_use]
+    pub fn now(&self) -> Time {
+        self.node.replica.now
+    }
+
+    /// The role of this member in its term.
+    #[must_use]
+    pub fn role(&self) -> Role {
+        self.node.replica.raft.role()
+    }
+
+    /// The present term.
+    #[must_use]
+    pub fn term(&self) -> Term {
+        self.node.replica.raft.term()
+    }
+
+    /// The candidate that this member voted for in the present term.
+    #[must_use]
+    pub fn voted_for(&self) -> Option<NodeId> {
+        self.node.replica.raft.voted_for()
+    }
+
+    /// The leader, if this member knows one. It may be this member.
+    #[must_use]
+    pub fn leader(&self) -> Option<NodeId> {
+        self.node.replica.raft.leader()
+    }
+
+    /// Why this member cannot serve clients; `None` if it can.
+    #[must_use]
+    pub fn outage(&self) -> Option<Outage> {
+        let replica = &self.node.replica;
+        // Existing clients are kept through an election and a short lag, but new ones should go elsewhere.
+        let leaderless = replica.raft.leader().is_none().then_some(Outage::NoLeader);
+        let starting = replica.lag.is_starting().then_some(Outage::Behind);
+        let lasting = self.node.clients.outage(replica);
+        lasting.or(leaderless).or(starting)
+    }
+
+    /// The voters in force, in ascending order.
+    #[must_use]
+    pub fn voters(&self) -> &'a [NodeId] {
+        self.node.replica.raft.voters()
+    }
+
+    /// The configuration in force here: the newest in this node's log.
+    #[must_use]
+    pub fn configuration(&self) -> &'a Configuration {
+        self.node.replica.raft.configuration()
+    }
+
+    /// The index of the configuration in force; 0 for the one that the cluster began with.
+    #[must_use]
+    pub fn configuration_index(&self) -> Index {
+        self.node.replica.raft.configuration_index()
+    }
+
+    /// Whether this member is a voter of the configuration in force.
+    #[must_use]
+    pub fn is_voter(&self) -> bool {
+        self.node.replica.raft.is_voter()
+    }
+
+    /// The random number of this member's data directory.
+    #[must_use]
+    pub fn replica(&self) -> ReplicaId {
+        self.node.replica.config.replica
+    }
+
+    /// The servers that would become members for the first time by this request, with their addresses. Empty if the
+    /// client on this connection may not change the members.
+    #[must_use]
+    pub fn new_members(&self, conn: ConnId, request: &Reconfig) -> Vec<(NodeId, String)> {
+        self.node
+            .clients
+            .new_members(conn, request, &self.node.replica)
+    }
+
+    /// The earlier name of `new_members`.
+    #[deprecated(note = "renamed to `new_members`")]
+    #[must_use]
+    pub fn strangers(&self, conn: ConnId, request: &Reconfig) -> Vec<(NodeId, String)> {
+        self.new_members(conn, request)
+    }
+
+    /// Whether this replica may use a link to this node under this number, see [`Node::admits`].
+    ///
+    /// # Errors
+    /// The reason, with the remedy.
+    pub fn admits(&self, id: NodeId, replica: ReplicaId, since: Index) -> Result<(), String> {
+        self.node.admits(id, replica, since)
+    }
+
+    /// The commit index, as far as this member knows.
+    #[must_use]
+    pub fn commit(&self) -> Index {
+        self.node.replica.raft.commit()
+    }
+
+    /// The applied index: the state that clients see here.
+    #[must_use]
+    pub fn applied(&self) -> Index {
+        self.node.replica.applied.index
+    }
+
+    /// The durable index: up to it, the log on disk is the log in memory.
+    #[must_use]
+    pub fn durable(&self) -> Index {
+        self.node.replica.raft.durable()
+    }
+
+    /// How far the time stamp of the last entry is ahead of this member's clock.
+    #[must_use]
+    pub fn stamp_ahead(&self) -> Span {
+        self.node.replica.raft.stamp_ahead()
+    }
+
+    /// The index of the first entry in memory; one above the last index if the log is empty.
+    #[must_use]
+    pub fn first_index(&self) -> Index {
+        self.node.replica.raft.first_index()
+    }
+
+    /// Term and index of the last entry.
+    #[must_use]
+    pub fn last(&self) -> LogId {
+        self.node.replica.raft.last()
+    }
+
+    /// The entry at this index, if it is in memory.
+    #[must_use]
+    pub fn entry(&self, index: Index) -> Option<&'a Entry> {
+        self.node.replica.raft.entry(index)
+    }
+
+    /// Encoded bytes of the entries in memory.
+    #[must_use]
+    pub fn log_bytes(&self) -> u64 {
+        self.node.replica.raft.log_bytes()
+    }
+
+    /// Encoded bytes of the entries in memory after this one.
+    #[must_use]
+    pub fn log_bytes_after(&self, index: Index) -> u64 {
+        self.node.replica.raft.log_bytes_after(index)
+    }
+
+    /// The snapshot that replaces the beginning of the log.
+    #[must_use]
+    pub fn snapshot(&self) -> Option<&'a SnapshotMeta> {
+        self.node.replica.raft.snapshot()
+    }
+
+    /// When the election timer was started and when it runs out. A leader uses it to check that a majority still hears it.
+    #[must_use]
+    pub fn election_timer(&self) -> (Time, Time) {
+        self.node.replica.raft.election_timer()
+    }
+
+    /// When this follower last heard its leader; `None` without a leader.
+    #[must_use]
+    pub fn heard(&self) -> Option<Time> {
+        self.node.replica.raft.heard()
+    }
+
+    /// The members that granted a vote or pre-vote in the election under way.
+    #[must_use]
+    pub fn votes(&self) -> Vec<NodeId> {
+        self.node.replica.raft.votes()
+    }
+
+    /// The peers as this leader knows them; empty if this member does not lead.
+    #[must_use]
+    pub fn peers(&self) -> Vec<PeerView> {
+        self.node.replica.raft.peers()
+    }
+
+    /// The member that is to take over the leadership, and when the transfer is given up.
+    #[must_use]
+    pub fn transfer(&self) -> Option<(NodeId, Time)> {
+        self.node.replica.raft.transferring()
+    }
+
+    /// The end of the lease, during which this leader confirms reads without asking its peers.
+    #[must_use]
+    pub fn lease(&self) -> Option<Time> {
+        self.node.replica.raft.lease()
+    }
+
+    /// Read index requests that wait at this leader.
+    #[must_use]
+    pub fn waiting_reads(&self) -> usize {
+        self.node.replica.raft.waiting_reads()
+    }
+
+    /// The settings, with all limits.
+    #[must_use]
+    pub fn config(&self) -> &'a Config {
+        &self.node.replica.config
+    }
+
+    /// Encoded bytes of the entries behind the commit index.
+    #[must_use]
+    pub fn uncommitted_bytes(&self) -> u64 {
+        self.node.replica.raft.uncommitted_bytes()
+    }
+
+    /// Encoded bytes of the committed entries that are not durable here, because the disk is behind.
+    #[must_use]
+    pub fn unapplied_bytes(&self) -> u64 {
+        self.node.replica.raft.unapplied_bytes()
+    }
+
+    /// Encoded bytes of the withheld messages.
+    #[must_use]
+    pub fn withheld_bytes(&self) -> u64 {
+        self.node.replica.raft.withheld_bytes()
+    }
+
+    /// Encoded bytes of this member's own commands that are not applied here yet.
+    #[must_use]
+    pub fn pending_bytes(&self) -> u64 {
+        self.node.clients.pending_bytes()
+    }
+
+    /// Requests that were refused because the clients of one identity sent more than `Config::requests_per_second`.
+    #[must_use]
+    pub fn refused_by_rate(&self) -> u64 {
+        self.node.clients.refused_by_rate()
+    }
+
+    /// The withheld messages, which wait until the facts in them are durable.
+    #[must_use]
+    pub fn withheld(&self) -> Vec<WithheldView> {
+        self.node.replica.raft.withheld()
+    }
+
+    /// Writes that the disk has not reported yet.
+    #[must_use]
+    pub fn writes_in_flight(&self) -> usize {
+        self.node.replica.raft.writes_in_flight()
+    }
+
+    /// Replies and events that wait until the leader renews their sessions' leases.
+    #[must_use]
+    pub fn held_outputs(&self) -> usize {
+        self.node.clients.held_outputs()
+    }
+
+    /// Until when anything may be sent on a client connection; `None` if the node does not know the connection.
+    #[must_use]
+    pub fn session_lease(&self, conn: ConnId) -> Option<Time> {
+        self.node.clients.lease_of(conn)
+    }
+
+    /// The client connections, in ascending order.
+    #[must_use]
+    pub fn connections(&self) -> Vec<ConnView> {
+        self.node.clients.views()
+    }
+
+    /// The session of a client connection, or 0, and the identities that count for its next request.
+    #[must_use]
+    pub fn client(&self, conn: ConnId) -> Option<(SessionId, &'a [Identity])> {
+        self.node.clients.client(conn)
+    }
+
+    /// This member's own commands that are not applied here yet.
+    #[must_use]
+    pub fn pending_commands(&self) -> usize {
+        self.node.clients.pending_commands()
+    }
+
+    /// The replicated state of this moment, and the entries that it includes.
+    #[must_use]
+    pub fn frozen(&self) -> (SnapshotMeta, Machine) {
+        self.node.replica.frozen()
+    }
+
+    /// The replicated state, with tree and sessions.
+    #[must_use]
+    pub fn machine(&self) -> &'a Machine {
+        &self.node.replica.machine
+    }
+
+    /// Whether this member has no leader and serves reads to clients that are content with that.
+    #[must_use]
+    pub fn is_read_only(&self) -> bool {
+        self.node.clients.is_read_only(&self.node.replica)
+    }
+
+    /// The identities of a program at this address that the driver has `verified`, and those that it proves with
+    /// credentials, as on a client connection of its own.
+    ///
+    /// # Errors
+    /// `AuthFailed` if the credentials cannot be used, and `SessionClosedRequireSaslAuth` if the settings demand
+    /// others of all clients.
+    pub fn identities(
+        &self,
+        address: &str,
+        verified: &[Identity],
+        proofs: &[(String, String)],
+    ) -> Result<Vec<Identity>, Error> {
+        let config = self.config();
+        let mut ids = Identities::of_address(address);
+        for Identity { scheme, id } in verified {
+            ids.add(scheme, id.clone(), config)?;
+        }
+        for (scheme, proof) in proofs {
+            ids.prove(scheme, proof.as_bytes(), config)?;
+        }
+        match ids.suffice(config) {
+            true => Ok(ids.all().to_vec()),
+            false => Err(Error::SessionClosedRequireSaslAuth),
+        }
+    }
+
+    /// The watches of this member's clients.
+    #[must_use]
+    pub fn watches(&self) -> &'a Watches {
+        self.node.clients.watches()
+    }
+
+    /// When this leader lets the session expire; `None` on other members.
+    #[must_use]
+    pub fn session_deadline(&self, session: SessionId) -> Option<Time> {
+        self.node
+            .replica
+            .raft
+            .is_leader()
+            .then(|| self.node.replica.deadlines.of(session))
+            .flatten()
+    }
+
+    /// The applied index and the digest of the replicated state at this index.
+    #[must_use]
+    pub fn tree_digest(&self) -> (Index, u64) {
+        (
+            self.node.replica.applied.index,
+            self.node.replica.machine.digest(),
+        )
+    }
+
+    /// Whether this node has halted: it ignores all inputs.
+    #[must_use]
+    pub fn is_halted(&self) -> bool {
+        self.node.replica.halted
+    }
+}

@@ -1,0 +1,172 @@
+//! Leadership transfer: the leader brings another voter up to date, then asks it to campaign at once.
+//! Meanwhile the leader refuses proposals, so that the target can catch up (Raft dissertation, section 3.10).
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::base::id::{LogId, NodeId};
+use crate::base::time::Time;
+use crate::raft::message::Message;
+use crate::raft::note::{Note, TransferEnd, TransferStage};
+use crate::raft::planted::may_take_over;
+use crate::raft::replication::progress::Stream;
+use crate::raft::{Effect, Raft, State};
+
+/// A leadership transfer. It outlives the leadership, because only the next leader shows how it ended.
+#[derive(Clone, Copy)]
+pub(in crate::raft) struct LeadershipTransfer {
+    /// The member that is to lead.
+    to: NodeId,
+    /// When the transfer is given up.
+    until: Time,
+    /// When the target was last asked to campaign.
+    asked: Option<Time>,
+}
+
+impl Raft {
+    /// Begins to transfer the leadership to this voter, or to the one with the longest log.
+    /// `Effect::Transferred` says how the transfer ended, at the latest after the longest election timeout.
+    ///
+    /// # Errors
+    /// Why the transfer cannot begin, as a sentence.
+    pub fn transfer(
+        &mut self,
+        now: Time,
+        to: Option<NodeId>,
+        out: &mut Vec<Effect>,
+    ) -> Result<NodeId, String> {
+        self.now = self.now.max(now);
+        if self.halted || !self.is_leader() {
+            return Err(match self.leader() {
+                Some(leader) => format!("member {leader} leads: ask it"),
+                None => "there is no leader".into(),
+            });
+        }
+        if let Some(LeadershipTransfer { to, .. }) = self.transfer {
+            return Err(format!(
+                "the leadership is already being transferred to member {to}"
+            ));
+        }
+        let to = match to {
+            Some(id) if id == self.config.id => return Err(format!("member {id} leads already")),
+            Some(id) if !self.membership.voters().contains(&id) => {
+                return Err(format!("{id} is no voting member"));
+            }
+            Some(id) if self.has_wrong_clock(id) => {
+                return Err(format!("the clock of member {id} is wrong: set it first"));
+            }
+            Some(id) => id,
+            None => self.successor().ok_or("no other voting member follows")?,
+        };
+        self.begin_transfer(to, self.now + self.config.election_max, out);
+        Ok(to)
+    }
+
+    /// Gives up a leadership transfer. False if none was under way. A target that was already asked to
+    /// campaign may still win.
+    pub fn cancel_transfer(&mut self, out: &mut Vec<Effect>) -> bool {
+        let under_way = self.transfer.is_some();
+        self.end_transfer(TransferEnd::Cancelled, out);
+        under_way
+    }
+
+    /// The target of the leadership transfer under way, and when the transfer is given up.
+    #[must_use]
+    pub fn transferring(&self) -> Option<(NodeId, Time)> {
+        self.transfer.map(|transfer| (transfer.to, transfer.until))
+    }
+
+    /// Begins to transfer the leadership of a leader whose disk hangs. False if no other voter could lead.
+    pub(in crate::raft) fn transfer_before_stepping_down(&mut self, out: &mut Vec<Effect>) -> bool {
+        // Counted from the write that hangs, because this process may have been suspended too.
+        let until = self.stall_due() + self.config.election_max;
+        let successor = self.successor().filter(|_| self.now < until);
+        if let Some(to) = successor {
+            self.begin_transfer(to, until, out);
+        }
+        successor.is_some()
+    }
+
+    pub(in crate::raft) fn transfer_due(&self) -> Time {
+        self.transfer.map_or(Time::NEVER, |transfer| transfer.until)
+    }
+
+    pub(in crate::raft) fn end_transfer(&mut self, end: TransferEnd, out: &mut Vec<Effect>) {
+        let Some(LeadershipTransfer { to, .. }) = self.transfer.take() else {
+            return;
+        };
+        let stage = TransferStage::Ended(end);
+        self.note(|| Note::Transfer { to, stage }, out);
+        out.push(Effect::Transferred { to, end });
+    }
+
+    /// Ends a transfer of an earlier term, because `leader` leads the current one.
+    pub(in crate::raft) fn settle_transfer(&mut self, leader: NodeId, out: &mut Vec<Effect>) {
+        let end = match self.transfer {
+            Some(transfer) if transfer.to == leader => TransferEnd::Done,
+            _ => TransferEnd::Overtaken(leader),
+        };
+        self.end_transfer(end, out);
+    }
+
+    /// Asks the target to campaign once its log is complete, and repeats that with each heartbeat interval.
+    pub(in crate::raft) fn transfer_leadership(&mut self, out: &mut Vec<Effect>) {
+        let (term, last, now) = (self.vote.term, self.log.last(), self.now);
+        let (State::Leader(leadership), Some(transfer)) = (&mut self.state, &mut self.transfer)
+        else {
+            return;
+        };
+        let Some(peer) = leadership.peer_mut(transfer.to) else {
+            return;
+        };
+        let again = transfer.asked.map(|asked| asked + self.config.heartbeat);
+        let ready = may_take_over(peer.matched, last.index, &self.config);
+        if !ready || again.is_some_and(|again| now < again) {
+            return;
+        }
+        transfer.asked = Some(now);
+        leadership.sent_timeout_now = true;
+        let to = transfer.to;
+        let message = Message::TimeoutNow { term, last };
+        out.push(Effect::Send { to, message });
+        let stage = TransferStage::Requested;
+        self.note(|| Note::Transfer { to, stage }, out);
+    }
+
+    /// Campaigns because the leader transfers its leadership to this node.
+    pub(in crate::raft) fn on_timeout_now(&mut self, last: LogId, out: &mut Vec<Effect>) {
+        let ready = may_take_over(self.log.last(), last, &self.config);
+        if ready && self.may_campaign() {
+            self.campaign_in_next_term(true, out);
+        }
+    }
+
+    fn begin_transfer(&mut self, to: NodeId, until: Time, out: &mut Vec<Effect>) {
+        let asked = None;
+        self.transfer = Some(LeadershipTransfer { to, until, asked });
+        let stage = TransferStage::Begun;
+        self.note(|| Note::Transfer { to, stage }, out);
+    }
+
+    /// The voter with the longest log, among those that have answered within the longest election timeout and whose
+    /// clocks are not known to be wrong.
+    fn successor(&self) -> Option<NodeId> {
+        let State::Leader(leadership) = &self.state else {
+            return None;
+        };
+        let lately = self.now - self.config.election_max;
+        let voters = self.membership.voters();
+        let fit = leadership.peers.iter().filter(|peer| {
+            // A member that restarted with a complete log stays in the probe state until the next entry.
+            let follows = matches!(peer.stream, Stream::Replicate(_))
+                || peer.matched == self.log.last().index;
+            follows
+                && lately <= peer.answered
+                && voters.contains(&peer.id)
+                && !self.has_wrong_clock(peer.id)
+        });
+        fit.max_by_key(|peer| (peer.matched, core::cmp::Reverse(peer.id)))
+            .map(|peer| peer.id)
+    }
+}

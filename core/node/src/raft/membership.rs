@@ -1,0 +1,388 @@
+//! The configuration in force: the newest in the log, committed or not (Raft dissertation, section 4.1), and
+//! how a leader changes it. Configurations are kept from the last committed one on, and are truncated with
+//! the log. Which members a cluster should have is decided outside of Raft.
+
+pub(super) mod quorum;
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use self::quorum::Quorum;
+use super::config::RaftConfig;
+use super::message::Payload;
+use super::note::{Note, RoleReason};
+use super::planted::{is_in_force_at_once, voters_of};
+use super::{Effect, Raft, State};
+use crate::base::id::{Index, LogId, NodeId, ReplicaId};
+use crate::base::time::Span;
+use crate::members::{Configuration, MemberRole, Step};
+
+/// The configurations that are, or may turn out to be, in force.
+#[derive(Clone, Debug)]
+pub(super) struct Membership {
+    /// In ascending order of index, never empty.
+    list: Vec<Placed>,
+    /// The place of the configuration in force: the last.
+    in_force: usize,
+}
+
+/// A configuration and its place in the log.
+#[derive(Clone, Debug)]
+struct Placed {
+    index: Index,
+    configuration: Configuration,
+    /// The voters; in a joint phase those of the new set.
+    voters: Vec<NodeId>,
+    /// The voters of the old set in a joint phase, else empty.
+    old_voters: Vec<NodeId>,
+}
+
+impl Placed {
+    fn votes(&self, id: NodeId, replica: ReplicaId) -> bool {
+        let member = self.configuration.member(id);
+        member.is_some_and(|own| own.replica == replica && own.standing != MemberRole::Learner)
+    }
+}
+
+impl Membership {
+    /// Begins with the configuration at `index`, which is committed.
+    pub(super) fn new(index: Index, configuration: Configuration, config: &RaftConfig) -> Self {
+        let mut membership = Self {
+            list: Vec::new(),
+            in_force: 0,
+        };
+        membership.appended(index, configuration, config);
+        membership
+    }
+
+    /// Takes a configuration that the log holds at `index`.
+    pub(super) fn appended(
+        &mut self,
+        index: Index,
+        configuration: Configuration,
+        config: &RaftConfig,
+    ) {
+        let voters = voters_of(&configuration, config);
+        let old_voters = match configuration.is_joint() {
+            true => configuration.old_voters().collect(),
+            false => Vec::new(),
+        };
+        self.list.push(Placed {
+            index,
+            configuration,
+            voters,
+            old_voters,
+        });
+        if is_in_force_at_once(config) {
+            self.in_force = self.list.len() - 1;
+        }
+    }
+
+    /// Drops the configurations from `from` on. True if there were any.
+    pub(super) fn truncated(&mut self, from: Index) -> bool {
+        let kept = self.place(from.prev()) + 1;
+        let gone = kept < self.list.len();
+        self.list.truncate(kept);
+        self.in_force = self.in_force.min(kept - 1);
+        gone
+    }
+
+    /// Drops the configurations that are not needed again: the log is committed up to `commit`, and snapshots
+    /// are taken at `applied` or later.
+    pub(super) fn committed(&mut self, commit: Index, applied: Index) {
+        self.in_force = self.in_force.max(self.place(commit));
+        let old = self.place(applied.min(commit));
+        self.list.drain(..old);
+        self.in_force -= old;
+    }
+
+    /// The configuration in force.
+    pub(super) fn configuration(&self) -> &Configuration {
+        &self.list[self.in_force].configuration
+    }
+
+    /// The index of the configuration in force; 0 for the first one.
+    pub(super) fn index(&self) -> Index {
+        self.list[self.in_force].index
+    }
+
+    /// The configuration in force at `index`.
+    pub(super) fn at(&self, index: Index) -> &Configuration {
+        &self.list[self.place(index)].configuration
+    }
+
+    /// The voters of the configuration in force; in a joint phase those of the new set.
+    pub(super) fn voters(&self) -> &[NodeId] {
+        &self.list[self.in_force].voters
+    }
+
+    pub(super) fn quorum(&self) -> Quorum<'_> {
+        let placed = &self.list[self.in_force];
+        Quorum::new(&placed.voters, &placed.old_voters)
+    }
+
+    /// All configurations that may turn out to be in force: from the last committed one on.
+    fn possible(&self, commit: Index) -> &[Placed] {
+        &self.list[self.place(commit)..]
+    }
+
+    /// The place of the newest configuration at or below `index`.
+    fn place(&self, index: Index) -> usize {
+        let reached = self.list.partition_point(|placed| placed.index <= index);
+        reached.max(1) - 1
+    }
+}
+
+impl Raft {
+    /// Adds a configuration to the log of a leader. It is in force at once, and the next `flush` sends it.
+    /// Once a joint configuration is committed, the leader adds the one that it leads to.
+    ///
+    /// A new leader first commits an entry of its own term. From then on, no member can win an election whose
+    /// log holds a change that an earlier leader did not finish, and so two changes never compete (compare
+    /// databendlabs/openraft#2051).
+    ///
+    /// # Errors
+    /// Why the configuration cannot be changed now.
+    pub fn reconfigure(&mut self, step: Step, out: &mut Vec<Effect>) -> Result<LogId, Unready> {
+        if self.halted || !self.is_leader() {
+            return Err(Unready::NotLeader);
+        }
+        if !self.may_reconfigure() {
+            return Err(Unready::OwnTerm);
+        }
+        if self.commit < self.membership.index() || self.configuration().is_joint() {
+            return Err(Unready::UnderWay);
+        }
+        let configuration = match step {
+            Step::Simple(next) => next,
+            Step::Joint(next) => {
+                let incoming = |id: &NodeId| {
+                    next.member(*id)
+                        .is_some_and(|member| member.standing == MemberRole::Incoming)
+                };
+                if let Some(learner) = next
+                    .voters()
+                    .filter(incoming)
+                    .find(|id| !self.may_promote(*id))
+                {
+                    return Err(Unready::Behind(learner));
+                }
+                next
+            }
+        };
+        Ok(self.append_configuration(configuration, out))
+    }
+
+    /// Whether a learner has caught up with the leader's log, so that it may become a voter. Only the leader
+    /// knows.
+    #[must_use]
+    pub fn has_caught_up(&self, learner: NodeId) -> bool {
+        match &self.state {
+            State::Leader(leadership) => leadership
+                .peers
+                .iter()
+                .any(|peer| peer.id == learner && peer.has_caught_up()),
+            _ => learner == self.config.id,
+        }
+    }
+
+    /// A learner that has not caught up in `Config::catch_up_rounds` rounds.
+    #[must_use]
+    pub fn too_slow(&self) -> Option<NodeId> {
+        let State::Leader(leadership) = &self.state else {
+            return None;
+        };
+        let limit = self.config.catch_up_rounds;
+        let slow = leadership.peers.iter().find(|peer| peer.is_too_slow(limit));
+        slow.map(|peer| peer.id)
+    }
+
+    /// Whether a majority of these voters has answered this leader lately.
+    #[must_use]
+    pub fn reaches_majority_of(&self, voters: &[NodeId]) -> bool {
+        self.reaches_majority_without(voters, None)
+    }
+
+    /// As `reaches_majority_of`, but the answers of `ignored` do not count.
+    pub(crate) fn reaches_majority_without(
+        &self,
+        voters: &[NodeId],
+        ignored: Option<NodeId>,
+    ) -> bool {
+        let State::Leader(leadership) = &self.state else {
+            return false;
+        };
+        let lately = self.now - self.config.election_max.times(2);
+        let answered = leadership.reached((self.config.id, self.now), |peer| peer.answered);
+        let counts = |id: &&NodeId| Some(**id) != ignored && lately <= answered(**id);
+        voters.len() < 2 * voters.iter().filter(counts).count()
+    }
+
+    /// For how long a peer has not answered this leader. A new leader counts from its election.
+    pub(crate) fn silence_of(&self, id: NodeId) -> Option<Span> {
+        let State::Leader(leadership) = &self.state else {
+            return None;
+        };
+        let peer = leadership.peers.iter().find(|peer| peer.id == id)?;
+        Some(self.now.since(peer.answered))
+    }
+
+    /// Whether this replica votes in the configuration in force.
+    #[must_use]
+    pub fn is_voter(&self) -> bool {
+        let RaftConfig { id, replica, .. } = *self.config;
+        self.membership.list[self.membership.in_force].votes(id, replica)
+    }
+
+    /// Whether this replica votes in a configuration that may turn out to be in force. A voter that an
+    /// uncommitted configuration leaves out may be needed to commit it (Raft dissertation, section 4.2.2).
+    pub(super) fn may_vote(&self) -> bool {
+        let RaftConfig { id, replica, .. } = *self.config;
+        let mut possible = self.membership.possible(self.commit).iter();
+        possible.any(|placed| placed.votes(id, replica))
+    }
+
+    /// Checks whether this node may exchange messages with a data directory under this member number
+    /// (docs/design-rules.md#identity). Both ends of a link check before they use it. `since` is the index of
+    /// the newest configuration that the other end knows, or 0.
+    ///
+    /// # Errors
+    /// Why not, with the remedy. A later check may succeed.
+    pub fn admits(&self, id: NodeId, replica: ReplicaId, since: Index) -> Result<(), String> {
+        let own = &self.membership.list[self.membership.list.len() - 1];
+        let mut possible = self.membership.possible(self.commit).iter();
+        let is_it = |placed: &Placed| {
+            let member = placed.configuration.member(id);
+            member.is_some_and(|member| member.replica == replica)
+        };
+        // A node without a configuration, or with an older one than the other end, cannot judge.
+        let is_behind = own.configuration.members().is_empty() || own.index < since;
+        // A removed member must still learn of its removal, as long as no other member has its number.
+        let was_removed =
+            own.configuration.member(id).is_none() && self.membership.list.iter().any(is_it);
+        if is_behind || possible.any(is_it) || was_removed {
+            return Ok(());
+        }
+        if self.accepts_other_replica(own.configuration.member(id).is_some()) {
+            return Ok(());
+        }
+        Err(match own.configuration.member(id) {
+            Some(member) if member.replica == ReplicaId::NOT_STARTED => {
+                format!("member {id} starts for the first time: the leader takes it in shortly")
+            }
+            Some(_) => format!(
+                "member {id} comes with another data directory than it had, and has forgotten what it promised: run `otterkeeper cluster replace {id}`"
+            ),
+            None => format!("{id} is not a member of this cluster: add it first"),
+        })
+    }
+
+    /// The peers that this node sends to: the other members of all configurations that may be in force.
+    pub(crate) fn audience(&self) -> Vec<NodeId> {
+        let possible = self.membership.possible(self.commit).iter();
+        let members = possible.flat_map(|placed| placed.configuration.members());
+        let mut ids: Vec<NodeId> = members.map(|member| member.id).collect();
+        ids.sort_unstable();
+        ids.dedup();
+        ids.retain(|id| *id != self.config.id);
+        ids
+    }
+
+    /// Replicates to a removed member again that asks for votes. It has not received the configuration
+    /// without it.
+    pub(super) fn notify_removed_member(&mut self, from: NodeId) {
+        let was_member = |placed: &Placed| placed.configuration.member(from).is_some();
+        if !self.membership.list.iter().any(was_member) {
+            return;
+        }
+        let notifies = self.notifies_removed_members();
+        let configuration = self.membership.configuration();
+        let next = self.log.last().index.next();
+        if let State::Leader(leadership) = &mut self.state
+            && !leadership.peers.iter().any(|peer| peer.id == from)
+            && notifies
+        {
+            leadership.track_peers(&[from], configuration, next, self.now);
+        }
+    }
+
+    /// Takes a configuration that was added to the log, by this leader or by another one.
+    pub(super) fn adopt(
+        &mut self,
+        index: Index,
+        configuration: &Configuration,
+        out: &mut Vec<Effect>,
+    ) {
+        self.membership
+            .appended(index, configuration.clone(), &self.config);
+        self.reconfigured(out);
+    }
+
+    /// Returns to the configuration before `from`, because the log has lost its entries from there on.
+    pub(super) fn roll_back(&mut self, from: Index, out: &mut Vec<Effect>) {
+        if self.truncate_membership(from) {
+            self.reconfigured(out);
+        }
+    }
+
+    /// Adapts the leader's peers, or the election timer, to a new configuration in force.
+    pub(super) fn reconfigured(&mut self, out: &mut Vec<Effect>) {
+        let (audience, next, now) = (self.audience(), self.log.last().index.next(), self.now);
+        let notifies = self.notifies_removed_members();
+        let configuration = self.membership.configuration();
+        match &mut self.state {
+            State::Leader(leadership) => {
+                leadership.track_peers(&audience, configuration, next, now);
+                if !notifies {
+                    leadership.drop_removed_peers(Span(0), now);
+                }
+            }
+            _ => self.rearm(),
+        }
+        let index = self.membership.index();
+        let joint = self.configuration().is_joint();
+        self.note(|| Note::Configured { index, joint }, out);
+    }
+
+    /// Ends a joint phase whose configuration is committed. Any leader does so, because the one that began
+    /// the phase may be gone.
+    pub(super) fn finish_joint_phase(&mut self, out: &mut Vec<Effect>) {
+        let configuration = self.membership.configuration();
+        if !self.is_leader() || !configuration.is_joint() {
+            return;
+        }
+        if self.may_leave_joint_phase() {
+            let settled = configuration.settled();
+            self.append_configuration(settled, out);
+        }
+    }
+
+    /// Steps down as a leader that is no voter once that configuration is committed. The others have received
+    /// the commit index in this step.
+    pub(super) fn leave_when_removed(&mut self, out: &mut Vec<Effect>) {
+        let committed = self.membership.index() <= self.commit;
+        if self.is_leader() && committed && !self.is_voter() {
+            self.follow(self.vote.term, None, RoleReason::Removed, out);
+        }
+    }
+
+    fn append_configuration(&mut self, next: Configuration, out: &mut Vec<Effect>) -> LogId {
+        let id = self.append_own(Payload::Membership(next.clone()));
+        self.adopt(id.index, &next, out);
+        id
+    }
+}
+
+/// Why the configuration cannot be changed now.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Unready {
+    /// This node is not the leader.
+    NotLeader,
+    /// The leader has not committed an entry of its own term yet.
+    OwnTerm,
+    /// The previous change is not finished.
+    UnderWay,
+    /// This learner has not caught up with the leader's log.
+    Behind(NodeId),
+}

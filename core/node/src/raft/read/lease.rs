@@ -1,0 +1,90 @@
+//! Lease reads, off by default: a leader that a quorum has promised not to replace answers linearizable reads
+//! without a round trip. Both sides of the promise are here. Leases are only as good as the clocks, which
+//! must run alike within `Config::clock_drift_per_mille`.
+//!
+//! ```text
+//! leader    round sent |---- lease, a little shorter ----|
+//! follower      round received |---- shortest election timeout ----|
+//! ```
+//!
+//! The follower votes for no other candidate during its interval. The lease begins earlier and is shorter, so
+//! it ends before the promise does.
+
+use crate::base::id::NodeId;
+use crate::base::time::{Span, Time};
+use crate::raft::config::RaftConfig;
+use crate::raft::note::VoteRefusal;
+use crate::raft::{Raft, State};
+
+/// The promise to vote for no other candidate than this leader for a while. Unlike loyalty, it outlives a
+/// broken link, a change of role and a restart.
+#[derive(Clone, Copy, Default)]
+pub(in crate::raft) struct Promise {
+    /// The leader; `None` after a restart, when it is unknown.
+    to: Option<NodeId>,
+    until: Time,
+}
+
+impl Promise {
+    /// The promise given at `now`; an empty one if leases are off.
+    fn given(config: &RaftConfig, to: Option<NodeId>, now: Time) -> Self {
+        match config.lease_reads {
+            true => Self {
+                to,
+                until: now + config.election_min,
+            },
+            false => Self::default(),
+        }
+    }
+}
+
+/// The length of a lease: the shortest election timeout, as a clock measures it that runs slower than the
+/// follower's.
+fn length(config: &RaftConfig) -> Span {
+    let by_then = 1_000 + u64::from(config.clock_drift_per_mille);
+    Span(config.election_min.0.saturating_mul(1_000) / by_then)
+}
+
+impl Raft {
+    /// The end of this leader's lease. `None` without a lease.
+    #[must_use]
+    pub fn lease(&self) -> Option<Time> {
+        let State::Leader(leadership) = &self.state else {
+            return None;
+        };
+        // A member that was asked to campaign may win at any time, whatever the others have promised.
+        if !self.config.lease_reads || self.transfer.is_some() || leadership.sent_timeout_now {
+            return None;
+        }
+        let of = leadership.reached((self.config.id, Time::NEVER), |peer| peer.promised);
+        let until = self.quorum().reached(of) + length(&self.config);
+        (self.now < until).then_some(until)
+    }
+
+    /// Renews the promise to the leader of this term. False if leases are off.
+    pub(in crate::raft) fn promise(&mut self, leader: NodeId) -> bool {
+        self.promise = Promise::given(&self.config, Some(leader), self.now);
+        self.config.lease_reads
+    }
+
+    /// Assumes that a promise was given just before this start. A node without a term has given none, and the
+    /// only member has no leader to give one to.
+    pub(in crate::raft) fn promise_at_start(&mut self) {
+        let alone = self.audience().is_empty();
+        if 0 < self.vote.term.0 && !alone {
+            self.promise = Promise::given(&self.config, None, self.now);
+        }
+    }
+
+    /// When the promise ends. Then this node may campaign, and vote for any candidate.
+    pub(in crate::raft) fn promised_until(&self) -> Time {
+        self.promise.until
+    }
+
+    /// The refusal of a candidate that the promise excludes.
+    pub(in crate::raft) fn refusal_by_promise(&self, candidate: NodeId) -> Option<VoteRefusal> {
+        let Promise { to, until } = self.promise;
+        let excludes = self.now < until && to != Some(candidate);
+        excludes.then_some(VoteRefusal::Promised { to })
+    }
+}

@@ -1,0 +1,330 @@
+//! What a leader knows of one peer, and how entries go to it. Every pause in a stream has a release: an
+//! answer ends it, and if that was lost, the next answer to a heartbeat.
+
+use alloc::collections::VecDeque;
+
+use crate::base::id::{Index, LogId, NodeId};
+use crate::base::time::{Span, Time};
+use crate::raft::config::RaftConfig;
+use crate::raft::note::PeerState;
+use crate::raft::view::PeerView;
+
+/// How long news of a commit waits for the next entries: less than people or other machines notice, and more than a busy
+/// leader lets pass between two appends.
+pub(in crate::raft) const COMMIT_DELAY: Span = Span::from_ms(1);
+
+/// The progress of one peer, as its leader knows it.
+///
+/// ```text
+///              matched          next             last
+/// ----------------|----------------|----------------|
+///      durable at     in flight        not sent yet
+///      the peer
+/// ```
+#[derive(Clone, Debug)]
+pub(in crate::raft) struct Progress {
+    pub(in crate::raft) id: NodeId,
+    /// The last entry that is known to be durable at the peer and equal to the leader's. It never falls.
+    pub(in crate::raft) matched: Index,
+    /// The next entry to send; above `matched`.
+    pub(in crate::raft) next: Index,
+    pub(in crate::raft) stream: Stream,
+    /// The highest commit index that the peer was sent and could act on.
+    pub(in crate::raft) sent_commit: Index,
+    /// The first and the last entry that clients of the peer wait for, of those that it was not told as committed.
+    awaited: (Index, Index),
+    /// When entries were sent last, and how long after those before.
+    sent_at: Time,
+    pace: Span,
+    /// Whether the peer gets only committed entries, because others are faster.
+    pub(in crate::raft) is_in_reserve: bool,
+    /// How many timed entries the peer had at their commit, since the last race began.
+    pub(in crate::raft) wins: u64,
+    /// The highest heartbeat round that the peer has answered.
+    pub(in crate::raft) round: u64,
+    /// When the latest round was sent that the peer has answered.
+    pub(in crate::raft) answered: Time,
+    /// When the latest round was sent that the peer has answered with a promise, which leases rest on.
+    pub(in crate::raft) promised: Time,
+    /// The last entry of the snapshot that the peer catches up from, until it has been sent all committed entries.
+    pub(in crate::raft) resumes_after: Option<Index>,
+    /// How a learner catches up; `None` for a voter.
+    learner: Option<CatchUp>,
+    /// Since when the peer is not a member. It still gets messages for a while, to learn of its removal.
+    pub(in crate::raft) removed: Option<Time>,
+}
+
+/// The rounds in which a learner catches up. In each it receives what the leader's log held at the start of
+/// the round. A learner that finishes a round in less than the shortest election timeout may become a voter:
+/// it will not hold up commits for long (Raft dissertation, section 4.2.1).
+#[derive(Clone, Copy, Debug)]
+struct CatchUp {
+    round: u32,
+    goal: Index,
+    begun: Time,
+    is_done: bool,
+}
+
+/// How entries go to a peer.
+#[derive(Clone, Debug)]
+pub(in crate::raft) enum Stream {
+    /// One append at a time, to find the last entry that both logs share. `sent` is when the unanswered one
+    /// has left completely.
+    Probe { sent: Option<Time> },
+    /// Appends follow each other without waiting for answers.
+    Replicate(Window),
+    /// The peer pulls a snapshot. `since` is when the snapshot was offered or a part of it last requested.
+    Snapshot { last: LogId, since: Time },
+}
+
+/// The appends in flight, oldest first.
+#[derive(Clone, Default, Debug)]
+pub(in crate::raft) struct Window {
+    /// Last index and encoded bytes of each append.
+    appends: VecDeque<(Index, u64)>,
+    bytes: u64,
+    /// Since when the oldest append waits: since it was sent, became the oldest, or was last asked about.
+    since: Time,
+}
+
+impl Window {
+    /// How many bytes the next append may have; `None` if the window is full.
+    fn room(&self, messages: u32, bytes: u64) -> Option<u64> {
+        let has_room = self.appends.len() < messages as usize && self.bytes < bytes;
+        has_room.then(|| bytes - self.bytes)
+    }
+
+    pub(in crate::raft) fn sent(&mut self, last: Index, bytes: u64, now: Time) {
+        if self.appends.is_empty() {
+            self.since = now;
+        }
+        self.appends.push_back((last, bytes));
+        self.bytes += bytes;
+    }
+
+    fn acknowledged(&mut self, matched: Index, now: Time) {
+        while let Some((last, bytes)) = self.appends.front().copied()
+            && last <= matched
+        {
+            self.appends.pop_front();
+            self.bytes -= bytes;
+            self.since = now;
+        }
+    }
+}
+
+impl Progress {
+    /// A peer of which nothing is known yet. The leader's log ends before `next`.
+    pub(in crate::raft) fn new(id: NodeId, next: Index, now: Time) -> Self {
+        Self {
+            id,
+            matched: Index(0),
+            next,
+            stream: Stream::Probe { sent: None },
+            sent_commit: Index(0),
+            awaited: (Index(0), Index(0)),
+            sent_at: now,
+            pace: Span(u64::MAX),
+            is_in_reserve: false,
+            wins: 0,
+            round: 0,
+            answered: now,
+            promised: Time(0),
+            resumes_after: None,
+            learner: None,
+            removed: None,
+        }
+    }
+
+    /// Notes that clients of the peer wait for the commit of this entry.
+    pub(in crate::raft) fn awaits(&mut self, index: Index) {
+        let (first, last) = &mut self.awaited;
+        *first = match *last <= self.sent_commit {
+            true => index,
+            false => index.min(*first),
+        };
+        *last = index.max(*last);
+    }
+
+    /// How many bytes the next append of a stream may have; `None` if the peer must answer first.
+    pub(in crate::raft) fn room(&self, config: &RaftConfig) -> Option<u64> {
+        match &self.stream {
+            Stream::Replicate(window) => {
+                window.room(config.inflight_messages, config.inflight_bytes)
+            }
+            Stream::Probe { .. } | Stream::Snapshot { .. } => None,
+        }
+    }
+
+    /// Notes that entries are sent.
+    pub(in crate::raft) fn sends_entries(&mut self, now: Time) {
+        self.pace = now.since(self.sent_at);
+        self.sent_at = now;
+    }
+
+    /// When the peer is told that its entries up to `commit` are committed, without new entries. With
+    /// `Config::spares_messages` this waits while entries follow each other closely, because the next ones say it too.
+    /// A peer in reserve gets the committed entries themselves at that time.
+    pub(in crate::raft) fn commit_due(&self, commit: Index, config: &RaftConfig) -> Time {
+        let known = match self.is_in_reserve && self.room(config).is_some() {
+            true => commit,
+            false => commit.min(self.next.prev()),
+        };
+        if !matches!(self.stream, Stream::Replicate(_)) || known <= self.sent_commit {
+            return Time::NEVER;
+        }
+        let (first, last) = self.awaited;
+        let is_awaited = self.sent_commit < last && first <= known;
+        let is_busy = self.is_in_reserve || self.pace <= COMMIT_DELAY;
+        match config.spares_messages && !is_awaited && is_busy {
+            true => self.sent_at + COMMIT_DELAY,
+            false => Time(0),
+        }
+    }
+
+    /// Makes the peer a learner, which begins to catch up, or a voter.
+    pub(in crate::raft) fn set_learner(&mut self, is_learner: bool, last: Index, now: Time) {
+        if is_learner != self.learner.is_some() {
+            self.learner = is_learner.then_some(CatchUp {
+                round: 1,
+                goal: last,
+                begun: now,
+                is_done: false,
+            });
+        }
+    }
+
+    /// Whether the peer is a voter, or a learner that may become one.
+    pub(in crate::raft) fn has_caught_up(&self) -> bool {
+        self.learner.is_none_or(|catch_up| catch_up.is_done)
+    }
+
+    /// Whether the peer is a learner that has not caught up in this many rounds.
+    pub(in crate::raft) fn is_too_slow(&self, rounds: u32) -> bool {
+        self.learner
+            .is_some_and(|catch_up| !catch_up.is_done && rounds < catch_up.round)
+    }
+
+    /// Begins the next round of a learner that has reached the goal of this one. The leader's log ends at
+    /// `last`.
+    pub(in crate::raft) fn advance_catch_up(&mut self, last: Index, limit: Span, now: Time) {
+        let matched = self.matched;
+        if let Some(catch_up) = &mut self.learner
+            && !catch_up.is_done
+            && catch_up.goal <= matched
+        {
+            catch_up.is_done = now.since(catch_up.begun) < limit;
+            (catch_up.round, catch_up.goal, catch_up.begun) = (catch_up.round + 1, last, now);
+        }
+    }
+
+    /// Takes an ack: the peer's log equals the leader's up to `matched`. `reachable` says whether the next
+    /// entry is still in the leader's log. True if the peer now gets a stream of appends.
+    pub(in crate::raft) fn acknowledged(
+        &mut self,
+        matched: Index,
+        reachable: bool,
+        now: Time,
+    ) -> bool {
+        if matched < self.matched {
+            return false; // An ack that was overtaken.
+        }
+        self.matched = matched;
+        match &mut self.stream {
+            Stream::Replicate(window) => {
+                window.acknowledged(matched, now);
+                self.next = self.next.max(matched.next());
+            }
+            Stream::Snapshot { .. } if !reachable => {
+                self.next = matched.next();
+            }
+            Stream::Probe { .. } | Stream::Snapshot { .. } => {
+                self.next = matched.next();
+                self.stream = Stream::Replicate(Window::default());
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Whether the rejection of an append behind `prev` is about the appends in flight. Older ones were
+    /// overtaken.
+    pub(in crate::raft) fn is_current_rejection(&self, prev: Index) -> bool {
+        match self.stream {
+            Stream::Probe { .. } => prev == self.next.prev() && self.matched < prev,
+            Stream::Replicate(_) => self.matched < prev && prev < self.next,
+            Stream::Snapshot { .. } => false,
+        }
+    }
+
+    /// Probes behind `last_match`, the last entry that both logs can share.
+    pub(in crate::raft) fn probe_behind(&mut self, last_match: Index) {
+        self.next = self.matched.max(last_match).next();
+        self.sent_commit = self.sent_commit.min(self.matched);
+        self.stream = Stream::Probe { sent: None };
+    }
+
+    /// Returns to the last acknowledged entry, because appends may have been lost. The next probe waits until
+    /// the peer answers a heartbeat. True if this ends a stream of appends.
+    pub(in crate::raft) fn probe_again(&mut self) -> bool {
+        let streams = matches!(self.stream, Stream::Replicate(_));
+        if let Stream::Replicate(_) = self.stream {
+            self.next = self.matched.next();
+            self.sent_commit = self.sent_commit.min(self.matched);
+            self.stream = Stream::Probe {
+                sent: Some(Time(0)),
+            };
+        }
+        streams
+    }
+
+    /// Whether the leader must ask this peer how far it is. The peer has just answered a heartbeat, so a
+    /// message that was not answered for `retry` counts as lost. A lost probe is simply sent again.
+    pub(in crate::raft) fn is_stuck(&mut self, retry: Span, now: Time) -> bool {
+        match &mut self.stream {
+            Stream::Probe { sent } => {
+                if sent.is_some_and(|sent| sent + retry <= now) {
+                    *sent = None;
+                }
+                false
+            }
+            Stream::Replicate(window) => {
+                let stuck = !window.appends.is_empty() && window.since + retry <= now;
+                if stuck {
+                    window.since = now;
+                }
+                stuck
+            }
+            Stream::Snapshot { since, .. } => {
+                let stuck = *since + retry <= now;
+                if stuck {
+                    *since = now;
+                }
+                stuck
+            }
+        }
+    }
+
+    pub(in crate::raft) fn view(&self) -> PeerView {
+        let (state, inflight, inflight_bytes) = match &self.stream {
+            Stream::Probe { sent } => (PeerState::Probe, u32::from(sent.is_some()), 0),
+            Stream::Replicate(window) => {
+                let inflight = window.appends.len() as u32;
+                (PeerState::Replicate, inflight, window.bytes)
+            }
+            Stream::Snapshot { .. } => (PeerState::Snapshot, 0, 0),
+        };
+        PeerView {
+            id: self.id,
+            state,
+            matched: self.matched,
+            next: self.next,
+            inflight,
+            inflight_bytes,
+            answered: self.answered,
+            promised: (self.promised != Time(0)).then_some(self.promised),
+            left: self.removed,
+            caught_up: self.has_caught_up(),
+        }
+    }
+}

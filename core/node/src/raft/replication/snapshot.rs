@@ -1,0 +1,171 @@
+//! Snapshots in place of entries: offers, pulls, and what becomes of the log. Raft knows neither the content
+//! of a snapshot nor how its parts are saved.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+
+use super::progress::{Progress, Stream};
+use crate::base::id::{Index, LogId, NodeId};
+use crate::raft::disk::{Cut, Origin};
+use crate::raft::halt::Halt;
+use crate::raft::membership::Membership;
+use crate::raft::message::{Message, SnapshotMeta};
+use crate::raft::{Effect, Raft, State};
+
+impl Raft {
+    /// Puts a saved snapshot of this node's own in force with the next write. Once that is durable, the log
+    /// begins at `keep_from`.
+    pub fn compact(&mut self, meta: SnapshotMeta, keep_from: Index) {
+        let covered = self
+            .snapshot
+            .as_ref()
+            .map_or(Index(0), |meta| meta.last.index);
+        if self.halted || self.installing.is_some() || meta.last.index <= covered {
+            return;
+        }
+        debug_assert!(meta.last.index <= self.ready());
+        let keep_from = keep_from.clamp(self.first_index(), meta.last.index.next());
+        self.disk.cut(Cut {
+            meta,
+            keep_from,
+            origin: Origin::Own,
+        });
+    }
+
+    /// Whether the log is about to be cut behind a snapshot, so that its length says nothing about the next one.
+    pub fn is_cutting(&self) -> bool {
+        self.disk.is_cutting()
+    }
+
+    /// Whether entries that were cut are still in memory. Each step frees some.
+    pub(crate) fn is_freeing(&self) -> bool {
+        self.log.is_freeing()
+    }
+
+    /// Whether this node leads, and has offered a snapshot to a peer that still lacks it.
+    pub(crate) fn offers_snapshot(&self) -> bool {
+        let pulls = |peer: &Progress| matches!(peer.stream, Stream::Snapshot { .. });
+        matches!(&self.state, State::Leader(leadership) if leadership.peers.iter().any(pulls))
+    }
+
+    /// The entry after which responsive peers need the log to catch up from a snapshot. A peer that needs more than
+    /// `limit_bytes` does not count.
+    pub(crate) fn catching_up_after(&self, limit_bytes: u64) -> Option<Index> {
+        let State::Leader(leadership) = &self.state else {
+            return None;
+        };
+        let needs = |peer: &Progress| {
+            // A server also keeps it for a peer that is merely slow, because a snapshot would disconnect its clients.
+            let is_streaming = self.config.lean && matches!(peer.stream, Stream::Replicate(_));
+            let after = peer
+                .resumes_after
+                .or(is_streaming.then_some(peer.matched))?;
+            let after = after.max(peer.matched);
+            let is_there = self.now < peer.answered + self.config.stall_limit_max;
+            let is_in_log = (self.log.base().index..=self.log.last().index).contains(&after);
+            (is_there && is_in_log && self.log.bytes_after(after) <= limit_bytes).then_some(after)
+        };
+        leadership.peers.iter().filter_map(needs).min()
+    }
+
+    /// Replaces the log by a received snapshot whose parts are saved. `Effect::Installed` follows once that
+    /// is durable. It does not follow if the log has reached the snapshot in the meantime.
+    pub fn install(&mut self, meta: SnapshotMeta, out: &mut Vec<Effect>) {
+        if self.halted {
+            return;
+        }
+        if meta.last.index <= self.commit || self.continues(meta.last) {
+            return self.commit_to(meta.last.index, out);
+        }
+        if self.is_leader() {
+            return self.halt(Halt::SnapshotDiffers { last: meta.last }, out);
+        }
+        let keep_from = meta.last.index.next();
+        self.installing = Some(meta.clone());
+        self.disk.cut(Cut {
+            meta,
+            keep_from,
+            origin: Origin::Received,
+        });
+    }
+
+    /// Cuts the log behind a snapshot of this node's own that is in force.
+    pub(in crate::raft) fn compacted(&mut self, cut: Cut) {
+        self.log.cut(cut.keep_from);
+        self.snapshot = Some(cut.meta);
+    }
+
+    /// Takes over a received snapshot that is in force, and tells the leader.
+    pub(in crate::raft) fn installed(&mut self, meta: SnapshotMeta, out: &mut Vec<Effect>) {
+        let index = meta.last.index;
+        self.installing = None;
+        self.replace_log(&meta);
+        self.disk.replaced(index);
+        self.commit_to(index, out);
+        self.membership = Membership::new(index, meta.configuration.clone(), &self.config);
+        self.snapshot = Some(meta.clone());
+        out.push(Effect::Installed { meta });
+        self.reconfigured(out);
+        if let State::Follower {
+            leader: Some(leader),
+            ..
+        } = self.state
+        {
+            self.rearm();
+            self.acknowledge(leader, index, out);
+        }
+    }
+
+    /// Answers the offer of a snapshot, which replaces entries that have left the leader's log.
+    pub(in crate::raft) fn on_offer(
+        &mut self,
+        from: NodeId,
+        meta: SnapshotMeta,
+        out: &mut Vec<Effect>,
+    ) {
+        if self.installing.is_some() {
+            return;
+        }
+        if self.commit < meta.last.index && !self.continues(meta.last) {
+            return out.push(Effect::Offered { from, meta });
+        }
+        self.commit_to(meta.last.index, out);
+        // The committed entries here equal the leader's.
+        self.acknowledge(from, self.commit, out);
+    }
+
+    /// Passes on a peer's request for a part. As long as requests come, the offer is not repeated.
+    pub(in crate::raft) fn on_pull(
+        &mut self,
+        from: NodeId,
+        last: LogId,
+        cursor: Bytes,
+        out: &mut Vec<Effect>,
+    ) {
+        let now = self.now;
+        let State::Leader(leadership) = &mut self.state else {
+            return;
+        };
+        let Some(peer) = leadership.peer_mut(from) else {
+            return;
+        };
+        if let Stream::Snapshot {
+            last: offered,
+            since,
+        } = &mut peer.stream
+        {
+            peer.resumes_after = Some(last.index);
+            if *offered == last {
+                *since = now;
+            }
+        }
+        out.push(Effect::Pulled { from, last, cursor });
+    }
+
+    fn acknowledge(&mut self, leader: NodeId, matched: Index, out: &mut Vec<Effect>) {
+        let term = self.vote.term;
+        let message = Message::Appended { term, matched };
+        self.send_when_durable(leader, message, self.disk.log(matched), out);
+    }
+}

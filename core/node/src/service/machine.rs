@@ -1,0 +1,655 @@
+//! The state machine of the service: applies commands to znodes and sessions, and answers reads. Members that
+//! apply the same commands at the same indexes are in the same state.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use hmac::{Hmac, Mac};
+use sha2::Sha256;
+
+use crate::base::hash;
+use crate::base::id::{Index, SessionId};
+use crate::base::map;
+use crate::base::time::Time;
+use crate::members::Configuration;
+use crate::request::{
+    self, Acl, Error, Identity, List, Listed, Once, Password, Read, ReadKind, Response,
+};
+use crate::service::acl;
+use crate::service::command::{
+    Applied, Asker, Change, Command, Directive, IdleSession, Origin, WriteRequest,
+};
+use crate::service::path;
+use crate::service::session::{Recall, Session, Sessions};
+pub use crate::service::stored::{StoredStat, StoredZnode};
+use crate::service::tree::{Facts, Record, Tree, Znode};
+use crate::service::znode_write::ZnodeWrite;
+
+mod cleaning;
+mod extended;
+pub(crate) mod imported;
+mod members;
+mod mirror;
+mod reconfig;
+mod stored;
+mod transaction;
+
+pub use cleaning::Cursor;
+pub use imported::ImportedSession;
+pub use members::{Members, Pending};
+use transaction::Transaction;
+
+/// The feature level that every version supports.
+pub(crate) const FIRST_LEVEL: u32 = 1;
+/// Estimated bytes of a listed child beside its name and data.
+const LISTED: u64 = 80;
+
+/// The replicated state. A clone shares everything and costs next to nothing.
+#[derive(Clone)]
+pub struct Machine {
+    pub(crate) constants: Option<Constants>,
+    pub(crate) sessions: Sessions,
+    pub(crate) tree: Tree,
+    pub(crate) members: Arc<Members>,
+}
+
+/// An abandoned version of the state, which drops its memory a few pages at a time.
+#[derive(Clone)]
+pub struct Retired(map::Retired<Record>);
+
+impl Retired {
+    /// Drops up to `pages` pages of 64 znodes, and returns whether more are left. A page takes about 10
+    /// microseconds.
+    pub fn drop_pages(&mut self, pages: usize) -> bool {
+        self.0.drop_pages(pages)
+    }
+}
+
+/// The constants of the cluster, set by `Command::Init`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
+pub(crate) struct Constants {
+    /// The key of the session passwords.
+    pub(crate) secret: [u8; 32],
+    /// The feature level of the replicated state.
+    pub(crate) features: u32,
+    /// The greatest number of elements in a path.
+    pub(crate) max_depth: u32,
+}
+
+impl Machine {
+    /// The state before the first command: the four znodes of the system.
+    #[must_use]
+    #[allow(clippy::new_without_default)]
+    pub fn new() -> Self {
+        let mut machine = Self::empty();
+        let mut put = |path, facts| {
+            machine.tree.put(Record::new(path, &facts, Some(&[])));
+        };
+        let plain = |num_children| Facts {
+            num_children,
+            ..Facts::default()
+        };
+        put("/", plain(1));
+        put(path::ZOOKEEPER, plain(2));
+        put(path::QUOTA, plain(0));
+        let config = Facts {
+            acl: machine.tree.acl_number(&acl::read_only()),
+            aversion: -1,
+            ..Facts::default()
+        };
+        machine
+            .tree
+            .put(Record::new(path::CONFIG, &config, Some(&[])));
+        machine.tree.sweep_acls();
+        machine
+    }
+
+    /// A state without any znode, which a snapshot then fills.
+    pub(crate) fn empty() -> Self {
+        Self {
+            constants: None,
+            sessions: Sessions::new(),
+            tree: Tree::new(),
+            members: Arc::default(),
+        }
+    }
+
+    /// Applies the command of the log entry at `index`, with the entry's timestamp. Every command gives a
+    /// result, also an invalid one. Changes of the tree are appended to `changes`.
+    pub fn apply(
+        &mut self,
+        index: Index,
+        stamp: Time,
+        command: &Command,
+        changes: &mut Vec<Change>,
+    ) -> Applied {
+        let applied = self.run(index, stamp, command, changes);
+        self.tree.sweep_acls();
+        applied
+    }
+
+    /// Applies the command of the log entry at `index`, as `apply` does, if it writes one znode. `ids` are the client's
+    /// identities, and `spare` is memory for the path of the first change.
+    pub(crate) fn apply_znode_write(
+        &mut self,
+        moment: (Index, u64),
+        write: &ZnodeWrite<'_>,
+        ids: &[Identity],
+        changes: &mut Vec<Change>,
+        spare: String,
+    ) -> Applied {
+        let &ZnodeWrite {
+            session,
+            epoch,
+            number,
+            ..
+        } = write;
+        if !self.sessions.begin_write(session, epoch, number) {
+            return Applied::Nothing;
+        }
+        let mut transaction = self.transaction(moment, session, ids, changes);
+        transaction.spare = spare;
+        let result = transaction.znode_op(&write.op);
+        self.tree.sweep_acls();
+        Applied::Wrote {
+            session,
+            epoch,
+            number,
+            result,
+        }
+    }
+
+    fn run(
+        &mut self,
+        index: Index,
+        stamp: Time,
+        command: &Command,
+        changes: &mut Vec<Change>,
+    ) -> Applied {
+        let moment = (index, stamp.as_ms());
+        match command {
+            &Command::Init {
+                secret,
+                features,
+                max_depth,
+                ref members,
+            } => {
+                let constants = Constants {
+                    secret,
+                    features,
+                    max_depth,
+                };
+                self.initialise(moment, constants, members, changes);
+                Applied::Nothing
+            }
+            &Command::Open {
+                origin,
+                timeout_ms,
+                ref replaces,
+            } => self.open(moment, origin, timeout_ms, replaces, changes),
+            &Command::Attach {
+                origin,
+                session,
+                password,
+                timeout_ms,
+            } => self.attach(index, origin, session, &password, timeout_ms),
+            &Command::Write {
+                session,
+                epoch,
+                number,
+                ref ids,
+                ref request,
+            } => {
+                if !self.sessions.begin_write(session, epoch, number) {
+                    return Applied::Nothing;
+                }
+                self.write(moment, (session, epoch, number), ids, request, changes)
+            }
+            Command::Reconfigure { origin, request } => {
+                if !self.initialised() || !self.sessions.take_ticket(*origin) {
+                    return Applied::Nothing;
+                }
+                let asker = Asker::Operator(*origin);
+                self.reconfigure(index, asker, request.version, Some(&request.change), true)
+            }
+            &Command::Abandon { change } => self.abandon(change),
+            Command::Clean { znodes } => {
+                self.transaction(moment, SessionId(0), &[], changes)
+                    .clean(znodes);
+                Applied::Nothing
+            }
+            Command::Expire { sessions, .. } => self.expire(moment, sessions, changes),
+            Command::Mirror { origin, request } => self.mirror(*origin, request, changes),
+        }
+    }
+
+    /// Applies the directive of a log entry.
+    pub fn direct(&mut self, directive: Directive) {
+        if let Directive::RaiseLevel { level } = directive
+            && let Some(constants) = &mut self.constants
+        {
+            constants.features = constants.features.max(level);
+        }
+    }
+
+    /// Replaces the key of the session passwords, so that no existing session can be attached again.
+    pub(crate) fn replace_secret(&mut self, secret: [u8; 32]) {
+        if let Some(constants) = &mut self.constants {
+            constants.secret = secret;
+        }
+        self.revoke_imported_passwords();
+    }
+
+    /// Whether `Command::Init` has been applied. Sessions can only be opened after it.
+    #[must_use]
+    pub const fn initialised(&self) -> bool {
+        self.constants.is_some()
+    }
+
+    /// The feature level of the replicated state; 0 before `Command::Init`.
+    #[must_use]
+    pub fn features(&self) -> u32 {
+        self.constants.map_or(0, |constants| constants.features)
+    }
+
+    /// Answers a read from this state, for a session with these identities. The caller registers the watch:
+    /// after a successful read, and after an `exists` that fails with `NoNode`.
+    ///
+    /// # Errors
+    /// `NoNode`, `NoAuth`, or `BadArguments` for an empty path, and for an `exists` with a NUL in its path.
+    pub fn read(
+        &self,
+        session: SessionId,
+        read: &Read,
+        ids: &[Identity],
+    ) -> Result<Response, Error> {
+        let path = &*read.path;
+        if read.kind == ReadKind::Ephemerals {
+            return Ok(Response::Paths(self.own_ephemerals(session, path)));
+        }
+        // ZooKeeper checks the path of an `exists` only; other reads of such a path find no znode.
+        let is_odd = read.kind == ReadKind::Exists && path.contains('\0');
+        if path.is_empty() || is_odd {
+            return Err(Error::BadArguments);
+        }
+        let wanted = match read.kind {
+            ReadKind::Acl => Acl::READ | Acl::ADMIN,
+            _ => Acl::READ,
+        };
+        let (facts, data) = self.open_znode(path, wanted, ids)?;
+        let stat = facts.stat(data);
+        Ok(match read.kind {
+            ReadKind::Exists => Response::Stat(stat),
+            ReadKind::Data => Response::Data {
+                data: data.map(Bytes::copy_from_slice),
+                stat,
+            },
+            ReadKind::Acl => Response::Acl {
+                acl: match self.tree.acl(facts.acl) {
+                    None => [Acl::open()].into(),
+                    Some(list) if acl::permits(list, ids, Acl::ADMIN) => list.to_vec(),
+                    Some(list) => acl::masked(list),
+                },
+                stat,
+            },
+            ReadKind::Children => {
+                let mut names = Vec::with_capacity(stat.num_children as usize);
+                names.extend(self.tree.children(path).map(|child| child.name().into()));
+                Response::Children { names, stat }
+            }
+            ReadKind::Descendants => {
+                let count = self.tree.count_below(path);
+                Response::Count(u32::try_from(count).unwrap_or(u32::MAX))
+            }
+            ReadKind::Ephemerals => Response::Paths(Vec::new()),
+        })
+    }
+
+    /// Metadata and data of the znode at `path`, for a client with these identities that wants any of these permissions.
+    pub(crate) fn open_znode(
+        &self,
+        path: &str,
+        wanted: u32,
+        ids: &[Identity],
+    ) -> Result<(Facts, Option<&[u8]>), Error> {
+        let (facts, data) = self.tree.get(path).ok_or(Error::NoNode)?.open();
+        match self.tree.acl(facts.acl) {
+            Some(list) if !acl::permits(list, ids, wanted) => Err(Error::NoAuth),
+            _ => Ok((facts, data)),
+        }
+    }
+
+    /// Answers a list from this state, with a page of about `most_bytes`. Children that these identities may
+    /// not read come without data.
+    ///
+    /// # Errors
+    /// `NoNode` if the parent does not exist, `NoAuth` if the client may not read it.
+    pub fn list(&self, list: &List, ids: &[Identity], most_bytes: u64) -> Result<Response, Error> {
+        let may_read = |znode: &Znode<'_>| {
+            let acl = self.tree.acl(znode.open().0.acl);
+            acl.is_none_or(|acl| acl::permits(acl, ids, Acl::READ))
+        };
+        let parent = self.tree.get(&list.path).ok_or(Error::NoNode)?;
+        if !may_read(&parent) {
+            return Err(Error::NoAuth);
+        }
+        let stat = parent.stat();
+        let from = list.after.as_str().max(&list.prefix);
+        let mut children = self
+            .tree
+            .children_from(&list.path, from)
+            .skip_while(|child| child.name() == list.after)
+            .take_while(|child| child.name().starts_with(&*list.prefix))
+            .peekable();
+        let (mut znodes, mut bytes) = (Vec::new(), 0);
+        while znodes.len() < list.limit as usize
+            && bytes < most_bytes
+            && let Some(child) = children.next()
+        {
+            let (data, stat) = child.read();
+            let data = data.filter(|_| list.data && may_read(&child));
+            let len = child.name().len() + data.as_ref().map_or(0, Bytes::len);
+            bytes += len as u64 + LISTED;
+            let name = child.name().into();
+            znodes.push(Listed { name, stat, data });
+        }
+        let more = children.peek().is_some();
+        Ok(Response::Page { znodes, stat, more })
+    }
+
+    /// The session's own ephemeral znodes whose paths begin with this text. As in ZooKeeper, the text may end
+    /// within a path element, and a blank text matches every path.
+    fn own_ephemerals(&self, session: SessionId, prefix: &str) -> Vec<String> {
+        let prefix = match prefix.trim() {
+            "" | "/" => "",
+            _ => prefix,
+        };
+        self.tree
+            .ephemerals_from(session, prefix)
+            .take_while(|path| path.starts_with(prefix))
+            .map(String::from)
+            .collect()
+    }
+
+    /// The live sessions, ordered by id.
+    pub fn sessions(&self) -> impl Iterator<Item = (SessionId, &Session)> {
+        self.sessions.iter()
+    }
+
+    /// The number of live sessions.
+    #[must_use]
+    pub const fn session_count(&self) -> u64 {
+        self.sessions.count()
+    }
+
+    /// The live session with this id.
+    #[must_use]
+    pub fn session(&self, id: SessionId) -> Option<&Session> {
+        self.sessions.get(id)
+    }
+
+    /// The paths of a session's ephemeral znodes, in byte order.
+    pub fn ephemerals(&self, id: SessionId) -> impl Iterator<Item = &str> {
+        self.tree.ephemerals(id)
+    }
+
+    /// Whether all clients may read everything, and no list names a user.
+    #[must_use]
+    pub fn hides_nothing(&self) -> bool {
+        self.tree.acls(0).all(|(_, list)| {
+            let names_no_user = list.iter().all(|entry| entry.scheme == "world");
+            names_no_user && acl::permits(list, &[], Acl::READ)
+        })
+    }
+
+    /// The znodes.
+    #[must_use]
+    pub const fn tree(&self) -> &Tree {
+        &self.tree
+    }
+
+    /// Abandons this version of the state. The caller drops its pages with `Retired::drop_pages`, a few at a
+    /// time, so that the end of a snapshot does not stall the node.
+    #[must_use]
+    pub fn retire(self) -> Retired {
+        Retired(self.tree.retire())
+    }
+
+    /// Whether the incremental digests match the state. This looks at everything, so only debug builds check
+    /// it now and then.
+    #[must_use]
+    pub fn is_digest_right(&self) -> bool {
+        self.tree.is_digest_right() && self.sessions.is_digest_right()
+    }
+
+    /// The digest of the whole replicated state. `apply` keeps it up to date.
+    #[must_use]
+    pub fn digest(&self) -> u64 {
+        let constants = self.constants.map_or(0, |constants| {
+            let numbers = [constants.features.into(), constants.max_depth.into()];
+            hash::of_bytes(&constants.secret) ^ hash::of_words(&numbers)
+        });
+        let (sessions, tree) = (self.sessions.digest(), self.tree.digest());
+        hash::of_words(&[constants, sessions, tree, self.members.digest()])
+    }
+
+    /// Sets the constants and the first members. Only the first `Init` of the log counts.
+    fn initialise(
+        &mut self,
+        moment: (Index, u64),
+        constants: Constants,
+        members: &Configuration,
+        changes: &mut Vec<Change>,
+    ) {
+        if self.constants.is_some() {
+            return;
+        }
+        self.constants = Some(constants);
+        if !members.members().is_empty() {
+            // No client waits for this result.
+            let _ = self.settle_members(moment, members.clone(), changes);
+        }
+    }
+
+    fn open(
+        &mut self,
+        moment: (Index, u64),
+        origin: Origin,
+        timeout_ms: u32,
+        replaces: &Option<(SessionId, Password)>,
+        changes: &mut Vec<Change>,
+    ) -> Applied {
+        let epoch = moment.0;
+        let session = self.free_id(epoch);
+        let Some(password) = self.password(session) else {
+            return Applied::Nothing;
+        };
+        if !self.sessions.take_ticket(origin) {
+            return Applied::Nothing;
+        }
+        let own = |(old, password): &(SessionId, Password)| {
+            let own = self.session(*old).is_some() && self.is_password(*old, password);
+            own.then_some(*old)
+        };
+        let replaced = replaces.as_ref().and_then(own);
+        if let Some(old) = replaced {
+            self.end(moment, old, changes);
+        }
+        self.sessions.insert(
+            session,
+            Session {
+                timeout_ms,
+                epoch,
+                origin,
+                next_number: 1,
+            },
+            None,
+        );
+        Applied::Attached {
+            origin,
+            session,
+            epoch,
+            timeout_ms,
+            password,
+            moved_from: None,
+            replaced,
+        }
+    }
+
+    fn attach(
+        &mut self,
+        epoch: Index,
+        origin: Origin,
+        session: SessionId,
+        password: &Password,
+        timeout_ms: u32,
+    ) -> Applied {
+        if !self.initialised() || !self.sessions.take_ticket(origin) {
+            return Applied::Nothing;
+        }
+        if self.session(session).is_none() || !self.is_password(session, password) {
+            return Applied::Refused { origin };
+        }
+        let moved_from = self.sessions.attach(session, epoch, origin, timeout_ms);
+        let password = *password;
+        Applied::Attached {
+            origin,
+            session,
+            epoch,
+            timeout_ms,
+            password,
+            moved_from,
+            replaced: None,
+        }
+    }
+
+    /// Runs a client's request, named by its session, its epoch and its number.
+    fn write(
+        &mut self,
+        moment: (Index, u64),
+        (session, epoch, number): (SessionId, Index, u64),
+        ids: &[Identity],
+        request: &WriteRequest,
+        changes: &mut Vec<Change>,
+    ) -> Applied {
+        let result = match request {
+            WriteRequest::Op(op) => self.transaction(moment, session, ids, changes).op(op),
+            WriteRequest::Multi(ops) => {
+                Ok(self.transaction(moment, session, ids, changes).multi(ops))
+            }
+            WriteRequest::Once(once) => self.once(moment, session, ids, once, changes),
+            WriteRequest::Close => {
+                self.end(moment, session, changes);
+                Ok(Response::Closed)
+            }
+            WriteRequest::Reconfig(request) => {
+                let asker = Asker::Client {
+                    session,
+                    epoch,
+                    number,
+                };
+                return self.reconfig(moment.0, asker, ids, request);
+            }
+        };
+        Applied::Wrote {
+            session,
+            epoch,
+            number,
+            result,
+        }
+    }
+
+    /// Ends the sessions that still have the epoch in which the leader found them silent.
+    fn expire(
+        &mut self,
+        moment: (Index, u64),
+        sessions: &[IdleSession],
+        changes: &mut Vec<Change>,
+    ) -> Applied {
+        let mut ended = Vec::new();
+        for &IdleSession { session, epoch, .. } in sessions {
+            if self
+                .session(session)
+                .is_some_and(|known| known.epoch == epoch)
+            {
+                self.sessions.close(session);
+                ended.push(session);
+            }
+        }
+        self.transaction(moment, SessionId(0), &[], changes)
+            .end_sessions(&ended);
+        Applied::Expired { sessions: ended }
+    }
+
+    /// Runs a numbered change, or repeats its first result.
+    fn once(
+        &mut self,
+        moment: (Index, u64),
+        session: SessionId,
+        ids: &[Identity],
+        once: &Once,
+        changes: &mut Vec<Change>,
+    ) -> Result<Response, Error> {
+        match self.sessions.recall(session, once.number, once.answered) {
+            Recall::Answered(result) => result,
+            Recall::Forgotten => Err(Error::OutcomeUnknown),
+            Recall::New => {
+                let mut transaction = self.transaction(moment, session, ids, changes);
+                let result = match &once.change {
+                    request::Change::One(op) => transaction.op(op),
+                    request::Change::All(ops) => Ok(transaction.multi(ops)),
+                };
+                self.sessions.keep(session, &result);
+                result
+            }
+        }
+    }
+
+    fn end(&mut self, moment: (Index, u64), session: SessionId, changes: &mut Vec<Change>) {
+        self.transaction(moment, session, &[], changes)
+            .end_sessions(&[session]);
+        self.sessions.close(session);
+    }
+
+    fn transaction<'a>(
+        &'a mut self,
+        moment: (Index, u64),
+        session: SessionId,
+        ids: &'a [Identity],
+        changes: &'a mut Vec<Change>,
+    ) -> Transaction<'a> {
+        let max_depth = self.constants.map_or(0, |constants| constants.max_depth);
+        Transaction::new(&mut self.tree, changes, moment, (session, ids), max_depth)
+    }
+
+    /// The session's password: a keyed hash of its id, which every member can check and no client can make.
+    /// `None` before `Command::Init`.
+    fn password(&self, session: SessionId) -> Option<Password> {
+        self.keyed(session)?
+            .finalize()
+            .into_bytes()
+            .first_chunk()
+            .copied()
+    }
+
+    /// Compares in constant time.
+    pub(crate) fn is_password(&self, session: SessionId, password: &Password) -> bool {
+        if self.sessions.is_imported(session) {
+            // Anyone can compute this password, so timing gives nothing away.
+            return *password == imported::password(session);
+        }
+        self.keyed(session)
+            .is_some_and(|hash| hash.verify_truncated_left(password).is_ok())
+    }
+
+    fn keyed(&self, session: SessionId) -> Option<Hmac<Sha256>> {
+        let mut hash = Hmac::<Sha256>::new_from_slice(&self.constants?.secret).ok()?;
+        hash.update(&session.0.to_be_bytes());
+        Some(hash)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,156 @@
+//! Changes of the members: the state machine checks a change and remembers it, and the leader carries it out.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::Machine;
+use super::members::{Members, Pending};
+use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
+use crate::config::{ANY_ID_LEVEL, REMOVALS_LEVEL};
+use crate::members::{self, BadChange, Configuration, Member};
+use crate::request::{Acl, Error, Identity, Reconfig, Response};
+use crate::service::acl;
+use crate::service::command::{Applied, Asker, Change};
+use crate::service::path;
+
+impl Machine {
+    /// The members, and the pending change.
+    #[must_use]
+    pub fn members(&self) -> &Members {
+        &self.members
+    }
+
+    /// Notes that the configuration in the entry at `index` is committed. This finishes the pending change if
+    /// the configuration is its target.
+    pub fn configured(
+        &mut self,
+        moment: (Index, u64),
+        configuration: &Configuration,
+        changes: &mut Vec<Change>,
+    ) -> Applied {
+        let reached = |pending: &mut Pending| pending.target == *configuration;
+        let remembers_removals = REMOVALS_LEVEL <= self.features();
+        let members = Arc::make_mut(&mut self.members);
+        let Some(pending) = members.pending.take_if(reached) else {
+            return Applied::Nothing;
+        };
+        if remembers_removals {
+            members.note_removals(&pending.target);
+        }
+        Applied::Reconfigured {
+            asker: pending.asker,
+            result: self.settle_members(moment, pending.target, changes),
+        }
+    }
+
+    /// Whether a client with these identities may change the members.
+    #[must_use]
+    pub fn may_reconfigure(&self, ids: &[Identity]) -> bool {
+        let znode = self.tree.get(path::CONFIG);
+        let list = znode.and_then(|znode| self.tree.acl(znode.open().0.acl));
+        list.is_none_or(|list| acl::permits(list, ids, Acl::WRITE))
+    }
+
+    /// Whether the feature level allows a member with this number. Earlier versions refuse all above 255.
+    #[must_use]
+    pub fn allows_member(&self, id: NodeId) -> bool {
+        id.0 <= 255 || ANY_ID_LEVEL <= self.features()
+    }
+
+    /// Applies a client's `reconfig`, which names the members in ZooKeeper's text form.
+    pub(super) fn reconfig(
+        &mut self,
+        index: Index,
+        asker: Asker,
+        ids: &[Identity],
+        request: &Reconfig,
+    ) -> Applied {
+        let mut change = members::parse(&request.joining, &request.leaving, &request.members);
+        if let Some(
+            members::Change::Incremental { joining, .. } | members::Change::Replace(joining),
+        ) = &mut change
+        {
+            introduce(joining, &request.met);
+        }
+        let may = self.may_reconfigure(ids);
+        self.reconfigure(index, asker, request.version, change.as_ref(), may)
+    }
+
+    /// Checks a change in ZooKeeper's order, with one exception: a client without the permission is refused
+    /// before any wait for a quorum.
+    pub(super) fn reconfigure(
+        &mut self,
+        index: Index,
+        asker: Asker,
+        version: Option<Index>,
+        change: Option<&members::Change>,
+        may: bool,
+    ) -> Applied {
+        let refused = |error| Applied::Reconfigured {
+            asker,
+            result: Err(error),
+        };
+        if self.members.pending.is_some() {
+            return refused(Error::ReconfigInProgress);
+        }
+        if version.is_some_and(|version| version != self.members.version) {
+            return refused(Error::BadVersion);
+        }
+        let change = change.filter(|change| {
+            let (members::Change::Incremental { joining, .. } | members::Change::Replace(joining)) =
+                change;
+            joining.iter().all(|member| self.allows_member(member.id))
+        });
+        let target = change.map(|change| self.members.settled.changed(change));
+        let target = match target {
+            None | Some(Err(BadChange::Invalid)) => return refused(Error::BadArguments),
+            Some(_) if !may => return refused(Error::NoAuth),
+            Some(Err(BadChange::UnknownReplica)) => return refused(Error::NewConfigNoQuorum),
+            Some(Ok(target)) => target,
+        };
+        Arc::make_mut(&mut self.members).pending = Some(Pending {
+            at: index,
+            target,
+            asker,
+        });
+        Applied::Pending(asker)
+    }
+
+    pub(super) fn abandon(&mut self, change: Index) -> Applied {
+        let members = Arc::make_mut(&mut self.members);
+        match members.pending.take_if(|pending| pending.at == change) {
+            Some(pending) => Applied::Reconfigured {
+                asker: pending.asker,
+                result: Err(Error::NewConfigNoQuorum),
+            },
+            None => Applied::Nothing,
+        }
+    }
+
+    pub(super) fn settle_members(
+        &mut self,
+        moment: (Index, u64),
+        members: Configuration,
+        changes: &mut Vec<Change>,
+    ) -> Result<Response, Error> {
+        let version = moment.0;
+        let text = members.text(version);
+        let own = Arc::make_mut(&mut self.members);
+        (own.settled, own.version) = (members, version);
+        let mut transaction = self.transaction(moment, SessionId(0), &[], changes);
+        let (data, stat) = transaction.configure(&text).ok_or(Error::NoNode)?;
+        Ok(Response::Data {
+            data: Some(data),
+            stat,
+        })
+    }
+}
+
+/// Fills in the replica ids of new members.
+fn introduce(joining: &mut [Member], met: &[(NodeId, ReplicaId)]) {
+    for member in joining {
+        if let Some((_, replica)) = met.iter().find(|(id, _)| *id == member.id) {
+            member.replica = *replica;
+        }
+    }
+}

@@ -1,0 +1,175 @@
+//! Recorded runs. A trace holds the calls that each node got: its boots, and each `step` with the time and
+//! the inputs.
+//!
+//! Outputs are computed again on replay. A message is an input of its receiver, so the calls of one node
+//! replay alone. Digests along the way show where a replay diverges.
+
+pub mod wire;
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::id::NodeId;
+use crate::base::time::Time;
+use crate::config::{Bug, Config};
+use crate::node::{Boot, Input, Node};
+
+/// The number of calls of one node between two recorded digests.
+pub const DIGEST_EVERY: u64 = 64;
+
+/// A recorded run of one or several nodes.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub struct Trace {
+    /// The steps of all nodes, in the order in which they happened.
+    pub steps: Vec<Step>,
+}
+
+/// One recorded event of a node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Step {
+    /// The node booted. If it was running before, the earlier process had ended.
+    Boot {
+        /// The node's settings, which include its number.
+        config: Box<Config>,
+        /// The node's planted bug, if it has one.
+        planted: Option<Bug>,
+        /// The state on the node's disk.
+        boot: Boot,
+        /// The random bytes that the node got.
+        entropy: [u8; 32],
+        /// The time of the boot.
+        now: Time,
+    },
+    /// The node's `step` was called.
+    Call {
+        /// The number of the node.
+        node: NodeId,
+        /// The time of the call.
+        now: Time,
+        /// The inputs of the call.
+        inputs: Vec<Input>,
+        /// The node's digest after the call; `None` for most calls, because a digest costs time.
+        digest: Option<u64>,
+    },
+}
+
+/// The result of a complete replay.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Replayed {
+    /// The number of calls of `step`.
+    pub calls: u64,
+    /// The number of recorded digests, all of which the replay reproduced.
+    pub digests: u64,
+    /// Each node's digest at the end.
+    pub nodes: BTreeMap<NodeId, u64>,
+}
+
+/// Why a replay stopped.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Divergence {
+    /// A node refused its recorded boot state.
+    Boot {
+        /// The position of the step in the trace.
+        step: usize,
+        /// The node's error text.
+        why: String,
+    },
+    /// A call names a node that has not booted.
+    NotBooted {
+        /// The position of the step in the trace.
+        step: usize,
+    },
+    /// A digest differs from the recorded one.
+    Digest {
+        /// The position of the step in the trace.
+        step: usize,
+        /// The recorded digest.
+        recorded: u64,
+        /// The digest of the replay.
+        found: u64,
+    },
+}
+
+/// Replays the calls of one node, or of all nodes.
+///
+/// # Errors
+/// The first step at which the replay diverges from the recording.
+pub fn replay(trace: &Trace, only: Option<NodeId>) -> Result<Replayed, Divergence> {
+    let mut nodes: BTreeMap<NodeId, Node> = BTreeMap::new();
+    let mut out = Vec::new();
+    let (mut calls, mut digests) = (0, 0);
+    for (step, recorded) in trace.steps.iter().enumerate() {
+        match recorded {
+            Step::Boot {
+                config,
+                planted,
+                boot,
+                entropy,
+                now,
+            } => {
+                if only.is_some_and(|only| only != config.id) {
+                    continue;
+                }
+                let config = with_bug((**config).clone(), *planted);
+                let id = config.id;
+                let node = Node::boot(config, boot.clone(), *entropy, *now)
+                    .map_err(|why| Divergence::Boot { step, why: why.0 })?;
+                nodes.insert(id, node);
+            }
+            Step::Call {
+                node: id,
+                now,
+                inputs,
+                digest,
+            } => {
+                if only.is_some_and(|only| only != *id) {
+                    continue;
+                }
+                let Some(node) = nodes.get_mut(id) else {
+                    return Err(Divergence::NotBooted { step });
+                };
+                node.step(*now, inputs.iter().cloned(), &mut out);
+                out.clear();
+                calls += 1;
+                if let Some(recorded) = *digest {
+                    let found = node.digest();
+                    digests += 1;
+                    if found != recorded {
+                        return Err(Divergence::Digest {
+                            step,
+                            recorded,
+                            found,
+                        });
+                    }
+                }
+            }
+        }
+    }
+    let nodes = nodes
+        .iter()
+        .map(|(id, node)| (*id, node.digest()))
+        .collect();
+    Ok(Replayed {
+        calls,
+        digests,
+        nodes,
+    })
+}
+
+/// Settings with a planted bug. A build without the feature `planted` ignores the bug.
+#[must_use]
+pub fn with_bug(config: Config, planted: Option<Bug>) -> Config {
+    #[cfg(feature = "planted")]
+    {
+        Config { planted, ..config }
+    }
+    #[cfg(not(feature = "planted"))]
+    {
+        let _ = planted;
+        config
+    }
+}

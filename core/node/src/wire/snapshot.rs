@@ -1,0 +1,295 @@
+//! Snapshots: the state of the service in parts. A snapshot is a clone of the state machine, and makes each
+//! part when it is asked for. The same state gives the same parts on every member.
+//!
+//! A part is a sequence of items, each with its kind before it: the totals, the removed members if there are any, the
+//! sessions by id, the access control lists by number, and the znodes by depth and path. A cursor names the last item of a part.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::mem;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize, Serializer};
+
+use super::codec::{Append, body};
+use super::{WireError, format};
+use crate::base::id::SessionId;
+use crate::base::map::{Item, Key};
+use crate::request::Acl;
+use crate::service::command::Origin;
+use crate::service::machine::{Constants, Machine, Members, Retired};
+use crate::service::session::{Answers, Session, Sessions};
+use crate::service::tree::Record;
+
+const TOTALS: u8 = 0;
+const SESSION: u8 = 1;
+const ZNODE: u8 = 2;
+const ACL: u8 = 3;
+const REMOVED: u8 = 4;
+const IMPORTED_SESSION: u8 = 5;
+
+/// Constants, members and checksums of the whole snapshot.
+#[derive(Clone, Serialize, Deserialize)]
+struct Totals {
+    constants: Option<Constants>,
+    members: Members,
+    incarnations: Vec<Origin>,
+    sessions: u64,
+    znodes: u64,
+    digest: u64,
+}
+
+/// The last item of a part, after which the next part begins.
+enum Cursor<'a> {
+    /// Before the totals.
+    Begin,
+    Session(SessionId),
+    Acl(u32),
+    Znode(Key<'a>),
+}
+
+impl Machine {
+    /// All parts in order, each with whether it is the last one.
+    pub fn parts(&self, limit_bytes: u64) -> impl Iterator<Item = (Bytes, bool)> {
+        let mut cursor = Some(Bytes::new());
+        core::iter::from_fn(move || {
+            let (bytes, next) = self.part(&cursor.take()?, limit_bytes);
+            cursor = next;
+            Some((bytes, cursor.is_none()))
+        })
+    }
+
+    /// The part after `cursor`, of about `limit_bytes`, and the cursor of the next part; `None` after the
+    /// last part. An empty cursor gives the first part, and an invalid cursor a part without items.
+    #[must_use]
+    pub fn part(&self, cursor: &[u8], limit_bytes: u64) -> (Bytes, Option<Bytes>) {
+        let limit = usize::try_from(limit_bytes).unwrap_or(usize::MAX);
+        let mut out = Vec::with_capacity(limit.min(1 << 20) + 1_024);
+        out.push(format::SNAPSHOT.version);
+        let Some(cursor) = Cursor::read(cursor) else {
+            return (out.into(), None);
+        };
+
+        if matches!(cursor, Cursor::Begin) {
+            let totals = Totals {
+                constants: self.constants,
+                members: self.members().clone(),
+                incarnations: self.sessions.incarnations().into(),
+                sessions: self.session_count(),
+                znodes: self.tree.count(),
+                digest: self.digest(),
+            };
+            put(TOTALS, &totals, &mut out);
+            if !self.members.removed.is_empty() {
+                out[0] = format::SNAPSHOT_OF_LEVEL_3.version;
+                put(REMOVED, &self.members.removed, &mut out);
+            }
+        }
+        let next_session = match cursor {
+            Cursor::Begin => Some(SessionId(0)),
+            Cursor::Session(last) => Some(SessionId(last.0.saturating_add(1))),
+            Cursor::Acl(_) | Cursor::Znode(_) => None,
+        };
+        for (id, session, answers) in next_session
+            .into_iter()
+            .flat_map(|id| self.sessions.from(id))
+        {
+            let mut kind = SESSION;
+            if self.sessions.is_imported(id) {
+                (out[0], kind) = (format::SNAPSHOT_OF_LEVEL_3.version, IMPORTED_SESSION);
+            }
+            put(kind, &(id, session, answers), &mut out);
+            if limit <= out.len() {
+                return (out.into(), Some(Cursor::Session(id).write()));
+            }
+        }
+        let next_acl = match cursor {
+            Cursor::Begin | Cursor::Session(_) => Some(0),
+            Cursor::Acl(last) => last.checked_add(1),
+            Cursor::Znode(_) => None,
+        };
+        for (number, list) in next_acl.into_iter().flat_map(|from| self.tree.acls(from)) {
+            put(ACL, &(number, list), &mut out);
+            if limit <= out.len() {
+                return (out.into(), Some(Cursor::Acl(number).write()));
+            }
+        }
+        let behind = match cursor {
+            Cursor::Znode(key) => Some(key),
+            _ => None,
+        };
+        let mut records = self.tree.records(behind).peekable();
+        while let Some(record) = records.next() {
+            put(ZNODE, &Raw(record.bytes()), &mut out);
+            if limit <= out.len() && records.peek().is_some() {
+                return (out.into(), Some(Cursor::Znode(record.key()).write()));
+            }
+        }
+        (out.into(), None)
+    }
+}
+
+/// Bytes in one piece. serde would write a slice as a sequence of numbers.
+struct Raw<'a>(&'a [u8]);
+
+impl Serialize for Raw<'_> {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_bytes(self.0)
+    }
+}
+
+fn put<T: Serialize>(kind: u8, item: &T, out: &mut Vec<u8>) {
+    out.push(kind);
+    let end = postcard::serialize_with_flavor(item, Append(out));
+    debug_assert!(end.is_ok());
+}
+
+impl<'a> Cursor<'a> {
+    fn read(bytes: &'a [u8]) -> Option<Self> {
+        let Some((kind, rest)) = bytes.split_first() else {
+            return Some(Self::Begin);
+        };
+        let (&number, rest) = rest.split_first_chunk::<8>()?;
+        let first = u64::from_be_bytes(number);
+        match (*kind, rest) {
+            (SESSION, []) => Some(Self::Session(SessionId(first))),
+            (ACL, []) => Some(Self::Acl(first.try_into().ok()?)),
+            (ZNODE, rest) => Some(Self::Znode(Key { first, rest })),
+            _ => None,
+        }
+    }
+
+    fn write(&self) -> Bytes {
+        let (kind, first, rest): (u8, u64, &[u8]) = match self {
+            Self::Begin => return Bytes::new(),
+            Self::Session(id) => (SESSION, id.0, &[]),
+            Self::Acl(number) => (ACL, u64::from(*number), &[]),
+            Self::Znode(key) => (ZNODE, key.first, key.rest),
+        };
+        [&[kind], &first.to_be_bytes()[..], rest].concat().into()
+    }
+}
+
+/// A state machine that is being built from the parts of a snapshot.
+#[derive(Clone)]
+pub struct Rebuild {
+    machine: Machine,
+    totals: Option<Totals>,
+    last_session: SessionId,
+}
+
+impl Rebuild {
+    /// A state machine before its first part.
+    #[must_use]
+    #[allow(clippy::new_without_default)]
+    pub fn new() -> Self {
+        Self {
+            machine: Machine::empty(),
+            totals: None,
+            last_session: SessionId(0),
+        }
+    }
+
+    /// Adds the next part.
+    ///
+    /// # Errors
+    /// If the bytes are damaged, or the part cannot follow the previous one.
+    pub fn add(&mut self, part: &[u8]) -> Result<(), WireError> {
+        let newer = body(format::SNAPSHOT_OF_LEVEL_3, part);
+        let mut rest = newer.or_else(|_| body(format::SNAPSHOT, part))?;
+        let mut has_newer_items = false;
+        while let Some((&kind, item)) = rest.split_first() {
+            has_newer_items |= matches!(kind, REMOVED | IMPORTED_SESSION);
+            rest = self.item(kind, item)?;
+        }
+        match has_newer_items == newer.is_ok() {
+            true => Ok(()),
+            false => Err(WireError::Malformed),
+        }
+    }
+
+    /// The state machine after the last part.
+    ///
+    /// # Errors
+    /// If a part is missing or the digest differs.
+    pub fn finish(self) -> Result<Machine, WireError> {
+        let Self {
+            machine, totals, ..
+        } = self;
+        let totals = totals.ok_or(WireError::Malformed)?;
+        let whole = totals.sessions == machine.session_count()
+            && totals.znodes == machine.tree.count()
+            && machine.tree.has_no_idle_acl()
+            && totals.digest == machine.digest();
+        if whole {
+            Ok(machine)
+        } else {
+            Err(WireError::Malformed)
+        }
+    }
+
+    /// Abandons the state machine, whose memory the caller drops a few pages at a time.
+    #[must_use]
+    pub fn retire(self) -> Retired {
+        self.machine.retire()
+    }
+
+    /// Adds one item, and returns the bytes after it.
+    fn item<'a>(&mut self, kind: u8, bytes: &'a [u8]) -> Result<&'a [u8], WireError> {
+        let machine = &mut self.machine;
+        match (kind, &self.totals) {
+            (TOTALS, None) => {
+                let (mut totals, rest) = take::<Totals>(bytes)?;
+                machine.constants = totals.constants;
+                machine.members = Arc::new(mem::take(&mut totals.members));
+                machine.sessions = Sessions::with_incarnations(mem::take(&mut totals.incarnations));
+                self.totals = Some(totals);
+                Ok(rest)
+            }
+            (REMOVED, Some(_)) if machine.tree.count() == 0 => {
+                let (removed, rest) = take::<Vec<_>>(bytes)?;
+                if removed.is_empty() {
+                    return Err(WireError::Malformed);
+                }
+                Arc::make_mut(&mut machine.members).removed = removed;
+                Ok(rest)
+            }
+            (SESSION | IMPORTED_SESSION, Some(_)) if machine.tree.count() == 0 => {
+                let ((id, session, kept), rest) =
+                    take::<(SessionId, Session, Option<Answers>)>(bytes)?;
+                let answers = match kept {
+                    Some(kept) => Some(kept.restored().ok_or(WireError::Malformed)?),
+                    None => None,
+                };
+                if id <= self.last_session || !machine.sessions.insert(id, session, answers) {
+                    return Err(WireError::Malformed);
+                }
+                if kind == IMPORTED_SESSION {
+                    machine.sessions.set_imported(id, true);
+                }
+                self.last_session = id;
+                Ok(rest)
+            }
+            (ACL, Some(_)) if machine.tree.count() == 0 => {
+                let ((number, list), rest) = take::<(u32, Vec<Acl>)>(bytes)?;
+                match machine.tree.restore_acl(number, &list) {
+                    true => Ok(rest),
+                    false => Err(WireError::Malformed),
+                }
+            }
+            (ZNODE, Some(_)) => {
+                let (bytes, rest) = take::<&[u8]>(bytes)?;
+                let record = Record::parse(bytes).ok_or(WireError::Malformed)?;
+                match machine.tree.restore(record) {
+                    true => Ok(rest),
+                    false => Err(WireError::Malformed),
+                }
+            }
+            _ => Err(WireError::Malformed),
+        }
+    }
+}
+
+fn take<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<(T, &'a [u8]), WireError> {
+    postcard::take_from_bytes(bytes).map_err(|_| WireError::Malformed)
+}

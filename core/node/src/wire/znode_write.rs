@@ -1,0 +1,238 @@
+//! The most frequent command: a write that creates, changes or deletes one znode. Each member reads each of them, so it
+//! is read without a copy, and written from borrowed parts. The bytes are those of `Command::Write`.
+
+use alloc::vec::Vec;
+use core::str;
+
+use bytes::{Bytes, BytesMut};
+
+use super::codec::{Append, body};
+use super::{format, put};
+use crate::base::id::{Index, SessionId};
+use crate::base::varint::Reader;
+use crate::request::{Identity, Op};
+use crate::service::command::WriteRequest;
+use crate::service::znode_write::{ZnodeOp, ZnodeWrite};
+
+/// The places of `Command::Write` and `WriteRequest::Op` among their siblings, which postcard writes first.
+const WRITE: u8 = 3;
+const OP: u8 = 0;
+/// The place of `Op::SetData` among its siblings.
+const SET_DATA: u8 = 2;
+
+/// Bytes that encoded commands share, and how few of them are too few to begin another one.
+const SHARED_BYTES: usize = 8 << 10;
+const LITTLE_ROOM: usize = 256;
+
+/// Reads a command that writes one znode. `None` for all others, and for bytes that are no command. The identities are
+/// found, but not checked.
+pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
+    let mut reader = Reader(body(format::COMMAND, bytes).ok()?);
+    if reader.number()? != u64::from(WRITE) {
+        return None;
+    }
+    let (session, epoch, number) = (reader.number()?, reader.number()?, reader.number()?);
+    let from_ids = reader.0;
+    // Each identity has two texts.
+    for _ in 0..reader.number()?.checked_mul(2)? {
+        let length = reader.number()?;
+        reader.bytes(length)?;
+    }
+    let ids = &from_ids[..from_ids.len() - reader.0.len()];
+    if reader.number()? != u64::from(OP) {
+        return None;
+    }
+    let op = match reader.0.first() {
+        Some(&SET_DATA) => set_data(&reader.0[1..])?,
+        _ => match postcard::take_from_bytes(reader.0).ok()? {
+            (op, []) => op,
+            _ => return None,
+        },
+    };
+    Some(ZnodeWrite {
+        session: SessionId(session),
+        epoch: Index(epoch),
+        number,
+        ids,
+        op,
+    })
+}
+
+/// Reads a `ZnodeOp::SetData`, the most frequent one, behind its place. A general decoder takes three times as long.
+fn set_data(bytes: &[u8]) -> Option<ZnodeOp<'_>> {
+    let mut reader = Reader(bytes);
+    let length = reader.number()?;
+    let path = str::from_utf8(reader.bytes(length)?).ok()?;
+    let data = match reader.number()? {
+        0 => None,
+        1 => {
+            let length = reader.number()?;
+            Some(reader.bytes(length)?)
+        }
+        _ => return None,
+    };
+    let is_of_32_bits = reader.0.len() <= 5;
+    let version = u32::try_from(reader.number()?).ok()?;
+    // The lowest bit is the sign.
+    let version = (version >> 1).cast_signed() ^ -(version & 1).cast_signed();
+    let op = ZnodeOp::SetData {
+        path,
+        data,
+        version,
+    };
+    (is_of_32_bits && reader.0.is_empty()).then_some(op)
+}
+
+/// Reads the identities that [`read_znode_write`] has found.
+pub(crate) fn read_identities(bytes: &[u8]) -> Option<Vec<Identity>> {
+    postcard::from_bytes(bytes).ok()
+}
+
+/// Encodes identities for [`encode_write`].
+pub(crate) fn encode_identities(ids: &[Identity]) -> Vec<u8> {
+    // Fails only if a value refuses to be serialised; ours do not.
+    postcard::to_allocvec(ids).unwrap_or_default()
+}
+
+/// Encodes a `Command::Write` at the end of `room`, and takes it from there. Commands that follow each other share their
+/// memory: they also leave the log one behind the other. `ids` are the encoded identities of the client.
+pub(crate) fn encode_write(
+    (session, epoch, number): (SessionId, Index, u64),
+    ids: &[u8],
+    request: &WriteRequest,
+    room: &mut BytesMut,
+) -> Bytes {
+    if room.capacity() < LITTLE_ROOM {
+        *room = BytesMut::with_capacity(SHARED_BYTES);
+    }
+    put([u64::from(format::COMMAND.version), WRITE.into()], room);
+    put([session.0, epoch.0, number], room);
+    room.extend_from_slice(ids);
+    match request {
+        WriteRequest::Op(Op::SetData {
+            path,
+            data,
+            version,
+        }) => {
+            put([OP.into(), SET_DATA.into(), path.len() as u64], room);
+            room.extend_from_slice(path.as_bytes());
+            match data {
+                None => put([0], room),
+                Some(data) => {
+                    put([1, data.len() as u64], room);
+                    room.extend_from_slice(data);
+                }
+            }
+            let version = (version << 1) ^ (version >> 31);
+            put([u64::from(version.cast_unsigned())], room);
+        }
+        request => {
+            let end = postcard::serialize_with_flavor(request, Append(room));
+            // Fails only if a value refuses to be serialised or a sequence hides its length; ours do neither.
+            debug_assert!(end.is_ok());
+        }
+    }
+    room.split().freeze()
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::request::{Acl, CreateMode};
+    use crate::service::command::Command;
+    use crate::wire::{decode_command, encode_command};
+
+    fn ops() -> impl Strategy<Value = Op> {
+        let data = || proptest::option::of(proptest::collection::vec(any::<u8>(), 0..200));
+        let bytes = |data: Option<Vec<u8>>| data.map(Bytes::from);
+        prop_oneof![
+            ("/\\PC{0,20}", data(), any::<bool>()).prop_map(move |(path, data, stat)| Op::Create {
+                path,
+                data: bytes(data),
+                acl: vec![Acl::open()],
+                mode: CreateMode::Ttl { ms: 700 },
+                stat,
+            }),
+            ("/\\PC{0,20}", any::<i32>()).prop_map(|(path, version)| Op::Delete { path, version }),
+            ("/\\PC{0,20}", data(), any::<i32>()).prop_map(move |(path, data, version)| {
+                let data = bytes(data);
+                Op::SetData {
+                    path,
+                    data,
+                    version,
+                }
+            }),
+            ("/\\PC{0,20}", any::<i32>()).prop_map(|(path, version)| Op::Check { path, version }),
+        ]
+    }
+
+    fn owned(op: ZnodeOp<'_>) -> Op {
+        let bytes = |data: Option<&[u8]>| data.map(Bytes::copy_from_slice);
+        match op {
+            ZnodeOp::Create {
+                path,
+                data,
+                acl,
+                mode,
+                stat,
+            } => Op::Create {
+                path: path.into(),
+                data: bytes(data),
+                acl,
+                mode,
+                stat,
+            },
+            ZnodeOp::Delete { path, version } => Op::Delete {
+                path: path.into(),
+                version,
+            },
+            ZnodeOp::SetData {
+                path,
+                data,
+                version,
+            } => Op::SetData {
+                path: path.into(),
+                data: bytes(data),
+                version,
+            },
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(300))]
+
+        #[test]
+        fn borrowed_and_owned_commands_have_the_same_bytes(
+            op in ops(),
+            number in any::<u64>(),
+            names in proptest::collection::vec("\\PC{0,9}", 0..4),
+            cut in any::<prop::sample::Index>(),
+        ) {
+            let ids: Vec<Identity> = names.into_iter().map(|id| Identity { scheme: "ip".into(), id }).collect();
+            let (session, epoch) = (SessionId(number / 3), Index(number / 2));
+            let request = WriteRequest::Op(op.clone());
+            let bytes = encode_write((session, epoch, number), &encode_identities(&ids), &request, &mut BytesMut::new());
+            let command = Command::Write { session, epoch, number, ids: ids.clone(), request };
+            prop_assert_eq!(&bytes, &encode_command(&command));
+
+            match read_znode_write(&bytes) {
+                Some(write) => {
+                    prop_assert_eq!((write.session, write.epoch, write.number), (session, epoch, number));
+                    prop_assert_eq!(read_identities(write.ids), Some(ids));
+                    prop_assert_eq!(owned(write.op), op);
+                }
+                None => {
+                    let is_check = matches!(op, Op::Check { .. });
+                    prop_assert!(is_check);
+                }
+            }
+            // What is no command for the one reader is none for the other.
+            let part = &bytes[..cut.index(bytes.len())];
+            prop_assert!(decode_command(part).is_err() && read_znode_write(part).is_none());
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! The hash of the service's state: 64 bits, the same on every target, and frozen, because members and
+//! recordings compare digests.
+//!
+//! The hash finds replicas that differ. It does not resist an attacker who looks for collisions.
+//!
+//! Two cheaper mixers stand elsewhere. `raft::log` folds an entry into a rolling hash with one multiplication
+//! a word, and `sim::hash` does the same for the digest of a whole simulated cluster. Their values are part
+//! of recorded digests too, so that merging the three would make every recorded run diverge.
+
+const A: u64 = 0xA076_1D64_78BD_642F;
+const B: u64 = 0xE703_7ED1_A0B4_28DB;
+const C: u64 = 0x8EBC_6AF0_9C88_C6E3;
+
+/// The hash of some bytes.
+#[must_use]
+#[inline]
+pub fn of_bytes(bytes: &[u8]) -> u64 {
+    let mut state = mix(bytes.len() as u64 ^ A, B);
+    let (chunks, rest) = bytes.as_chunks::<16>();
+    for &chunk in chunks {
+        let both = u128::from_le_bytes(chunk);
+        state = mix(both as u64 ^ A, (both >> 64) as u64 ^ state);
+    }
+    let (low, high) = rest.split_at(rest.len().min(8));
+    state = mix(word(low) ^ B, word(high) ^ state);
+    mix(state ^ C, A)
+}
+
+/// The hash of some numbers.
+#[must_use]
+#[inline]
+pub fn of_words(words: &[u64]) -> u64 {
+    let mut state = mix(words.len() as u64 ^ C, B);
+    for &word in words {
+        state = mix(word ^ A, state ^ B);
+    }
+    mix(state ^ C, A)
+}
+
+/// Both halves of the product, combined as in wyhash.
+#[inline]
+const fn mix(a: u64, b: u64) -> u64 {
+    let product = (a as u128) * (b as u128);
+    product as u64 ^ (product >> 64) as u64
+}
+
+/// Up to eight bytes as a little-endian number; missing bytes count as zero.
+#[inline]
+fn word(bytes: &[u8]) -> u64 {
+    if let Some(&whole) = bytes.first_chunk::<8>() {
+        return u64::from_le_bytes(whole);
+    }
+    // Both halves may hold the bytes in the middle, at the same places.
+    if let (Some(&low), Some(&high)) = (bytes.first_chunk(), bytes.last_chunk()) {
+        let [low, high] = [low, high].map(|half| u64::from(u32::from_le_bytes(half)));
+        return low | high << (8 * (bytes.len() - 4));
+    }
+    bytes
+        .iter()
+        .rev()
+        .fold(0, |word, &byte| word << 8 | u64::from(byte))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_bytes_of_a_word_are_zero() {
+        for len in 0..=8 {
+            let mut bytes = [0xF1, 2, 0x83, 4, 5, 0xC6, 7, 8];
+            bytes[len..].fill(0);
+            assert_eq!(word(&bytes[..len]), u64::from_le_bytes(bytes));
+        }
+    }
+
+    #[test]
+    fn is_fixed_for_ever() {
+        let text: [u8; 40] = core::array::from_fn(|i| i as u8);
+        let all: [u64; 5] = [0, 1, 8, 17, 40].map(|len| of_bytes(&text[..len]));
+        let golden: [u64; 5] = [
+            5_828_689_926_391_974_893,
+            2_545_240_659_507_766_158,
+            15_578_566_034_491_919_958,
+            15_267_029_474_862_205_175,
+            17_993_098_300_304_860_825,
+        ];
+        assert_eq!(all, golden);
+        assert_eq!(of_words(&[1, 2]), 4_757_873_494_029_568_227);
+    }
+}

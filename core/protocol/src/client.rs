@@ -1,0 +1,314 @@
+//! A client as a state machine without sockets, clock and entropy. It keeps one session alive on any of the servers,
+//! matches replies with calls, and registers watches again on each new connection. The page, the simulator, the command
+//! line and the client library drive this one. It knows requests and replies, but neither nodes nor Raft.
+//!
+//! The driver keeps four promises:
+//!
+//! 1. It carries out every output, in order: it opens connections, sends on them, closes them, and hands events to the
+//!    callers. Requests for a connection that is still opening wait until it is open.
+//! 2. It reports what arrives on a connection in the order of arrival, and the connection's end once, under the link's
+//!    number. The client ignores reports about older links.
+//! 3. It calls `handle(now, Input::Wake, ..)` at `deadline()`, after the inputs that have already arrived.
+//! 4. It numbers its calls, and uses each number once.
+//!
+//! In return every call has exactly one outcome, in the order of the calls. When a connection breaks, the client repeats
+//! the open requests on the next one, in order. Writes carry numbers, by which the servers recognise a repeated write and
+//! reply as they did the first time. An outcome is unknown if the session ends before the reply. Requests that cannot be
+//! repeated are unknown at once: `Close`, `Reconfig`, and all requests if `ClientConfig::repeat` is off. Unknown outcomes
+//! come before the event that reports the end of the connection or of the session.
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use crate::base::id::{Index, SessionId};
+use crate::base::rng::Rng;
+use crate::base::time::{Span, Time};
+use crate::request::{Password, Request, WatchEvent};
+
+mod calls;
+mod config;
+mod io;
+mod search;
+#[cfg(test)]
+mod tests;
+mod watches;
+
+pub use self::config::ClientConfig;
+pub use self::io::{Event, Input, Outcome, Output};
+use self::watches::{Key, Watches};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum State {
+    /// Without a connection. The client connects at this time.
+    Away(Time),
+    /// The server has not yet attached the session.
+    Connecting,
+    Attached,
+    /// The session is closed, or the client was stopped.
+    Gone,
+}
+
+/// The purpose of an open request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+enum Purpose {
+    Attach,
+    Ping,
+    /// Registers a one-shot watch again.
+    Rearm(Key),
+    /// Registers persistent watches again.
+    RearmPersistent,
+    /// Repeats an authentication.
+    Proof,
+    Call(u64),
+}
+
+/// A request that was sent and has no reply yet.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Pending {
+    tag: u64,
+    purpose: Purpose,
+    request: Request,
+    /// The number of a write.
+    number: Option<u64>,
+    /// Whether the request was already sent on an earlier connection.
+    again: bool,
+    sent: Time,
+}
+
+/// A call that waits until the session is attached.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Waiting {
+    id: u64,
+    request: Request,
+    /// The number of a write that was sent before.
+    number: Option<u64>,
+    /// Whether the request was sent before, and may have been executed.
+    was_sent: bool,
+}
+
+/// A client with one session.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Client {
+    config: ClientConfig,
+    rng: Rng,
+    /// The servers in the order in which they are tried.
+    order: Vec<u32>,
+    /// The place in `order` of the server that is tried next.
+    place: usize,
+    /// Attempts to connect since the session was last attached.
+    attempts: u32,
+    state: State,
+    /// An expired session that the program does not know of yet. The event follows with the next input, so that a call
+    /// made because of an unknown outcome is refused, and not sent in the next session.
+    ended: Option<SessionId>,
+    /// The number of the last link.
+    link: u64,
+    /// The server at the other end of the last link.
+    server: u32,
+    session: SessionId,
+    /// Whether the session is read-only, which only its present server knows.
+    is_read_only: bool,
+    password: Password,
+    timeout: Span,
+    last_zxid: Index,
+    /// The persistent watches have reported all events up to this zxid.
+    reported_zxid: Index,
+    /// The number of open requests that register persistent watches again. Until they are answered, a reply does not
+    /// prove that earlier events have arrived.
+    rearming: usize,
+    /// Whether several requests register the persistent watches again. The server repeats missed events for each request
+    /// in turn, so until all are answered an event does not prove that earlier ones have arrived.
+    in_parts: bool,
+    /// The time of the last arrival.
+    heard: Time,
+    /// The time of the last request.
+    asked: Time,
+    /// The session exists at least until this time, as the last answered request proves.
+    sure_until: Time,
+    is_unsure: bool,
+    last_tag: u64,
+    pending: VecDeque<Pending>,
+    waiting: VecDeque<Waiting>,
+    /// The number of the last write.
+    last_number: u64,
+    watches: Watches,
+    /// Accepted authentications, which are repeated on each new connection.
+    proofs: Vec<Request>,
+    /// A planted flaw, which only the simulator sets.
+    #[doc(hidden)]
+    pub suspends_late: bool,
+}
+
+impl Client {
+    /// A client that connects at `now`. The seed decides on random numbers, such as the order of the servers.
+    #[must_use]
+    pub fn new(config: ClientConfig, seed: u64, now: Time) -> Self {
+        let mut rng = Rng::new(seed);
+        let mut order: Vec<u32> = (0..config.servers.max(1)).collect();
+        if config.shuffle {
+            for place in (1..order.len()).rev() {
+                let other = rng.below(place as u64 + 1);
+                order.swap(place, usize::try_from(other).unwrap_or(0));
+            }
+        }
+        Self {
+            config,
+            rng,
+            order,
+            place: 0,
+            attempts: 0,
+            state: State::Away(now),
+            ended: None,
+            link: 0,
+            server: 0,
+            session: SessionId(0),
+            is_read_only: false,
+            password: [0; 16],
+            timeout: Span(0),
+            last_zxid: Index(0),
+            reported_zxid: Index(0),
+            rearming: 0,
+            in_parts: false,
+            heard: now,
+            asked: now,
+            sure_until: now,
+            is_unsure: false,
+            last_tag: 0,
+            pending: VecDeque::new(),
+            waiting: VecDeque::new(),
+            last_number: 0,
+            watches: Watches::default(),
+            proofs: Vec::new(),
+            suspends_late: false,
+        }
+    }
+
+    /// The server that the client is connected to, or is connecting to.
+    #[must_use]
+    pub fn server(&self) -> Option<u32> {
+        matches!(self.state, State::Connecting | State::Attached).then_some(self.server)
+    }
+
+    /// Whether the session is attached to a server.
+    #[must_use]
+    pub fn is_attached(&self) -> bool {
+        self.state == State::Attached
+    }
+
+    /// Whether the client has reported that its session may have expired.
+    #[doc(hidden)]
+    pub const fn is_unsure(&self) -> bool {
+        self.is_unsure
+    }
+
+    /// Whether the session was closed, or the client was stopped.
+    #[must_use]
+    pub fn is_gone(&self) -> bool {
+        self.state == State::Gone
+    }
+
+    /// The session; 0 before the first session and between two sessions.
+    #[must_use]
+    pub const fn session(&self) -> SessionId {
+        self.session
+    }
+
+    /// Whether the session is attached to a server without a leader, which serves only reads, from its own state.
+    #[must_use]
+    pub fn is_read_only(&self) -> bool {
+        self.is_read_only && self.is_attached()
+    }
+
+    /// The session timeout that the server has set; 0 without a session.
+    #[must_use]
+    pub const fn timeout(&self) -> Span {
+        self.timeout
+    }
+
+    /// The time of the last arrival from a server.
+    #[must_use]
+    pub const fn heard(&self) -> Time {
+        self.heard
+    }
+
+    /// The highest zxid that the client has seen.
+    #[must_use]
+    pub const fn last_zxid(&self) -> Index {
+        self.last_zxid
+    }
+
+    /// The number of calls without an outcome.
+    #[must_use]
+    pub fn calls(&self) -> usize {
+        let is_call = |pending: &&Pending| matches!(pending.purpose, Purpose::Call(_));
+        self.pending.iter().filter(is_call).count() + self.waiting.len()
+    }
+
+    /// The paths of the registered one-shot watches, each with whether it watches the children.
+    pub fn watches(&self) -> impl Iterator<Item = (&str, bool)> {
+        self.watches.paths()
+    }
+
+    /// Whether a persistent watch of this client matches the event.
+    #[must_use]
+    pub fn hears(&self, event: &WatchEvent) -> bool {
+        self.watches.hears(event)
+    }
+
+    /// Handles an input, and appends the outputs.
+    pub fn handle(&mut self, now: Time, input: Input, out: &mut Vec<Output>) {
+        if !matches!(input, Input::Call { .. })
+            && let Some(session) = self.ended.take()
+        {
+            self.tell(Event::Expired { session }, out);
+        }
+        match input {
+            Input::Call { id, request } => self.call(now, id, request, out),
+            Input::Reply { link, tag, reply } if self.is_open(link) => {
+                self.heard = now;
+                self.returned(now, tag, reply, out);
+            }
+            Input::Watch { link, event } if self.is_open(link) => {
+                self.heard = now;
+                self.last_zxid = self.last_zxid.max(event.zxid);
+                if !self.in_parts {
+                    // More events of the same transaction may follow.
+                    let before = Index(event.zxid.0.saturating_sub(1));
+                    self.reported_zxid = self.reported_zxid.max(before);
+                }
+                // An event without a registered watch repeats one that was already reported.
+                if self.watches.fired(&event, self.rearming != 0) {
+                    self.tell(Event::Watch(event), out);
+                }
+            }
+            Input::Ended { link, reason } if self.is_open(link) => self.lost(now, reason, out),
+            Input::Reply { .. } | Input::Watch { .. } | Input::Ended { .. } => {}
+            Input::Wake => self.wake(now, out),
+            Input::Move => self.hang_up(now, out),
+            Input::Stop => {
+                self.hang_up(now, out);
+                self.state = State::Gone;
+                self.give_up_waiting(out);
+            }
+        }
+    }
+
+    /// The time at which the client needs `Input::Wake`.
+    #[must_use]
+    pub fn deadline(&self) -> Time {
+        if self.ended.is_some() {
+            return self.heard;
+        }
+        let own = match self.state {
+            State::Gone => return Time::NEVER,
+            State::Away(at) => at,
+            State::Connecting => self.gives_up(),
+            State::Attached => self.gives_up().min(self.pings()),
+        };
+        own.min(self.doubts())
+    }
+
+    fn tell(&self, event: Event, out: &mut Vec<Output>) {
+        out.push(Output::Event(event));
+    }
+}

@@ -1,0 +1,24 @@
+//! What Otterkeeper's clients and servers share: requests and replies, their bytes, a client without sockets, and the
+//! recipes on top of it. Nothing here does I/O or reads a clock.
+
+#![no_std]
+#![warn(missing_docs)]
+
+extern crate alloc;
+
+// The layers, from the lowest up: a module imports only from layers above it in this list. The exact rule is the table
+// in `tests/tidy/layers.rs`.
+
+// Small tools.
+pub mod base;
+
+// What clients ask and are answered, and the paths that they name.
+pub mod request;
+pub mod service;
+
+// Bytes of these.
+pub mod wire;
+
+// A client without sockets, and recipes on it.
+pub mod client;
+pub mod recipe;

@@ -1,0 +1,28 @@
+//! Otterkeeper's simulator: whole clusters in virtual time, the scripts that they play, and the playback of recordings
+//! from real servers. Start at [`sim::Sim`].
+//!
+//! The modules of `otterkeeper-node` are re-exported under the same paths.
+
+#![no_std]
+#![warn(missing_docs)]
+
+extern crate alloc;
+
+#[doc(hidden)]
+pub use otterkeeper_node::flow;
+pub use otterkeeper_node::{
+    base, client, config, flight, members, node, raft, recipe, request, service, trace, wire,
+};
+
+// The layers, from the lowest up: a module imports only from layers above it in this list. The exact rule is the table
+// in `tests/tidy/layers.rs`.
+
+// Whole clusters in virtual time.
+pub mod sim;
+
+// Scripts for them, and what a page shows of any cluster.
+pub mod cluster_view;
+pub mod scenario;
+
+// Flight recordings, shown like a simulated cluster.
+pub mod playback;

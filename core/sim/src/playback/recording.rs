@@ -1,0 +1,495 @@
+//! A flight recording as a cluster that can be looked at, at any of its moments. It shows what the members have recorded,
+//! and nothing else: of a member without a recording, only what the others heard from it.
+
+use alloc::collections::BTreeSet;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use litemap::LiteMap;
+
+use super::replayed::{Data, Digests, take_digests};
+use super::timeline::{Happening, Member, Moment, Timeline, Way};
+use crate::base::id::{Index, LogId, NodeId, Term};
+use crate::base::time::Time;
+use crate::cluster_view::{ClusterView, Items, MemberView};
+use crate::flight::wire::{Pieces, Records};
+use crate::flight::{Header, Kind, Piece, Progress, Record, Recorder, Standing, What, empty};
+use crate::raft::message::Entry;
+use crate::raft::note::Role;
+use crate::sim::{Cargo, End, Event, Flight, FlightId, LossReason, SimEventKind};
+use crate::wire::WireError;
+
+/// Entries at the end of each log that the recording can show without data.
+const ENTRIES: u64 = 200;
+/// Moments that are gone through again at most on the way back.
+const GAP: usize = 4_096;
+/// The entries that a shown message has at most.
+const SHOWN: usize = 20_000;
+
+/// A recording, standing at one moment.
+#[derive(Clone)]
+pub struct Recording {
+    /// The members whose recordings the file has.
+    pub recorders: Vec<Recorder>,
+    /// The snapshot and the log, if the file has them.
+    pub data: Option<Arc<Data>>,
+    /// The digests of their states that the members have exchanged.
+    pub digests: Digests,
+    ids: BTreeSet<NodeId>,
+    moments: Arc<Vec<Moment>>,
+    ways: Arc<Vec<Way>>,
+    /// The state at each [`GAP`]th moment, up to the last one that was reached: the way back begins there.
+    marks: Vec<Standpoint>,
+    at: Standpoint,
+}
+
+/// The state of the whole cluster at one moment.
+#[derive(Clone, Default)]
+struct Standpoint {
+    /// How many moments have passed.
+    passed: usize,
+    now: Time,
+    members: LiteMap<NodeId, State>,
+    under_way: LiteMap<FlightId, Flight>,
+}
+
+/// A member at one moment.
+#[derive(Clone, Default)]
+struct State {
+    /// Whether its own records tell of it. Until then, what others hear from it does.
+    speaks: bool,
+    standing: Option<Standing>,
+    progress: Progress,
+    /// When it last heard its leader.
+    heard: Option<Time>,
+    /// The last entries of its log, whose commands are not known.
+    entries: LiteMap<Index, Entry>,
+}
+
+impl Recording {
+    /// Reads a file, and stands at its first moment. Of its records of usual messages, the newest `most` are taken; those
+    /// of elections and faults all are.
+    ///
+    /// # Errors
+    /// If the bytes are no recording, or a damaged one.
+    pub fn read(file: &[u8], most: usize) -> Result<Self, WireError> {
+        let (mut parts, mut data) = (Vec::new(), Data::default());
+        let mut is_whole = false;
+        for piece in Pieces::new(file)? {
+            let piece = piece?;
+            is_whole = matches!(piece, Piece::End);
+            match piece {
+                Piece::Recorder(recorder) => parts.push((recorder, Vec::new(), Vec::new())),
+                Piece::Rare(block) => parts.last_mut().ok_or(WireError::Malformed)?.1.push(block),
+                Piece::Common(block) => parts.last_mut().ok_or(WireError::Malformed)?.2.push(block),
+                Piece::Snapshot(meta) => data.snapshot = Some((meta, Vec::new())),
+                Piece::Part(part) => {
+                    let (_, parts) = data.snapshot.as_mut().ok_or(WireError::Malformed)?;
+                    parts.push(part);
+                }
+                Piece::Entries(entries) => data.entries.extend(entries),
+                Piece::End => {}
+            }
+        }
+        if !is_whole {
+            return Err(WireError::Malformed);
+        }
+        let each = most / parts.len().max(1);
+        let members = parts.into_iter().map(|(recorder, rare, common)| {
+            let (records, whole_since) = records(&rare, &common, each)?;
+            Ok(Member {
+                recorder,
+                records,
+                whole_since,
+            })
+        });
+        let members = members.collect::<Result<Vec<Member>, WireError>>()?;
+        Ok(Self::of(members, data))
+    }
+
+    fn of(members: Vec<Member>, data: Data) -> Self {
+        let recorders = members.iter().map(|member| member.recorder.clone());
+        let recorders: Vec<Recorder> = recorders.collect();
+        let ids = recorders.iter().flat_map(|recorder| {
+            let others = recorder.members.iter().copied();
+            others.chain([recorder.id])
+        });
+        let ids: BTreeSet<NodeId> = ids.collect();
+        let mut digests = Digests::new();
+        for member in &members {
+            take_digests(member.records.iter(), &mut digests);
+        }
+        let Timeline { moments, ways } = Timeline::of(&ids, &members);
+        let mut recording = Self {
+            recorders,
+            data: (data != Data::default()).then(|| Arc::new(data)),
+            digests,
+            ids,
+            moments: Arc::new(moments),
+            ways: Arc::new(ways),
+            marks: Vec::new(),
+            at: Standpoint::default(),
+        };
+        recording.rewind();
+        recording
+    }
+
+    /// How many moments have passed: the number of the last event.
+    #[must_use]
+    pub const fn events(&self) -> u64 {
+        self.at.passed as u64
+    }
+
+    /// The time of the last moment.
+    #[must_use]
+    pub fn end(&self) -> Time {
+        self.moments
+            .last()
+            .map_or(self.at.now, |moment| moment.time)
+    }
+
+    /// The time of the next moment; `None` at the end.
+    #[must_use]
+    pub fn next_event(&self) -> Option<Time> {
+        self.moments.get(self.at.passed).map(|moment| moment.time)
+    }
+
+    /// A message with this number, whenever it was under way.
+    #[must_use]
+    pub fn message(&self, id: FlightId) -> Option<Flight> {
+        let way = usize::try_from(id.0).ok()?.checked_sub(1)?;
+        (way < self.ways.len()).then(|| self.flight_of(way))
+    }
+
+    /// Goes back to the beginning.
+    pub fn rewind(&mut self) {
+        let start = self.moments.first().map(|moment| moment.time);
+        self.at = Standpoint {
+            now: start.unwrap_or_default(),
+            ..Standpoint::default()
+        };
+    }
+
+    /// Goes to the last mark for which this holds. It holds for all marks up to one.
+    fn go_to_mark(&mut self, is_before: impl Fn(&Standpoint) -> bool) {
+        match self.marks.partition_point(is_before).checked_sub(1) {
+            Some(place) => self.at = self.marks[place].clone(),
+            None => self.rewind(),
+        }
+    }
+
+    /// Goes to the next moment, and says what happens there if it is something to tell. False at the end.
+    pub fn step(&mut self, events: &mut Vec<Event>) -> bool {
+        let moments = Arc::clone(&self.moments);
+        let Some(moment) = moments.get(self.at.passed) else {
+            return false;
+        };
+        self.at.passed += 1;
+        self.at.now = self.at.now.max(moment.time);
+        let what = self.happen(moment);
+        if self.at.passed == (self.marks.len() + 1) * GAP {
+            self.marks.push(self.at.clone());
+        }
+        events.extend(what.map(|what| Event {
+            number: self.at.passed as u64,
+            time: moment.time,
+            what,
+        }));
+        true
+    }
+
+    /// Goes to a time, forth or back.
+    pub fn go_to(&mut self, time: Time) {
+        if time < self.at.now {
+            self.go_to_mark(|mark| mark.now <= time);
+        }
+        let mut events = Vec::new();
+        while self.next_event().is_some_and(|next| next <= time) {
+            self.step(&mut events);
+            events.clear();
+        }
+        self.at.now = self.at.now.max(time.min(self.end()));
+    }
+
+    /// Goes to the moment right after an event, forth or back.
+    pub fn go_to_event(&mut self, number: u64) {
+        if number < self.events() {
+            self.go_to_mark(|mark| mark.passed as u64 <= number);
+        }
+        let mut events = Vec::new();
+        while self.events() < number && self.step(&mut events) {
+            events.clear();
+        }
+    }
+
+    fn happen(&mut self, moment: &Moment) -> Option<SimEventKind> {
+        let node = moment.node;
+        match &moment.what {
+            Happening::Booted => {
+                let state = State {
+                    speaks: true,
+                    ..State::default()
+                };
+                self.at.members.insert(node, state);
+                return Some(SimEventKind::Booted { node });
+            }
+            Happening::Died => {
+                self.at.members.remove(&node);
+                return Some(SimEventKind::Died { node, lost: 0 });
+            }
+            Happening::Standing(standing) => {
+                let state = self.at.members.entry(node).or_default();
+                state.speaks = true;
+                state.standing = Some(*standing);
+            }
+            Happening::Progress(progress) => {
+                self.at.members.entry(node).or_default().proceed(*progress);
+            }
+            Happening::Note(note) => {
+                let note = note.clone();
+                return Some(SimEventKind::Note { node, note });
+            }
+            Happening::Sent(way) => {
+                let flight = self.flight_of(*way);
+                self.at.under_way.insert(flight.id, flight);
+            }
+            Happening::Arrived(way) => return Some(self.arrive(*way)),
+            Happening::PeerLost(peer) => {
+                return Some(SimEventKind::Delivered {
+                    flight: FlightId((self.ways.len() + self.at.passed) as u64),
+                    from: End::Node(*peer),
+                    to: End::Node(node),
+                    sent: moment.time,
+                    cargo: Cargo::PeerLost,
+                });
+            }
+            Happening::Lost(way) => {
+                let flight = self.flight_of(*way);
+                self.at.under_way.remove(&flight.id);
+                return Some(SimEventKind::Lost {
+                    flight: flight.id,
+                    from: flight.from,
+                    to: flight.to,
+                    sent: flight.sent,
+                    cargo: flight.cargo,
+                    at_per_mille: 500,
+                    why: LossReason::Down,
+                });
+            }
+        }
+        None
+    }
+
+    fn arrive(&mut self, way: usize) -> SimEventKind {
+        let Way {
+            from, to, header, ..
+        } = self.ways[way];
+        let flight = self.flight_of(way);
+        self.at.under_way.remove(&flight.id);
+        let sender = self.at.members.entry(from).or_default();
+        if !sender.speaks {
+            sender.hear(from, &header);
+        }
+        if is_from_leader(header.kind) {
+            let receiver = self.at.members.entry(to).or_default();
+            receiver.heard = Some(flight.arrives);
+        }
+        SimEventKind::Delivered {
+            flight: flight.id,
+            from: flight.from,
+            to: flight.to,
+            sent: flight.sent,
+            cargo: flight.cargo,
+        }
+    }
+
+    fn flight_of(&self, way: usize) -> Flight {
+        let one = self.ways[way];
+        Flight {
+            id: FlightId(way as u64 + 1),
+            from: End::Node(one.from),
+            to: End::Node(one.to),
+            sent: one.sent,
+            arrives: one.ended,
+            cargo: Cargo::Peer(Arc::new(one.header.message(SHOWN))),
+        }
+    }
+}
+
+impl State {
+    /// Takes over the indexes, and the entries that are new.
+    fn proceed(&mut self, progress: Progress) {
+        let (old, new) = (self.progress.last, progress.last);
+        self.entries.retain(|index, _| {
+            *index <= new.index && new.index.0.saturating_sub(ENTRIES) < index.0
+        });
+        if new != old {
+            // Between two entries of one term, all are of that term.
+            let first = match old.term == new.term && old.index < new.index {
+                true => old.index.0.max(new.index.0.saturating_sub(ENTRIES)) + 1,
+                false => new.index.0,
+            };
+            for index in first..=new.index.0 {
+                let before = LogId {
+                    term: new.term,
+                    index: Index(index).prev(),
+                };
+                self.entries
+                    .insert(Index(index), empty(new.term, before, 1));
+            }
+        }
+        self.progress = progress;
+    }
+
+    /// Learns from a message of a member without a recording what it is.
+    fn hear(&mut self, from: NodeId, header: &Header) {
+        let role = match header.kind {
+            Kind::PreVote => Role::PreCandidate,
+            Kind::Vote => Role::Candidate,
+            kind if is_from_leader(kind) => Role::Leader,
+            Kind::PreVoteReply | Kind::Forward | Kind::Touch | Kind::Digest => return,
+            _ => Role::Follower,
+        };
+        let old = self.standing;
+        let term = match header.kind {
+            // It has the term that the election would have.
+            Kind::PreVote => Term(header.term.0.saturating_sub(1)),
+            _ => header.term,
+        };
+        self.standing = Some(Standing {
+            role,
+            term,
+            voted_for: (role == Role::Candidate).then_some(from),
+            leader: match role {
+                Role::Leader => Some(from),
+                _ => old
+                    .filter(|old| old.term == term)
+                    .and_then(|old| old.leader),
+            },
+            halted: false,
+            first: Index(1),
+            snapshot: None,
+        });
+        let mut progress = self.progress;
+        if header.kind == Kind::Append {
+            progress.commit = header.index;
+            progress.applied = header.index;
+            progress.last = match header.count {
+                0 => header.entry,
+                count => LogId {
+                    term,
+                    index: Index(header.entry.index.0.saturating_add(count)),
+                },
+            };
+        }
+        // Nothing says how far the disk of a leader is.
+        progress.durable = match header.kind {
+            Kind::Appended => header.index,
+            Kind::Append => progress.last.index,
+            _ => progress.durable,
+        };
+        self.proceed(progress);
+    }
+}
+
+/// Whether only a leader sends such messages.
+const fn is_from_leader(kind: Kind) -> bool {
+    matches!(
+        kind,
+        Kind::Append
+            | Kind::Heartbeat
+            | Kind::SnapshotOffer
+            | Kind::SnapshotPart
+            | Kind::TimeoutNow
+            | Kind::ReadIndexReply
+    )
+}
+
+/// The records in the blocks of one member, in order, and since when they have all messages.
+fn records(
+    rare: &[Bytes],
+    common: &[Bytes],
+    most: usize,
+) -> Result<(Vec<Record>, Time), WireError> {
+    let mut records = Vec::new();
+    let mut whole_since = Time::NEVER;
+    for block in common.iter().rev() {
+        let from = records.len();
+        for record in Records::new(block) {
+            records.push(record?);
+        }
+        let first = records.get(from).map(|record| record.time);
+        whole_since = first.map_or(whole_since, |first| first.min(whole_since));
+        if most <= records.len() {
+            break;
+        }
+    }
+    for block in rare {
+        for record in Records::new(block) {
+            records.push(record?);
+        }
+    }
+    // The order within a step follows from what the records are.
+    let rank = |what: &What| !matches!(what, What::Received { .. });
+    records.sort_by_key(|record| (record.time, rank(&record.what)));
+    Ok((records, whole_since))
+}
+
+impl ClusterView for Recording {
+    fn start(&self) -> Time {
+        self.moments
+            .first()
+            .map_or(self.at.now, |moment| moment.time)
+    }
+
+    fn now(&self) -> Time {
+        self.at.now
+    }
+
+    fn members(&self) -> Vec<NodeId> {
+        self.ids.iter().copied().collect()
+    }
+
+    fn member(&self, id: NodeId) -> Option<MemberView> {
+        let state = self.at.members.get(&id)?;
+        let (standing, progress) = (state.standing?, state.progress);
+        Some(MemberView {
+            id,
+            role: standing.role,
+            halted: standing.halted,
+            term: standing.term,
+            voted_for: standing.voted_for,
+            leader: standing.leader,
+            commit: progress.commit,
+            applied: progress.applied,
+            durable: progress.durable,
+            first: standing.first,
+            last: progress.last,
+            log_bytes: 0,
+            snapshot: standing.snapshot,
+            // Chance has set the timer, and no record says how.
+            election_timer: (state.heard.unwrap_or(self.at.now), Time(0)),
+            heard: state.heard,
+        })
+    }
+
+    fn entry(&self, id: NodeId, index: Index) -> Option<&Entry> {
+        let state = self.at.members.get(&id)?;
+        let known = self.data.as_ref().and_then(|data| data.entry(index));
+        let own = state.entries.get(&index);
+        // Two entries with one index and one term are the same.
+        let is_same = |known: &&Entry| {
+            index <= state.progress.commit || own.is_some_and(|own| own.id == known.id)
+        };
+        known.filter(is_same).or(own)
+    }
+
+    fn flights(&self) -> Items<'_, &Flight> {
+        alloc::boxed::Box::new(self.at.under_way.values())
+    }
+
+    fn flight(&self, id: FlightId) -> Option<&Flight> {
+        self.at.under_way.get(&id)
+    }
+}

@@ -1,0 +1,229 @@
+//! Reads the lines of a script that are about a client: its session, znodes, watches and recipes, and the
+//! stores that locks protect.
+
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+
+use super::{list, node, number, span};
+use crate::base::id::NodeId;
+use crate::recipe::lock::Kind;
+use crate::recipe::{RecipeCommand, RecipeStatus};
+use crate::request::{Acl, CreateMode, Op, Read, ReadKind, Request};
+use crate::scenario::format::client_name;
+use crate::sim::{ClientId, ClientView, Intervention, Sim};
+
+/// The priority of values that scripts put into a queue.
+const PRIORITY: u16 = 100;
+
+/// Stands in front of the numbers of clients without letters.
+const NUMBERED: &str = "client-";
+
+/// Whether a word is the name of a client.
+pub(crate) fn is_name(word: &str) -> bool {
+    let letter = word.len() == 1 && word.bytes().all(|letter| letter.is_ascii_lowercase());
+    letter || numbered(word).is_some()
+}
+
+fn numbered(word: &str) -> Option<u32> {
+    word.strip_prefix(NUMBERED)?.parse().ok()
+}
+
+/// Whether a line is about a client.
+#[must_use]
+pub fn is_of_client(line: &str) -> bool {
+    let first = line.split_whitespace().next().unwrap_or_default();
+    ROLES.contains(&first) || is_name(first)
+}
+
+/// The client of this name: a letter for clients of scripts, a number for all others.
+pub(crate) fn named(name: &str) -> ClientId {
+    let letter = name.bytes().next().unwrap_or_default().into();
+    ClientId(numbered(name).unwrap_or(letter))
+}
+
+/// Words that name a client by what it is at a path.
+pub(crate) const ROLES: [&str; 5] = ["holder", "waiter", "idler", "awake", "asleep"];
+
+/// The name of the client that has this role at a path: it holds the lock, leads or has the value, it waits for that, or it
+/// has nothing to do there. Of two that believe to hold it, one can be `asleep`: its process is paused.
+pub(crate) fn of_role(sim: &Sim, role: &str, path: &str) -> Result<String, String> {
+    let is_it = |client: &ClientId| {
+        let mut here = sim.standings(*client).filter(|(_, at, _)| *at == path);
+        match role {
+            "holder" | "awake" | "asleep" => {
+                here.any(|(.., status)| matches!(status, RecipeStatus::Holding { .. }))
+            }
+            "waiter" => here.any(|(.., status)| status == RecipeStatus::Waiting),
+            _ => here.all(|(.., status)| status == RecipeStatus::Idle),
+        }
+    };
+    let may_be = |client: &ClientView| match role {
+        "holder" => true,
+        "asleep" => client.paused,
+        _ => client.attached && !client.paused,
+    };
+    let ids = sim.clients().filter(may_be).map(|client| client.id);
+    let found = ids.collect::<Vec<_>>().into_iter().find(is_it);
+    found
+        .map(client_name)
+        .ok_or_else(|| format!("no client is the {role} of {path}"))
+}
+
+/// Reads what a client does:
+///
+/// - Sessions: `a at 2`, `a at 4,5 only`, `a at 4 only read-only timeout 4s`, `a at 2 repeat`, `a close`,
+///   `a kill`, `a pause`, `a resume`.
+/// - Znodes: `a create /x v`, `a create-ephemeral /x`, `a create-sequential /x-`, `a set /x v`,
+///   `a set-if 0 /x v`, `a get /x`, `a latest /x`, `a delete /x`, `a ls /`, `a sync`.
+/// - Watches: `a watch /x`, `a get-watch /x`, `a ls-watch /x`.
+/// - Recipes: `a lock /l`, `a unlock /l`, `a stand /e`, `a withdraw /e`, `a put /q v`, `a take /q`,
+///   `a finish /q`, `a give-back /q`, `a join /g`, `a leave /g`, `a roll /g`.
+/// - Stores: `a store /l v`, and `a store-fenced /l v` to check the fencing token.
+pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<Intervention, String> {
+    let client = named(name);
+    let read = |kind, path: &str, watch| {
+        Request::Read(Read {
+            kind,
+            path: path.into(),
+            watch,
+        })
+    };
+    let request = match *words {
+        ["at", id] => {
+            let node = node(sim, id)?;
+            return Ok(Intervention::OpenClient { client, node });
+        }
+        ["at", ids, ref how @ ..] => return open(sim, client, list(sim, ids)?, how),
+        ["close"] => return Ok(Intervention::CloseClient(client)),
+        ["kill"] => return Ok(Intervention::KillClient(client)),
+        ["pause"] => return Ok(Intervention::PauseClient(client)),
+        ["resume"] => return Ok(Intervention::ResumeClient(client)),
+        [verb @ ("store" | "store-fenced"), path, value] => {
+            return Ok(Intervention::Store {
+                client,
+                path: path.into(),
+                value: value.into(),
+                fenced: verb == "store-fenced",
+            });
+        }
+        ["create", path, ref rest @ ..] => create(path, data(rest), CreateMode::Persistent),
+        ["create-ephemeral", path, ref rest @ ..] => {
+            create(path, data(rest), CreateMode::Ephemeral)
+        }
+        ["create-sequential", path, ref rest @ ..] => {
+            create(path, data(rest), CreateMode::PersistentSequential)
+        }
+        ["set", path, ref rest @ ..] => set(path, -1, data(rest)),
+        ["set-if", version, path, ref rest @ ..] => set(path, version_of(version)?, data(rest)),
+        ["delete", path] => Request::Write(Op::Delete {
+            path: path.into(),
+            version: -1,
+        }),
+        ["get", path] => read(ReadKind::Data, path, false),
+        ["get-watch", path] => read(ReadKind::Data, path, true),
+        ["latest", path] => Request::Latest(Read {
+            kind: ReadKind::Data,
+            path: path.into(),
+            watch: false,
+        }),
+        ["watch", path] => read(ReadKind::Exists, path, true),
+        ["ls", path] => read(ReadKind::Children, path, false),
+        ["ls-watch", path] => read(ReadKind::Children, path, true),
+        ["sync"] => Request::Sync { path: "/".into() },
+        _ => {
+            let wish = command(words).ok_or("no such request")?;
+            return Ok(Intervention::Recipe { client, wish });
+        }
+    };
+    Ok(Intervention::Client { client, request })
+}
+
+fn open(
+    sim: &Sim,
+    client: ClientId,
+    known: Vec<NodeId>,
+    how: &[&str],
+) -> Result<Intervention, String> {
+    let (mut servers, mut timeout_ms) = (known.clone(), 10_000);
+    let (mut read_only, mut repeat) = (false, false);
+    // The named members come first, and then all others.
+    servers.extend(sim.nodes().filter(|id| !known.contains(id)));
+    let mut how = how.iter();
+    while let Some(word) = how.next() {
+        match *word {
+            "only" => servers.truncate(known.len()),
+            "read-only" => read_only = true,
+            "repeat" => repeat = true,
+            "timeout" => {
+                let long = span(how.next().ok_or("timeout SPAN")?)?;
+                timeout_ms = u32::try_from(long.as_ms()).map_err(|_| "too long")?;
+            }
+            other => return Err(alloc::format!("{other} is no way to connect")),
+        }
+    }
+    Ok(Intervention::OpenClientWith {
+        client,
+        servers,
+        timeout_ms,
+        read_only,
+        repeat,
+    })
+}
+
+fn command(words: &[&str]) -> Option<RecipeCommand> {
+    let kind = Kind::Exclusive;
+    let (verb, path, value) = match *words {
+        [verb, path] => (verb, path.to_string(), None),
+        [verb, path, value] => (verb, path.to_string(), Some(value)),
+        _ => return None,
+    };
+    Some(match (verb, value) {
+        ("put", Some(value)) => RecipeCommand::Put {
+            path,
+            priority: PRIORITY,
+            value: value.into(),
+        },
+        ("lock", None) => RecipeCommand::Lock { path, kind },
+        ("unlock", None) => RecipeCommand::Unlock { path, kind },
+        ("stand", None) => RecipeCommand::Stand { path },
+        ("withdraw", None) => RecipeCommand::Withdraw { path },
+        ("take", None) => RecipeCommand::Take { path },
+        ("finish", None) => RecipeCommand::Finish { path },
+        ("give-back", None) => RecipeCommand::GiveBack { path },
+        ("join", None) => RecipeCommand::Join { path },
+        ("leave", None) => RecipeCommand::Leave { path },
+        ("roll", None) => RecipeCommand::Call { path },
+        _ => return None,
+    })
+}
+
+fn data(words: &[&str]) -> Option<Bytes> {
+    let first = words.first()?;
+    Some(first.to_string().into_bytes().into())
+}
+
+fn version_of(text: &str) -> Result<i32, String> {
+    i32::try_from(number(text)?).map_err(|_| alloc::format!("{text} is no version"))
+}
+
+fn create(path: &str, data: Option<Bytes>, mode: CreateMode) -> Request {
+    Request::Write(Op::Create {
+        path: path.into(),
+        data,
+        acl: vec![Acl::open()],
+        mode,
+        stat: false,
+    })
+}
+
+fn set(path: &str, version: i32, data: Option<Bytes>) -> Request {
+    Request::Write(Op::SetData {
+        path: path.into(),
+        data,
+        version,
+    })
+}

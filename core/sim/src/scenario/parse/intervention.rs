@@ -1,0 +1,331 @@
+//! Reads the first line of a script, which describes a cluster, and the lines that intervene.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::fmt::Write as _;
+
+use super::client;
+use super::{link, list, node, number, span, spans};
+use crate::base::id::{Index, NodeId};
+use crate::config::{Bug, MAX_COUNTER};
+use crate::scenario::format::cargo;
+use crate::scenario::settings::fields;
+use crate::scenario::write;
+use crate::sim::{ClientId, End, Flight, FlightId, Intervention, Sim, SimConfig, Workload};
+use crate::wire::{codec, format::INTERVENTION};
+
+/// The most clients that a script may add to the workload.
+const CLIENTS: u64 = 1_000;
+
+/// Reads the first line of a script, and returns the configuration of the cluster and its seed:
+///
+/// ```text
+/// nodes 3 voters 2 seed 7 election 200ms+200ms heartbeat 50ms sessions 4s..40s delay 5ms..15ms loss 20 duplicate 5
+///     reorder 5 disk 1ms..3ms
+///     clients 5 workload 50 writes 500 repeat on stall 800ms leases on container-check 500ms append-bytes 1 inflight 2
+///     compact 10 keep 2 keep-bytes 500 part-bytes 100 read-only on planted commits-alone
+/// ```
+///
+/// `settings server` turns on the options of a real server, with the limits that follow from the election timeout given
+/// before it. The other limits of a node have words too, such as `pending-bytes 500`.
+///
+/// # Errors
+/// The part of the line that cannot be read.
+pub fn set_up(words: &[&str]) -> Result<(SimConfig, u64), String> {
+    let ["nodes", nodes, settings @ ..] = words else {
+        return Err("a script begins with `nodes`".into());
+    };
+    let mut config = SimConfig::new(number(nodes)? as u8);
+    let mut seed = 1;
+    for pair in settings.chunks(2) {
+        let [key, value] = pair else {
+            return Err(format!("{pair:?} lacks a value"));
+        };
+        match *key {
+            "voters" => config.voters = Some(number(value)? as u8),
+            "seed" => seed = number(value)?,
+            "election" => {
+                let (min, spread) = value.split_once('+').ok_or("MIN+SPREAD")?;
+                (config.node.election_min, config.node.election_spread) =
+                    (span(min)?, span(spread)?);
+            }
+            "sessions" => {
+                let (min, max) = spans(value)?;
+                if min.as_ms() == 0 || max < min {
+                    return Err(format!("{value} is no range of session timeouts"));
+                }
+                (config.node.session_min, config.node.session_max) = (min, max);
+            }
+            "delay" => (config.link.delay_min, config.link.delay_max) = spans(value)?,
+            "loss" => config.link.loss_per_mille = number(value)? as u32,
+            "duplicate" => config.link.duplicate_per_mille = number(value)? as u32,
+            "reorder" => config.link.reorder_per_mille = number(value)? as u32,
+            "clients" => {
+                let clients = number(value)?;
+                if CLIENTS < clients {
+                    return Err(format!("{value} are too many clients"));
+                }
+                workload(&mut config).clients = clients as u32;
+            }
+            "workload" => workload(&mut config).ops_per_second = number(value)? as u32,
+            "repeat" => workload(&mut config).repeat = *value == "on",
+            "writes" => workload(&mut config).write_per_mille = number(value)? as u32,
+            "disk" => (config.disk.min, config.disk.max) = spans(value)?,
+            "restored" => config.begins_after = Index(number(value)?.min(MAX_COUNTER / 2)),
+            "settings" if *value == "server" => config.node = config.node.for_server(),
+            "planted" => {
+                let bug = Bug::named(value).ok_or_else(|| format!("{value} is no bug"))?;
+                config.planted = Some(bug);
+            }
+            other => {
+                let field = fields(&mut config.node).find(|(name, _)| *name == other);
+                let (_, field) = field.ok_or_else(|| format!("{other} is no setting"))?;
+                field.set(value)?;
+            }
+        }
+    }
+    Ok((config, seed))
+}
+
+/// Reads a line that intervenes:
+///
+/// - Members: `kill 1`, `isolate leader`, `pause follower`, `restart all`.
+/// - Links: `cut 1->2`, `split 1,2 3,4,5`, `delay 1->2 5ms..15ms`.
+/// - Messages under way: `drop 1->2 append`, `drop 17`.
+/// - Clients, by a letter or a number: `a at 2`, `client-7 create /x v`. `holder /l kill` names the client
+///   that holds the lock at a path.
+/// - `raw` and bytes for interventions without words.
+///
+/// # Errors
+/// The part of the line that cannot be read, or the reason why it cannot be done at this moment.
+pub fn interventions(sim: &Sim, words: &[&str]) -> Result<Vec<Intervention>, String> {
+    let all = |is_meant: fn(&Sim, NodeId) -> bool, each: fn(NodeId) -> Intervention| {
+        let meant = sim.nodes().filter(|id| is_meant(sim, *id));
+        meant.map(each).collect()
+    };
+    Ok(match words {
+        ["restart", "all"] => all(|sim, id| sim.node(id).is_none(), Intervention::Restart),
+        ["resume", "all"] => all(Sim::is_paused, Intervention::Resume),
+        [role, path, request @ ..] if client::ROLES.contains(role) => {
+            let client = client::of_role(sim, role, path)?;
+            vec![client::intervention(sim, &client, request)?]
+        }
+        ["split", halves @ ..] => split(sim, halves)?,
+        [name, request @ ..] if client::is_name(name) => {
+            vec![client::intervention(sim, name, request)?]
+        }
+        _ => vec![intervention(sim, words)?],
+    })
+}
+
+fn intervention(sim: &Sim, words: &[&str]) -> Result<Intervention, String> {
+    let node = |text: &str| node(sim, text);
+    let link = |text: &str| link(sim, text);
+    let list = |text: &str| list(sim, text);
+    let find = |on: &str, kind: &str| find(sim, on, kind);
+    let links = |text: &str| match text {
+        "all" => Ok(None),
+        _ => link(text).map(Some),
+    };
+    let flight = |id: &str| number(id).map(FlightId);
+    Ok(match *words {
+        ["campaign", id] => Intervention::Campaign(node(id)?),
+        ["transfer", from, "to", to] => Intervention::Transfer {
+            from: node(from)?,
+            to: Some(node(to)?),
+        },
+        ["transfer", from] => Intervention::Transfer {
+            from: node(from)?,
+            to: None,
+        },
+        ["wipe", id] => Intervention::Wipe(node(id)?),
+        ["copy-disk", id] => Intervention::CopyDisk(node(id)?),
+        ["put-back-disk", id] => Intervention::PutBackDisk(node(id)?),
+        ["members", id, "to", "all"] => Intervention::Members {
+            node: node(id)?,
+            voters: sim.nodes().collect(),
+            learners: Vec::new(),
+        },
+        ["members", id, "to", voters] => Intervention::Members {
+            node: node(id)?,
+            voters: list(voters)?,
+            learners: Vec::new(),
+        },
+        ["members", id, "to", voters, "learners", learners] => Intervention::Members {
+            node: node(id)?,
+            voters: list(voters)?,
+            learners: list(learners)?,
+        },
+        ["cancel-transfer", id] => Intervention::CancelTransfer(node(id)?),
+        ["kill", id] => Intervention::Kill(node(id)?),
+        ["crash", id, "keep", keep] => Intervention::Crash {
+            node: node(id)?,
+            keep: number(keep)? as u32,
+        },
+        ["restart", id] => Intervention::Restart(node(id)?),
+        ["pause", id] => Intervention::Pause(node(id)?),
+        ["resume", id] => Intervention::Resume(node(id)?),
+        ["isolate", id] => Intervention::Isolate(node(id)?),
+        ["rejoin", id] => Intervention::Rejoin(node(id)?),
+        ["heal"] => Intervention::HealAll,
+        ["cut", on] => {
+            let (from, to) = link(on)?;
+            Intervention::Cut { from, to }
+        }
+        ["heal", on] => {
+            let (from, to) = link(on)?;
+            Intervention::Heal { from, to }
+        }
+        ["loss", on, per_mille] => Intervention::Loss {
+            link: links(on)?,
+            per_mille: number(per_mille)? as u32,
+        },
+        ["duplicates", on, per_mille] => Intervention::Duplicate {
+            link: links(on)?,
+            per_mille: number(per_mille)? as u32,
+        },
+        ["reorder", on, per_mille] => Intervention::Reorder {
+            link: links(on)?,
+            per_mille: number(per_mille)? as u32,
+        },
+        ["delay", on, delay] => {
+            let (min, max) = spans(delay)?;
+            let link = links(on)?;
+            Intervention::Delay { link, min, max }
+        }
+        ["clog", on] => {
+            let (from, to) = link(on)?;
+            Intervention::Clog { from, to }
+        }
+        ["unclog", on] => {
+            let (from, to) = link(on)?;
+            Intervention::Unclog { from, to }
+        }
+        ["clock-rate", id, per_mille] => Intervention::ClockRate {
+            node: node(id)?,
+            per_mille: number(per_mille)? as u32,
+        },
+        ["clock-jump", id, by] => Intervention::ClockJump {
+            node: node(id)?,
+            by: span(by)?,
+        },
+        ["freeze-disk", id] => Intervention::FreezeDisk(node(id)?),
+        ["thaw-disk", id] => Intervention::ThawDisk(node(id)?),
+        ["slow-disk", id, latency] => {
+            let (min, max) = spans(latency)?;
+            Intervention::SlowDisk {
+                node: node(id)?,
+                min,
+                max,
+            }
+        }
+        ["drop-client", id] => Intervention::DropClient(ClientId(number(id)? as u32)),
+        ["snapshot", id] => Intervention::TakeSnapshot(node(id)?),
+        ["workload", rate] => Intervention::Workload {
+            ops_per_second: number(rate)? as u32,
+        },
+        ["drop", id] => Intervention::DropFlight(flight(id)?),
+        ["deliver", id] => Intervention::DeliverFlight(flight(id)?),
+        ["duplicate", id] => Intervention::DuplicateFlight(flight(id)?),
+        ["hold", id, by] => Intervention::DelayFlight {
+            flight: flight(id)?,
+            by: span(by)?,
+        },
+        ["raw", bytes] => raw(bytes)?,
+        ["drop", on, kind] => Intervention::DropFlight(find(on, kind)?),
+        ["deliver", on, kind] => Intervention::DeliverFlight(find(on, kind)?),
+        ["duplicate", on, kind] => Intervention::DuplicateFlight(find(on, kind)?),
+        ["hold", on, kind, by] => Intervention::DelayFlight {
+            flight: find(on, kind)?,
+            by: span(by)?,
+        },
+        _ => return Err("no such command".into()),
+    })
+}
+
+/// Writes an intervention as a line that [`interventions`] reads as the same intervention.
+pub(crate) fn line(sim: &Sim, intervention: &Intervention) -> String {
+    if let Some(line) = write::intervention(intervention) {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        // A value with a blank has no words. A quote could end the string of an exported test.
+        if !line.contains('"')
+            && interventions(sim, &words).is_ok_and(|read| read[..] == [intervention.clone()])
+        {
+            return line;
+        }
+    }
+    let mut bytes = Vec::new();
+    codec::encode(INTERVENTION, intervention, &mut bytes);
+    let mut line = String::from("raw ");
+    bytes.iter().for_each(|byte| {
+        let _ = write!(line, "{byte:02x}");
+    });
+    line
+}
+
+fn raw(text: &str) -> Result<Intervention, String> {
+    let bad = || format!("{text} is no intervention");
+    let digits = text.as_bytes().chunks(2);
+    let bytes = digits.map(|pair| {
+        let pair = core::str::from_utf8(pair).ok()?;
+        u8::from_str_radix(pair, 16).ok()
+    });
+    let bytes: Vec<u8> = bytes.collect::<Option<_>>().ok_or_else(bad)?;
+    codec::decoded(INTERVENTION, &bytes).map_err(|_| bad())
+}
+
+/// Reads `split 1,2,3 4,5`, which cuts all links between the parts in both directions.
+fn split(sim: &Sim, parts: &[&str]) -> Result<Vec<Intervention>, String> {
+    let parts = parts.iter().map(|part| list(sim, part));
+    let parts: Vec<Vec<NodeId>> = parts.collect::<Result<_, String>>()?;
+    let mut cuts = Vec::new();
+    for (place, part) in parts.iter().enumerate() {
+        let others = parts
+            .iter()
+            .enumerate()
+            .filter(|(other, _)| *other != place);
+        for to in others.flat_map(|(_, other)| other.iter().copied()) {
+            cuts.extend(
+                part.iter()
+                    .map(|from| Intervention::Cut { from: *from, to }),
+            );
+        }
+    }
+    Ok(cuts)
+}
+
+/// The first message under way of a kind and direction.
+pub(crate) fn find(sim: &Sim, on: &str, kind: &str) -> Result<FlightId, String> {
+    let (from, to) = link(sim, on)?;
+    let fits = |flight: &&Flight| {
+        (flight.from, flight.to) == (End::Node(from), End::Node(to))
+            && cargo(&flight.cargo).split(' ').next() == Some(kind)
+    };
+    let found = sim.flights().find(fits).map(|flight| flight.id);
+    found.ok_or_else(|| format!("no {kind} is under way"))
+}
+
+/// The workload of the cluster, which is added if there is none.
+fn workload(config: &mut SimConfig) -> &mut Workload {
+    config.workload.get_or_insert_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_are_read_as_they_are_written() {
+        let line = "nodes 4 seed 7 election 250000us+100000us voters 3 loss 20 workload 10 sessions 1000000us..9000000us \
+                    heartbeat 40000us stall 900000us";
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let (config, seed) = set_up(&words).expect("those are its words");
+        assert_eq!(write::settings(&config, seed), line);
+        for wrong in ["9s..1s", "0ms..1s", "soon"] {
+            let words = ["nodes", "3", "sessions", wrong];
+            assert!(set_up(&words).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! What operators and the server's driver do beside interventions: upgrades, restores, and the comparison of clocks.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use super::verify::check::Checker;
+use super::verify::oracle::Oracle;
+use super::world::disk::Disk;
+use super::{Guarantee, Sim, SimConfig};
+use crate::base::id::NodeId;
+use crate::base::time::Span;
+use crate::config::{FEATURE_LEVEL, Flaw};
+use crate::members::MemberRole;
+use crate::node::{Inheritance, Notice, SnapshotImage};
+use crate::wire::message::{Message, Signal};
+
+/// The feature level that version 0.1.1 supports.
+pub(crate) const OLD_LEVEL: u32 = 2;
+/// The offset from which servers consider a clock wrong.
+const WRONG_CLOCK: Span = Span::from_ms(60_000);
+
+impl Sim {
+    /// Plants a flaw in every member, now and after each restart, and in new clients. It has no effect without the feature `planted`.
+    pub fn plant(&mut self, flaw: Flaw) {
+        self.flaw = Some(flaw);
+        for member in &mut self.members {
+            member.tell(Notice::Plant(flaw));
+        }
+    }
+
+    /// What a node is told before its first step.
+    pub(crate) fn first_notices(&self) -> Vec<Notice> {
+        let clocks = Some(self.wrong_clocks.clone()).filter(|wrong| !wrong.is_empty());
+        let notices = self.flaw.map(Notice::Plant).into_iter();
+        let notices = notices.chain(clocks.map(Notice::WrongClocks));
+        notices
+            .chain([Notice::FoundingLevel(FEATURE_LEVEL)])
+            .collect()
+    }
+
+    pub(crate) fn notify(&mut self, id: NodeId, notice: Notice) {
+        self.input(id, Vec::from([notice.into()]));
+    }
+
+    /// Tells all members which clocks are far off, as long as a majority is right.
+    pub(crate) fn compare_clocks(&mut self) {
+        let offset = |id| {
+            (
+                id,
+                self.clock(id).0.cast_signed() - self.now.0.cast_signed(),
+            )
+        };
+        let is_wrong = |(_, ahead): &(NodeId, i64)| WRONG_CLOCK.0 < ahead.unsigned_abs();
+        let wrong: Vec<_> = self.nodes().map(offset).filter(is_wrong).collect();
+        if wrong != self.wrong_clocks && 2 * wrong.len() < self.members.len() {
+            for member in &mut self.members {
+                member.tell(Notice::WrongClocks(wrong.clone()));
+            }
+            self.wrong_clocks = wrong;
+        }
+    }
+
+    /// Restarts a member as a version that supports this feature level.
+    pub(crate) fn install_version(&mut self, id: NodeId, level: u32) {
+        let keep = self.draw_kept(id);
+        self.kill(id, keep);
+        if let Some(member) = self.member_mut(id) {
+            member.level = level;
+        }
+        self.boot(id);
+    }
+
+    /// Asks the leader to raise the feature level. A leader of an earlier version has no such command.
+    pub(crate) fn raise_level(&mut self) {
+        let (tag, level) = (0, FEATURE_LEVEL);
+        if let Some(leader) = self.leader().filter(|id| !self.is_old(*id)) {
+            self.notify(leader, Notice::RaiseLevel { tag, level });
+        }
+    }
+
+    /// Whether a member runs an earlier version.
+    pub(crate) fn is_old(&self, id: NodeId) -> bool {
+        self.member(id).is_some_and(|it| it.level < FEATURE_LEVEL)
+    }
+
+    /// Whether a member ignores this message because it runs an earlier version. It may only be asked for its level.
+    pub(crate) fn is_too_new(&mut self, id: NodeId, message: &Message) -> bool {
+        let ignores = message.is_signal() && self.is_old(id);
+        if ignores && !matches!(message.signal(), Some(Signal::AskLevel { .. })) {
+            let text = format!("member {id} was sent {:?}", message.signal());
+            self.breach(Guarantee::FeatureLevelSupported, text);
+        }
+        ignores
+    }
+
+    /// Checks that a member's cluster has not risen above the level of any of its members.
+    pub(crate) fn judge_level(&mut self, id: NodeId) {
+        let Some(view) = self
+            .node(id)
+            .filter(|it| OLD_LEVEL < it.machine().features())
+        else {
+            return;
+        };
+        let mut members = view.configuration().members().iter();
+        if let Some(old) = members.find(|member| self.is_old(member.id)) {
+            let text = format!(
+                "the level was raised although member {} is not upgraded",
+                old.id
+            );
+            self.breach(Guarantee::FeatureLevelSupported, text);
+        }
+    }
+
+    /// Replaces a cluster whose members are all down by a new one of member `id`, as `restore` and `recover` do. The
+    /// other members start on empty disks, and the clients live on.
+    pub(crate) fn found_anew(&mut self, id: NodeId, data: Inheritance) {
+        for id in self.nodes() {
+            self.replace_disk(id);
+        }
+        let Some(own) = self.as_member(id, MemberRole::Voter) else {
+            return;
+        };
+        let secret = self.draw_entropy();
+        let (meta, state) = data.found_with(self.flaw, own, secret, self.now);
+        let (begins_after, reached) = (meta.last.index, self.committed());
+        if begins_after < reached {
+            let text = format!(
+                "the new cluster starts at {begins_after}, and the lost one reached {reached}"
+            );
+            self.breach(Guarantee::NoSessionOutlivesHistory, text);
+        }
+        let parts = state.parts(u64::MAX).map(|(part, _)| part).collect();
+        let disk = Disk::restored(self.config.disk, SnapshotImage { meta, parts });
+        self.checker = Checker::new(&SimConfig {
+            begins_after,
+            ..self.config.clone()
+        });
+        for (id, member) in self.nodes().zip(&self.members) {
+            self.checker.forgot(id, member.replica);
+        }
+        if let Some(member) = self.member_mut(id) {
+            member.disk = disk;
+        }
+        self.oracle = Oracle::default();
+        for (_, client) in self.clients.iter_mut() {
+            client.expect_expiry();
+        }
+        self.contenders.iter_mut().for_each(|it| it.orphan());
+        for id in self.nodes() {
+            self.boot(id);
+        }
+    }
+}

@@ -1,0 +1,332 @@
+//! The last phase of a seed: a healthy cluster gets one fault that is never repaired, while clients hold locks, write
+//! and die. The guarantees then have deadlines.
+
+mod auto_join;
+mod disaster;
+mod lasting;
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use self::lasting::Lasting;
+use super::reached::count;
+use super::{Failure, Gathered, first_violation};
+use crate::base::id::NodeId;
+use crate::base::rng::Rng;
+use crate::base::time::Span;
+use crate::config::{Config, FEATURE_LEVEL};
+use crate::node::View;
+use crate::recipe::RecipeCommand;
+use crate::recipe::lock::Kind;
+use crate::request::Request;
+use crate::sim::workload::contender::{Library, Task};
+use crate::sim::{ClientId, ClientView, Guarantee, Intervention, Sim, SimConfig};
+
+/// Time between two looks at the cluster.
+const TICK: Span = Span::from_ms(50);
+/// The time that a healthy cluster has for each preparation.
+const SET_UP: Span = Span::from_ms(20_000);
+/// The session timeout of the clients that compete for locks.
+const TIMEOUT: Span = Span::from_ms(4_000);
+/// The session timeout of the writer, long enough for the slowest disks.
+const WRITER_TIMEOUT: Span = Span::from_ms(40_000);
+/// The two clients of this project that compete for a lock of their own.
+const OURS: [ClientId; 2] = [ClientId(2), ClientId(3)];
+/// The positions of the contenders.
+const HOLDER: usize = 0;
+const WAITER: usize = 1;
+const WRITER: usize = 2;
+
+/// A guarantee is broken, or the ordeal cannot go on for another reason.
+struct Over;
+
+type Flow = Result<(), Over>;
+
+pub(super) struct Ordeal<'a> {
+    sim: &'a mut Sim,
+    gathered: &'a mut Gathered,
+    rng: Rng,
+    voters: Vec<NodeId>,
+    learners: Vec<NodeId>,
+    /// Whether our lock's holder can reach only the victim, and keeps asking it. It then trusts its lock the longest.
+    is_stranded: bool,
+}
+
+impl<'a> Ordeal<'a> {
+    /// Draws and runs an ordeal, and adds its name to `plan`.
+    pub(super) fn run(
+        sim: &'a mut Sim,
+        gathered: &'a mut Gathered,
+        rng: Rng,
+        plan: &mut String,
+    ) -> Option<Failure> {
+        let mut ordeal = Self {
+            sim,
+            gathered,
+            rng,
+            voters: Vec::new(),
+            learners: Vec::new(),
+            is_stranded: false,
+        };
+        let (Ok(()) | Err(Over)) = ordeal.draw_and_run(plan);
+        first_violation(ordeal.sim)
+    }
+
+    fn draw_and_run(&mut self, plan: &mut String) -> Flow {
+        // A change that waits for a lost disk is given up only after a minute, and the ordeal needs known members.
+        self.wait(Span::from_ms(2_000), is_settled)?
+            .then_some(())
+            .ok_or(Over)?;
+        let members = self.sim.latest_configuration().ok_or(Over)?;
+        (self.voters, self.learners) = (members.voters().collect(), members.learners().collect());
+        let is_mixed = self.sim.nodes().any(|id| self.sim.is_old(id));
+        let is_disaster = self.rng.chance(150);
+        if is_mixed || is_disaster || self.rng.chance(500) {
+            self.upgrade()?;
+        }
+        if is_disaster {
+            let restores = self.rng.chance(500);
+            *plan += if restores {
+                ", then a restore"
+            } else {
+                ", then a recovery"
+            };
+            let home = self.pick(self.voters.clone());
+            self.open_clients(home, home)?;
+            match restores {
+                true => self.restore()?,
+                false => self.recover()?,
+            }
+            *plan += ", then lost disks";
+            return self.lose_disks();
+        }
+        let (fault, victim, role) = self.draw_fault()?;
+        *plan += &format!(", then {fault:?} at a {role}");
+        let others = self.voters.iter().copied().filter(|id| *id != victim);
+        let others: Vec<NodeId> = others.collect();
+        let elsewhere = if others.is_empty() {
+            victim
+        } else {
+            self.pick(others)
+        };
+        self.is_stranded = self.rng.chance(500);
+        self.open_clients(victim, elsewhere)?;
+        self.endure(fault, victim)
+    }
+
+    fn pick(&mut self, ids: Vec<NodeId>) -> NodeId {
+        ids[self.rng.below(ids.len() as u64) as usize]
+    }
+
+    /// Draws a fault that the cluster can survive, the member that it hits, and that member's role.
+    fn draw_fault(&mut self) -> Result<(Lasting, NodeId, &'static str), Over> {
+        let leader = self.sim.leader().ok_or(Over)?;
+        // With a window of a few entries, slow disks commit less than clients ask for, and no deadline holds.
+        let (config, usual) = (&self.sim.config().node, SimConfig::new(1).node);
+        let windows = |it: &Config| {
+            (
+                it.inflight_messages,
+                [it.inflight_bytes, it.append_bytes, it.uncommitted_bytes],
+            )
+        };
+        let is_wide = windows(config) == windows(&usual);
+        let faults = Lasting::ALL
+            .into_iter()
+            .filter(|it| is_wide || !it.slows_all());
+        let faults: Vec<Lasting> = faults.collect();
+        let fault = faults[self.rng.below(faults.len() as u64) as usize];
+        let mut followers = self.voters.clone();
+        followers.retain(|id| *id != leader);
+        let role = self.rng.below(3);
+        if role == 0 && self.learners.is_empty() && 3 <= followers.len() {
+            self.voters.retain(|id| *id != followers[0]);
+            self.learners.push(followers[0]);
+            self.set_members()?;
+        }
+        Ok(
+            if !self.learners.is_empty() && (role == 0 || followers.len() < 2) {
+                (fault, self.pick(self.learners.clone()), "learner")
+            } else if followers.len() < 2 {
+                is_wide
+                    .then_some((Lasting::SlowDisks, leader, "leader"))
+                    .ok_or(Over)?
+            } else if role == 1 {
+                (fault, self.pick(followers), "follower")
+            } else {
+                (fault, leader, "leader")
+            },
+        )
+    }
+
+    /// Asks for the members that this ordeal has noted, and waits until they are in force.
+    fn set_members(&mut self) -> Flow {
+        let (mut voters, learners) = (self.voters.clone(), self.learners.clone());
+        voters.sort_unstable();
+        let node = self.sim.leader().ok_or(Over)?;
+        self.sim.apply(&Intervention::Members {
+            node,
+            voters: voters.clone(),
+            learners,
+        });
+        let is_done = |sim: &Sim| {
+            let members = sim.latest_configuration();
+            is_settled(sim) && members.is_some_and(|it| it.voters().eq(voters.iter().copied()))
+        };
+        self.demand(
+            Guarantee::MajorityCommits,
+            SET_UP,
+            "the members change",
+            is_done,
+        )
+    }
+
+    /// Upgrades the old members one at a time, and raises the feature level.
+    fn upgrade(&mut self) -> Flow {
+        for id in self.sim.nodes() {
+            if self.sim.is_old(id) {
+                self.sim.raise_level();
+                self.pass(Span::from_ms(500))?;
+                self.sim.install_version(id, FEATURE_LEVEL);
+            }
+        }
+        let is_raised = |sim: &Sim| {
+            let mut members = sim.running().filter(|it| sim.is_counted_on(it.id()));
+            is_settled(sim) && members.all(|it| it.machine().features() == FEATURE_LEVEL)
+        };
+        for _ in 0..10 {
+            if is_raised(self.sim) {
+                return Ok(());
+            }
+            self.sim.raise_level();
+            self.wait(Span::from_ms(2_000), is_raised)?;
+        }
+        self.fail(
+            Guarantee::FeatureLevelSupported,
+            "an upgraded cluster does not raise its level".into(),
+        )
+    }
+
+    /// Opens the holders of both locks at `home`, and their rivals and the writer at `elsewhere`.
+    fn open_clients(&mut self, home: NodeId, elsewhere: NodeId) -> Flow {
+        let mut libraries = [Library::Java, Library::Kazoo];
+        libraries.rotate_left(self.rng.below(2) as usize);
+        for ((library, ours), first) in libraries.into_iter().zip(OURS).zip([home, elsewhere]) {
+            let servers = self.sim.all_from(first);
+            let is_stranded = self.is_stranded && ours == OURS[0];
+            self.sim.apply(&Intervention::OpenClientWith {
+                client: ours,
+                servers: servers[..if is_stranded { 1 } else { servers.len() }].to_vec(),
+                timeout_ms: TIMEOUT.as_ms() as u32,
+                read_only: false,
+                repeat: true,
+            });
+            let (path, kind) = ("/ours".into(), Kind::Exclusive);
+            let wish = RecipeCommand::Lock { path, kind };
+            let lock = Intervention::Recipe { client: ours, wish };
+            self.sim.apply(&lock);
+            self.sim
+                .add_contender((library, Task::Lock), servers, TIMEOUT);
+            let hold =
+                |sim: &Sim| sim.contenders[HOLDER].holds() && sim.tokens(OURS[0]).next().is_some();
+            // A small limit may throttle the request, and recipes leave it to their caller to try again.
+            for _ in 0..5 {
+                if !self.wait(Span::from_ms(2_000), hold)? {
+                    self.sim.apply(&lock);
+                }
+            }
+            self.demand(
+                Guarantee::MajorityCommits,
+                Span(SET_UP.0 / 2),
+                "both locks are taken",
+                hold,
+            )?;
+        }
+        let servers = self.sim.all_from(elsewhere).into_iter();
+        let servers = servers
+            .filter(|id| *id != home || home == elsewhere)
+            .collect();
+        self.sim
+            .add_contender((Library::Kazoo, Task::Write), servers, WRITER_TIMEOUT);
+        let writes = |sim: &Sim| 3 <= sim.contenders[WRITER].writes;
+        self.demand(
+            Guarantee::MajorityCommits,
+            SET_UP,
+            "the writer writes",
+            writes,
+        )?;
+        // The fault may come at any point between two pings.
+        let pause = Span(self.rng.below(TIMEOUT.0 / 3));
+        self.pass(pause)
+    }
+
+    /// Lets time pass until a condition holds. Returns false if it does not hold within `limit`.
+    fn wait(&mut self, limit: Span, holds: impl Fn(&Sim) -> bool) -> Result<bool, Over> {
+        let until = self.sim.now() + limit;
+        while !holds(self.sim) {
+            if until <= self.sim.now() {
+                return Ok(false);
+            }
+            self.sim.run_until(self.sim.now() + TICK, u64::MAX);
+            count(self.sim, self.gathered);
+            self.keep_asking();
+            let holders = self.sim.clients().filter(|it| it.attached);
+            let holders = holders.filter(|it| self.sim.tokens(it.id).next().is_some());
+            if 1 < holders.count() && self.sim.has_leases() {
+                let text = "two clients of ours are connected and hold the lock".into();
+                self.sim.breach(Guarantee::OneHolder, text);
+            }
+            if self.sim.has_failed() {
+                return Err(Over);
+            }
+        }
+        Ok(true)
+    }
+
+    fn keep_asking(&mut self) {
+        let (client, request) = (OURS[0], Request::Ping);
+        let is_idle = |it: ClientView| it.id == client && it.attached && it.pending == 0;
+        if self.is_stranded && self.sim.clients().any(is_idle) {
+            self.sim.apply(&Intervention::Client { client, request });
+        }
+    }
+
+    fn pass(&mut self, span: Span) -> Flow {
+        self.wait(span, |_| false).map(|_| ())
+    }
+
+    /// Breaks a guarantee unless a condition holds within `limit`.
+    fn demand(
+        &mut self,
+        guarantee: Guarantee,
+        limit: Span,
+        what: &str,
+        holds: impl Fn(&Sim) -> bool,
+    ) -> Flow {
+        match self.wait(limit, holds)? {
+            true => Ok(()),
+            false => self.fail(
+                guarantee,
+                format!("not within {} ms: {what}", limit.as_ms()),
+            ),
+        }
+    }
+
+    fn fail(&mut self, guarantee: Guarantee, text: String) -> Flow {
+        self.sim.breach(guarantee, text);
+        Err(Over)
+    }
+}
+
+/// Whether there is a leader with a committed configuration, no change is pending, and all members are ready.
+fn is_settled(sim: &Sim) -> bool {
+    let Some(leader) = sim.leader().and_then(|id| sim.node(id)) else {
+        return false;
+    };
+    let is_ready =
+        |view: View<'_>| view.outage().is_none() && view.configuration() == leader.configuration();
+    let mut members = leader.configuration().members().iter();
+    leader.machine().members().pending().is_none()
+        && leader.machine().members().settled() == leader.configuration()
+        && members.all(|it| sim.is_counted_on(it.id) && sim.node(it.id).is_some_and(is_ready))
+}

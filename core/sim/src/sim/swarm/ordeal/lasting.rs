@@ -1,0 +1,301 @@
+//! Faults that are never repaired, and what the rest of the cluster must do while they last.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use super::{Flow, Ordeal, Over, TICK, TIMEOUT, WAITER, WRITER};
+use crate::base::id::{NodeId, SessionId, Term};
+use crate::base::time::{Span, Time};
+use crate::node::{Notice, View};
+use crate::sim::verify::monitor::{SLOW_ELECTION, SLOWEST_SYNC, serves};
+use crate::sim::{FIRST_WORKER, Guarantee, Intervention, Sim};
+
+/// The time that a majority on healthy disks has to settle on a leader.
+const ELECTION: Span = Span::from_ms(15_000);
+/// How late after its timeout and grace a silent session may end, beside the time for commits.
+const EXPIRY_BOUND: Span = Span::from_ms(1_000);
+/// The longest outage of writes that must disconnect no client of a healthy member.
+const SHORT_ELECTION: Span = Span::from_ms(1_000);
+const DAY: Span = Span::from_ms(86_400_000);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Lasting {
+    Crash,
+    Pause,
+    CutOff,
+    /// The member is cut off, and paused a little later.
+    CutOffAndPaused,
+    /// No message of the member arrives.
+    Mute,
+    /// No message reaches the member.
+    Deaf,
+    HungDisk,
+    HungAndCutOff,
+    Removal,
+    SlowDisk,
+    /// The syncs of all members take up to 2 s.
+    SlowDisks,
+    /// All disks are slow, and the member crashes.
+    SlowDisksAndCrash,
+    WrongClock,
+    /// The member crashes, loses the end of its log, and is started again.
+    ShortLog,
+}
+
+impl Lasting {
+    pub(super) const ALL: [Self; 14] = [
+        Self::Crash,
+        Self::Pause,
+        Self::CutOff,
+        Self::CutOffAndPaused,
+        Self::Mute,
+        Self::Deaf,
+        Self::HungDisk,
+        Self::HungAndCutOff,
+        Self::Removal,
+        Self::SlowDisk,
+        Self::SlowDisks,
+        Self::SlowDisksAndCrash,
+        Self::WrongClock,
+        Self::ShortLog,
+    ];
+
+    pub(super) const fn slows_all(self) -> bool {
+        matches!(self, Self::SlowDisks | Self::SlowDisksAndCrash)
+    }
+
+    /// Whether the member can no longer serve.
+    const fn disables(self) -> bool {
+        !matches!(self, Self::SlowDisk | Self::SlowDisks | Self::WrongClock)
+    }
+}
+
+/// The present leader's time in office.
+struct Reign {
+    term: Term,
+    since: Time,
+    /// The writer's count when it began.
+    writes: u64,
+}
+
+impl Ordeal<'_> {
+    pub(super) fn endure(&mut self, fault: Lasting, victim: NodeId) -> Flow {
+        let waiter = &self.sim.contenders[WAITER];
+        let is_bystander = waiter.member().is_some_and(|id| id != victim);
+        let disconnects = waiter.disconnects;
+        let sync = self.inflict(fault, victim)?;
+        let dead = self.kill_workers();
+        let is_slow = fault.slows_all();
+        let election = if is_slow { SLOW_ELECTION } else { ELECTION };
+        // A new leader commits its first entry and then the expiry, each in up to two syncs.
+        let expiry = Span(TIMEOUT.0 * 4 / 3) + EXPIRY_BOUND + sync.times(4);
+        let keep = expiry.max(self.sim.config().node.stall_limit_max() + Span::from_ms(1_500));
+        let gap = self.await_reign(victim, election, keep)?;
+
+        let has_ended = |id: &SessionId| {
+            let mut members = self
+                .sim
+                .running()
+                .filter(|it| self.sim.is_counted_on(it.id()));
+            members.any(|it| it.machine().session(*id).is_none())
+        };
+        if let Some(session) = dead.iter().find(|id| !has_ended(id)) {
+            let text = format!(
+                "session {session} is silent but lives {} ms into a leader's term",
+                keep.as_ms()
+            );
+            return self.fail(Guarantee::SilentSessionEnds, text);
+        }
+        let clings = |view: View<'_>| match fault {
+            // Only a lease shows that the leader does not hear this member.
+            Lasting::Mute => serves(view) && self.sim.has_leases(),
+            Lasting::CutOff | Lasting::Deaf | Lasting::HungAndCutOff => {
+                serves(view) || view.leader().is_some()
+            }
+            _ => serves(view) && fault.disables(),
+        };
+        if self.sim.running().any(|it| it.id() == victim && clings(it)) {
+            let text = format!(
+                "member {victim} still serves or follows a leader {} ms after its fault",
+                keep.as_ms()
+            );
+            return self.fail(Guarantee::StalledMemberLetsGo, text);
+        }
+        let was_dropped = disconnects < self.sim.contenders[WAITER].disconnects;
+        if is_bystander && was_dropped && gap <= SHORT_ELECTION && fault.disables() && !is_slow {
+            let text = format!(
+                "writes stopped for only {} ms, but a healthy member lost a client",
+                gap.as_ms()
+            );
+            return self.fail(Guarantee::MajorityCommits, text);
+        }
+        Ok(())
+    }
+
+    /// Starts a fault. Returns the longest time that a sync takes from now on.
+    fn inflict(&mut self, fault: Lasting, node: NodeId) -> Result<Span, Over> {
+        let others: Vec<NodeId> = self.sim.nodes().filter(|id| *id != node).collect();
+        let cut = |(from, to)| Intervention::Cut { from, to };
+        let mut sync = self.sim.config().disk.max;
+        let interventions = match fault {
+            Lasting::Crash => Vec::from([Intervention::Kill(node)]),
+            Lasting::Pause => Vec::from([Intervention::Pause(node)]),
+            Lasting::CutOff => Vec::from([Intervention::Isolate(node)]),
+            Lasting::CutOffAndPaused => {
+                self.twice(Intervention::Isolate(node), Intervention::Pause(node))?
+            }
+            Lasting::Mute => others.iter().map(|to| cut((node, *to))).collect(),
+            Lasting::Deaf => others.iter().map(|from| cut((*from, node))).collect(),
+            Lasting::HungDisk => Vec::from([Intervention::FreezeDisk(node)]),
+            Lasting::HungAndCutOff => {
+                self.twice(Intervention::FreezeDisk(node), Intervention::Isolate(node))?
+            }
+            Lasting::Removal => {
+                self.voters.retain(|id| *id != node);
+                self.learners.retain(|id| *id != node);
+                self.set_members()?;
+                Vec::new()
+            }
+            Lasting::SlowDisk => {
+                sync = Span::from_ms(self.rng.between(250, 700));
+                let (min, max) = (sync, sync);
+                Vec::from([Intervention::SlowDisk { node, min, max }])
+            }
+            Lasting::SlowDisks | Lasting::SlowDisksAndCrash => {
+                sync = Span::from_ms(self.rng.between(200, 3_000)).min(SLOWEST_SYNC);
+                let (min, max) = (Span(sync.0 / self.rng.between(1, 4)), sync);
+                let slow = self
+                    .sim
+                    .nodes()
+                    .map(|node| Intervention::SlowDisk { node, min, max });
+                let crash =
+                    (fault == Lasting::SlowDisksAndCrash).then_some(Intervention::Kill(node));
+                slow.chain(crash).collect()
+            }
+            Lasting::WrongClock => {
+                self.tempt_wrong_clock(node)?;
+                Vec::new()
+            }
+            Lasting::ShortLog => {
+                self.shorten_log(node)?;
+                Vec::new()
+            }
+        };
+        interventions.iter().for_each(|it| self.sim.apply(it));
+        Ok(sync)
+    }
+
+    /// Makes the first intervention, and returns the second after a pause.
+    fn twice(
+        &mut self,
+        first: Intervention,
+        then: Intervention,
+    ) -> Result<Vec<Intervention>, Over> {
+        self.sim.apply(&first);
+        let pause = Span::from_ms(self.rng.between(100, 2_000));
+        self.pass(pause)?;
+        Ok(Vec::from([then]))
+    }
+
+    /// Sets a member's clock a day ahead, and offers it the leadership in every way.
+    fn tempt_wrong_clock(&mut self, node: NodeId) -> Flow {
+        self.sim.apply(&Intervention::ClockJump { node, by: DAY });
+        if self.sim.wrong_clocks.iter().all(|(id, _)| *id != node) {
+            return Err(Over); // No majority of clocks can tell.
+        }
+        let is_replaced = |sim: &Sim| sim.leader().is_some_and(|leader| leader != node);
+        self.demand(
+            Guarantee::WrongClockNeverLeads,
+            ELECTION,
+            "another member leads",
+            is_replaced,
+        )?;
+        for to in [Some(node), None] {
+            let from = self.sim.leader().unwrap_or(node);
+            self.sim.apply(&Intervention::Transfer { from, to });
+            self.sim.apply(&Intervention::Campaign(node));
+            if self.wait(Span::from_ms(1_500), |sim| sim.leader() == Some(node))? {
+                let text = format!("member {node} took the lead with a clock that is a day ahead");
+                return self.fail(Guarantee::WrongClockNeverLeads, text);
+            }
+        }
+        let has_wrong_stamps = |it: View<'_>| DAY < it.stamp_ahead().times(2);
+        if self.sim.running().any(has_wrong_stamps) {
+            let text = "the log has timestamps of the wrong clock".into();
+            return self.fail(Guarantee::WrongClockNeverLeads, text);
+        }
+        Ok(())
+    }
+
+    /// Takes synced entries off the end of a member's log, and tries to start it again.
+    fn shorten_log(&mut self, node: NodeId) -> Flow {
+        let last = |sim: &Sim| sim.disk(node).map(|disk| disk.last);
+        let before = last(self.sim);
+        self.sim.apply(&Intervention::CopyDisk(node));
+        let has_grown = |sim: &Sim| before < last(sim);
+        let what = "a healthy member's log grows";
+        self.demand(Guarantee::MajorityCommits, ELECTION, what, has_grown)?;
+        self.sim.lose_log_end(node);
+        if self.sim.node(node).is_some() {
+            let text = format!("member {node} started although its log has lost synced entries");
+            return self.fail(Guarantee::ShortLogStopsStart, text);
+        }
+        Ok(())
+    }
+
+    /// Ends the workload's clients without closing their sessions, and returns those.
+    pub(super) fn kill_workers(&mut self) -> Vec<SessionId> {
+        let workers = self.sim.clients().filter(|it| FIRST_WORKER <= it.id.0);
+        let workers: Vec<_> = workers.collect();
+        for worker in &workers {
+            self.sim.apply(&Intervention::KillClient(worker.id));
+        }
+        workers.iter().map(|worker| worker.session).collect()
+    }
+
+    /// Waits for a leader that is elected within `election`, and then leads and commits for `keep`. Returns the longest
+    /// time without an acknowledged write.
+    fn await_reign(&mut self, victim: NodeId, election: Span, keep: Span) -> Result<Span, Over> {
+        let begun = self.sim.now();
+        let mut reign: Option<Reign> = None;
+        let (mut last_write, mut gap) = ((0, begun), Span(0));
+        for tick in 0_u64.. {
+            let (now, writes) = (self.sim.now(), self.sim.contenders[WRITER].writes);
+            gap = gap.max(now.since(last_write.1));
+            if writes != last_write.0 {
+                last_write = (writes, now);
+            }
+            let term = self
+                .sim
+                .leader()
+                .and_then(|id| self.sim.node(id))
+                .map(|it| it.term());
+            if term != reign.as_ref().map(|it| it.term) {
+                let since = now;
+                reign = term.map(|term| Reign {
+                    term,
+                    since,
+                    writes,
+                });
+            }
+            let has_lasted = |it: &Reign| it.since + keep <= now && it.writes + 2 <= writes;
+            if reign.as_ref().is_some_and(has_lasted) && now.since(last_write.1) < keep {
+                break;
+            }
+            if begun + election + keep < now {
+                let text = format!(
+                    "no leader has led and committed for {} ms within {} ms",
+                    keep.as_ms(),
+                    election.as_ms()
+                );
+                self.fail(Guarantee::MajorityCommits, text)?;
+            }
+            // A server does this every second.
+            if tick.is_multiple_of(20) {
+                self.sim.notify(victim, Notice::ProbeLeader);
+            }
+            self.pass(TICK)?;
+        }
+        Ok(gap)
+    }
+}

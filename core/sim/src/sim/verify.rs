@@ -1,0 +1,18 @@
+//! Everything that decides whether a run is correct.
+//!
+//! | Module | Sees | Checks |
+//! |---|---|---|
+//! | `check` | the members and their disks | Raft's safety, after every event |
+//! | `oracle` | the calls and replies of clients | ZooKeeper's promises |
+//! | `judge`, `linearizability` | the same, as a history | that one order explains all replies |
+//! | `monitor` | the cluster over time | the guarantees that span time |
+//!
+//! `invariant` and `guarantee` name what is checked.
+
+pub(super) mod check;
+pub(super) mod guarantee;
+pub(super) mod invariant;
+pub mod judge;
+pub mod linearizability;
+pub(super) mod monitor;
+pub(super) mod oracle;
