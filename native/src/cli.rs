@@ -1,5 +1,18 @@
 //! The command line. This file lists the commands and turns their outcomes into exit codes; each command has
-//! a file of its own in `cli/`.
+//! a file of its own, in the folder of its group in `--help`. `args`, `console` and `remote` hold what they share.
+
+mod access;
+mod args;
+mod cluster;
+mod console;
+mod coordination;
+mod copying;
+mod data;
+mod help;
+mod remote;
+mod shell;
+mod tools;
+mod verb;
 
 use std::process::ExitCode;
 
@@ -7,79 +20,16 @@ use clap::builder::Resettable;
 use clap::error::ErrorKind;
 use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use crate::bench;
-use crate::platform::arguments::hide_secrets;
-
-mod access;
-mod acl;
-mod administrator;
-mod advice;
-mod backup;
-#[cfg(feature = "tls")]
-mod certificate;
-mod cluster;
-mod completions;
-mod config;
-mod create;
-mod data;
-mod delete;
-mod dev;
-mod diff;
-mod doctor;
-mod edit;
-mod elect;
-mod ephemerals;
-mod examples;
-mod explain;
-mod export;
-mod export_file;
-mod failure;
-mod flight;
-mod get;
-mod get_acl;
-mod group;
-mod help;
-mod http;
-mod import;
-mod import_zookeeper;
-mod job;
-mod listing;
-mod lock;
-mod ls;
-mod man;
-mod mirror;
-mod misused;
-mod multi;
-mod place;
-mod progress;
-mod queue;
-mod quota;
-mod reconfig;
-mod recover;
-mod remote;
-mod replay;
-mod restore;
-mod serve;
-mod service;
-mod set;
-mod set_acl;
-mod settings;
-mod shell;
-mod signals;
-mod sim;
-mod stat;
-mod store;
-mod sync;
-mod terminal;
-mod time_spans;
-mod tree;
-mod verb;
-mod watch;
-mod whoami;
-mod whole_file;
-mod zk_server;
-
+use self::access::{acl, quota};
+use self::args::misused;
+use self::args::secrets::hide_secrets;
+use self::cluster::{admin, dev, doctor, flight, recover, serve, zk_server};
+use self::console::terminal::print_error;
+use self::coordination::{elect, group, lock, queue, service, settings};
+use self::copying::{backup, import_zookeeper, mirror, restore};
+use self::data::watch;
 use self::help::with_help;
+use self::tools::{bench, completions, man, replay, sim};
 use self::verb::{Online, behind_the_command, with_dashes};
 
 /// A coordination service with ZooKeeper's data model and protocol, on Raft.
@@ -102,7 +52,7 @@ enum Command {
     ImportZookeeper(import_zookeeper::Args),
     Mirror(Box<mirror::Args>),
     #[cfg(feature = "tls")]
-    Certificate(certificate::Args),
+    Certificate(cluster::certificate::Args),
     #[command(flatten)]
     Verb(Box<Online>),
     Shell(shell::Args),
@@ -117,7 +67,7 @@ enum Command {
     Settings(settings::Args),
     Acl(acl::Args),
     Quota(quota::Args),
-    Cluster(cluster::Args),
+    Cluster(admin::Args),
     Doctor(doctor::Args),
     Sim(sim::Args),
     Replay(replay::Args),
@@ -126,7 +76,7 @@ enum Command {
     Man(man::Args),
     /// The same as `cluster status`.
     #[command(hide = true)]
-    Status(cluster::Status),
+    Status(admin::Status),
     /// The same as `--version`.
     #[command(hide = true)]
     Version,
@@ -163,7 +113,7 @@ pub fn main() -> ExitCode {
         Command::ImportZookeeper(args) => import_zookeeper::run(&args),
         Command::Mirror(args) => mirror::run(*args),
         #[cfg(feature = "tls")]
-        Command::Certificate(args) => certificate::run(&args),
+        Command::Certificate(args) => cluster::certificate::run(&args),
         Command::Verb(online) => {
             let Online { mut remote, verb } = *online;
             remote.may_read_old = verb.only_reads();
@@ -180,14 +130,14 @@ pub fn main() -> ExitCode {
         Command::Members(args) => group::members(args),
         Command::Service(args) => service::run(args),
         Command::Settings(args) => settings::run(args),
-        Command::Cluster(args) => cluster::run(args),
+        Command::Cluster(args) => admin::run(args),
         Command::Doctor(args) => doctor::run(args),
         Command::Sim(args) => sim::run(args),
         Command::Replay(args) => replay::run(args),
         Command::Bench(args) => bench::run(&args),
         Command::Completions(args) => completions::run(&args),
         Command::Man(args) => man::run(&args, with_help(Cli::command())),
-        Command::Status(args) => cluster::status(args),
+        Command::Status(args) => admin::status(args),
         Command::Version => {
             println!("otterkeeper {}", env!("CARGO_PKG_VERSION"));
             Ok(ExitCode::SUCCESS)
@@ -196,7 +146,7 @@ pub fn main() -> ExitCode {
     match outcome {
         Ok(code) => code,
         Err(error) => {
-            remote::print_error(&format!("{error:#}"));
+            print_error(&format!("{error:#}"));
             ExitCode::FAILURE
         }
     }
@@ -224,7 +174,7 @@ fn misused(error: &clap::Error) -> ExitCode {
         let _ = error.print();
         return ExitCode::from(u8::from(error.use_stderr()) * 2);
     }
-    remote::print_error(&misused::in_a_line(error, &Cli::command(), |words| {
+    print_error(&misused::in_a_line(error, &Cli::command(), |words| {
         format!("see `otterkeeper {words}--help`")
     }));
     ExitCode::from(2)

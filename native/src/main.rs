@@ -9,7 +9,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// After so many milliseconds the allocator gives free memory back by itself. The log grows and is cut within seconds, and
 /// getting its memory from the system each time would be a twentieth of a server's work. So a server chooses the moment
-/// (`native/src/memory.rs`).
+/// (`native/server/src/driver/memory.rs`).
 #[cfg(feature = "mimalloc")]
 const PURGE_DELAY_MS: core::ffi::c_long = 600_000;
 

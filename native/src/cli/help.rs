@@ -1,8 +1,10 @@
 //! What `--help` shows beside the descriptions: the commands in groups, and two examples for each.
 
+mod examples;
+
 use clap::{Arg, Command};
 
-use super::examples::EXAMPLES;
+use self::examples::EXAMPLES;
 
 /// Columns of the narrowest usual terminal.
 const WIDTH: usize = 80;
@@ -157,11 +159,11 @@ mod tests {
     use std::collections::BTreeSet;
 
     use clap::{CommandFactory, FromArgMatches};
+    use otterkeeper_core::base::words::split;
 
     use super::*;
     use crate::cli::Cli;
     use crate::cli::verb::with_dashes;
-    use otterkeeper_core::base::words::split;
 
     #[test]
     fn every_command_has_its_group() {

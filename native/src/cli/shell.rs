@@ -8,14 +8,16 @@ use std::io::{self, IsTerminal};
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
+use otterkeeper_client::SessionEvent;
 use otterkeeper_core::base::words::split;
 use otterkeeper_core::request::{Request, WatchKind, WatchMode};
 
 use self::terminal::{Terminal, Typed};
-use super::misused::in_a_line;
-use super::remote::{Failure, Remote, Session, server, znode};
+use super::args::misused::in_a_line;
+use super::args::values::{server, znode};
+use super::console::failure::Failure;
+use super::remote::{Remote, Session};
 use super::verb::{Verb, with_dashes};
-use crate::client::SessionEvent;
 
 /// Number of lines that `history` shows.
 const HISTORY: usize = 1_000;

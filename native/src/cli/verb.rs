@@ -4,11 +4,13 @@
 use clap::builder::{Resettable, StyledStr};
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 
-use super::remote::{Failure, Remote, Session};
-use super::{
-    config, create, delete, diff, edit, ephemerals, explain, export, get, get_acl, import, ls,
-    multi, quota, reconfig, set, set_acl, stat, sync, tree, whoami,
-};
+use super::access::{ephemerals, get_acl, quota, set_acl, whoami};
+use super::cluster::{config, reconfig};
+use super::console::failure::Failure;
+use super::copying::{diff, export, import};
+use super::data::{create, delete, edit, explain, get, ls, multi, set, stat, tree};
+use super::remote::{Remote, Session};
+use super::tools::sync;
 
 /// The verbs, spelled as in zkCli.
 #[derive(Subcommand)]

@@ -5,8 +5,9 @@ use std::process::Stdio;
 
 use tokio::process::Command;
 
-use crate::cli::remote::{Failure, Session};
-use crate::cli::signals::LeftToOthers;
+use crate::cli::console::failure::Failure;
+use crate::cli::console::signals::LeftToOthers;
+use crate::cli::remote::Session;
 
 /// The names of these commands.
 pub(super) const COMMANDS: [&str; 11] = [

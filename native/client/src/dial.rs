@@ -1,0 +1,119 @@
+//! Connections to servers, with TLS or without. Knows nothing of what they carry.
+
+#[cfg(feature = "tls")]
+mod flaws;
+#[cfg(feature = "tls")]
+pub mod pem;
+
+use core::fmt;
+use std::io;
+use std::path::PathBuf;
+
+use tokio::net::TcpStream;
+use tokio_tungstenite::MaybeTlsStream;
+
+/// Begins the reasons for which a server that answers did not accept a connection.
+pub(crate) const ANSWERED: &str = "it answers: ";
+
+/// Why there is no connection to a server.
+#[derive(Clone, Debug)]
+pub(crate) enum NoConnection {
+    /// The server runs, and turned the client away.
+    Answered(String),
+    /// Nothing answered, or not as a server would.
+    Failed(String),
+}
+
+impl fmt::Display for NoConnection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Answered(why) => write!(f, "{ANSWERED}{why}"),
+            Self::Failed(why) => f.write_str(why),
+        }
+    }
+}
+
+impl core::error::Error for NoConnection {}
+
+/// How a client checks servers, and proves itself, over TLS.
+///
+/// The files are read for each connection, so a renewed certificate needs no restart.
+///
+/// ```no_run
+/// use otterkeeper_client::{Client, ClientError, ConnectOptions, Tls};
+///
+/// # async fn example() -> Result<(), ClientError> {
+/// let tls = Tls::new().authorities("authority.pem").certificate("ann.pem", "ann-key.pem");
+/// let client = Client::connect(ConnectOptions::new(["keeper1:8080"]).tls(tls)).await?;
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Tls {
+    authorities: Option<PathBuf>,
+    certificate: Option<(PathBuf, PathBuf)>,
+}
+
+impl Tls {
+    /// Accepts servers whose certificates the operating system trusts.
+    #[must_use]
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Accepts servers by the authorities in this PEM file instead.
+    #[must_use]
+    pub fn authorities(mut self, file: impl Into<PathBuf>) -> Self {
+        self.authorities = Some(file.into());
+        self
+    }
+
+    /// Shows servers the certificate in a PEM file, with its private key in another one.
+    #[must_use]
+    pub fn certificate(mut self, chain: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        self.certificate = Some((chain.into(), key.into()));
+        self
+    }
+}
+
+/// Connects to a server, given as `HOST:PORT`.
+///
+/// # Errors
+/// If there is no connection, or the server and this client do not accept each other's certificates.
+pub async fn dial(server: &str, tls: Option<&Tls>) -> io::Result<MaybeTlsStream<TcpStream>> {
+    let stream = TcpStream::connect(server).await?;
+    stream.set_nodelay(true)?;
+    match tls {
+        None => Ok(MaybeTlsStream::Plain(stream)),
+        Some(tls) => encrypt(stream, server, tls).await,
+    }
+}
+
+#[cfg(not(feature = "tls"))]
+async fn encrypt(_: TcpStream, _: &str, _: &Tls) -> io::Result<MaybeTlsStream<TcpStream>> {
+    Err(io::Error::other("this program was built without TLS"))
+}
+
+#[cfg(feature = "tls")]
+async fn encrypt(
+    stream: TcpStream,
+    server: &str,
+    tls: &Tls,
+) -> io::Result<MaybeTlsStream<TcpStream>> {
+    use rustls::pki_types::ServerName;
+
+    let host = server.rsplit_once(':').map_or(server, |(host, _)| host);
+    let host = host.trim_start_matches('[').trim_end_matches(']');
+    let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+    let (config, flaw) = pem::config(tls).map_err(|error| flaws::failed(&error))?;
+    let connector = tokio_rustls::TlsConnector::from(std::sync::Arc::new(config));
+    let handshake = async {
+        let mut stream = connector.connect(name, stream).await?;
+        if flaw.is_some() {
+            flaws::await_verdict(&mut stream).await?;
+        }
+        Ok(MaybeTlsStream::Rustls(stream))
+    };
+    let outcome = handshake.await;
+    outcome.map_err(|error| flaws::of_handshake(error, flaw.as_deref()))
+}

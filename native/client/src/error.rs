@@ -1,0 +1,223 @@
+//! What can go wrong, and its text for people.
+
+use core::fmt;
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Mutex, PoisonError};
+
+use otterkeeper_core::request::{CloseReason, Error, Op};
+use otterkeeper_core::service::path;
+
+use crate::dial::ANSWERED;
+
+/// Why a request failed. [`ClientError::kind`] gives the reason in a form to match on.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ClientError {
+    /// No server accepted a connection. Holds each server with the reason.
+    Unreachable(Vec<(String, String)>),
+    /// These servers accepted a connection, but had no leader in time.
+    Leaderless(Vec<String>),
+    /// The client is closed, or could not read a reply.
+    Lost(&'static str),
+    /// The session ended or the servers were silent before the reply came. A write may have been executed.
+    Unanswered(&'static str),
+    /// The session expired before the request was sent. Nothing was changed.
+    Expired,
+    /// The server replied with this error about the znode at this path. If the error has several possible causes,
+    /// [`Client::cause`](crate::Client::cause) names the one that applies.
+    Refused(Error, String),
+}
+
+/// The reason of a [`ClientError`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum ErrorKind<'a> {
+    /// No server accepted a connection.
+    Unreachable,
+    /// Servers accepted a connection, but had no leader in time.
+    Leaderless,
+    /// The client is closed, or could not read a reply.
+    Closed,
+    /// The session ended or the servers were silent before the reply came. A write may have been executed.
+    OutcomeUnknown,
+    /// The session expired before the request was sent. Nothing was changed.
+    SessionExpired,
+    /// The server replied with an error.
+    Server {
+        /// The server's error.
+        source: Error,
+        /// The path of the znode that the error is about.
+        path: &'a str,
+    },
+}
+
+/// The cause with which a mirror refuses clients that may write. Clients recognise a mirror by this text.
+pub const MIRROR: &str =
+    "this cluster mirrors a ZooKeeper, and serves only reads until it takes over";
+
+pub(crate) const CLOSED: ClientError = ClientError::Lost("the client is closed");
+pub(crate) const UNEXPECTED: ClientError =
+    ClientError::Lost("the server sent a reply that this client cannot read");
+
+impl ClientError {
+    /// The reason, to match on.
+    #[must_use]
+    pub fn kind(&self) -> ErrorKind<'_> {
+        match self {
+            Self::Unreachable(_) => ErrorKind::Unreachable,
+            Self::Leaderless(_) => ErrorKind::Leaderless,
+            Self::Lost(_) => ErrorKind::Closed,
+            Self::Unanswered(_) => ErrorKind::OutcomeUnknown,
+            Self::Expired => ErrorKind::SessionExpired,
+            Self::Refused(error, path) => ErrorKind::Server {
+                source: *error,
+                path,
+            },
+        }
+    }
+}
+
+impl ClientError {
+    /// Whether one of the servers that did not accept a connection has answered.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_answered(&self) -> bool {
+        let answered = |(_, why): &(String, String)| why.starts_with(ANSWERED);
+        matches!(self, Self::Unreachable(tried) if tried.iter().any(answered))
+    }
+
+    /// Whether one of the servers that did not accept a connection belongs to a mirror.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_mirror(&self) -> bool {
+        let mirror = |(_, why): &(String, String)| why.ends_with(MIRROR);
+        matches!(self, Self::Unreachable(tried) if tried.iter().any(mirror))
+    }
+}
+
+impl fmt::Display for ClientError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unreachable(tried) if tried.is_empty() => f.write_str("no server is given"),
+            Self::Unreachable(tried) => {
+                f.write_str(match self.is_answered() {
+                    true => "no server accepts the connection (",
+                    false => "no server can be reached (",
+                })?;
+                for (number, (server, why)) in tried.iter().enumerate() {
+                    let comma = if number == 0 { "" } else { "; " };
+                    write!(f, "{comma}{server}: {why}")?;
+                }
+                f.write_str(")")
+            }
+            Self::Leaderless(servers) => write!(
+                f,
+                "{} answers but has no leader: a majority of the members must run and reach each other",
+                servers.join(", ")
+            ),
+            Self::Lost(why) => write!(f, "the connection was lost: {why}"),
+            Self::Unanswered(why) => write!(
+                f,
+                "no reply: {why}; a change may have been made, so check before you repeat it"
+            ),
+            Self::Expired => {
+                f.write_str("the session has expired, and nothing was changed; try again")
+            }
+            Self::Refused(error, path) => f.write_str(&explain(*error, path)),
+        }
+    }
+}
+
+impl core::error::Error for ClientError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        match self {
+            Self::Refused(error, _) => Some(error),
+            Self::Unreachable(tried) => {
+                let error = tried.iter().find_map(|(_, why)| system_error(why))?;
+                Some(error)
+            }
+            _ => None,
+        }
+    }
+}
+
+/// The operating system's error that a text ends with, as in `Connection refused (os error 111)`.
+/// [`ClientError::Unreachable`] holds texts alone, and a source must live as long as its error: so there is one error
+/// for each code, which lives on.
+fn system_error(text: &str) -> Option<&'static io::Error> {
+    static KNOWN: Mutex<BTreeMap<i32, &io::Error>> = Mutex::new(BTreeMap::new());
+    let (_, code) = text.strip_suffix(')')?.rsplit_once("(os error ")?;
+    let code = code.parse().ok()?;
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let leaked = || &*Box::leak(Box::new(io::Error::from_raw_os_error(code)));
+    Some(known.entry(code).or_insert_with(leaked))
+}
+
+/// The reason why a server closed a connection, as text for people.
+#[must_use]
+pub fn why(reason: Option<CloseReason>) -> &'static str {
+    match reason {
+        None => "the server has gone, or is silent",
+        Some(CloseReason::Closed) => "the session was closed",
+        Some(CloseReason::Expired) => "the session has expired",
+        Some(CloseReason::Moved) => "the session moved to another connection",
+        Some(CloseReason::Behind) => "the server is behind this client or its cluster",
+        Some(CloseReason::Leaderless) => "the server has had no leader for too long",
+        Some(CloseReason::SnapshotInstalled) => {
+            "the server installed a snapshot, and watches may have missed changes"
+        }
+        Some(CloseReason::AuthFailed) => "the server rejected this client's authentication",
+        Some(CloseReason::ReadOnlyOver) => {
+            "the server has a leader again, and ends its read-only sessions"
+        }
+        Some(CloseReason::Refused) => {
+            "the server accepts no more connections, or a request exceeds a limit"
+        }
+    }
+}
+
+/// The path of the znode that an error of this operation is about. The parent decides whether a znode may be
+/// created or deleted.
+#[must_use]
+pub fn culprit(error: Error, op: &Op) -> &str {
+    match (op, error) {
+        (Op::Create { path, .. }, Error::NoNode | Error::NoAuth)
+        | (Op::Delete { path, .. }, Error::NoAuth) => path::parent(path),
+        (op, _) => op.path(),
+    }
+}
+
+/// An error of the server about the znode at `path`, as text for people.
+#[must_use]
+pub fn explain(error: Error, path: &str) -> String {
+    match error {
+        Error::NoNode => format!("{path} does not exist"),
+        Error::NodeExists => format!("{path} exists already"),
+        Error::BadVersion => format!("{path} has another version"),
+        Error::NotEmpty => format!("{path} has children; delete them first"),
+        Error::NoChildrenForEphemerals => {
+            format!("the parent of {path} is ephemeral and cannot have children")
+        }
+        Error::BadArguments if path::is_system(path) => {
+            format!("{path} belongs to the servers and cannot be changed")
+        }
+        Error::BadArguments if let Err(why) = path::check(path) => {
+            format!("{path:?} is not a valid path: {why}")
+        }
+        Error::InvalidAcl => "the access control list is not valid".into(),
+        Error::NoAuth => format!("{path} does not permit this"),
+        Error::SessionExpired => "the session has expired".into(),
+        Error::OutcomeUnknown => {
+            format!("{path} may or may not have been changed; check before you repeat it")
+        }
+        Error::ReconfigDisabled => "clients may not change the members".into(),
+        Error::QuotaExceeded => {
+            format!(
+                "{path}: a hard quota or a limit on watches or ephemeral znodes is reached, or the servers' disks are nearly full"
+            )
+        }
+        Error::MarshallingError => format!("{path}: the request is longer than the servers accept"),
+        Error::NoWatcher => format!("there is no such watch at {path}"),
+        other => format!("{path}: {other} ({})", other.name()),
+    }
+}

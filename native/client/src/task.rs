@@ -1,0 +1,358 @@
+//! The task that drives the client of the core: it has the clock and the connection, and hands out events and
+//! outcomes.
+
+use core::hash::BuildHasher;
+use core::time::Duration;
+use std::collections::HashMap;
+use std::hash::RandomState;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use otterkeeper_core::base::id::SessionId;
+use otterkeeper_core::base::time::Time;
+use otterkeeper_core::client::{Client, ClientConfig, Event, Input, Outcome, Output};
+use otterkeeper_core::request::{CloseReason, Error, Op, Reply, Request, Response};
+use otterkeeper_core::wire::client::ServerFrame;
+use tokio::sync::mpsc::error::SendError;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::sleep;
+
+use crate::dial::{NoConnection, Tls};
+use crate::link::{Arrival, Link};
+use crate::platform::steady_time;
+
+/// Tokio's timers stand still while the machine sleeps. So the task looks at its clock at least this often, and learns
+/// soon afterwards that its session is over.
+const LONGEST_WAIT: Duration = Duration::from_secs(1);
+
+/// Frames that a connection may read ahead of the task.
+const ARRIVALS: usize = 256;
+
+/// The server and the session that handles show.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Attachment {
+    pub(crate) server: String,
+    pub(crate) session: SessionId,
+    /// The latest error that the server gave a cause for, and that cause.
+    pub(crate) refusal: Option<(Error, String)>,
+    /// The cause that the server gave for the end of the latest connection.
+    pub(crate) disconnect: Option<String>,
+}
+
+/// An order of a handle.
+#[derive(Debug)]
+pub(crate) enum Order {
+    /// Send a request, and give its outcome to the asker.
+    Call(Request, Asker),
+    /// Send all events except outcomes to this channel.
+    Listen(mpsc::UnboundedSender<Event>),
+    /// End the task and leave the session to expire.
+    Stop,
+}
+
+/// The receiver of an outcome.
+#[derive(Debug)]
+pub(crate) enum Asker {
+    Call(oneshot::Sender<Outcome>),
+    Recipe(mpsc::UnboundedSender<Event>),
+}
+
+/// The result of an attempt to open the first session. An error names the server.
+pub(crate) type Trial = Result<(), (String, Setback)>;
+
+/// Why a server opened no session.
+#[derive(Debug)]
+pub(crate) enum Setback {
+    /// It cannot be reached, or refuses the client for a reason that an election will not fix.
+    Unreachable(String),
+    /// It is catching up, or installing a snapshot.
+    Lagging(CloseReason),
+    /// It has no leader, or gave no reason.
+    Leaderless,
+}
+
+pub(crate) struct Task {
+    core: Client,
+    servers: Arc<[String]>,
+    tls: Option<Tls>,
+    /// The steady clock when the core's clock was zero.
+    start: u64,
+    orders: mpsc::UnboundedReceiver<Order>,
+    attachment: Arc<Mutex<Attachment>>,
+    /// Receives the results of attempts until the first session is open.
+    trials: Option<mpsc::UnboundedSender<Trial>>,
+    /// Why the present connection could not be opened.
+    unreachable: Option<NoConnection>,
+    link: Option<Link>,
+    arrivals: mpsc::Receiver<(u64, Arrival)>,
+    /// The other end of `arrivals`, which each connection gets.
+    arrivals_sender: mpsc::Sender<(u64, Arrival)>,
+    listeners: Vec<mpsc::UnboundedSender<Event>>,
+    last_call: u64,
+    askers: HashMap<u64, Asker>,
+}
+
+impl Task {
+    pub(crate) fn new(
+        config: ClientConfig,
+        (servers, tls): (Arc<[String]>, Option<Tls>),
+        orders: mpsc::UnboundedReceiver<Order>,
+        attachment: Arc<Mutex<Attachment>>,
+        trials: mpsc::UnboundedSender<Trial>,
+    ) -> Self {
+        let (arrivals_sender, arrivals) = mpsc::channel(ARRIVALS);
+        Self {
+            core: Client::new(config, seed(), Time(0)),
+            servers,
+            tls,
+            start: steady_time(),
+            orders,
+            attachment,
+            trials: Some(trials),
+            unreachable: None,
+            link: None,
+            arrivals,
+            arrivals_sender,
+            listeners: Vec::new(),
+            last_call: 0,
+            askers: HashMap::new(),
+        }
+    }
+
+    /// Runs until the session is closed or all handles are dropped. Then the channels close, which tells the
+    /// waiting handles.
+    pub(crate) async fn run(mut self) {
+        while !self.core.is_gone() {
+            let deadline = self.core.deadline();
+            let left = (deadline != Time::NEVER).then(|| deadline.since(self.now()).0);
+            tokio::select! {
+                biased;
+                // A frame that has arrived may put off the deadline.
+                Some((link, arrival)) = self.arrivals.recv() => self.arrived(link, arrival),
+                order = self.orders.recv() => self.ordered(order.unwrap_or(Order::Stop)),
+                () = wait(left) => {
+                    if deadline <= self.now() {
+                        self.input(Input::Wake);
+                    }
+                }
+            }
+        }
+    }
+
+    fn now(&self) -> Time {
+        Time(steady_time().saturating_sub(self.start))
+    }
+
+    fn ordered(&mut self, order: Order) {
+        match order {
+            Order::Call(request, asker) => {
+                self.last_call += 1;
+                let id = self.last_call;
+                self.askers.insert(id, asker);
+                self.input(Input::Call { id, request });
+            }
+            Order::Listen(listener) => {
+                if let (session @ SessionId(1..), Some(server)) =
+                    (self.core.session(), self.core.server())
+                {
+                    // A listener that has gone is removed at the next event.
+                    let _ = listener.send(Event::Connected {
+                        server,
+                        session,
+                        resumed: true,
+                    });
+                }
+                self.listeners.push(listener);
+            }
+            Order::Stop => self.input(Input::Stop),
+        }
+    }
+
+    fn arrived(&mut self, link: u64, arrival: Arrival) {
+        // The core ignores earlier connections, and their causes must not be taken for the present one's.
+        if self
+            .link
+            .as_ref()
+            .is_none_or(|present| present.number != link)
+        {
+            return;
+        }
+        let input = match arrival {
+            Arrival::Frame(ServerFrame::Reply { id, reply }, cause) => {
+                self.note_refusal(&reply, cause);
+                Input::Reply {
+                    link,
+                    tag: id,
+                    reply,
+                }
+            }
+            Arrival::Frame(ServerFrame::Event(event), _) => Input::Watch { link, event },
+            Arrival::Frame(ServerFrame::Bye(reason), cause) => {
+                self.unreachable = cause.map(NoConnection::Answered);
+                Input::Ended {
+                    link,
+                    reason: Some(reason),
+                }
+            }
+            Arrival::End => Input::Ended { link, reason: None },
+            Arrival::Unreachable(why) => {
+                self.unreachable = Some(why);
+                Input::Ended { link, reason: None }
+            }
+        };
+        self.input(input);
+    }
+
+    /// Keeps the cause of an error. The same error without a cause, as within a multi, makes an earlier cause obsolete.
+    fn note_refusal(&self, reply: &Reply, cause: Option<String>) {
+        let results = match &reply.result {
+            Ok(Response::Multi(results)) => results,
+            result => core::slice::from_ref(result),
+        };
+        for &error in results.iter().filter_map(|result| result.as_ref().err()) {
+            let refusal = &mut self.lock_attachment().refusal;
+            match &cause {
+                Some(cause) => *refusal = Some((error, cause.clone())),
+                None => drop(refusal.take_if(|(earlier, _)| *earlier == error)),
+            }
+        }
+    }
+
+    fn input(&mut self, input: Input) {
+        let mut out = Vec::new();
+        self.core.handle(self.now(), input, &mut out);
+        for output in out {
+            match output {
+                Output::Open { link, server } => {
+                    self.unreachable = None;
+                    let server = &self.servers[server as usize];
+                    let tls = self.tls.clone();
+                    self.link = Some(Link::open(link, server, tls, self.arrivals_sender.clone()));
+                }
+                Output::Send { tag, request, .. } => {
+                    if let Some(link) = &self.link {
+                        link.send(tag, request);
+                    }
+                }
+                // Dropping a link closes its connection.
+                Output::Close { .. } => self.link = None,
+                Output::Event(event) => self.publish(event),
+            }
+        }
+    }
+
+    /// Gives an outcome to its asker, and every other event to all listeners.
+    fn publish(&mut self, event: Event) {
+        match &event {
+            Event::Done { id, .. } => {
+                // A receiver that was dropped needs no outcome.
+                return match (self.askers.remove(id), event) {
+                    (Some(Asker::Call(sender)), Event::Done { outcome, .. }) => {
+                        drop(sender.send(outcome));
+                    }
+                    (Some(Asker::Recipe(events)), event) => {
+                        // A recipe that was dropped meanwhile leaves no znode.
+                        if let Err(SendError(event)) = events.send(event)
+                            && let Some(path) = created_ephemeral(&event)
+                        {
+                            self.ordered(discard(path.to_owned()));
+                        }
+                    }
+                    (None, _) | (Some(Asker::Call(_)), _) => {}
+                };
+            }
+            Event::Connected {
+                server, session, ..
+            } => {
+                let mut attachment = self.lock_attachment();
+                attachment
+                    .server
+                    .clone_from(&self.servers[*server as usize]);
+                attachment.session = *session;
+                drop(attachment);
+                self.tried(Ok(()));
+                self.trials = None;
+            }
+            Event::Disconnected { reason } => self.disconnected(*reason),
+            Event::Expired { .. } | Event::Closed { .. } => {
+                self.lock_attachment().session = self.core.session();
+            }
+            Event::Connecting { .. }
+            | Event::Unsure { .. }
+            | Event::Sure { .. }
+            | Event::Missed { .. }
+            | Event::Watch(_) => {}
+        }
+        self.listeners
+            .retain(|listener| listener.send(event.clone()).is_ok());
+    }
+
+    fn disconnected(&mut self, reason: Option<CloseReason>) {
+        let why = self.unreachable.take();
+        self.lock_attachment().disconnect = match &why {
+            Some(NoConnection::Answered(cause)) => Some(cause.clone()),
+            _ => None,
+        };
+        let setback = match (why, reason) {
+            (Some(why), _) => Setback::Unreachable(why.to_string()),
+            (None, Some(reason @ (CloseReason::Behind | CloseReason::SnapshotInstalled))) => {
+                Setback::Lagging(reason)
+            }
+            (None, _) => Setback::Leaderless,
+        };
+        if let Some(link) = self.link.take() {
+            self.tried(Err((link.server().to_owned(), setback)));
+        }
+    }
+
+    fn lock_attachment(&self) -> MutexGuard<'_, Attachment> {
+        self.attachment
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn tried(&self, trial: Trial) {
+        if let Some(trials) = &self.trials {
+            // The program may have dropped the future that connects.
+            let _ = trials.send(trial);
+        }
+    }
+}
+
+/// The path of the ephemeral znode whose creation for a recipe this event reports.
+pub(crate) fn created_ephemeral(event: &Event) -> Option<&str> {
+    let Event::Done {
+        outcome: Outcome::Answered(reply),
+        ..
+    } = event
+    else {
+        return None;
+    };
+    match &reply.result {
+        Ok(Response::Created {
+            path,
+            stat: Some(stat),
+        }) if stat.ephemeral_owner != SessionId(0) => Some(path),
+        _ => None,
+    }
+}
+
+/// Deletes a znode, whatever the outcome.
+pub(crate) fn discard(path: String) -> Order {
+    let (sender, _) = oneshot::channel();
+    let delete = Op::Delete { path, version: -1 };
+    Order::Call(Request::Write(delete), Asker::Call(sender))
+}
+
+/// Waits for a deadline of the core that is so many microseconds away, if there is one, but not too long.
+async fn wait(left: Option<u64>) {
+    match left {
+        Some(left) => sleep(Duration::from_micros(left).min(LONGEST_WAIT)).await,
+        None => core::future::pending().await,
+    }
+}
+
+/// 64 random bits. The standard library keys its hash tables with the system's entropy, and each call gets other
+/// keys.
+pub(crate) fn seed() -> u64 {
+    RandomState::new().hash_one(std::process::id())
+}

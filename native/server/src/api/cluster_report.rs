@@ -1,0 +1,156 @@
+//! What people see of the whole cluster, gathered by the server that they ask. It asks each other member for its own part,
+//! over the connections that members have anyway. So one server that answers is enough, and no question goes round in a
+//! circle.
+//!
+//! Viewers of the cluster share one [`survey`], which runs only while there are any.
+
+mod clients;
+mod older;
+mod report;
+mod survey;
+mod watch_place;
+
+use core::cell::RefCell;
+use core::time::Duration;
+use std::rc::Rc;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use futures_util::future::join_all;
+use otterkeeper_api::figures as api;
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::node::Admin;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tokio::time::{MissedTickBehavior, interval, timeout};
+
+use crate::driver::samples::{EVERY, Figures};
+use crate::peer::{NotAsked, Peers};
+
+pub(crate) use self::clients::{SessionFilter, WatchFilter, sessions, watches};
+pub(crate) use self::report::{role_name, standing_name, state_without_node, stream_name};
+pub(crate) use self::survey::{Survey, Viewer, Wish};
+pub(crate) use self::watch_place::WatchPlace;
+
+/// Time in which a member answers a question that needs a search.
+const ANSWER_LIMIT: Duration = Duration::from_secs(3);
+
+/// What one member asks another. An answer that is null means that there is none.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Question {
+    /// What the member does and holds.
+    Report,
+    /// The figures of its last hour.
+    Figures,
+    /// Its clients.
+    Sessions(SessionFilter),
+    /// Its clients and members without TLS. An older version would ignore a field in the filter, and list all.
+    Plain(SessionFilter),
+    /// What they watch.
+    Watches(WatchFilter),
+    /// That the leader transfers its leadership, to this member or to any.
+    Transfer(Option<u64>),
+}
+
+/// Answers the questions of members and takes samples, for as long as it is polled.
+pub(crate) async fn answer_members(peers: Peers) {
+    let figures = Rc::new(RefCell::new(Figures::default()));
+    let known = Rc::clone(&figures);
+    peers.answer_with(Box::new(move |peers, question| {
+        Box::pin(answer(peers, Rc::clone(&known), question))
+    }));
+    let mut samples = interval(EVERY);
+    samples.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    samples.tick().await;
+    loop {
+        samples.tick().await;
+        let now_ms = ms_since_1970(SystemTime::now());
+        figures.borrow_mut().sample(peers.node().as_ref(), now_ms);
+    }
+}
+
+async fn answer(peers: Peers, figures: Rc<RefCell<Figures>>, question: Value) -> Value {
+    match serde_json::from_value(question) {
+        Ok(Question::Report) => json!(report::of_member(&peers)),
+        Ok(Question::Figures) => json!(figures.borrow().samples()),
+        Ok(Question::Sessions(filter)) => clients::own_sessions(&peers, filter).await,
+        Ok(Question::Plain(filter)) => clients::own_plain(&peers, filter).await,
+        Ok(Question::Watches(filter)) => clients::own_watches(&peers, filter).await,
+        Ok(Question::Transfer(to)) => {
+            let Some(node) = peers.node() else {
+                return Value::Null;
+            };
+            let to = to.map(NodeId::of_server);
+            let done = node.admin(Admin::Transfer { to }).await;
+            json!({ "refused": done.err() })
+        }
+        // It is of a later version.
+        Err(_) => Value::Null,
+    }
+}
+
+/// The figures of a member.
+///
+/// # Errors
+/// Why they are not known.
+pub(crate) async fn figures(peers: &Peers, of: NodeId) -> Result<api::Figures, String> {
+    let answer = ask(peers, of, &Question::Figures).await?;
+    let samples = serde_json::from_value(answer)
+        .map_err(|error| format!("the figures of member {of} cannot be read: {error}"))?;
+    Ok(api::Figures {
+        id: of.server_id(),
+        samples,
+    })
+}
+
+/// Has the leader transfer its leadership.
+///
+/// # Errors
+/// Why it did not.
+pub(crate) async fn transfer(peers: &Peers, leader: NodeId, to: Option<u64>) -> Result<(), String> {
+    let answer = ask(peers, leader, &Question::Transfer(to)).await?;
+    match answer["refused"].as_str() {
+        None => Ok(()),
+        Some(why) => Err(why.to_owned()),
+    }
+}
+
+/// Asks a member, which may be this one.
+///
+/// # Errors
+/// Why there is no answer, as a sentence.
+async fn ask(peers: &Peers, id: NodeId, question: &Question) -> Result<Value, String> {
+    let no_answer = || format!("member {id} does not answer");
+    let answer = peers.ask(id, json!(question)).map_err(|why| match why {
+        NotAsked::Away => format!("there is no connection to member {id}"),
+        NotAsked::Older => format!("member {id} is of an earlier version, which does not tell"),
+        NotAsked::Busy => no_answer(),
+    })?;
+    match timeout(ANSWER_LIMIT, answer).await {
+        Ok(Ok(answer)) if !answer.is_null() => Ok(answer),
+        _ => Err(no_answer()),
+    }
+}
+
+/// Asks all members for their parts. Those without an answer come second.
+async fn ask_all(
+    peers: &Peers,
+    members: Vec<NodeId>,
+    question: &Question,
+) -> (Vec<(NodeId, Value)>, Vec<NodeId>) {
+    let answers = members.iter().map(|id| ask(peers, *id, question));
+    let answers = join_all(answers).await;
+    let (mut parts, mut missing) = (Vec::new(), Vec::new());
+    for (id, answer) in members.into_iter().zip(answers) {
+        match answer {
+            Ok(part) => parts.push((id, part)),
+            Err(_) => missing.push(id),
+        }
+    }
+    (parts, missing)
+}
+
+fn ms_since_1970(time: SystemTime) -> u64 {
+    let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+}

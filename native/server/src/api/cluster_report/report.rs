@@ -1,0 +1,163 @@
+//! What a member says of itself to viewers of the cluster.
+
+use otterkeeper_api::Decimal;
+use otterkeeper_api::cluster::{Link, Report, RoleChange};
+use otterkeeper_api::names::{self, Reason, State, Stream};
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::node::{PeerState, View};
+use otterkeeper_core::raft::configuration::MemberRole;
+use otterkeeper_core::raft::note::{Role, RoleReason};
+use otterkeeper_core::raft::view::PeerView;
+use serde::{Deserialize, Serialize};
+
+use super::ms_since_1970;
+use crate::driver::samples::Totals;
+use crate::driver::{NodeHandle, RoleChanges};
+use crate::os::Usage;
+use crate::peer::{LinkView, Peers};
+
+/// What a member answers when another one asks for its report.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Answer {
+    pub(super) state: State,
+    /// Absent until the member has a node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) report: Option<Report>,
+}
+
+pub(super) fn of_member(peers: &Peers) -> Answer {
+    let node = peers.node();
+    let report = node.map(|hub| of_node(peers, &hub));
+    let state = match report {
+        Some(_) => State::Running,
+        None => state_without_node(peers),
+    };
+    Answer { state, report }
+}
+
+fn of_node(peers: &Peers, hub: &NodeHandle) -> Report {
+    let (totals, usage) = (Totals::read(hub), Usage::read());
+    let (disk_nearly_full, only_deletes) = peers.lacks_room();
+    let (connections, changes) = (hub.connections(), changes(&hub.role_changes()));
+    hub.with_view(|view| Report {
+        version: Some(env!("CARGO_PKG_VERSION").to_owned()),
+        role: Some(role_name(view.role())),
+        halted: Some(view.is_halted()),
+        term: Some(view.term().0),
+        voted_for: view.voted_for().map(NodeId::server_id),
+        leader: view.leader().map(NodeId::server_id),
+        committed: Some(Decimal(view.commit().0)),
+        applied: Some(Decimal(view.applied().0)),
+        durable: Some(Decimal(view.durable().0)),
+        first: Some(Decimal(view.first_index().0)),
+        last: Some(Decimal(view.last().index.0)),
+        last_term: Some(view.last().term.0),
+        log_bytes: Some(view.log_bytes()),
+        snapshot: view
+            .snapshot()
+            .map(|snapshot| Decimal(snapshot.last.index.0)),
+        digest: Some(format!("{:016x}", view.tree_digest().1)),
+        znodes: Some(view.machine().tree().count()),
+        data_bytes: Some(view.machine().tree().data_bytes()),
+        sessions: Some(view.machine().session_count()),
+        connections: Some(connections as u64),
+        watches: Some(view.watches().len() as u64),
+        pending: Some(view.pending_commands() as u64),
+        memory_bytes: usage.memory_bytes,
+        cpu_ms: Some(usage.cpu_ms),
+        reads: Some(totals.reads),
+        writes: Some(totals.writes.all),
+        syncs: Some(totals.syncs.all),
+        disk_nearly_full: Some(disk_nearly_full),
+        only_deletes: Some(only_deletes),
+        links: links(&view, peers),
+        changes: Some(changes),
+    })
+}
+
+/// The links to the other members of the configuration.
+fn links(view: &View<'_>, peers: &Peers) -> Vec<Link> {
+    let (streams, configuration) = (view.peers(), view.configuration());
+    let links = peers.links().into_iter();
+    let links = links.filter(|link| configuration.member(link.to).is_some());
+    links
+        .map(|link| of_link(&link, streams.iter().find(|peer| peer.id == link.to)))
+        .collect()
+}
+
+/// A link, and how a leader sends entries over it.
+fn of_link(link: &LinkView, stream: Option<&PeerView>) -> Link {
+    Link {
+        to: link.to.server_id(),
+        up: Some(link.is_up),
+        round_trip_us: link.round_trip.map(|time| time.as_micros() as u64),
+        sent_bytes: Some(link.sent_bytes),
+        received_bytes: Some(link.received_bytes),
+        matched: stream.map(|peer| Decimal(peer.matched.0)),
+        next: stream.map(|peer| Decimal(peer.next.0)),
+        stream: stream.map(|peer| stream_name(peer.state)),
+        inflight: stream.map(|peer| peer.inflight),
+    }
+}
+
+fn changes(changes: &RoleChanges) -> Vec<RoleChange> {
+    let changes = changes.iter().map(|change| RoleChange {
+        at_ms: ms_since_1970(change.at),
+        role: role_name(change.role),
+        term: change.term.0,
+        leader: change.leader.map(NodeId::server_id),
+        why: change.why.map(reason_name),
+    });
+    changes.collect()
+}
+
+pub(crate) fn state_without_node(peers: &Peers) -> State {
+    match peers.is_joining() {
+        true => State::Joining,
+        false => State::Forming,
+    }
+}
+
+pub(crate) fn role_name(role: Role) -> names::Role {
+    match role {
+        Role::Follower => names::Role::Follower,
+        Role::PreCandidate => names::Role::PreCandidate,
+        Role::Candidate => names::Role::Candidate,
+        Role::Leader => names::Role::Leader,
+    }
+}
+
+pub(crate) fn stream_name(state: PeerState) -> Stream {
+    match state {
+        PeerState::Probe => Stream::Probe,
+        PeerState::Replicate => Stream::Replicate,
+        PeerState::Snapshot => Stream::Snapshot,
+    }
+}
+
+pub(crate) fn standing_name(standing: MemberRole) -> names::MemberRole {
+    match standing {
+        MemberRole::Voter => names::MemberRole::Voter,
+        MemberRole::Learner => names::MemberRole::Learner,
+        MemberRole::Incoming => names::MemberRole::Incoming,
+        MemberRole::Outgoing => names::MemberRole::Outgoing,
+        MemberRole::Demoted => names::MemberRole::Demoted,
+    }
+}
+
+fn reason_name(why: RoleReason) -> Reason {
+    match why {
+        RoleReason::ElectionTimeout => Reason::ElectionTimeout,
+        RoleReason::Asked => Reason::Asked,
+        RoleReason::PreVoteWon => Reason::PreVoteWon,
+        RoleReason::Won => Reason::Won,
+        RoleReason::Lost => Reason::Lost,
+        RoleReason::HigherTerm => Reason::HigherTerm,
+        RoleReason::LeaderFound => Reason::LeaderFound,
+        RoleReason::Voted => Reason::Voted,
+        RoleReason::NoQuorum => Reason::NoQuorum,
+        RoleReason::DiskStalled => Reason::DiskStalled,
+        RoleReason::Removed => Reason::Removed,
+        RoleReason::LeadershipTransferred => Reason::LeadershipTransferred,
+    }
+}

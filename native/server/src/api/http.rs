@@ -1,0 +1,262 @@
+//! The HTTP port: health, metrics, status, the page, and WebSockets for members (`/peer`) and clients
+//! (`/ws`).
+
+mod commands;
+mod guard;
+mod input;
+mod metrics;
+mod monitoring;
+mod page;
+mod port;
+mod refusal;
+mod site;
+mod v1;
+
+use core::net::IpAddr;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use axum::extract::ws::rejection::WebSocketUpgradeRejection;
+use axum::extract::{Path, RawQuery, Request, State, WebSocketUpgrade};
+use axum::http::{HeaderMap, HeaderName, StatusCode, header};
+use axum::middleware::from_fn_with_state;
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, post};
+use axum::{Extension, Router};
+use hyper_util::rt::TokioIo;
+use tokio::net::TcpListener;
+use tokio::task::spawn_local;
+use tokio_tungstenite::WebSocketStream;
+use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
+use tokio_tungstenite::tungstenite::protocol::Role as Side;
+
+use self::v1::{cluster, leader, members, status};
+use super::cluster_report::{Survey, answer_members};
+use super::websocket;
+use super::zookeeper::Monitor;
+use crate::net::accept::turned_away;
+use crate::net::transport::Gate;
+use crate::peer::{self, Channel, NONCE};
+use crate::storage::identity::RandomId;
+
+#[doc(hidden)]
+pub use self::guard::wrong_method;
+#[doc(hidden)]
+pub use self::input::from_json;
+#[doc(hidden)]
+pub use self::page::file as page_file;
+use self::port::{Arrival, SILENCE_LIMIT};
+#[doc(hidden)]
+pub use self::refusal::Refusal;
+pub use self::site::Site;
+use self::site::{SiteHandle, may_enter, running, text_of};
+#[doc(hidden)]
+pub use self::v1::no_route;
+
+/// The HTTP ports that a server may have beside its main one.
+#[derive(Default)]
+pub(crate) struct SidePorts {
+    pub(crate) administration: Option<TcpListener>,
+    pub(crate) commands: Option<TcpListener>,
+    pub(crate) metrics: Option<TcpListener>,
+    /// Set if the main port listens on all addresses for `/commands`: the one address at which it serves everything.
+    pub(crate) main_address: Option<IpAddr>,
+}
+
+/// Serves HTTP until the future is dropped.
+pub async fn serve(listener: TcpListener, site: Rc<Site>) {
+    let shown = (site, Monitor::default());
+    serve_behind(Gate::open(), listener, SidePorts::default(), shown).await;
+}
+
+/// Serves HTTP behind a gate until the future is dropped.
+pub(crate) async fn serve_behind(
+    gate: Rc<Gate>,
+    listener: TcpListener,
+    side: SidePorts,
+    (site, monitor): (Rc<Site>, Monitor),
+) {
+    let (handle, mut calls) = SiteHandle::new(Arc::clone(gate.security()));
+    let (stage, wishes) = cluster::Stage::new();
+    let commands = Router::new().route("/commands", get(commands::list)).route(
+        "/commands/{command}",
+        get(commands::run).post(commands::run),
+    );
+    let metrics = Router::new().route("/metrics", get(metrics));
+    // Each route needs a row in `access_table.rs`, or the guard refuses it.
+    let router = v1::router(site.request_bytes)
+        .route("/healthz", get(async || "ok\n"))
+        .route("/readyz", get(status::ready))
+        .merge(metrics.clone())
+        .route("/api/status", get(status::show_older))
+        .route(
+            "/api/transfer",
+            post(leader::transfer_by_query).delete(leader::cancel_in_text),
+        )
+        .route(
+            "/api/members/{id}",
+            post(members::set_by_query).delete(members::remove_by_query),
+        )
+        .route("/peer", get(member))
+        .route("/ws", get(client))
+        .merge(commands.clone())
+        // The page asks for this file to learn whether a server gives it. In a folder of files it has another text.
+        .route("/place.txt", get(async || "server\n"))
+        .route(
+            "/",
+            get(async |headers: HeaderMap| page::file("index.html", &headers)),
+        )
+        .route(
+            "/{*path}",
+            get(async |Path(path): Path<String>, headers: HeaderMap| page::file(&path, &headers)),
+        )
+        .layer(Extension(stage))
+        .layer(from_fn_with_state(handle.clone(), guard::check))
+        .with_state(handle.clone());
+    let [commands, metrics] = [commands, metrics].map(|it| monitoring::guarded(it, handle.clone()));
+    let only_at = side.main_address.map(|address| (address, commands.clone()));
+    let routes = port::Routes::from(router.clone()).only_at(only_at);
+    let monitoring = monitoring::serve([(side.commands, commands), (side.metrics, metrics)], &gate);
+    let run_calls = async {
+        while let Some(call) = calls.recv().await {
+            call(&site, &monitor);
+        }
+    };
+    let administration = async {
+        if let Some(listener) = side.administration {
+            let (gate, router) = (Rc::clone(&gate), router.clone());
+            port::serve(listener, true, gate, router, SILENCE_LIMIT).await;
+        }
+    };
+    let others = port::serve(listener, false, Rc::clone(&gate), routes, SILENCE_LIMIT);
+    let survey = Survey::new(site.peers.clone()).run(wishes);
+    let answers = answer_members(site.peers.clone());
+    tokio::join!(
+        run_calls,
+        others,
+        administration,
+        monitoring,
+        survey,
+        answers
+    );
+}
+
+async fn metrics(State(site): State<SiteHandle>) -> Response {
+    let security = Arc::clone(&site.security);
+    let text = site.call(move |site, monitor| metrics::metrics_of(site, monitor, &security));
+    match text.await {
+        Ok(text) => ([(header::CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response(),
+        Err(refusal) => refusal.into_response(),
+    }
+}
+
+/// Accepts the connection of a peer. The WebSocket handshake is done here, so that both ends of a connection
+/// use the same library.
+async fn member(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    mut request: Request,
+) -> Response {
+    let headers = request.headers();
+    if headers.contains_key(header::ORIGIN) {
+        return (
+            StatusCode::FORBIDDEN,
+            "this WebSocket is for members of the cluster, not for browsers\n",
+        )
+            .into_response();
+    }
+    let says = |name, value: &str| {
+        let said = headers
+            .get(name)
+            .and_then(|said: &header::HeaderValue| said.to_str().ok());
+        said.is_some_and(|said| said.eq_ignore_ascii_case(value))
+    };
+    let key = headers.get(header::SEC_WEBSOCKET_KEY).cloned();
+    let Some(key) = key.filter(|_| says(header::UPGRADE, "websocket")) else {
+        return (
+            StatusCode::UPGRADE_REQUIRED,
+            "/peer is a WebSocket for members of the cluster\n",
+        )
+            .into_response();
+    };
+    let Ok(nonce) = RandomId::draw().map(|nonce| nonce.to_string()) else {
+        return StatusCode::INTERNAL_SERVER_ERROR.into_response();
+    };
+    let channel = Channel::accepted(key.as_bytes(), &nonce, &arrival.proof);
+    let upgrade = hyper::upgrade::on(&mut request);
+    site.run(move |site| {
+        let peers = site.peers.clone();
+        spawn_local(async move {
+            let Ok(upgraded) = upgrade.await else { return };
+            let stream = TokioIo::new(upgraded);
+            let limits = Some(peer::frame_limits());
+            let socket = WebSocketStream::from_raw_socket(stream, Side::Server, limits).await;
+            peers.accept_on(channel, socket).await;
+        });
+    })
+    .await;
+    let headers = [
+        (header::UPGRADE, "websocket".to_owned()),
+        (header::CONNECTION, "Upgrade".to_owned()),
+        (
+            header::SEC_WEBSOCKET_ACCEPT,
+            derive_accept_key(key.as_bytes()),
+        ),
+        (HeaderName::from_static(NONCE), nonce),
+    ];
+    (StatusCode::SWITCHING_PROTOCOLS, headers).into_response()
+}
+
+/// Accepts the connection of a client.
+async fn client(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    RawQuery(query): RawQuery,
+    upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
+    headers: HeaderMap,
+) -> Response {
+    let Ok(upgrade) = upgrade else {
+        let why = "/ws is a WebSocket for clients, such as ws://127.0.0.1:8080/ws; GET /api/v1 lists what plain HTTP has\n";
+        let wanted = [(header::UPGRADE, "websocket")];
+        return (StatusCode::UPGRADE_REQUIRED, wanted, why).into_response();
+    };
+    let address = arrival.address.to_string();
+    if !arrival.may_stay {
+        turned_away(&address);
+        let why = "this server has no open files left for another client: see LimitNOFILE\n";
+        return (StatusCode::SERVICE_UNAVAILABLE, why).into_response();
+    }
+    let (host, origin) = (
+        text_of(&headers, header::HOST),
+        text_of(&headers, header::ORIGIN),
+    );
+    let ids = site.security.identities(arrival.proof.subject.as_deref());
+    let known = (ids, Arc::clone(&site.security));
+    let wants_causes = query.as_deref() == Some("causes");
+    let site_again = site.clone();
+    let checked = site.get(move |site| {
+        running(site)?;
+        may_enter(host.as_deref(), origin.as_deref(), &site.host_names)?;
+        Ok(websocket::message_limit(site.request_bytes))
+    });
+    match checked.await.and_then(|checked| checked) {
+        Err(refusal) => (refusal.code, format!("{}\n", refusal.message)).into_response(),
+        Ok(limit) => upgrade
+            .max_message_size(limit)
+            .max_frame_size(limit)
+            .on_upgrade(async move |socket| {
+                let serve = move |site: &Rc<Site>| {
+                    if let Some(hub) = site.hub.get() {
+                        spawn_local(websocket::serve_known(
+                            (socket, Some(arrival.socket)),
+                            hub.clone(),
+                            address,
+                            known,
+                            wants_causes,
+                        ));
+                    }
+                };
+                site_again.run(serve).await;
+            }),
+    }
+}

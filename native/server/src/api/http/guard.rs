@@ -1,0 +1,392 @@
+//! Applies the access table to HTTP requests, before their handlers run. An administrator has the token, or a certificate
+//! that the settings name, or may write `/zookeeper/config`, as ZooKeeper has it for its `reconfig`.
+
+use axum::extract::{Extension, MatchedPath, Query, Request, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use otterkeeper_core::service::machine::Machine;
+use sha2::{Digest, Sha256};
+
+use super::input::{Caller, credentials};
+use super::port::Arrival;
+use super::refusal::Refusal;
+use super::site::{SiteHandle, running};
+use crate::security::access_table::Access;
+use crate::security::{ClientCertificates, Security};
+use crate::telemetry::audit::AdminRequest;
+
+/// Runs the handler of a request only if the access table and the settings permit it.
+pub(super) async fn check(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let route = request.extensions().get().map_or("", MatchedPath::as_str);
+    let access = Access::of_route(request.method().as_str(), route, &flags(&request));
+    if let Err(why) = admit(&site.security, &arrival, access) {
+        return (StatusCode::BAD_REQUEST, format!("{why}\n")).into_response();
+    }
+    let Some(access) = access else {
+        return match Access::has_route(route) {
+            true => wrong_method(request).await.into_response(),
+            false => undeclared(route).into_response(),
+        };
+    };
+    let is_audited = matches!(access, Access::Administration | Access::Everything);
+    let audit = is_audited.then(|| AdminRequest {
+        users: users(&site, &arrival, request.headers()),
+        ip: arrival.address.ip().to_string(),
+        operation: format!("{} {}", request.method(), request.uri()),
+    });
+    let record = |result| audit.iter().for_each(|audit| audit.record(result));
+    match permit(access, &site, &arrival, request.headers()).await {
+        Ok(clearance) => request.extensions_mut().insert(clearance),
+        Err(refusal) => {
+            record("failure");
+            return refusal.into_response();
+        }
+    };
+    // A change goes on if its client hangs up or this server stops, and then this line is the only one.
+    record("invoked");
+    let response = next.run(request).await;
+    match response.status() {
+        status if status.is_success() => record("success"),
+        // The leader logs the outcome.
+        status if status.is_redirection() => {}
+        _ => record("failure"),
+    }
+    response
+}
+
+/// The names of a request's parameters, except those that are turned off.
+fn flags(request: &Request) -> Vec<String> {
+    let query = Query::<Vec<(String, String)>>::try_from_uri(request.uri());
+    let parameters = query.map(|query| query.0).unwrap_or_default().into_iter();
+    let set = parameters.filter(|(_, value)| value != "false");
+    set.map(|(name, _)| name).collect()
+}
+
+/// The answer to a method that a path does not have. The header `Allow` names those that it has.
+pub async fn wrong_method(request: Request) -> Refusal {
+    let why = format!(
+        "{} does not take {}: see the header Allow",
+        request.uri().path(),
+        request.method()
+    );
+    Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "WRONG_METHOD", why)
+}
+
+fn undeclared(route: &str) -> Refusal {
+    let why = format!("the route {route:?} has no row in the access table");
+    Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why)
+}
+
+/// Whether a request with this access may come over such a connection.
+fn admit(
+    security: &Security,
+    arrival: &Arrival,
+    access: Option<Access>,
+) -> Result<(), &'static str> {
+    let proof = &arrival.proof;
+    if security.certificate.is_none() {
+        return Ok(());
+    }
+    let allows_plain = match access {
+        Some(Access::Peer) => security.allows_plain_members,
+        Some(Access::Health) => true,
+        _ => security.allows_plain_clients,
+    };
+    if proof.binding.is_none() && !allows_plain {
+        return Err(
+            "this port takes TLS alone: write https:// or wss://, and see --tls-ca of the command line",
+        );
+    }
+    let needs = security.client_certificates == ClientCertificates::Need
+        && proof.binding.is_some()
+        && !matches!(access, Some(Access::Peer | Access::Health));
+    match needs && proof.subject.is_none() && !proof.is_member {
+        true => Err(
+            "this port asks for the certificate of a client: see --tls-cert of the command line",
+        ),
+        false => Ok(()),
+    }
+}
+
+/// What a permitted request may see. Handlers get it as an extension.
+#[derive(Clone, Copy)]
+pub(super) struct Clearance {
+    ignores_acls: bool,
+}
+
+impl Clearance {
+    /// Checks that the request may have all of this state, which can be newer than the one that the guard saw.
+    pub(super) fn covers(self, machine: &Machine) -> Result<(), Refusal> {
+        match self.ignores_acls || machine.hides_nothing() {
+            true => Ok(()),
+            false => Err(only_administrators()),
+        }
+    }
+}
+
+/// Checks that the sender of a request has this access.
+pub(super) async fn permit(
+    access: Access,
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<Clearance, Refusal> {
+    let is_closed = |part| site.security.closed.contains(&part);
+    match access {
+        Access::Everything => return may_see_everything(site, arrival, headers).await,
+        Access::Administration => may_administer(site, arrival, headers).await?,
+        Access::Page | Access::Metrics | Access::Status => {
+            if access.part().is_some_and(is_closed) {
+                may_administer(site, arrival, headers).await?;
+            }
+        }
+        Access::Clients(word) => may_see_clients(word, site, arrival, headers).await?,
+        Access::Health | Access::Description => {}
+        // The handler asks again with the access of the command.
+        Access::Command => {}
+        // The node checks these, as it does on the ZooKeeper port.
+        Access::Connect | Access::Session | Access::Read | Access::Write | Access::Reconfig => {}
+        Access::Peer => {}
+    }
+    Ok(Clearance {
+        ignores_acls: false,
+    })
+}
+
+async fn may_administer(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<(), Refusal> {
+    let security = &site.security;
+    if !security.guards_administration() {
+        return Ok(());
+    }
+    if security.admin_listen.is_some() && !arrival.is_for_administrators {
+        let why = "administration has an address of its own: see --admin-listen of the servers";
+        return Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why));
+    }
+    let needs_no_proof = security.admin_token.is_none() && security.admin_certificates.is_empty();
+    match needs_no_proof || proves_administration(site, arrival, headers).await? {
+        true => Ok(()),
+        false => Err(only_administrators()),
+    }
+}
+
+/// Whether the sender of a request has proved to be an administrator, or is one by the port that it uses.
+pub(super) async fn is_administrator(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<bool, Refusal> {
+    Ok(proves_administration(site, arrival, headers).await?
+        || site.security.guards_administration()
+            && may_administer(site, arrival, headers).await.is_ok())
+}
+
+fn only_administrators() -> Refusal {
+    let why = "only administrators may do that: give the servers' --admin-token, or the user of --super-digest";
+    Refusal::new(StatusCode::UNAUTHORIZED, "AUTH_FAILED", why)
+}
+
+/// Whether the sender of a request has proved to be an administrator.
+async fn proves_administration(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<bool, Refusal> {
+    let security = &site.security;
+    let subject = arrival.proof.subject.as_deref();
+    if subject.is_some_and(|subject| security.is_admin_certificate(subject))
+        || has_token(security, headers)
+    {
+        return Ok(true);
+    }
+    let caller = Caller::new(site, arrival, headers)?;
+    if caller.proofs.is_empty() {
+        return Ok(false);
+    }
+    site.get(move |site| {
+        running(site)?.with_view(|view| {
+            let ids = view.identities(&caller.address, &caller.verified, &caller.proofs);
+            Ok(ids.is_ok_and(|ids| view.machine().may_reconfigure(&ids)))
+        })
+    })
+    .await?
+}
+
+async fn may_see_everything(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<Clearance, Refusal> {
+    may_administer(site, arrival, headers).await?;
+    let clearance = Clearance {
+        ignores_acls: is_administrator(site, arrival, headers).await?,
+    };
+    if clearance.ignores_acls {
+        return Ok(clearance);
+    }
+    let caller = Caller::new(site, arrival, headers)?;
+    site.get(move |site| {
+        running(site)?.with_view(|view| {
+            // This applies `enforce-auth`.
+            view.identities(&caller.address, &caller.verified, &caller.proofs)
+                .map_err(|error| Refusal::of(error, "the header Authorization"))?;
+            clearance.covers(view.machine()).map(|()| clearance)
+        })
+    })
+    .await?
+}
+
+async fn may_see_clients(
+    word: &'static str,
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<(), Refusal> {
+    if site.monitor(move |monitor| monitor.allows(word)).await?
+        || proves_administration(site, arrival, headers).await?
+    {
+        return Ok(());
+    }
+    match may_see_everything(site, arrival, headers).await {
+        Ok(_) => Ok(()),
+        Err(refusal) if refusal.code.is_server_error() => Err(refusal),
+        Err(_) => {
+            let why = format!(
+                "only administrators may see this: give the servers' --admin-token, or allow {word} by --four-letter-words"
+            );
+            Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why))
+        }
+    }
+}
+
+/// The names under which the audit log lists the sender of a request.
+fn users(site: &SiteHandle, arrival: &Arrival, headers: &HeaderMap) -> Vec<String> {
+    let token = has_token(&site.security, headers).then_some("admin-token");
+    let proofs = credentials(headers).unwrap_or_default();
+    // A proof without a colon may be a password alone.
+    let digests = proofs.iter().filter(|(scheme, _)| scheme == "digest");
+    let digests = digests.filter_map(|(_, proof)| Some(proof.split_once(':')?.0));
+    let names = arrival.proof.subject.as_deref().into_iter();
+    let names = names.chain(token).chain(digests);
+    names.map(str::to_owned).collect()
+}
+
+/// Whether a request has the token of the administrators.
+fn has_token(security: &Security, headers: &HeaderMap) -> bool {
+    let Some(wanted) = &security.admin_token else {
+        return false;
+    };
+    // Comparing checksums takes no longer for a token that begins in the right way.
+    let wanted = Sha256::digest(wanted.text());
+    headers.get_all(header::AUTHORIZATION).iter().any(|value| {
+        let given = value.to_str().ok().and_then(|value| value.split_once(' '));
+        given.is_some_and(|(scheme, token)| {
+            scheme.eq_ignore_ascii_case("bearer") && Sha256::digest(token.trim()) == wanted
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::PathBuf;
+
+    use axum::Router;
+    use axum::body::Body;
+    use axum::middleware::from_fn_with_state;
+    use axum::routing::get;
+    use hyper::service::Service;
+    use hyper_util::service::TowerToHyperService;
+
+    use super::*;
+    use crate::net::stream::Proof;
+    use crate::security::Secret;
+
+    fn arrival(is_encrypted: bool, subject: Option<&str>) -> Arrival {
+        Arrival {
+            address: "127.0.0.1:1".parse().unwrap(),
+            may_stay: true,
+            is_for_administrators: false,
+            socket: -1,
+            hang_up: Default::default(),
+            proof: Proof {
+                binding: is_encrypted.then_some([0; 32]),
+                subject: subject.map(Into::into),
+                is_member: false,
+            },
+        }
+    }
+
+    #[test]
+    fn each_path_has_its_demands() {
+        let file = || Some(PathBuf::new());
+        let mut security = Security {
+            certificate: file(),
+            client_certificates: ClientCertificates::Need,
+            ..Security::default()
+        };
+        let mut check = |plain_members, path, connection: (bool, Option<&str>), admitted| {
+            security.allows_plain_members = plain_members;
+            let arrival = arrival(connection.0, connection.1);
+            let outcome = admit(&security, &arrival, Access::of_route("GET", path, &[]));
+            assert_eq!(outcome.is_ok(), admitted, "{path} {connection:?}");
+        };
+        check(false, "/", (true, Some("CN=ann")), true);
+        check(false, "/", (true, None), false);
+        check(false, "/", (false, None), false);
+        check(false, "/healthz", (true, None), true);
+        check(false, "/healthz", (false, None), true);
+        check(false, "/peer", (true, None), true);
+        check(false, "/peer", (false, None), false);
+        check(true, "/peer", (false, None), true);
+        check(true, "/", (false, None), false);
+    }
+
+    #[test]
+    fn a_token_is_compared_as_a_whole() {
+        let security = Security {
+            admin_token: Secret::read("otter").ok(),
+            ..Security::default()
+        };
+        for (value, is_right) in [
+            ("Bearer otter", true),
+            ("bearer  otter ", true),
+            ("Bearer otte", false),
+            ("Basic otter", false),
+            ("otter", false),
+        ] {
+            let headers = HeaderMap::from_iter([(header::AUTHORIZATION, value.parse().unwrap())]);
+            assert_eq!(has_token(&security, &headers), is_right, "{value}");
+        }
+        assert!(!has_token(&security, &HeaderMap::new()));
+    }
+
+    #[test]
+    fn a_handler_without_a_row_never_runs() {
+        let (site, _) = SiteHandle::new(Default::default());
+        let router = Router::new()
+            .route("/healthz", get(async || "").post(async || ""))
+            .route("/forgotten", get(async || ""))
+            .layer(from_fn_with_state(site, check))
+            .layer(Extension(arrival(false, None)));
+        let service = TowerToHyperService::new(router);
+        let runtime = tokio::runtime::LocalRuntime::new().unwrap();
+        for (method, path, status) in [
+            ("GET", "/healthz", 200),
+            ("POST", "/healthz", 405),
+            ("GET", "/forgotten", 403),
+        ] {
+            let request = Request::builder().method(method).uri(path);
+            let reply = service.call(request.body(Body::empty()).unwrap());
+            assert_eq!(runtime.block_on(reply).unwrap().status(), status, "{path}");
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! What a request says: its query, its JSON and its credentials. What is unknown or invalid is refused.
+
+use axum::body::Body;
+use axum::extract::rejection::BytesRejection;
+use axum::extract::{FromRequest, FromRequestParts, Query, Request};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, StatusCode, header};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use bytes::Bytes;
+use futures_util::StreamExt;
+pub(super) use otterkeeper_api::flag;
+use otterkeeper_core::config::SHORT_REQUEST_BYTES;
+use otterkeeper_core::request::{Error, Identity};
+use serde::de::DeserializeOwned;
+
+use super::port::Arrival;
+use super::refusal::Refusal;
+use super::site::SiteHandle;
+
+/// The query of a request.
+pub(super) struct Params<T>(pub(super) T);
+
+impl<S: Send + Sync, T: DeserializeOwned> FromRequestParts<S> for Params<T> {
+    type Rejection = Refusal;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Refusal> {
+        match Query::try_from_uri(&parts.uri) {
+            Ok(Query(query)) => Ok(Self(query)),
+            Err(rejection) => Err(Refusal::bad_request(rejection.body_text())),
+        }
+    }
+}
+
+/// The JSON of a request. No body is the same as an empty object.
+pub fn from_json<T: DeserializeOwned>(body: &Bytes) -> Result<T, Refusal> {
+    let text: &[u8] = if body.is_empty() { b"{}" } else { body };
+    serde_json::from_slice(text)
+        .map_err(|error| Refusal::bad_request(format!("the body is not the JSON of this: {error}")))
+}
+
+/// A body that may be very long. The node is told of it while it arrives.
+pub(super) struct LongBody(pub(super) Bytes);
+
+impl FromRequest<SiteHandle> for LongBody {
+    type Rejection = BytesRejection;
+
+    async fn from_request(request: Request, site: &SiteHandle) -> Result<Self, BytesRejection> {
+        let (handle, mut bytes) = (site.clone(), 0);
+        let report = move |piece: Result<Bytes, axum::Error>| {
+            bytes += piece.as_ref().map_or(0, Bytes::len);
+            let (handle, bytes) = (handle.clone(), bytes);
+            async move {
+                if (SHORT_REQUEST_BYTES as usize) < bytes {
+                    let report = handle.run(move |site| {
+                        if let Some(node) = site.hub.get() {
+                            node.receiving(bytes);
+                        }
+                    });
+                    report.await;
+                }
+                piece
+            }
+        };
+        let request = request.map(|body| Body::from_stream(body.into_data_stream().then(report)));
+        Bytes::from_request(request, site).await.map(Self)
+    }
+}
+
+/// The client that sends a request, as the node knows clients.
+pub(super) struct Caller {
+    pub(super) address: String,
+    /// Identities that TLS has proved.
+    pub(super) verified: Vec<Identity>,
+    /// Credentials, each with its scheme.
+    pub(super) proofs: Vec<(String, String)>,
+}
+
+impl Caller {
+    pub(super) fn new(
+        site: &SiteHandle,
+        arrival: &Arrival,
+        headers: &HeaderMap,
+    ) -> Result<Self, Refusal> {
+        let mut verified = site.security.identities(arrival.proof.subject.as_deref());
+        let mut proofs = credentials(headers)?;
+        for (scheme, proof) in &mut proofs {
+            // The node refuses the name of another ensemble.
+            let settled = site
+                .security
+                .logins
+                .schemes
+                .settle(scheme, proof.as_bytes());
+            verified.extend(settled.unwrap_or_default());
+        }
+        Ok(Self {
+            address: arrival.address.to_string(),
+            verified,
+            proofs,
+        })
+    }
+}
+
+/// The credentials of a request, each with its scheme: `Authorization: Basic` as of `curl --user`, or a scheme of
+/// ZooKeeper, such as `Authorization: digest USER:PASSWORD`. A client may send several.
+pub(super) fn credentials(headers: &HeaderMap) -> Result<Vec<(String, String)>, Refusal> {
+    const UNREADABLE: &str = "the header Authorization is not `digest USER:PASSWORD`, nor what `curl --user USER:PASSWORD` sends";
+    let read = |value: &header::HeaderValue| {
+        let (scheme, proof) = value.to_str().ok()?.split_once(' ')?;
+        if !scheme.eq_ignore_ascii_case("basic") {
+            return Some((scheme.to_owned(), proof.to_owned()));
+        }
+        let proof = String::from_utf8(BASE64.decode(proof.trim()).ok()?).ok()?;
+        Some(("digest".to_owned(), proof))
+    };
+    // A token is for administrators, and no identity of the node.
+    let is_token = |value: &&header::HeaderValue| {
+        let scheme = value.as_bytes().get(..7);
+        scheme.is_some_and(|scheme| scheme.eq_ignore_ascii_case(b"bearer "))
+    };
+    let all = headers.get_all(header::AUTHORIZATION).iter();
+    let all = all.filter(|value| !is_token(value)).map(read);
+    all.collect::<Option<_>>().ok_or_else(|| {
+        Refusal::new(
+            StatusCode::BAD_REQUEST,
+            Error::AuthFailed.name(),
+            UNREADABLE,
+        )
+    })
+}

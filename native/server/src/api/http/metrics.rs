@@ -1,0 +1,414 @@
+//! `/metrics`, in the text format of Prometheus.
+
+mod upkeep;
+mod zookeeper;
+
+use core::fmt::{Display, Write};
+
+use otterkeeper_core::node::View;
+use otterkeeper_core::raft::note::Role;
+use otterkeeper_core::service::quota::{Limits, Usage};
+
+use super::site::Site;
+use crate::api::zookeeper::Monitor;
+use crate::driver::NodeHandle;
+use crate::os::open_files;
+use crate::security::{Security, Unprotected};
+use crate::telemetry::durations::{
+    BOUNDS, COMMITS, Durations, LEADERLESS, LOG_WRITES, Operation, SNAPSHOTS,
+};
+use crate::telemetry::incidents::{Incident, count};
+use crate::telemetry::{audit, logging};
+
+/// Limit on the quotas in the metrics.
+const QUOTAS_LISTED: usize = 1_000;
+
+/// All metrics of this server. Before the cluster has been formed they are few.
+pub(super) fn metrics_of(site: &Site, monitor: &Monitor, security: &Security) -> String {
+    let mut metrics = Metrics(String::new());
+    let (name, help) = (
+        "unprotected",
+        "1 for what every program can do that reaches this server, although only some should.",
+    );
+    metrics.head("gauge", name, help);
+    for what in Unprotected::ALL {
+        let labels = format!("{{what=\"{}\"}}", what.name());
+        metrics.sample(
+            name,
+            &labels,
+            u8::from(security.unprotected.contains(&what)),
+        );
+    }
+    process(site, &mut metrics);
+    upkeep::put(&mut metrics);
+    if let Some(hub) = site.hub.get() {
+        counters(hub, &mut metrics);
+        hub.with_view(|view| {
+            state(view, &mut metrics);
+            upkeep::put_mirror(view, &mut metrics);
+            quotas(view, &mut metrics);
+        });
+    }
+    zookeeper::put(monitor, &mut metrics);
+    metrics.0
+}
+
+/// The text, which grows metric by metric.
+struct Metrics(String);
+
+impl Metrics {
+    /// Begins a metric: what it is, for Prometheus and for people.
+    fn head(&mut self, kind: &str, name: &str, help: &str) {
+        self.head_of(kind, &format!("otterkeeper_{name}"), help);
+    }
+
+    /// Adds a sample. `labels` are empty or in braces.
+    fn sample(&mut self, name: &str, labels: &str, value: impl Display) {
+        self.sample_of(&format!("otterkeeper_{name}"), labels, value);
+    }
+
+    /// As `head`, with the whole name.
+    fn head_of(&mut self, kind: &str, name: &str, help: &str) {
+        self.0
+            .push_str(&format!("# HELP {name} {help}\n# TYPE {name} {kind}\n"));
+    }
+
+    /// As `sample`, with the whole name.
+    fn sample_of(&mut self, name: &str, labels: &str, value: impl Display) {
+        let written = writeln!(self.0, "{name}{labels} {value}");
+        debug_assert!(written.is_ok(), "a String takes any text");
+    }
+
+    fn put(&mut self, kind: &str, name: &str, help: &str, value: impl Display) {
+        self.head(kind, name, help);
+        self.sample(name, "", value);
+    }
+}
+
+impl Metrics {
+    /// Adds the samples of a histogram. `label` is empty, or one label without braces.
+    fn histogram(&mut self, name: &str, label: &str, durations: &Durations) {
+        let (below, all, sum_us) = durations.totals();
+        let bucket = format!("{name}_bucket");
+        let comma = if label.is_empty() { "" } else { "," };
+        for ((_, bound), count) in BOUNDS.iter().zip(below) {
+            self.sample(&bucket, &format!("{{{label}{comma}le=\"{bound}\"}}"), count);
+        }
+        self.sample(&bucket, &format!("{{{label}{comma}le=\"+Inf\"}}"), all);
+        let labels = match label {
+            "" => String::new(),
+            label => format!("{{{label}}}"),
+        };
+        let seconds = format!("{}.{:06}", sum_us / 1_000_000, sum_us % 1_000_000);
+        self.sample(&format!("{name}_sum"), &labels, seconds);
+        self.sample(&format!("{name}_count"), &labels, all);
+    }
+}
+
+/// What is known of the process without its node.
+fn process(site: &Site, metrics: &mut Metrics) {
+    for (kind, name, help, value) in [
+        (
+            "gauge",
+            "peers_reached",
+            "Other members that this one is connected to.",
+            site.peers.reached() as u64,
+        ),
+        (
+            "gauge",
+            "open_files",
+            "Open files, connections included.",
+            open_files::count(),
+        ),
+        (
+            "gauge",
+            "open_files_limit",
+            "Limit on open files. Clients are turned away before it is reached.",
+            open_files::limit(),
+        ),
+        (
+            "counter",
+            "log_lines_lost_total",
+            "Lines that standard error did not take.",
+            logging::lost_lines(),
+        ),
+        (
+            "counter",
+            "audit_lines_lost_total",
+            "Lines that the file of the audit log did not take.",
+            audit::lost_lines(),
+        ),
+        (
+            "counter",
+            "writes_too_long_total",
+            "Writes that were refused because they are longer than --request-bytes.",
+            count(Incident::LongWrite),
+        ),
+        (
+            "counter",
+            "sessions_expired_total",
+            "Sessions of the cluster that expired since this server started.",
+            count(Incident::SessionExpired),
+        ),
+        (
+            "counter",
+            "slow_log_writes_total",
+            "Writes to the log that took longer than a second.",
+            count(Incident::SlowSync),
+        ),
+        (
+            "gauge",
+            "disk_nearly_full",
+            "1 while the disk has less room than --disk-reserve-bytes.",
+            site.peers.lacks_room().0.into(),
+        ),
+        (
+            "gauge",
+            "only_deletes",
+            "1 while clients may only read and delete, because the disks of too many members are nearly full.",
+            site.peers.lacks_room().1.into(),
+        ),
+    ] {
+        metrics.put(kind, name, help, value);
+    }
+    let labels = concat!("{version=\"", env!("CARGO_PKG_VERSION"), "\"}");
+    metrics.head(
+        "gauge",
+        "build_info",
+        "Always 1; the label names the version.",
+    );
+    metrics.sample("build_info", labels, 1);
+    let name = "request_seconds";
+    let help = "Time from a client's request to its reply, by operation. Of the reads that need no step, one in 64 is timed.";
+    metrics.head("histogram", name, help);
+    for operation in Operation::ALL {
+        let label = format!("operation=\"{}\"", operation.name());
+        metrics.histogram(name, &label, operation.durations());
+    }
+    for (name, help, durations) in [
+        (
+            "log_write_seconds",
+            "Time until a write to the log is on the disk.",
+            &LOG_WRITES,
+        ),
+        (
+            "commit_seconds",
+            "Time until a quorum has what this leader has written to its log.",
+            &COMMITS,
+        ),
+        (
+            "snapshot_seconds",
+            "Time until a snapshot is on the disk.",
+            &SNAPSHOTS,
+        ),
+        (
+            "leaderless_seconds",
+            "Times in which this member knew no leader.",
+            &LEADERLESS,
+        ),
+    ] {
+        metrics.head("histogram", name, help);
+        metrics.histogram(name, "", durations);
+    }
+    let name = "connections_closed_total";
+    let help = "Client connections that this server closed, by reason.";
+    metrics.head("counter", name, help);
+    for incident in Incident::ALL {
+        if let Some(reason) = incident.closing_reason() {
+            let labels = format!("{{reason=\"{reason}\"}}");
+            metrics.sample(name, &labels, count(incident));
+        }
+    }
+}
+
+fn counters(hub: &NodeHandle, metrics: &mut Metrics) {
+    let counters = hub.counters();
+    for (name, help, value) in [
+        ("steps_total", "Steps of the node.", counters.steps),
+        (
+            "requests_total",
+            "Requests of clients that went through a step.",
+            counters.requests,
+        ),
+        (
+            "local_reads_total",
+            "Reads that were answered beside a step.",
+            counters.reads,
+        ),
+        (
+            "peer_messages_received_total",
+            "Messages from other members.",
+            counters.received,
+        ),
+        (
+            "peer_messages_sent_total",
+            "Messages to other members.",
+            counters.sent,
+        ),
+        (
+            "peer_messages_dropped_total",
+            "Messages to other members that were dropped, because a queue was full or a connection down.",
+            counters.dropped,
+        ),
+        (
+            "log_writes_total",
+            "Writes handed to the disk.",
+            counters.writes,
+        ),
+    ] {
+        metrics.put("counter", name, help, value);
+    }
+    let help = "Client connections.";
+    metrics.put("gauge", "connections", help, hub.connections());
+}
+
+fn state(view: View<'_>, metrics: &mut Metrics) {
+    let tree = view.machine().tree();
+    let ahead = view.stamp_ahead().as_ms();
+    let inflight = view.peers().iter().map(|peer| peer.inflight_bytes).sum();
+    let is_leader = u64::from(view.role() == Role::Leader);
+    let has_leader = u64::from(view.leader().is_some());
+    let has_lease = u64::from(view.lease().is_some());
+    let sessions = view.machine().sessions().count() as u64;
+    for (name, help, value) in [
+        ("is_leader", "1 while this member leads.", is_leader),
+        ("has_leader", "0 while no leader is known.", has_leader),
+        ("term", "Term of the last election.", view.term().0),
+        (
+            "commit_index",
+            "Last entry that a quorum has.",
+            view.commit().0,
+        ),
+        (
+            "applied_index",
+            "Last entry in the state that clients see.",
+            view.applied().0,
+        ),
+        (
+            "durable_index",
+            "Last entry on this member's disk.",
+            view.durable().0,
+        ),
+        (
+            "first_index",
+            "First entry in memory.",
+            view.first_index().0,
+        ),
+        ("last_index", "Last entry of the log.", view.last().index.0),
+        (
+            "stamp_ahead_ms",
+            "The same as stamp_ahead_seconds, in milliseconds.",
+            ahead,
+        ),
+        ("znodes", "Znodes, the root included.", tree.count()),
+        (
+            "data_bytes",
+            "Bytes of all paths and data.",
+            tree.data_bytes(),
+        ),
+        ("sessions", "Open sessions of the cluster.", sessions),
+        (
+            "watches",
+            "Watches of this member's clients.",
+            view.watches().len() as u64,
+        ),
+        ("voters", "Members with a vote.", view.voters().len() as u64),
+        (
+            "has_lease",
+            "1 while this leader answers linearizable reads by its lease.",
+            has_lease,
+        ),
+        (
+            "log_bytes",
+            "Bytes of the entries in memory.",
+            view.log_bytes(),
+        ),
+        (
+            "unapplied_bytes",
+            "Bytes of committed entries that wait for the disk.",
+            view.unapplied_bytes(),
+        ),
+        (
+            "uncommitted_bytes",
+            "Bytes of entries behind the commit index.",
+            view.uncommitted_bytes(),
+        ),
+        (
+            "inflight_bytes",
+            "Bytes of entries on their way to other members.",
+            inflight,
+        ),
+        (
+            "withheld_messages",
+            "Messages that wait for the disk.",
+            view.withheld().len() as u64,
+        ),
+        (
+            "withheld_bytes",
+            "Bytes of these messages.",
+            view.withheld_bytes(),
+        ),
+        (
+            "waiting_reads",
+            "Linearizable reads that wait at this leader.",
+            view.waiting_reads() as u64,
+        ),
+        (
+            "pending_commands",
+            "Writes of this member's clients that are not applied.",
+            view.pending_commands() as u64,
+        ),
+        (
+            "pending_bytes",
+            "Bytes of these writes.",
+            view.pending_bytes(),
+        ),
+    ] {
+        metrics.put("gauge", name, help, value);
+    }
+    metrics.put(
+        "counter",
+        "requests_throttled_total",
+        "Requests that were refused because clients of one identity sent more than --requests-per-second.",
+        view.refused_by_rate(),
+    );
+    let seconds = format!("{}.{:03}", ahead / 1_000, ahead % 1_000);
+    let help = "How far the timestamps of the log are ahead of this machine's clock.";
+    metrics.put("gauge", "stamp_ahead_seconds", help, seconds);
+}
+
+/// Usage of each quota's subtree, and whether it exceeds the quota. Soft quotas have no other effect than
+/// these metrics.
+fn quotas(view: View<'_>, metrics: &mut Metrics) {
+    let tree = view.machine().tree();
+    let quotas: Vec<_> = tree.quotas().take(QUOTAS_LISTED).collect();
+    if quotas.is_empty() {
+        return;
+    }
+    let mut put = |name: &str, help: &str, value: &dyn Fn(&(&str, Limits, Usage)) -> i64| {
+        let name = format!("quota_{name}");
+        metrics.head("gauge", &name, help);
+        for quota in &quotas {
+            let path = quota.0.replace('\\', "\\\\").replace('"', "\\\"");
+            metrics.sample(&name, &format!("{{path=\"{path}\"}}"), value(quota));
+        }
+    };
+    put("znodes", "Znodes below a path with a quota.", &|(
+        _,
+        _,
+        used,
+    )| {
+        used.count
+    });
+    put("bytes", "Bytes below a path with a quota.", &|(
+        _,
+        _,
+        used,
+    )| {
+        used.bytes
+    });
+    let help = "1 if a subtree holds more than its quota.";
+    put("exceeded", help, &|(_, limits, used)| {
+        i64::from(limits.is_exceeded(*used))
+    });
+}

@@ -1,0 +1,46 @@
+//! Metrics of what goes stale unless someone looks after it: certificates, backups and mirrors.
+
+use std::time::SystemTime;
+
+use otterkeeper_core::node::View;
+
+use super::Metrics;
+use crate::api::mirror_state::is_feeding;
+use crate::driver::backup;
+use crate::telemetry::certificate_expiry;
+
+pub(super) fn put(metrics: &mut Metrics) {
+    let name = "certificate_expiry_timestamp_seconds";
+    let help = "Unix time at which the first certificate in the file of this setting expires.";
+    metrics.head("gauge", name, help);
+    for (setting, end) in certificate_expiry::earliest() {
+        let end = end
+            .duration_since(SystemTime::UNIX_EPOCH)
+            .unwrap_or_default();
+        metrics.sample(name, &format!("{{setting=\"{setting}\"}}"), end.as_secs());
+    }
+    let Some(progress) = backup::progress() else {
+        return;
+    };
+    let age = progress.age(SystemTime::now());
+    let age = age.map_or("+Inf".to_owned(), |age| age.as_secs().to_string());
+    let help = "Age of this member's last good scheduled backup; +Inf if it has none.";
+    metrics.put("gauge", "backup_age_seconds", help, age);
+    let (help, interval) = ("The setting backup-interval.", progress.interval.as_secs());
+    metrics.put("gauge", "backup_interval_seconds", help, interval);
+    let help = "Scheduled backups that failed.";
+    metrics.put("counter", "backup_failures_total", help, progress.failures);
+}
+
+pub(super) fn put_mirror(view: View<'_>, metrics: &mut Metrics) {
+    let is_mirror = view.machine().is_mirror();
+    let help = "1 while the cluster mirrors a ZooKeeper, and takes no writes.";
+    metrics.put("gauge", "mirror", help, u8::from(is_mirror));
+    let help = "1 on the member that is bringing ZooKeeper's changes into a mirror.";
+    metrics.put(
+        "gauge",
+        "mirror_feeding",
+        help,
+        u8::from(is_mirror && is_feeding()),
+    );
+}

@@ -1,0 +1,39 @@
+//! Metrics under the names that ZooKeeper gives them, so that dashboards and alerts made for it go on working. Times are
+//! in milliseconds, as there.
+
+use super::Metrics;
+use crate::api::zookeeper::Monitor;
+use crate::telemetry::durations::Durations;
+use crate::telemetry::zookeeper_metrics::{counters, summaries};
+
+/// The part of requests below which a quantile lies, as Prometheus writes it.
+const QUANTILES: [(f64, &str); 3] = [(0.5, "0.5"), (0.9, "0.9"), (0.99, "0.99")];
+
+pub(super) fn put(monitor: &Monitor, metrics: &mut Metrics) {
+    let (counters, summaries) = (counters(), summaries());
+    for (key, value) in monitor.values() {
+        let follows = counters.iter().any(|(name, _)| *name == key)
+            || summaries.iter().any(|summary| key.ends_with(summary.name));
+        // A version and a state are no numbers.
+        if !follows && value.parse::<f64>().is_ok() {
+            metrics.head_of("gauge", &key, "As ZooKeeper's.");
+            metrics.sample_of(&key, "", value);
+        }
+    }
+    for (name, value) in counters {
+        metrics.head_of("counter", name, "As ZooKeeper's.");
+        metrics.sample_of(name, "", value);
+    }
+    for summary in summaries {
+        let name = summary.name;
+        metrics.head_of("summary", name, "As ZooKeeper's, in milliseconds.");
+        for (part, text) in QUANTILES {
+            let labels = format!("{{quantile=\"{text}\"}}");
+            let quantile = Durations::quantile_ms(&summary.durations, part);
+            metrics.sample_of(name, &labels, quantile);
+        }
+        let (count, sum_us) = summary.totals();
+        metrics.sample_of(&format!("{name}_sum"), "", sum_us as f64 / 1_000.0);
+        metrics.sample_of(&format!("{name}_count"), "", count);
+    }
+}

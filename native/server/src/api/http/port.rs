@@ -1,0 +1,170 @@
+//! The HTTP port: each connection gets a task of its own, and is closed when it stays silent.
+
+use core::net::{IpAddr, SocketAddr};
+use core::time::Duration;
+use std::os::fd::{AsRawFd, RawFd};
+use std::rc::Rc;
+use std::sync::Arc;
+
+use axum::{Extension, Router};
+use hyper::server::conn::http1;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Notify;
+use tokio::task::spawn_local;
+
+use crate::net::accept::next_connection;
+use crate::net::stream::Proof;
+use crate::net::transport::Gate;
+use crate::os::open_files::{Purpose, has_room};
+
+/// A connection on which no whole request head arrives for this time is closed, also after earlier requests. What has
+/// become a WebSocket is no concern of this limit.
+pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(30);
+
+/// The connection that a request came on.
+#[derive(Clone, Debug)]
+pub(super) struct Arrival {
+    pub(super) address: SocketAddr,
+    /// Whether enough open files are left for a client to stay.
+    pub(super) may_stay: bool,
+    /// Whether it came on the port of `--admin-listen`.
+    pub(super) is_for_administrators: bool,
+    /// The connection, which is open for as long as a request on it is handled.
+    pub(super) socket: RawFd,
+    /// Closes the connection, whatever is under way on it.
+    pub(super) hang_up: Arc<Notify>,
+    /// What the client has proved by TLS.
+    pub(super) proof: Proof,
+}
+
+/// What a port serves.
+pub(super) struct Routes {
+    router: Router,
+    /// The only local address that gets `router`, and what all others get.
+    only_at: Option<(IpAddr, Router)>,
+}
+
+impl From<Router> for Routes {
+    fn from(router: Router) -> Self {
+        Self {
+            router,
+            only_at: None,
+        }
+    }
+}
+
+impl Routes {
+    pub(super) fn only_at(self, only_at: Option<(IpAddr, Router)>) -> Self {
+        Self { only_at, ..self }
+    }
+
+    fn of(&self, stream: &TcpStream) -> Router {
+        let is_at = |address| {
+            stream
+                .local_addr()
+                .is_ok_and(|it| it.ip().to_canonical() == address)
+        };
+        match &self.only_at {
+            Some((address, elsewhere)) if !is_at(*address) => elsewhere.clone(),
+            _ => self.router.clone(),
+        }
+    }
+}
+
+/// Serves the port until the future is dropped. Handlers get the [`Arrival`] as an extension.
+pub(super) async fn serve(
+    listener: TcpListener,
+    is_for_administrators: bool,
+    gate: Rc<Gate>,
+    routes: impl Into<Routes>,
+    silence_limit: Duration,
+) {
+    let routes = routes.into();
+    loop {
+        let (stream, address) = next_connection(&listener, Purpose::Http).await;
+        let may_stay = has_room(&stream, Purpose::Session);
+        let (gate, router) = (Rc::clone(&gate), routes.of(&stream));
+        spawn_local(async move {
+            let Some((stream, proof)) = gate.enter(stream, &address.to_string()).await else {
+                return;
+            };
+            let hang_up = Arc::<Notify>::default();
+            let arrival = Arrival {
+                address,
+                socket: stream.as_raw_fd(),
+                hang_up: Arc::clone(&hang_up),
+                may_stay,
+                is_for_administrators,
+                proof,
+            };
+            let router = router.layer(Extension(arrival));
+            let connection = http1::Builder::new()
+                .timer(TokioTimer::new())
+                .header_read_timeout(silence_limit)
+                .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router))
+                .with_upgrades();
+            tokio::select! {
+                // An error means that the client is gone or silent.
+                _ = connection => {}
+                () = hang_up.notified() => {}
+            }
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use core::future::pending;
+
+    use axum::routing::get;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    use super::*;
+
+    #[test]
+    fn silent_connections_end() {
+        let runtime = tokio::runtime::LocalRuntime::new().unwrap();
+        runtime.block_on(async {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let address = listener.local_addr().unwrap();
+            let router = Router::new().route("/", get(async || "hello"));
+            let limit = Duration::from_millis(50);
+            spawn_local(serve(listener, false, Gate::open(), router, limit));
+            // Nothing, half a request, and one whole request each lead to an end.
+            for (sent, answer) in [
+                ("", ""),
+                ("GET / HT", ""),
+                ("GET / HTTP/1.1\r\nHost: a\r\n\r\n", "hello"),
+            ] {
+                let mut stream = TcpStream::connect(address).await.unwrap();
+                stream.write_all(sent.as_bytes()).await.unwrap();
+                let mut text = String::new();
+                stream.read_to_string(&mut text).await.unwrap();
+                assert!(text.ends_with(answer), "{sent}: {text}");
+            }
+        });
+    }
+
+    #[test]
+    fn a_handler_can_hang_up() {
+        let runtime = tokio::runtime::LocalRuntime::new().unwrap();
+        runtime.block_on(async {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let address = listener.local_addr().unwrap();
+            let hang_up = async |Extension(arrival): Extension<Arrival>| {
+                arrival.hang_up.notify_one();
+                pending::<&str>().await
+            };
+            let router = Router::new().route("/", get(hang_up));
+            spawn_local(serve(listener, false, Gate::open(), router, SILENCE_LIMIT));
+            let mut stream = TcpStream::connect(address).await.unwrap();
+            let request = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n";
+            stream.write_all(request).await.unwrap();
+            let mut text = String::new();
+            stream.read_to_string(&mut text).await.unwrap();
+            assert_eq!(text, "");
+        });
+    }
+}

@@ -1,0 +1,75 @@
+//! Why a request to `/api/v1` is not carried out: a status code, and JSON in the words of the WebSocket.
+
+use axum::Json;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use otterkeeper_api::ErrorReply;
+use otterkeeper_core::request::Error;
+
+/// Why a request is not carried out.
+#[derive(Debug)]
+pub struct Refusal {
+    pub(super) code: StatusCode,
+    error: &'static str,
+    pub message: String,
+}
+
+impl Refusal {
+    pub fn new(code: StatusCode, error: &'static str, message: impl Into<String>) -> Self {
+        let message = message.into();
+        Self {
+            code,
+            error,
+            message,
+        }
+    }
+
+    /// The server's error about the znode at `path`.
+    pub(super) fn of(error: Error, path: &str) -> Self {
+        let code = match error {
+            Error::NoNode => StatusCode::NOT_FOUND,
+            Error::AuthFailed | Error::SessionClosedRequireSaslAuth => StatusCode::UNAUTHORIZED,
+            Error::BadArguments | Error::InvalidAcl => StatusCode::BAD_REQUEST,
+            Error::BadVersion => StatusCode::PRECONDITION_FAILED,
+            Error::NodeExists | Error::NotEmpty | Error::NoChildrenForEphemerals => {
+                StatusCode::CONFLICT
+            }
+            Error::MarshallingError => StatusCode::PAYLOAD_TOO_LARGE,
+            Error::QuotaExceeded => StatusCode::INSUFFICIENT_STORAGE,
+            Error::ThrottledOp | Error::NotReadOnly | Error::OutcomeUnknown => {
+                StatusCode::SERVICE_UNAVAILABLE
+            }
+            Error::NoAuth => StatusCode::FORBIDDEN,
+            _ => StatusCode::INTERNAL_SERVER_ERROR,
+        };
+        let message = match error {
+            Error::MarshallingError => {
+                format!("{path}: the data is longer than --request-bytes of the servers permits")
+            }
+            _ => format!("{path}: {error}"),
+        };
+        Self::new(code, error.name(), message)
+    }
+
+    pub fn bad_request(why: impl Into<String>) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, "BAD_REQUEST", why)
+    }
+
+    pub fn conflict(why: impl Into<String>) -> Self {
+        Self::new(StatusCode::CONFLICT, "CONFLICT", why)
+    }
+
+    pub fn unavailable(why: impl Into<String>) -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", why)
+    }
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        let body = ErrorReply {
+            error: self.error.to_owned(),
+            message: self.message,
+        };
+        (self.code, Json(body)).into_response()
+    }
+}

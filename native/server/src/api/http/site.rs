@@ -1,0 +1,327 @@
+//! Access of HTTP handlers to the server's state, and the check which requests may change or read it.
+//!
+//! Pages of other sites must not use the server through a visitor's browser. A browser sends an `Origin` with
+//! every request that opens a WebSocket or changes something. It must be this server, and `Host` must then be
+//! an IP address, localhost or one of the server's names. Other programs send no `Origin` and may use any name.
+//! A browser sends a plain GET without one too: if it shows znodes, [`may_read`] tells browsers by another header.
+
+use core::net::IpAddr;
+use core::pin::Pin;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use otterkeeper_core::node::View;
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::spawn_local;
+
+use crate::api::zookeeper::Monitor;
+use crate::driver::NodeHandle;
+use crate::os::address::host_of;
+use crate::peer::Peers;
+use crate::security::Security;
+
+use super::refusal::Refusal;
+
+/// The state that HTTP handlers use. It stays on the driver's thread.
+pub struct Site {
+    /// Connections to the other members.
+    pub peers: Peers,
+    /// Host names under which browsers may reach this server.
+    pub host_names: Vec<String>,
+    /// Limit on the size of a client request in bytes.
+    pub request_bytes: u32,
+    /// Handle of the node. Absent until the cluster has been formed.
+    pub hub: core::cell::OnceCell<NodeHandle>,
+}
+
+/// Limit on the calls from HTTP handlers that wait for the driver's thread. Further handlers wait to send
+/// theirs.
+const WAITING_CALLS: usize = 1_000;
+
+/// Runs closures on the driver's thread, where the [`Site`] lives. axum requires handlers that can move
+/// between threads.
+#[derive(Clone)]
+pub(super) struct SiteHandle {
+    calls: mpsc::Sender<SiteCall>,
+    pub(super) security: Arc<Security>,
+}
+
+pub(super) type SiteCall = Box<dyn FnOnce(&Rc<Site>, &Monitor) + Send>;
+
+impl SiteHandle {
+    /// A handle, and the calls that the driver's thread must run.
+    pub(super) fn new(security: Arc<Security>) -> (Self, mpsc::Receiver<SiteCall>) {
+        let (sender, calls) = mpsc::channel(WAITING_CALLS);
+        let handle = Self {
+            calls: sender,
+            security,
+        };
+        (handle, calls)
+    }
+
+    /// Runs a closure without waiting for its end.
+    pub(super) async fn run(&self, call: impl FnOnce(&Rc<Site>) + Send + 'static) {
+        // Sending fails only while the process stops.
+        let _ = self.calls.send(Box::new(|site, _| call(site))).await;
+    }
+
+    /// Runs a closure and returns its result.
+    pub(super) async fn get<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(&Site) -> T + Send + 'static,
+    ) -> Result<T, Refusal> {
+        self.call(|site, _| call(site)).await
+    }
+
+    /// Runs a closure that asks for what ZooKeeper's monitoring knows, and returns its result.
+    pub(super) async fn monitor<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(&Monitor) -> T + Send + 'static,
+    ) -> Result<T, Refusal> {
+        self.call(|_, monitor| call(monitor)).await
+    }
+
+    pub(super) async fn call<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(&Site, &Monitor) -> T + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let (sender, result) = oneshot::channel();
+        let call: SiteCall = Box::new(move |site, monitor| {
+            // The HTTP client may have gone.
+            let _ = sender.send(call(site, monitor));
+        });
+        // Sending fails only while the process stops.
+        let _ = self.calls.send(call).await;
+        result.await.map_err(|_| stopping())
+    }
+}
+
+/// What a request does on the node's thread.
+pub(super) type Work<T> = Pin<Box<dyn Future<Output = Result<T, Refusal>>>>;
+
+/// Does something on the node's thread, if the request may change something there. It goes on even if the HTTP client
+/// closes its connection.
+pub(super) async fn on_node<T: Send + 'static>(
+    site: &SiteHandle,
+    headers: &HeaderMap,
+    does: impl FnOnce(Rc<Site>, NodeHandle) -> Work<T> + Send + 'static,
+) -> Result<T, Refusal> {
+    let host = text_of(headers, header::HOST);
+    let origin = text_of(headers, header::ORIGIN);
+    let (sender, answer) = oneshot::channel();
+    site.run(move |site| {
+        let checked = may_enter(host.as_deref(), origin.as_deref(), &site.host_names)
+            .and_then(|()| running(site).cloned());
+        match checked {
+            Ok(hub) => {
+                let site = Rc::clone(site);
+                spawn_local(async move {
+                    let _ = sender.send(does(site, hub).await);
+                });
+            }
+            Err(refusal) => drop(sender.send(Err(refusal))),
+        }
+    })
+    .await;
+    answer.await.unwrap_or_else(|_| Err(stopping()))
+}
+
+/// The answer of a route that is older than `/api/v1`: plain text, with one code for all that the cluster refuses.
+pub(super) fn in_text(outcome: Result<(), Refusal>) -> Response {
+    match outcome {
+        Ok(()) => "done\n".into_response(),
+        Err(refusal) => {
+            let code = match refusal.code {
+                StatusCode::NOT_FOUND | StatusCode::BAD_REQUEST => StatusCode::CONFLICT,
+                code => code,
+            };
+            (code, format!("{}\n", refusal.message)).into_response()
+        }
+    }
+}
+
+/// Why a process that ends answers nothing.
+pub(super) fn stopping() -> Refusal {
+    Refusal::unavailable("the server is stopping")
+}
+
+/// The node of this server, if it belongs to a cluster.
+pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
+    let hub = site
+        .hub
+        .get()
+        .ok_or_else(|| Refusal::unavailable(not_formed(site)))?;
+    if hub.is_leaving() {
+        return Err(stopping());
+    }
+    match hub.with_view(is_removed) {
+        true => Err(Refusal::unavailable(
+            "this server was removed from its cluster: stop it, or move its data directory aside to add it anew",
+        )),
+        false => Ok(hub),
+    }
+}
+
+/// Whether this server was removed from its cluster. One whose log holds no configuration yet was not.
+pub(super) fn is_removed(view: View<'_>) -> bool {
+    let configuration = view.configuration();
+    !configuration.members().is_empty() && configuration.member(view.id()).is_none()
+}
+
+/// What a member without a cluster waits for.
+fn not_formed(site: &Site) -> String {
+    let waits_for = site.peers.waits_for();
+    let what = waits_for.unwrap_or_else(|| "the cluster is about to be formed".to_owned());
+    match site.peers.is_joining() {
+        true => what,
+        false => format!("the cluster has not been formed yet: {what}"),
+    }
+}
+
+pub(super) fn text_of(headers: &HeaderMap, name: header::HeaderName) -> Option<String> {
+    let value = headers.get(name)?;
+    value.to_str().ok().map(str::to_owned)
+}
+
+/// Checks `Host` and `Origin` of a request that is no plain GET. Pages of other sites cannot forge their `Origin`.
+/// Checking `Host` protects against DNS rebinding, where another site's name resolves to this server.
+pub(super) fn may_enter(
+    host: Option<&str>,
+    origin: Option<&str>,
+    names: &[String],
+) -> Result<(), Refusal> {
+    let host = host.ok_or_else(|| Refusal::bad_request("a Host header is missing"))?;
+    let Some(origin) = origin else {
+        return Ok(());
+    };
+    if !is_known(host, names) {
+        return Err(unknown_name());
+    }
+    let same = |origin: &str| {
+        let authority = origin
+            .split_once("://")
+            .map_or(origin, |(_, authority)| authority);
+        authority.eq_ignore_ascii_case(host)
+    };
+    if !same(origin) {
+        let why = format!(
+            "pages of other sites may not connect to this server: the request has Origin {origin} but Host {host}. A \
+             proxy must pass the browser's Host on, in nginx by `proxy_set_header Host $http_host`, and --host-name \
+             must have that name"
+        );
+        return Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why));
+    }
+    Ok(())
+}
+
+/// Checks the `Host` of a GET that shows znodes. A browser sends no `Origin` with it, but always `Accept-Encoding`, which
+/// pages can neither change nor remove. A page that reaches this server by DNS rebinding has a public name.
+pub(super) fn may_read(headers: &HeaderMap, names: &[String]) -> Result<(), Refusal> {
+    let host = text_of(headers, header::HOST);
+    let host = host.ok_or_else(|| Refusal::bad_request("a Host header is missing"))?;
+    let may_be_browser = headers.contains_key(header::ACCEPT_ENCODING);
+    match !may_be_browser || is_known(&host, names) || is_private(host_of(&host)) {
+        true => Ok(()),
+        false => Err(unknown_name()),
+    }
+}
+
+fn unknown_name() -> Refusal {
+    let why = "this server is not known by that name: add it with --host-name. A proxy must pass the browser's Host on, \
+               in nginx by `proxy_set_header Host $http_host`";
+    Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why)
+}
+
+/// Whether this is an IP address, localhost or one of the server's names.
+fn is_known(host: &str, names: &[String]) -> bool {
+    let name = host_of(host);
+    name.eq_ignore_ascii_case("localhost")
+        || name.parse::<IpAddr>().is_ok()
+        || names.iter().any(|known| known.eq_ignore_ascii_case(name))
+}
+
+/// Whether no site of the internet can have this name: it has no dot, or ends with a word that is reserved for private
+/// networks.
+fn is_private(name: &str) -> bool {
+    const RESERVED: [&str; 7] = [
+        ".internal",
+        ".local",
+        ".localdomain",
+        ".lan",
+        ".home.arpa",
+        ".localhost",
+        ".test",
+    ];
+    let name = name.trim_end_matches('.').to_ascii_lowercase();
+    !name.contains('.') || RESERVED.iter().any(|end| name.ends_with(end))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(host: Option<&str>, origin: Option<&str>, allowed: bool) {
+        let outcome = may_enter(host, origin, &["keeper.example".into()]);
+        assert_eq!(outcome.is_ok(), allowed, "{host:?} {origin:?}");
+    }
+
+    #[test]
+    fn other_sites_are_refused() {
+        check(Some("127.0.0.1:8080"), None, true);
+        check(Some("[::1]:8080"), Some("http://[::1]:8080"), true);
+        check(Some("localhost:8080"), Some("http://localhost:8080"), true);
+        check(Some("keeper.example"), Some("https://keeper.example"), true);
+        check(Some("localhost:8080"), Some("http://localhost:9090"), false);
+        check(Some("127.0.0.1:8080"), Some("https://evil.example"), false);
+        check(Some("127.0.0.1:8080"), Some("null"), false);
+        check(
+            Some("rebound.example:8080"),
+            Some("http://rebound.example:8080"),
+            false,
+        );
+        check(None, None, false);
+    }
+
+    #[test]
+    fn a_proxy_that_replaces_the_host_is_told_the_remedy() {
+        for host in ["127.0.0.1:8080", "upstream"] {
+            let refusal = may_enter(Some(host), Some("https://keeper.example"), &[]).unwrap_err();
+            assert!(refusal.message.contains("Host $http_host"), "{host}");
+        }
+    }
+
+    #[test]
+    fn programs_may_use_any_name() {
+        check(Some("keeper-1.lan:8080"), None, true);
+        check(Some("keeper-1.lan:8080"), Some("null"), false);
+        check(
+            Some("keeper-1.lan:8080"),
+            Some("http://keeper-1.lan:8080"),
+            false,
+        );
+    }
+
+    #[test]
+    fn browsers_see_no_znodes_under_public_names() {
+        let names = ["keeper.example".to_owned()];
+        for (host, allowed) in [
+            ("127.0.0.1:8080", true),
+            ("[::1]:8080", true),
+            ("keeper.example", true),
+            ("keeper-1:8080", true),
+            ("keeper-1.lan:8080", true),
+            ("keeper.default.svc.cluster.local", true),
+            ("rebound.example:8080", false),
+            ("local.example", false),
+        ] {
+            let mut headers = HeaderMap::new();
+            headers.insert(header::HOST, host.parse().unwrap());
+            assert!(may_read(&headers, &names).is_ok(), "{host}");
+            headers.insert(header::ACCEPT_ENCODING, "identity".parse().unwrap());
+            assert_eq!(may_read(&headers, &names).is_ok(), allowed, "{host}");
+        }
+        assert!(may_read(&HeaderMap::new(), &names).is_err());
+    }
+}

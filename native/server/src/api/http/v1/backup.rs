@@ -1,0 +1,58 @@
+//! `POST /api/v1/backup` answers with the whole replicated state of one moment: a file for `otterkeeper restore`.
+//!
+//! It holds everything, also what access control lists hide and the secret behind session passwords. The request
+//! changes nothing, but it is a POST for the same reason as that of an export.
+
+use axum::extract::{Extension, State};
+use axum::http::{HeaderMap, header};
+use axum::response::{IntoResponse, Response};
+use otterkeeper_core::request::Request;
+use serde::Deserialize;
+
+use super::request_session::Visit;
+use super::streaming_body::Slot;
+use crate::api::http::guard::Clearance;
+use crate::api::http::input::{Caller, Params, flag};
+use crate::api::http::port::Arrival;
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::{SiteHandle, on_node};
+use crate::driver::backup::file::encode;
+
+/// The query of the request.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::api::http) struct BackupQuery {
+    /// Whether to take what this server has, even if that may be old because there is no leader.
+    #[serde(default, deserialize_with = "flag")]
+    old: bool,
+}
+
+pub(in crate::api::http) async fn backup(
+    Extension(clearance): Extension<Clearance>,
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    Params(BackupQuery { old }): Params<BackupQuery>,
+    headers: HeaderMap,
+) -> Result<Response, Refusal> {
+    let slot = Slot::take()?;
+    let caller = Caller::new(&site, &arrival, &headers)?;
+    let (meta, machine) = on_node(&site, &headers, move |_, hub| {
+        Box::pin(async move {
+            if !old {
+                // After this, the server has everything that was acknowledged before the request.
+                let mut visit = Visit::open(hub.clone(), caller).await?;
+                let path = "/".to_owned();
+                visit.call(Request::Sync { path }).await?;
+                visit.end().await;
+            }
+            let (meta, machine) = hub.with_view(|view| view.frozen());
+            clearance.covers(&machine)?;
+            Ok((meta, machine))
+        })
+    })
+    .await?;
+    let body =
+        slot.answer(move |out| encode(&meta, &machine).try_for_each(|piece| out.send(piece)));
+    let kind = [(header::CONTENT_TYPE, "application/octet-stream")];
+    Ok((kind, body).into_response())
+}

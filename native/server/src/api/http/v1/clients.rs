@@ -1,0 +1,144 @@
+//! `/api/v1/sessions` and `/api/v1/watches`: the clients of the whole cluster, and what they watch.
+//!
+//! Both show paths and addresses. So they are for administrators, for all if the setting `four-letter-words` allows the word
+//! that shows the same, and for all if each client may take a backup, which has more than this.
+
+use core::net::{IpAddr, SocketAddr};
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use otterkeeper_api::clients::{LONGEST_LIST, Sessions, SessionsQuery, Watches, WatchesQuery};
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::request::Error;
+use otterkeeper_core::service::path;
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+use crate::api::cluster_report::{self, SessionFilter, WatchFilter, WatchPlace};
+use crate::api::http::input::Params;
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::{SiteHandle, may_read, on_node};
+
+/// Limit on the searches at the same time.
+static SEARCHES: Semaphore = Semaphore::const_new(8);
+
+/// `GET /api/v1/sessions?limit=100&after=ID&address=IP&member=2&plain`.
+pub(in crate::api::http) async fn sessions(
+    State(site): State<SiteHandle>,
+    Params(query): Params<SessionsQuery>,
+    headers: HeaderMap,
+) -> Result<Json<Sessions>, Refusal> {
+    let filter = SessionFilter {
+        after: session_of(query.after)?.unwrap_or(0),
+        limit: checked(query.limit)?,
+        address: address_of(query.address)?,
+    };
+    let (member, plain) = (query.member.map(NodeId::of_server), query.plain);
+    let _search = admit(&site, &headers).await?;
+    let found = on_node(&site, &headers, move |site, hub| {
+        Box::pin(async move {
+            let is_member = |id| hub.with_view(|view| view.configuration().member(id).is_some());
+            if let Some(id) = member
+                && !is_member(id)
+            {
+                let why = format!("{id} is not a member");
+                return Err(Refusal::new(StatusCode::NOT_FOUND, "NO_MEMBER", why));
+            }
+            Ok(cluster_report::sessions(&site.peers, filter, member, plain).await)
+        })
+    });
+    found.await.map(Json)
+}
+
+/// `GET /api/v1/watches?limit=100&after=NEXT&path=/app&session=3&address=IP`.
+pub(in crate::api::http) async fn watches(
+    State(site): State<SiteHandle>,
+    Params(query): Params<WatchesQuery>,
+    headers: HeaderMap,
+) -> Result<Json<Watches>, Refusal> {
+    if let Some(path) = &query.path
+        && let Err(why) = path::check(path)
+    {
+        let why = format!("{path:?} is not a valid path: {why}");
+        let error = Error::BadArguments.name();
+        return Err(Refusal::new(StatusCode::BAD_REQUEST, error, why));
+    }
+    let after = query.after.map(|after| {
+        let place = after.parse::<WatchPlace>();
+        place
+            .map_err(|()| Refusal::bad_request(format!("{after:?} is not the `next` of an answer")))
+    });
+    let filter = WatchFilter {
+        after: after.transpose()?,
+        limit: checked(query.limit)?,
+        path: query.path,
+        session: session_of(query.session)?,
+        address: address_of(query.address)?,
+    };
+    let _search = admit(&site, &headers).await?;
+    let found = on_node(&site, &headers, move |site, _| {
+        Box::pin(async move { Ok(cluster_report::watches(&site.peers, filter).await) })
+    });
+    found.await.map(Json)
+}
+
+/// Checks the name that a browser uses, and takes a place among the searches.
+async fn admit(
+    site: &SiteHandle,
+    headers: &HeaderMap,
+) -> Result<SemaphorePermit<'static>, Refusal> {
+    let names = site.get(|site| site.host_names.clone()).await?;
+    may_read(headers, &names)?;
+    SEARCHES.try_acquire().map_err(|_| {
+        let why = "as many searches as this server makes at a time are under way: try again later";
+        Refusal::unavailable(why)
+    })
+}
+
+fn checked(limit: usize) -> Result<usize, Refusal> {
+    match (1..=LONGEST_LIST).contains(&limit) {
+        true => Ok(limit),
+        false => {
+            let why = format!("the limit {limit} is not between 1 and {LONGEST_LIST}");
+            Err(Refusal::bad_request(why))
+        }
+    }
+}
+
+/// The number of a session, as this API writes it or as logs do.
+fn session_of(text: Option<String>) -> Result<Option<u64>, Refusal> {
+    let Some(text) = text else { return Ok(None) };
+    let number = match text.strip_prefix("0x") {
+        Some(digits) => u64::from_str_radix(digits, 16),
+        None => text.parse(),
+    };
+    let why = || format!("{text:?} is not the number of a session, such as 3 or 0x3");
+    number.map(Some).map_err(|_| Refusal::bad_request(why()))
+}
+
+fn address_of(text: Option<String>) -> Result<Option<String>, Refusal> {
+    let is_address =
+        |text: &String| text.parse::<IpAddr>().is_ok() || text.parse::<SocketAddr>().is_ok();
+    match text {
+        Some(text) if !is_address(&text) => Err(Refusal::bad_request(format!(
+            "{text:?} is neither an IP address nor IP:PORT"
+        ))),
+        text => Ok(text),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_asked_for_is_checked() {
+        let session = |text: &str| session_of(Some(text.to_owned())).ok().flatten();
+        assert_eq!([session("17"), session("0x11")], [Some(17); 2]);
+        assert_eq!([session("x"), session("0x"), session("-1")], [None; 3]);
+        let address = |text: &str| address_of(Some(text.to_owned())).is_ok();
+        assert!(address("10.0.0.7") && address("10.0.0.7:80") && address("[::1]:80"));
+        assert!(!address("keeper-1") && !address(""));
+        assert!(checked(0).is_err() && checked(1_000).is_ok() && checked(1_001).is_err());
+    }
+}

@@ -1,0 +1,91 @@
+//! `/api/v1/cluster` shows the whole cluster: once as JSON, or again and again to viewers that take server-sent events, as
+//! a browser's `EventSource` does.
+
+use core::convert::Infallible;
+use core::time::Duration;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::Extension;
+use axum::http::{HeaderMap, header};
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use futures_util::stream::unfold;
+use tokio::sync::{Semaphore, mpsc, oneshot};
+
+use crate::api::cluster_report::{Viewer, Wish};
+use crate::api::http::port::Arrival;
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::stopping;
+use crate::net::accept::turned_away;
+use crate::net::socket::Socket;
+
+/// Limit on the viewers at the same time.
+const VIEWERS: usize = 100;
+/// States that wait for a viewer to read them.
+const UNREAD: usize = 8;
+/// A viewer that takes nothing for this time is dropped.
+const UNREAD_LIMIT: Duration = Duration::from_secs(10);
+
+/// The way to the survey of the cluster, for all requests together.
+#[derive(Clone)]
+pub(in crate::api::http) struct Stage {
+    wishes: mpsc::Sender<Wish>,
+    places: Arc<Semaphore>,
+}
+
+impl Stage {
+    /// A stage, and what is wished of it.
+    pub(in crate::api::http) fn new() -> (Self, mpsc::Receiver<Wish>) {
+        let (wishes, wished) = mpsc::channel(VIEWERS);
+        let places = Arc::new(Semaphore::new(VIEWERS));
+        (Self { wishes, places }, wished)
+    }
+}
+
+/// `GET /api/v1/cluster`.
+pub(in crate::api::http) async fn show(
+    Extension(stage): Extension<Stage>,
+    Extension(arrival): Extension<Arrival>,
+    headers: HeaderMap,
+) -> Result<Response, Refusal> {
+    let accepted = headers.get_all(header::ACCEPT).iter();
+    let mut accepted = accepted.filter_map(|value| value.to_str().ok());
+    if accepted.any(|kinds| kinds.contains("text/event-stream")) {
+        return follow(stage, &arrival).await;
+    }
+    let (sender, state) = oneshot::channel();
+    // Sending fails only while the process stops.
+    let _ = stage.wishes.send(Wish::Once(sender)).await;
+    let state = state.await.map_err(|_| stopping())?;
+    Ok(([(header::CONTENT_TYPE, "application/json")], state).into_response())
+}
+
+/// A state at once, and then two a second until the viewer goes.
+async fn follow(stage: Stage, arrival: &Arrival) -> Result<Response, Refusal> {
+    if !arrival.may_stay {
+        turned_away(&arrival.address.to_string());
+        let why = "this server has no open files left for another viewer: see LimitNOFILE";
+        return Err(Refusal::unavailable(why));
+    }
+    let place = stage.places.try_acquire_owned().map_err(|_| {
+        let why = format!("{VIEWERS} viewers follow the cluster here: ask another server");
+        Refusal::unavailable(why)
+    })?;
+    let (states, unread) = mpsc::channel(UNREAD);
+    Socket(arrival.socket).close_if_unread(UNREAD_LIMIT);
+    let hang_up = Arc::clone(&arrival.hang_up);
+    let viewer = Viewer { states, hang_up };
+    // As above.
+    let _ = stage.wishes.send(Wish::Follow(viewer)).await;
+    let events = unfold((unread, place), async |(mut unread, place)| {
+        let state: Bytes = unread.recv().await?;
+        let event = [b"data: ", &*state, b"\n\n"].concat();
+        Some((Ok::<_, Infallible>(event), (unread, place)))
+    });
+    let headers = [
+        (header::CONTENT_TYPE, "text/event-stream"),
+        (header::CACHE_CONTROL, "no-store"),
+    ];
+    Ok((headers, Body::from_stream(events)).into_response())
+}

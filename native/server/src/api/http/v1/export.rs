@@ -1,0 +1,68 @@
+//! `POST /api/v1/export?path=/app` answers with a subtree as of one moment: the lines of a file that
+//! `otterkeeper import` reads.
+//!
+//! A clone of the replicated state shares its memory and never changes, so a thread of its own writes the lines
+//! while the node goes on. The request changes nothing, but it is a POST: a browser then names the page that sent
+//! it, and pages of other sites are refused.
+
+use axum::extract::{Extension, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use otterkeeper_api::znodes::ExportQuery;
+use otterkeeper_core::request::Error;
+use otterkeeper_core::service::path;
+use tokio::task::spawn_blocking;
+
+use super::streaming_body::Slot;
+use crate::api::http::input::{Caller, Params};
+use crate::api::http::port::Arrival;
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::{SiteHandle, may_enter, running, text_of};
+use crate::storage::export_format::writer::Frozen;
+
+pub(in crate::api::http) async fn export(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    Params(ExportQuery { path }): Params<ExportQuery>,
+    headers: HeaderMap,
+) -> Result<Response, Refusal> {
+    if let Err(why) = path::check(&path) {
+        let why = format!("{path:?} is not a valid path: {why}");
+        let error = Error::BadArguments.name();
+        return Err(Refusal::new(StatusCode::BAD_REQUEST, error, why));
+    }
+    let slot = Slot::take()?;
+    let frozen = freeze(site, &arrival, path, &headers).await?;
+    let checked = spawn_blocking(move || frozen.check().map(|()| frozen)).await;
+    let frozen = checked
+        .map_err(|_| Refusal::of(Error::SystemError, "the export"))?
+        .map_err(|(error, path)| Refusal::of(error, &path))?;
+    let body = slot.answer(move |out| frozen.write(|part| out.send(part)));
+    let kind = [(header::CONTENT_TYPE, "application/x-ndjson")];
+    Ok((kind, body).into_response())
+}
+
+/// Takes the present state, if this client may have it.
+async fn freeze(
+    site: SiteHandle,
+    arrival: &Arrival,
+    root: String,
+    headers: &HeaderMap,
+) -> Result<Frozen, Refusal> {
+    let host = text_of(headers, header::HOST);
+    let origin = text_of(headers, header::ORIGIN);
+    let caller = Caller::new(&site, arrival, headers)?;
+    let frozen = site.get(move |site| {
+        may_enter(host.as_deref(), origin.as_deref(), &site.host_names)?;
+        running(site)?.with_view(|view| {
+            let ids = view.identities(&caller.address, &caller.verified, &caller.proofs);
+            Ok(Frozen {
+                machine: view.machine().clone(),
+                zxid: view.applied(),
+                ids: ids.map_err(|error| Refusal::of(error, &root))?,
+                root,
+            })
+        })
+    });
+    frozen.await?
+}

@@ -1,0 +1,45 @@
+//! `/api/v1/figures`: the last hour of a member in numbers, for plots.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use otterkeeper_api::figures::{Figures, FiguresQuery};
+use otterkeeper_core::base::id::NodeId;
+use tokio::sync::oneshot;
+use tokio::task::spawn_local;
+
+use crate::api::cluster_report;
+use crate::api::http::input::Params;
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::{SiteHandle, stopping};
+
+/// `GET /api/v1/figures?member=2`.
+pub(in crate::api::http) async fn show(
+    State(site): State<SiteHandle>,
+    Params(FiguresQuery { member }): Params<FiguresQuery>,
+) -> Result<Json<Figures>, Refusal> {
+    let (sender, answer) = oneshot::channel();
+    site.run(move |site| {
+        let peers = site.peers.clone();
+        let own = peers.own_id();
+        let of = member.map_or(own, NodeId::of_server);
+        let is_member = |id| {
+            let known = peers
+                .node()
+                .map(|hub| hub.with_view(|view| view.configuration().member(id).is_some()));
+            known.unwrap_or(false)
+        };
+        if of != own && !is_member(of) {
+            let why = format!("{of} is not a member");
+            let refusal = Refusal::new(StatusCode::NOT_FOUND, "NO_MEMBER", why);
+            return drop(sender.send(Err(refusal)));
+        }
+        spawn_local(async move {
+            let figures = cluster_report::figures(&peers, of).await;
+            // The HTTP client may have gone.
+            let _ = sender.send(figures.map_err(Refusal::unavailable));
+        });
+    })
+    .await;
+    answer.await.map_err(|_| stopping())?.map(Json)
+}

@@ -1,0 +1,165 @@
+//! The leader over HTTP: where it is, and what only it can do: transfer the leadership and raise the feature level.
+
+use axum::Json;
+use axum::extract::{Extension, Query, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use otterkeeper_api::members::{self as api, NextLeader};
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::config::FEATURE_LEVEL;
+use otterkeeper_core::node::{Admin, View};
+use otterkeeper_core::raft::configuration::Member;
+
+use super::members;
+use crate::api::cluster_report;
+use crate::api::http::input::from_json;
+use crate::api::http::port::Arrival;
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::{SiteHandle, in_text, on_node, running};
+
+/// `GET /api/v1/leader` shows the leader.
+pub(in crate::api::http) async fn show(
+    State(site): State<SiteHandle>,
+) -> Result<Json<api::Member>, Refusal> {
+    site.get(|site| {
+        running(site)?.with_view(|view| Ok(Json(members::in_json(&view, leader(&view)?))))
+    })
+    .await?
+}
+
+fn leader<'a>(view: &View<'a>) -> Result<&'a Member, Refusal> {
+    let leader = view.leader().and_then(|id| view.configuration().member(id));
+    leader.ok_or_else(|| Refusal::unavailable("no leader is known"))
+}
+
+/// `POST /api/v1/leader` with `{"id": 2}` transfers the leadership. The response comes when the transfer has ended. Only
+/// the leader can do it, so other members name its address.
+pub(in crate::api::http) async fn transfer(
+    state: State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, Refusal> {
+    let NextLeader { id } = from_json(&body)?;
+    if let Some(elsewhere) = elsewhere(&state.0, &arrival, "leader").await? {
+        if !headers.contains_key(header::ORIGIN) {
+            return Ok(elsewhere);
+        }
+        // A browser lets no page follow a redirection to another server, so this server asks the leader itself.
+        on_node(&state.0, &headers, move |site, hub| {
+            Box::pin(async move {
+                let leader = hub.with_view(|view| Ok(leader(&view)?.id))?;
+                let done = cluster_report::transfer(&site.peers, leader, id).await;
+                done.map_err(Refusal::conflict)
+            })
+        })
+        .await?;
+        return Ok(StatusCode::NO_CONTENT.into_response());
+    }
+    let leads = state.get(move |site| {
+        running(site)?
+            .with_view(|view| Ok(id.is_some() && view.leader().map(NodeId::server_id) == id))
+    });
+    if !leads.await?? {
+        request(
+            &state.0,
+            &headers,
+            Admin::Transfer {
+                to: id.map(NodeId::of_server),
+            },
+        )
+        .await?;
+    }
+    Ok(StatusCode::NO_CONTENT.into_response())
+}
+
+/// `DELETE /api/v1/leader` cancels a leadership transfer.
+pub(in crate::api::http) async fn cancel(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    headers: HeaderMap,
+) -> Result<Response, Refusal> {
+    if let Some(elsewhere) = elsewhere(&site, &arrival, "leader").await? {
+        return Ok(elsewhere);
+    }
+    request(&site, &headers, Admin::CancelTransfer).await?;
+    Ok(StatusCode::NO_CONTENT.into_response())
+}
+
+/// `POST /api/v1/feature-level` raises the cluster's feature level to the newest that the leader supports.
+pub(in crate::api::http) async fn raise_level(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    headers: HeaderMap,
+) -> Result<Response, Refusal> {
+    if let Some(elsewhere) = elsewhere(&site, &arrival, "feature-level").await? {
+        return Ok(elsewhere);
+    }
+    on_node(&site, &headers, |_, hub| {
+        Box::pin(async move {
+            hub.raise_level(FEATURE_LEVEL)
+                .await
+                .map_err(Refusal::conflict)
+        })
+    })
+    .await?;
+    Ok(StatusCode::NO_CONTENT.into_response())
+}
+
+/// Sends the client to the leader, if this member is not that itself.
+async fn elsewhere(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    route: &str,
+) -> Result<Option<Response>, Refusal> {
+    let is_for_administrators = arrival.is_for_administrators;
+    let address = site.get(move |site| {
+        let elsewhere = running(site)?.with_view(|view| {
+            let leader = leader(&view)?;
+            Ok((leader.id != view.id()).then(|| (leader.id, leader.address.clone())))
+        });
+        let Some((id, address)) = elsewhere? else {
+            return Ok(None);
+        };
+        let admin = site.peers.admin_addresses().into_iter();
+        let mut admin = admin.filter(|_| is_for_administrators);
+        let admin = admin.find(|(known, _)| *known == id);
+        Ok(Some(admin.map_or(address, |(_, admin)| admin)))
+    });
+    let scheme = match arrival.proof.binding {
+        None => "http",
+        Some(_) => "https",
+    };
+    Ok(address.await??.map(|address| {
+        let location = format!("{scheme}://{address}/api/v1/{route}");
+        let location = [(header::LOCATION, location)];
+        (StatusCode::TEMPORARY_REDIRECT, location).into_response()
+    }))
+}
+
+/// `POST /api/transfer?to=2` does what `transfer` does, at the leader alone.
+pub(in crate::api::http) async fn transfer_by_query(
+    State(site): State<SiteHandle>,
+    Query(NextLeader { id }): Query<NextLeader>,
+    headers: HeaderMap,
+) -> Response {
+    let to = id.map(NodeId::of_server);
+    in_text(request(&site, &headers, Admin::Transfer { to }).await)
+}
+
+/// `DELETE /api/transfer` does what `cancel` does, at the leader alone.
+pub(in crate::api::http) async fn cancel_in_text(
+    State(site): State<SiteHandle>,
+    headers: HeaderMap,
+) -> Response {
+    in_text(request(&site, &headers, Admin::CancelTransfer).await)
+}
+
+/// Passes a request of an operator to the node.
+async fn request(site: &SiteHandle, headers: &HeaderMap, request: Admin) -> Result<(), Refusal> {
+    on_node(site, headers, move |_, hub| {
+        Box::pin(async move { hub.admin(request).await.map_err(Refusal::conflict) })
+    })
+    .await
+}

@@ -1,0 +1,362 @@
+//! The members over HTTP: the list, and changes of it. This file checks a request against the configuration and the
+//! members that this member knows; the leader decides about the change.
+
+use core::time::Duration;
+use std::rc::Rc;
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use bytes::Bytes;
+use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
+use otterkeeper_core::base::id::{NodeId, ReplicaId};
+use otterkeeper_core::node::{Admin, Reconfigure, View};
+use otterkeeper_core::raft::configuration::{Change, Member, MemberRole};
+use tokio::time::{Instant, sleep};
+
+use crate::api::cluster_report::standing_name;
+use crate::api::http::input::{Params, from_json};
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::{Site, SiteHandle, in_text, on_node, running};
+use crate::driver::NodeHandle;
+use crate::os::address::host_port_of;
+
+/// Time for which a change is tried again if it meets another entry that leaves the roles as they are.
+const RETRY_FOR: Duration = Duration::from_secs(10);
+const RETRY_EVERY: Duration = Duration::from_millis(50);
+
+/// `GET /api/v1/members` lists the members.
+pub(in crate::api::http) async fn list(
+    State(site): State<SiteHandle>,
+) -> Result<Json<Members>, Refusal> {
+    site.get(|site| {
+        running(site)?.with_view(|view| {
+            let members = view.configuration().members().iter();
+            let members = members.map(|member| in_json(&view, member)).collect();
+            let waiting = site
+                .peers
+                .applicants()
+                .into_iter()
+                .map(|it| api::Applicant {
+                    id: it.member.id.server_id(),
+                    replaces: view
+                        .machine()
+                        .members()
+                        .settled()
+                        .member(it.member.id)
+                        .is_some(),
+                    learner: it.member.standing == MemberRole::Learner,
+                    address: it.member.address,
+                });
+            let waiting = waiting.collect();
+            Ok(Json(Members { members, waiting }))
+        })
+    })
+    .await?
+}
+
+/// `GET /api/v1/members/4` shows a member.
+pub(in crate::api::http) async fn show(
+    State(site): State<SiteHandle>,
+    Path(id): Path<u64>,
+) -> Result<Json<api::Member>, Refusal> {
+    site.get(move |site| {
+        running(site)?.with_view(
+            |view| match view.configuration().member(NodeId::of_server(id)) {
+                Some(member) => Ok(Json(in_json(&view, member))),
+                None => Err(no_member(NodeId::of_server(id))),
+            },
+        )
+    })
+    .await?
+}
+
+/// A member, as the API shows it.
+pub(in crate::api::http) fn in_json(view: &View<'_>, member: &Member) -> api::Member {
+    api::Member {
+        id: member.id.server_id(),
+        role: standing_name(member.standing),
+        leads: view.leader() == Some(member.id),
+        address: member.address.to_string(),
+        matched: None,
+        stream: None,
+    }
+}
+
+/// `PUT /api/v1/members/4` with `{"url": "ws://HOST:PORT"}` adds a voter, or with `"learner": true` a learner. The
+/// response comes when the change is complete: a new voter must catch up with the log first.
+pub(in crate::api::http) async fn put(
+    state: State<SiteHandle>,
+    Path(id): Path<u64>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Json<api::Member>, Refusal> {
+    let wanted: NewMember = from_json(&body)?;
+    if wanted.url.is_none() {
+        let why = "a new member needs its url, as ws://HOST:PORT";
+        return Err(Refusal::bad_request(why));
+    }
+    on_node(&state.0, &headers, move |site, hub| {
+        Box::pin(set_member(site, hub, NodeId::of_server(id), wanted))
+    })
+    .await?;
+    show(state, Path(id)).await
+}
+
+/// `POST /api/v1/members/4/promote` turns a learner into a voter.
+pub(in crate::api::http) async fn promote(
+    state: State<SiteHandle>,
+    Path(id): Path<u64>,
+    Params(ForceQuery { force }): Params<ForceQuery>,
+    headers: HeaderMap,
+) -> Result<Json<api::Member>, Refusal> {
+    let wanted = NewMember {
+        url: None,
+        learner: false,
+        force,
+    };
+    on_node(&state.0, &headers, move |site, hub| {
+        Box::pin(set_member(site, hub, NodeId::of_server(id), wanted))
+    })
+    .await?;
+    show(state, Path(id)).await
+}
+
+/// `POST /api/v1/members/3/replace` swaps in the empty server that waits under the number of a member.
+pub(in crate::api::http) async fn replace(
+    state: State<SiteHandle>,
+    Path(id): Path<u64>,
+    headers: HeaderMap,
+) -> Result<Json<api::Member>, Refusal> {
+    on_node(&state.0, &headers, move |site, hub| {
+        Box::pin(replace_member(site, hub, NodeId::of_server(id)))
+    })
+    .await?;
+    show(state, Path(id)).await
+}
+
+/// `DELETE /api/v1/members/4` removes a member. A leader that is removed leads until the change is complete.
+pub(in crate::api::http) async fn delete(
+    State(site): State<SiteHandle>,
+    Path(id): Path<u64>,
+    Params(ForceQuery { force }): Params<ForceQuery>,
+    headers: HeaderMap,
+) -> Result<StatusCode, Refusal> {
+    on_node(&site, &headers, move |site, hub| {
+        Box::pin(remove_member(site, hub, NodeId::of_server(id), force))
+    })
+    .await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `POST /api/members/4?url=ws://HOST:PORT` does what `put` does, and without `url` what `promote` does.
+pub(in crate::api::http) async fn set_by_query(
+    State(site): State<SiteHandle>,
+    Path(id): Path<u64>,
+    Query(wanted): Query<NewMember>,
+    headers: HeaderMap,
+) -> Response {
+    let done = on_node(&site, &headers, move |site, hub| {
+        Box::pin(set_member(site, hub, NodeId::of_server(id), wanted))
+    });
+    in_text(done.await)
+}
+
+/// `DELETE /api/members/4` does what `delete` does.
+pub(in crate::api::http) async fn remove_by_query(
+    State(site): State<SiteHandle>,
+    Path(id): Path<u64>,
+    Query(ForceQuery { force }): Query<ForceQuery>,
+    headers: HeaderMap,
+) -> Response {
+    let done = on_node(&site, &headers, move |site, hub| {
+        Box::pin(remove_member(site, hub, NodeId::of_server(id), force))
+    });
+    in_text(done.await)
+}
+
+/// Adds a member, or gives one another role.
+async fn set_member(
+    site: Rc<Site>,
+    hub: NodeHandle,
+    id: NodeId,
+    wanted: NewMember,
+) -> Result<(), Refusal> {
+    let standing = match wanted.learner {
+        true => MemberRole::Learner,
+        false => MemberRole::Voter,
+    };
+    let member = match wanted.url {
+        Some(url) => new_member(&site, &hub, id, &url, standing).await?,
+        None => hub.with_view(|view| promoted(&view, id, standing))?,
+    };
+    let (joining, leaving) = (vec![member], Vec::new());
+    let request = Change::Incremental { joining, leaving };
+    let changed = change(&site, &hub, request, wanted.force).await;
+    changed.map_err(Refusal::conflict)
+}
+
+async fn replace_member(site: Rc<Site>, hub: NodeHandle, id: NodeId) -> Result<(), Refusal> {
+    let old = hub.with_view(|view| view.machine().members().settled().member(id).cloned());
+    let old = old.ok_or_else(|| no_member(id))?;
+    let new = site.peers.successor_of(&old).await;
+    let (joining, leaving) = (vec![new.map_err(Refusal::conflict)?], Vec::new());
+    let request = Change::Incremental { joining, leaving };
+    let changed = change(&site, &hub, request, false).await;
+    changed.map_err(Refusal::conflict)
+}
+
+async fn remove_member(
+    site: Rc<Site>,
+    hub: NodeHandle,
+    id: NodeId,
+    force: bool,
+) -> Result<(), Refusal> {
+    hub.with_view(|view| may_leave(&view, id))?;
+    let (joining, leaving) = (Vec::new(), vec![id]);
+    let request = Change::Incremental { joining, leaving };
+    let changed = change(&site, &hub, request, force).await;
+    changed.map_err(Refusal::conflict)
+}
+
+/// Makes a change. It fails if another one comes first, which the operator has not seen; but it is tried again
+/// after the entry with which a cluster begins, and after changes of addresses.
+async fn change(site: &Site, hub: &NodeHandle, change: Change, force: bool) -> Result<(), String> {
+    let seen = hub.with_view(|view| roles(&view));
+    let until = Instant::now() + RETRY_FOR;
+    loop {
+        let (version, target) = hub.with_view(|view| {
+            let members = view.machine().members();
+            (members.version(), members.settled().changed(&change))
+        });
+        if let (Ok(target), false) = (target, force) {
+            site.peers.check_quorum(&target)?;
+        }
+        let request = Reconfigure {
+            version: Some(version),
+            change: change.clone(),
+        };
+        let Err(why) = hub.admin(Admin::Reconfigure(request)).await else {
+            return Ok(());
+        };
+        let (is_same, is_newer) = hub.with_view(|view| {
+            let members = view.machine().members();
+            let is_newer = members.version() != version || members.pending().is_some();
+            (roles(&view) == seen, is_newer)
+        });
+        if !is_same {
+            return Err(format!(
+                "{why}: the members have changed meanwhile, see `otterkeeper cluster status`"
+            ));
+        }
+        if !is_newer || until < Instant::now() {
+            return Err(why);
+        }
+        sleep(RETRY_EVERY).await;
+    }
+}
+
+/// The members and their roles, after the change that is under way.
+fn roles(view: &View<'_>) -> Vec<(NodeId, MemberRole)> {
+    let members = view.machine().members();
+    // The log of a new cluster has no members yet.
+    let settled = match members.settled().members() {
+        [] => view.configuration(),
+        _ => members.settled(),
+    };
+    let target = members.pending().map_or(settled, |change| &change.target);
+    let members = target.members().iter();
+    members.map(|member| (member.id, member.standing)).collect()
+}
+
+/// Contacts the server at `url` and describes it as a new member.
+async fn new_member(
+    site: &Site,
+    hub: &NodeHandle,
+    id: NodeId,
+    url: &str,
+    standing: MemberRole,
+) -> Result<Member, Refusal> {
+    if !id.is_valid() {
+        let why = format!("a member's number is at most {}", NodeId::MAX_SERVER_ID);
+        return Err(Refusal::bad_request(why));
+    }
+    if !hub.with_view(|view| view.machine().allows_member(id)) {
+        return Err(Refusal::bad_request(format!(
+            "member number {id} is not between 1 and 255: run `otterkeeper cluster raise-level` first"
+        )));
+    }
+    let address = host_port_of(url)
+        .ok_or_else(|| Refusal::bad_request(format!("{url} is not ws://HOST:PORT")))?;
+    hub.with_view(|view| {
+        let members = view.configuration().members();
+        if members.iter().any(|member| member.id == id) {
+            return Err(Refusal::conflict(format!(
+                "{id} is already a member: `otterkeeper cluster replace {id}` swaps in a new disk, and `cluster promote {id}` gives a learner its vote"
+            )));
+        }
+        match members.iter().find(|member| member.address == address) {
+            Some(other) => Err(Refusal::conflict(format!(
+                "member {} already has the address {address}",
+                other.id
+            ))),
+            None => Ok(()),
+        }
+    })?;
+    site.peers
+        .check_no_rival()
+        .await
+        .map_err(Refusal::conflict)?;
+    let met = site.peers.meet(id, &address).await;
+    let met = met.map_err(Refusal::conflict)?;
+    Ok(Member {
+        id,
+        replica: met.replica.number(),
+        address,
+        clients: met.clients,
+        standing,
+    })
+}
+
+/// Describes member `id` with another role.
+fn promoted(view: &View<'_>, id: NodeId, standing: MemberRole) -> Result<Member, Refusal> {
+    match view.configuration().member(id) {
+        None => Err(Refusal::new(
+            StatusCode::NOT_FOUND,
+            "NO_MEMBER",
+            format!("{id} is not a member: give its address to add it"),
+        )),
+        Some(member) if member.standing == standing => Err(Refusal::conflict(match standing {
+            MemberRole::Learner => format!("member {id} is already a learner"),
+            _ => format!("member {id} is already a voter"),
+        })),
+        // Empty fields keep their values.
+        Some(_) => Ok(Member {
+            id,
+            replica: ReplicaId(0),
+            address: String::new(),
+            clients: String::new(),
+            standing,
+        }),
+    }
+}
+
+/// Checks that the cluster still has a voter without member `id`.
+fn may_leave(view: &View<'_>, id: NodeId) -> Result<(), Refusal> {
+    let configuration = view.configuration();
+    if configuration.member(id).is_none() {
+        return Err(no_member(id));
+    }
+    match configuration.voters().any(|voter| voter != id) {
+        true => Ok(()),
+        false => Err(Refusal::conflict(format!(
+            "member {id} is the only voter: add another one first"
+        ))),
+    }
+}
+
+fn no_member(id: NodeId) -> Refusal {
+    let why = format!("{id} is not a member");
+    Refusal::new(StatusCode::NOT_FOUND, "NO_MEMBER", why)
+}

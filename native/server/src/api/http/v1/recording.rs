@@ -1,0 +1,127 @@
+//! `GET /api/v1/flight` answers with what this server's flight recorder has. With `?data` the file has the snapshot on the
+//! disk and the committed entries behind it too, so that the page can apply them again.
+//!
+//! The recording itself shows no data of clients, but which members there are and what each did when, so it is for
+//! administrators. With data it shows what a backup shows, and has the same demands.
+
+use std::path::PathBuf;
+
+use axum::extract::{Extension, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use otterkeeper_core::base::id::Index;
+use otterkeeper_core::flight::Piece;
+use otterkeeper_core::node::{SnapshotImage, View};
+use otterkeeper_core::raft::message::{Entry, SnapshotMeta};
+use otterkeeper_core::wire::flight::{begin, put_piece};
+use serde::Deserialize;
+use tokio::task::spawn_blocking;
+
+use super::streaming_body::{Gone, Outflow, Slot};
+use crate::api::http::guard::Clearance;
+use crate::api::http::input::{Params, flag};
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::{SiteHandle, may_read, running};
+use crate::storage::snapshots;
+
+/// Entries in one piece.
+const ENTRIES: usize = 1_000;
+
+/// How often a snapshot is looked for that another one replaces meanwhile.
+const ATTEMPTS: usize = 3;
+
+/// The query of the request.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::api::http) struct FlightQuery {
+    /// Whether the file is to have the snapshot and the log too.
+    #[serde(default, deserialize_with = "flag")]
+    data: bool,
+}
+
+/// The committed entries in memory, and the snapshot before them.
+struct Log {
+    snapshot: Option<SnapshotMeta>,
+    entries: Vec<Entry>,
+}
+
+pub(in crate::api::http) async fn flight(
+    Extension(clearance): Extension<Clearance>,
+    State(site): State<SiteHandle>,
+    Params(FlightQuery { data }): Params<FlightQuery>,
+    headers: HeaderMap,
+) -> Result<Response, Refusal> {
+    let slot = Slot::take()?;
+    for _ in 0..ATTEMPTS {
+        let headers = headers.clone();
+        let taken = site.get(move |site| {
+            may_read(&headers, &site.host_names)?;
+            let hub = running(site)?;
+            hub.with_view(|view| {
+                if data {
+                    clearance.covers(view.machine())?;
+                }
+                let recording = hub.flight().pieces(view).ok_or_else(nothing)?;
+                Ok((recording, data.then(|| Log::of(view))))
+            })
+        });
+        let ((pieces, folder), log) = taken.await??;
+        let Ok(image) = snapshot_of(log.as_ref(), folder).await else {
+            continue;
+        };
+        let entries = log.map_or_else(Vec::new, |log| log.entries);
+        let body = slot.answer(move |out| write(pieces, image, &entries, &out));
+        let kind = [(header::CONTENT_TYPE, "application/octet-stream")];
+        return Ok((kind, body).into_response());
+    }
+    let why = "the snapshot on the disk cannot be read, or others replace it: try again later";
+    Err(Refusal::unavailable(why))
+}
+
+fn nothing() -> Refusal {
+    let why = "this server has no flight recorder: see its setting --flight-bytes";
+    Refusal::new(StatusCode::NOT_FOUND, "NO_RECORDING", why)
+}
+
+impl Log {
+    fn of(node: View<'_>) -> Self {
+        let snapshot = node.snapshot().cloned();
+        let first = snapshot.as_ref().map_or(Index(0), |meta| meta.last.index);
+        let entries = (first.0 + 1..=node.applied().0).map_while(|at| node.entry(Index(at)));
+        let entries = entries.cloned().collect();
+        Self { snapshot, entries }
+    }
+}
+
+/// Reads the snapshot before a log.
+async fn snapshot_of(log: Option<&Log>, folder: PathBuf) -> Result<Option<SnapshotImage>, ()> {
+    let Some(meta) = log.and_then(|log| log.snapshot.clone()) else {
+        return Ok(None);
+    };
+    let image = spawn_blocking(move || snapshots::read(&folder, &meta)).await;
+    image.ok().flatten().map(Some).ok_or(())
+}
+
+fn write(
+    pieces: Vec<Piece>,
+    image: Option<SnapshotImage>,
+    entries: &[Entry],
+    out: &Outflow,
+) -> Result<(), Gone> {
+    out.send(begin())?;
+    let send = |piece: &Piece| {
+        let mut bytes = Vec::new();
+        put_piece(piece, &mut bytes);
+        out.send(bytes)
+    };
+    pieces.iter().try_for_each(send)?;
+    if let Some(SnapshotImage { meta, parts }) = image {
+        send(&Piece::Snapshot(meta))?;
+        parts
+            .into_iter()
+            .try_for_each(|part| send(&Piece::Part(part)))?;
+    }
+    let mut entries = entries.chunks(ENTRIES);
+    entries.try_for_each(|entries| send(&Piece::Entries(entries.to_vec())))?;
+    send(&Piece::End)
+}

@@ -1,0 +1,141 @@
+//! A session for one HTTP request, because the cluster takes changes only from sessions. Its three entries in the log
+//! usually share one write to the disk with those of others.
+
+use core::time::Duration;
+
+use axum::http::StatusCode;
+use otterkeeper_core::base::id::{ConnId, Index, SessionId};
+use otterkeeper_core::request::{CloseReason, Connect, Error, Reply, Request, WatchEvent};
+use tokio::sync::mpsc;
+use tokio::task::spawn_local;
+use tokio::time::timeout;
+
+use crate::api::http::input::Caller;
+use crate::api::http::refusal::Refusal;
+use crate::api::refusal_cause::{self, Asked, TOO_MANY_CLIENTS};
+use crate::driver::{ClientSink, NodeHandle};
+
+/// Time in which the cluster must answer one request.
+const REPLY_LIMIT: Duration = Duration::from_secs(10);
+/// The timeout of a session whose server fails before it is closed. The server raises it to its own minimum.
+const TIMEOUT_MS: u32 = 1_000;
+
+/// An open session.
+pub(in crate::api::http) struct Visit {
+    hub: NodeHandle,
+    conn: ConnId,
+    replies: mpsc::UnboundedReceiver<Result<Reply, CloseReason>>,
+}
+
+/// The node's end of a [`Visit`]. Its queue has one reply at most, because each request waits for the one before.
+struct Sink(mpsc::UnboundedSender<Result<Reply, CloseReason>>);
+
+impl ClientSink for Sink {
+    fn reply(&mut self, _: u64, reply: Reply) {
+        // The HTTP client may have gone.
+        let _ = self.0.send(Ok(reply));
+    }
+
+    fn event(&mut self, _: WatchEvent) {}
+
+    fn hangup(&mut self, reason: CloseReason) {
+        let _ = self.0.send(Err(reason));
+    }
+}
+
+impl Visit {
+    /// Opens a session for this client.
+    pub(in crate::api::http) async fn open(
+        hub: NodeHandle,
+        caller: Caller,
+    ) -> Result<Self, Refusal> {
+        let Caller {
+            address,
+            verified,
+            proofs,
+        } = caller;
+        let (sender, replies) = mpsc::unbounded_channel();
+        let conn = hub
+            .open(address, Box::new(Sink(sender)))
+            .map_err(|_| Refusal::unavailable(TOO_MANY_CLIENTS))?;
+        for identity in verified {
+            hub.identify(conn, identity);
+        }
+        let mut visit = Self { hub, conn, replies };
+        let connect = Connect {
+            session: SessionId(0),
+            password: Default::default(),
+            timeout_ms: TIMEOUT_MS,
+            last_zxid: Index(0),
+            read_only: false,
+            replaces: None,
+        };
+        visit.call(Request::Connect(connect)).await?;
+        for (scheme, proof) in proofs {
+            let proof = proof.into();
+            let reply = visit.call(Request::Auth { scheme, proof }).await?;
+            reply
+                .result
+                .map_err(|error| Refusal::of(error, "the header Authorization"))?;
+        }
+        Ok(visit)
+    }
+
+    /// Sends a request and waits for its reply.
+    pub(in crate::api::http) async fn call(&mut self, request: Request) -> Result<Reply, Refusal> {
+        let asked = Asked::new(&self.hub, &request);
+        let is_connect = matches!(request, Request::Connect(_));
+        self.hub.request(self.conn, 0, request);
+        match timeout(REPLY_LIMIT, self.replies.recv()).await {
+            Ok(Some(Ok(reply))) => self.explained(asked, reply),
+            // Later in the session, a change may have been made.
+            Ok(Some(Err(reason)))
+                if is_connect && let Some(cause) = refusal_cause::of_close(&self.hub, reason) =>
+            {
+                Err(Refusal::unavailable(cause))
+            }
+            Ok(Some(Err(CloseReason::Leaderless))) => Err(Refusal::unavailable(
+                "there is no leader: a majority of the members must run and reach each other",
+            )),
+            Ok(Some(Err(CloseReason::AuthFailed))) => Err(Refusal::new(
+                StatusCode::UNAUTHORIZED,
+                Error::AuthFailed.name(),
+                Error::AuthFailed.to_string(),
+            )),
+            Ok(_) | Err(_) => Err(Refusal::new(
+                StatusCode::SERVICE_UNAVAILABLE,
+                Error::OutcomeUnknown.name(),
+                "the cluster did not answer in time: a change may have been made, so look before you repeat it",
+            )),
+        }
+    }
+
+    /// The reply, or a refusal that names the limit that the request has met.
+    fn explained(&self, asked: Asked, reply: Reply) -> Result<Reply, Refusal> {
+        if let Err(error) = reply.result
+            && let Some(message) = asked.cause(&self.hub, error)
+        {
+            let mut refusal = Refusal::of(error, "");
+            refusal.message = message;
+            return Err(refusal);
+        }
+        Ok(reply)
+    }
+
+    /// Closes the session, and waits until that has been done.
+    pub(in crate::api::http) async fn end(mut self) {
+        // Without a reply, the session expires.
+        let _ = self.call(Request::Close).await;
+    }
+
+    /// Closes the session without making the HTTP client wait for that.
+    pub(in crate::api::http) fn leave(self) {
+        spawn_local(self.end());
+    }
+}
+
+impl Drop for Visit {
+    fn drop(&mut self) {
+        self.hub.gone(self.conn);
+    }
+}

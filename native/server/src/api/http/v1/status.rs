@@ -1,0 +1,209 @@
+//! The state of this server as JSON: `/api/v1/status`, and `/api/status` in its older shape.
+
+use axum::Json;
+use axum::extract::{Extension, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use otterkeeper_api::names::State as ServerState;
+use otterkeeper_api::status::{MemberStatus, Mirror, Status, Summary, WaitingStatus};
+use otterkeeper_api::{Decimal, legacy};
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::config::FEATURE_LEVEL;
+use otterkeeper_core::node::View;
+use otterkeeper_core::service::tree::Tree;
+
+use super::members;
+use crate::api::cluster_report::{role_name, standing_name, state_without_node, stream_name};
+use crate::api::http::port::Arrival;
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::{Site, SiteHandle, is_removed, running};
+use crate::api::mirror_state::is_feeding;
+use crate::api::warnings;
+use crate::driver::NodeHandle;
+
+/// Limit on the subtrees that the status names.
+const SUBTREES_LISTED: usize = 100;
+
+/// `GET /readyz` says whether clients can use this server.
+pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Response {
+    let leader = site.get(|site| {
+        let hub = running(site)?;
+        let state = match outage(hub) {
+            Some(why) => Err(why),
+            None => Ok(hub.with_view(|view| view.leader().unwrap_or_default())),
+        };
+        state.map_err(Refusal::unavailable)
+    });
+    match leader.await.and_then(|leader| leader) {
+        Ok(leader) => format!("ready, member {leader} leads\n").into_response(),
+        Err(refusal) => {
+            let sentence = format!("not ready: {}\n", refusal.message);
+            (StatusCode::SERVICE_UNAVAILABLE, sentence).into_response()
+        }
+    }
+}
+
+/// Why this member is not ready for clients; `None` if it is.
+fn outage(hub: &NodeHandle) -> Option<String> {
+    if crate::storage::wal::waits_for_room() {
+        return Some("the disk is full".to_owned());
+    }
+    hub.with_view(|view| view.outage())
+        .map(|why| why.to_string())
+        .or_else(crate::telemetry::certificate_expiry::outage)
+}
+
+/// `GET /api/v1/status`.
+pub(in crate::api::http) async fn show(
+    State(site): State<SiteHandle>,
+) -> Result<Json<Status>, Refusal> {
+    site.get(|site| {
+        Json(match site.hub.get() {
+            Some(hub) => Status::Member(Box::new(hub.with_view(|view| of_member(site, hub, view)))),
+            None => Status::Waiting(WaitingStatus {
+                state: state_without_node(&site.peers),
+                version: env!("CARGO_PKG_VERSION").to_owned(),
+                waits_for: site.peers.waits_for(),
+                peers_reached: site.peers.reached(),
+                warnings: warnings::current(&site.peers),
+            }),
+        })
+    })
+    .await
+}
+
+fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>) -> MemberStatus {
+    let peers = view.peers();
+    let members = view.configuration().members().iter().map(|member| {
+        let mut shown = members::in_json(&view, member);
+        if let Some(peer) = peers.iter().find(|peer| peer.id == member.id) {
+            shown.matched = Some(Decimal(peer.matched.0));
+            shown.stream = Some(stream_name(peer.state));
+        }
+        shown
+    });
+    MemberStatus {
+        summary: summary(site, hub, view),
+        term: view.term().0,
+        members: members.collect(),
+        committed: Decimal(view.commit().0),
+    }
+}
+
+fn summary(site: &Site, hub: &NodeHandle, view: View<'_>) -> Summary {
+    let machine = view.machine();
+    let (disk_nearly_full, only_deletes) = site.peers.lacks_room();
+    Summary {
+        state: match is_removed(view) {
+            true => ServerState::Removed,
+            false => ServerState::Running,
+        },
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        feature_level: Some(machine.features()),
+        newest_feature_level: Some(FEATURE_LEVEL),
+        outage: outage(hub),
+        cluster: site.peers.cluster(),
+        id: Some(view.id().server_id()),
+        role: role_name(view.role()),
+        leader: view.leader().map(NodeId::server_id),
+        change_pending: machine.members().pending().is_some(),
+        peers_reached: site.peers.reached(),
+        applied: Decimal(view.applied().0),
+        durable: Decimal(view.durable().0),
+        znodes: machine.tree().count(),
+        data_bytes: machine.tree().data_bytes(),
+        sessions: machine.session_count(),
+        connections: hub.connections(),
+        watches: view.watches().len(),
+        quotas_exceeded: quotas_exceeded(machine.tree()),
+        disk_nearly_full,
+        only_deletes,
+        mirror: machine.is_mirror().then(|| Mirror {
+            feeding: is_feeding(),
+        }),
+        warnings: warnings::current(&site.peers),
+    }
+}
+
+/// Subtrees that hold more than their quota.
+fn quotas_exceeded(tree: &Tree) -> Vec<String> {
+    let over = tree
+        .quotas()
+        .filter(|(_, limits, used)| limits.is_exceeded(*used));
+    over.take(SUBTREES_LISTED)
+        .map(|(path, ..)| path.to_owned())
+        .collect()
+}
+
+/// `GET /api/status`. The command line finds the other members by it, at the kind of port where it asks.
+pub(in crate::api::http) async fn show_older(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+) -> Result<Response, Refusal> {
+    site.get(move |site| {
+        let addresses = match arrival.is_for_administrators {
+            true => site.peers.admin_addresses(),
+            false => site.peers.addresses(),
+        };
+        let address = |(id, http): (NodeId, String)| legacy::Address {
+            id: id.server_id(),
+            http,
+        };
+        let other_members = addresses.into_iter().map(address).collect();
+        match site.hub.get() {
+            Some(hub) => Json(hub.with_view(|view| in_older_shape(site, hub, view, other_members)))
+                .into_response(),
+            None => Json(legacy::WaitingStatus {
+                state: state_without_node(&site.peers),
+                waits_for: site.peers.waits_for(),
+                peers_reached: site.peers.reached(),
+                warnings: warnings::current(&site.peers),
+                other_members,
+            })
+            .into_response(),
+        }
+    })
+    .await
+}
+
+fn in_older_shape(
+    site: &Site,
+    hub: &NodeHandle,
+    view: View<'_>,
+    other_members: Vec<legacy::Address>,
+) -> legacy::Status {
+    let peers = view.peers().into_iter().map(|peer| legacy::Peer {
+        id: peer.id.server_id(),
+        stream: stream_name(peer.state),
+        matched: Decimal(peer.matched.0),
+        next: Decimal(peer.next.0),
+        inflight: peer.inflight,
+        inflight_bytes: peer.inflight_bytes,
+        caught_up: peer.caught_up,
+    });
+    let members = view.configuration().members().iter();
+    let members = members.map(|member| legacy::Member {
+        id: member.id.server_id(),
+        address: member.address.to_string(),
+        standing: standing_name(member.standing),
+    });
+    legacy::Status {
+        summary: summary(site, hub, view),
+        waits_for: site.peers.waits_for(),
+        term: Decimal(view.term().0),
+        voters: view
+            .voters()
+            .iter()
+            .map(|voter| voter.server_id())
+            .collect(),
+        members: members.collect(),
+        configuration: Decimal(view.configuration_index().0),
+        lease_reads: view.config().lease_reads,
+        commit: Decimal(view.commit().0),
+        first_index: Decimal(view.first_index().0),
+        last_index: Decimal(view.last().index.0),
+        other_members,
+        peers: peers.collect(),
+        digest: format!("{:016x}", view.tree_digest().1),
+    }
+}

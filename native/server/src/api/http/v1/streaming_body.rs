@@ -1,0 +1,74 @@
+//! Long answers that a thread makes while the client takes them, so that the node goes on meanwhile.
+
+use core::convert::Infallible;
+use core::time::Duration;
+
+use axum::body::Body;
+use bytes::Bytes;
+use futures_util::stream::unfold;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc::{Sender, channel};
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::timeout;
+
+use crate::api::http::refusal::Refusal;
+use crate::os::lower_priority;
+
+/// Such answers at the same time. Each may keep a copy of everything that changes meanwhile.
+static SLOTS: Semaphore = Semaphore::const_new(2);
+/// Parts that wait to be sent.
+const PARTS: usize = 4;
+/// An answer whose client takes nothing for this time ends.
+const STALL_LIMIT: Duration = Duration::from_secs(60);
+
+/// The client takes nothing more.
+pub(in crate::api::http) struct Gone;
+
+/// Parts on their way to the client.
+pub(in crate::api::http) struct Outflow {
+    parts: Sender<Bytes>,
+    runtime: Handle,
+}
+
+/// The right to make one answer.
+pub(in crate::api::http) struct Slot(SemaphorePermit<'static>);
+
+impl Slot {
+    pub(in crate::api::http) fn take() -> Result<Self, Refusal> {
+        let slot = SLOTS.try_acquire();
+        slot.map(Self).map_err(|_| {
+            let why = "as many exports and backups as this server makes at a time are under way: try again later";
+            Refusal::unavailable(why)
+        })
+    }
+
+    /// An answer that `write` makes, in a thread of its own. If its client goes, the answer ends early.
+    pub(in crate::api::http) fn answer(
+        self,
+        write: impl FnOnce(Outflow) -> Result<(), Gone> + Send + 'static,
+    ) -> Body {
+        let (parts, received) = channel(PARTS);
+        let runtime = Handle::current();
+        // Not a task of the runtime, whose end would wait for it.
+        std::thread::spawn(move || {
+            lower_priority();
+            let _ = write(Outflow { parts, runtime });
+            drop(self.0);
+        });
+        Body::from_stream(unfold(received, async |mut received| {
+            let part: Bytes = received.recv().await?;
+            Some((Ok::<_, Infallible>(part), received))
+        }))
+    }
+}
+
+impl Outflow {
+    /// Sends a part, once there is room for it.
+    pub(in crate::api::http) fn send(&self, part: Vec<u8>) -> Result<(), Gone> {
+        let sent = self.parts.send(part.into());
+        let sent = self
+            .runtime
+            .block_on(async { timeout(STALL_LIMIT, sent).await });
+        sent.map_err(|_| Gone)?.map_err(|_| Gone)
+    }
+}

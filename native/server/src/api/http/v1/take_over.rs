@@ -1,0 +1,54 @@
+//! The take-over of a mirror over HTTP. Only the member that runs `otterkeeper mirror` can answer.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::HeaderMap;
+use otterkeeper_api::take_over::TakeOver;
+
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::{SiteHandle, on_node};
+use crate::api::mirror_state;
+
+/// `POST /api/v1/take-over` requests the take-over, and says how far it is.
+pub(in crate::api::http) async fn request(
+    State(site): State<SiteHandle>,
+    headers: HeaderMap,
+) -> Result<Json<TakeOver>, Refusal> {
+    on_node(&site, &headers, |site, _| {
+        // A cluster that still waits for its members could not serve the clients that ZooKeeper loses.
+        let waits_for = site.peers.waits_for();
+        let mut report = mirror_state::request(waits_for.is_none());
+        if let Some(report) = &mut report {
+            report.obstacles.extend(waits_for);
+        }
+        Box::pin(async { reply(report) })
+    })
+    .await
+}
+
+/// `DELETE /api/v1/take-over` withdraws the request.
+pub(in crate::api::http) async fn withdraw(
+    State(site): State<SiteHandle>,
+    headers: HeaderMap,
+) -> Result<Json<TakeOver>, Refusal> {
+    on_node(&site, &headers, |site, hub| {
+        let report = mirror_state::request(false);
+        // A provisional cluster has never taken over.
+        let outage = hub.with_view(|view| view.outage());
+        let outage = outage.filter(|_| site.peers.waits_for().is_none());
+        Box::pin(async move {
+            match outage.filter(|_| report.as_ref().is_some_and(|it| it.done.is_none())) {
+                Some(why) => Err(Refusal::conflict(format!(
+                    "this member cannot tell whether its cluster has taken over, because {why}: keep ZooKeeper's ports closed"
+                ))),
+                None => reply(report),
+            }
+        })
+    })
+    .await
+}
+
+fn reply(report: Option<TakeOver>) -> Result<Json<TakeOver>, Refusal> {
+    let why = "this server follows no ZooKeeper: ask the member that runs `otterkeeper mirror`";
+    report.map(Json).ok_or_else(|| Refusal::conflict(why))
+}

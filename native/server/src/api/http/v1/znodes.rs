@@ -1,0 +1,330 @@
+//! Znodes over HTTP: `GET`, `PUT` and `DELETE /api/v1/znodes/app/x`. The ETag is the version of the data.
+
+use axum::Json;
+use axum::extract::rejection::BytesRejection;
+use axum::extract::{Extension, Path, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use otterkeeper_api::znodes::{DeleteQuery, GetQuery, PutQuery};
+use otterkeeper_core::request::{
+    Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response as Answer,
+};
+use otterkeeper_core::service::path;
+use otterkeeper_core::wire::json;
+use serde_json::Value;
+use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
+
+use super::request_session::Visit;
+use crate::api::http::input::{Caller, LongBody, Params};
+use crate::api::http::port::Arrival;
+use crate::api::http::refusal::Refusal;
+use crate::api::http::site::{SiteHandle, may_read, on_node, running};
+use crate::driver::Reading;
+
+/// Limits on the data and the children that the node's thread turns into JSON.
+const SHORT_BYTES: i32 = 256 << 10;
+const SHORT_LIST: i32 = 4_096;
+
+/// What `If-Match` and `If-None-Match` demand.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Condition {
+    None,
+    /// The znode does not exist.
+    Absent,
+    /// The znode exists.
+    Present,
+    /// The data has this version.
+    Version(i32),
+}
+
+/// `GET /api/v1/znodes/app` shows the data or the children of a znode.
+pub(in crate::api::http) async fn get(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    path: Option<Path<String>>,
+    Params(shown): Params<GetQuery>,
+    headers: HeaderMap,
+) -> Result<Response, Refusal> {
+    let path = znode(path)?;
+    let read = Read {
+        kind: match shown.children {
+            true => ReadKind::Children,
+            false => ReadKind::Data,
+        },
+        path: path.clone(),
+        watch: false,
+    };
+    let caller = Caller::new(&site, &arrival, &headers)?;
+    let local = read.clone();
+    let names = headers.clone();
+    let checked = site.get(move |site| {
+        may_read(&names, &site.host_names)?;
+        let hub = running(site)?;
+        if shown.latest {
+            return Ok(None);
+        }
+        let ids = hub.with_view(|view| match view.outage() {
+            Some(outage) => Err(Refusal::unavailable(outage.to_string())),
+            None => view
+                .identities(&caller.address, &caller.verified, &caller.proofs)
+                .map_err(|error| Refusal::of(error, "the header Authorization")),
+        })?;
+        Ok(Some(hub.read(local, ids)))
+    });
+    let reply = match checked.await?? {
+        Some(Reading::Done(reply)) => reply,
+        Some(Reading::Long(build)) => elsewhere(build).await?,
+        None => {
+            let work = async move |visit: &mut Visit| visit.call(Request::Latest(read)).await;
+            in_session(&site, &arrival, &headers, work).await?
+        }
+    };
+    match &reply.result {
+        Err(error) => Err(Refusal::of(*error, &path)),
+        Ok(Answer::Data { data, stat }) if shown.raw => {
+            let headers = [
+                (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
+                (header::X_CONTENT_TYPE_OPTIONS, "nosniff".to_owned()),
+                (header::ETAG, etag(stat.version)),
+            ];
+            Ok((headers, data.clone().unwrap_or_default()).into_response())
+        }
+        Ok(Answer::Data { stat, .. }) if SHORT_BYTES < stat.data_length => {
+            elsewhere(move || shown_in_json(&path, &reply)).await
+        }
+        Ok(Answer::Children { stat, .. }) if SHORT_LIST < stat.num_children => {
+            elsewhere(move || shown_in_json(&path, &reply)).await
+        }
+        Ok(_) => Ok(shown_in_json(&path, &reply)),
+    }
+}
+
+/// Does long work on another thread than the node's, one piece at a time.
+async fn elsewhere<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Refusal> {
+    static TURN: Mutex<()> = Mutex::const_new(());
+    let turn = TURN.lock().await;
+    let done = spawn_blocking(move || {
+        let _turn = turn;
+        work()
+    })
+    .await;
+    done.map_err(|_| Refusal::unavailable("the server is stopping"))
+}
+
+/// `PUT /api/v1/znodes/app` stores the body as the data of a znode, which is created if it does not exist.
+pub(in crate::api::http) async fn put(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    path: Option<Path<String>>,
+    Params(stored): Params<PutQuery>,
+    headers: HeaderMap,
+    body: Result<LongBody, BytesRejection>,
+) -> Result<Response, Refusal> {
+    let path = znode(path)?;
+    let condition = condition(&headers)?;
+    let LongBody(data) = body.map_err(|rejection| {
+        let error = Error::MarshallingError.name();
+        let why = match rejection.status() {
+            StatusCode::PAYLOAD_TOO_LARGE => {
+                "the body is longer than --request-bytes permits".into()
+            }
+            _ => rejection.body_text(),
+        };
+        Refusal::new(rejection.status(), error, why)
+    })?;
+    let at = path.clone();
+    let (reply, is_new) = in_session(&site, &arrival, &headers, async move |visit: &mut Visit| {
+        if stored.parents {
+            create_parents(visit, &at).await?;
+        }
+        store(visit, &at, data, condition).await
+    })
+    .await?;
+    if let Err(error) = reply.result {
+        return Err(refused(error, &path, condition));
+    }
+    let mut response = shown_in_json(&path, &reply);
+    if is_new {
+        *response.status_mut() = StatusCode::CREATED;
+    }
+    Ok(response)
+}
+
+/// `DELETE /api/v1/znodes/app` deletes a znode without children.
+pub(in crate::api::http) async fn delete(
+    State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    path: Option<Path<String>>,
+    Params(DeleteQuery {}): Params<DeleteQuery>,
+    headers: HeaderMap,
+) -> Result<StatusCode, Refusal> {
+    let path = znode(path)?;
+    let condition = condition(&headers)?;
+    let version = match condition {
+        Condition::Version(version) => version,
+        Condition::None | Condition::Present => -1,
+        Condition::Absent => {
+            let why = "If-None-Match has no meaning for a znode that is to be deleted";
+            return Err(Refusal::bad_request(why));
+        }
+    };
+    let delete = Op::Delete {
+        path: path.clone(),
+        version,
+    };
+    let work = async move |visit: &mut Visit| visit.call(Request::Write(delete)).await;
+    let reply = in_session(&site, &arrival, &headers, work).await?;
+    match reply.result {
+        Ok(_) => Ok(StatusCode::NO_CONTENT),
+        Err(error) => Err(refused(error, &path, condition)),
+    }
+}
+
+/// The path of a request. The root has none behind `/api/v1/znodes`.
+fn znode(path: Option<Path<String>>) -> Result<String, Refusal> {
+    let path = path.map_or_else(String::new, |Path(path)| path);
+    let path = format!("/{}", path.strip_suffix('/').unwrap_or(&path));
+    match path::check(&path) {
+        Ok(()) => Ok(path),
+        Err(why) => Err(Refusal::new(
+            StatusCode::BAD_REQUEST,
+            Error::BadArguments.name(),
+            format!("{path:?} is not a valid path: {why}"),
+        )),
+    }
+}
+
+fn etag(version: i32) -> String {
+    format!("\"{version}\"")
+}
+
+fn condition(headers: &HeaderMap) -> Result<Condition, Refusal> {
+    let unclear = || {
+        Refusal::bad_request(
+            "If-Match takes the ETag of an earlier answer, such as \"3\", or *; If-None-Match takes * alone",
+        )
+    };
+    let (wanted, unwanted) = (header::IF_MATCH, header::IF_NONE_MATCH);
+    match (headers.get(wanted), headers.get(unwanted)) {
+        (None, None) => Ok(Condition::None),
+        (None, Some(value)) if value == "*" => Ok(Condition::Absent),
+        (Some(value), None) if value == "*" => Ok(Condition::Present),
+        (Some(value), None) => {
+            let tag = value.to_str().ok();
+            let version = tag.and_then(|tag| tag.trim_matches('"').parse().ok());
+            let version = version.filter(|version| 0 <= *version);
+            version.map(Condition::Version).ok_or_else(unclear)
+        }
+        _ => Err(unclear()),
+    }
+}
+
+/// An error of a write. One that the condition foresees is a failed condition.
+fn refused(error: Error, path: &str, condition: Condition) -> Refusal {
+    let mut refusal = Refusal::of(error, path);
+    if matches!(
+        (condition, error),
+        (Condition::Absent, Error::NodeExists)
+            | (Condition::Present | Condition::Version(_), Error::NoNode)
+    ) {
+        refusal.code = StatusCode::PRECONDITION_FAILED;
+    }
+    refusal
+}
+
+/// Creates the missing parents of a znode.
+async fn create_parents(visit: &mut Visit, path: &str) -> Result<(), Refusal> {
+    let ends = path.match_indices('/').map(|(at, _)| at).skip(1);
+    for end in ends.collect::<Vec<_>>() {
+        let parent = &path[..end];
+        let reply = visit.call(create(parent, Bytes::new())).await?;
+        match reply.result {
+            Ok(_) | Err(Error::NodeExists) => {}
+            Err(error) => return Err(Refusal::of(error, parent)),
+        }
+    }
+    Ok(())
+}
+
+/// Stores data under the condition. Returns the reply, and whether the znode is new.
+async fn store(
+    visit: &mut Visit,
+    path: &str,
+    data: Bytes,
+    condition: Condition,
+) -> Result<(Reply, bool), Refusal> {
+    loop {
+        if matches!(condition, Condition::None | Condition::Absent) {
+            let reply = visit.call(create(path, data.clone())).await?;
+            if condition == Condition::Absent || reply.result != Err(Error::NodeExists) {
+                return Ok((reply, true));
+            }
+        }
+        let version = match condition {
+            Condition::Version(version) => version,
+            _ => -1,
+        };
+        let set = Op::SetData {
+            path: path.to_owned(),
+            data: Some(data.clone()),
+            version,
+        };
+        let reply = visit.call(Request::Write(set)).await?;
+        // Another client may have deleted the znode in between.
+        if condition != Condition::None || reply.result != Err(Error::NoNode) {
+            return Ok((reply, false));
+        }
+    }
+}
+
+fn create(path: &str, data: Bytes) -> Request {
+    Request::Write(Op::Create {
+        path: path.to_owned(),
+        data: Some(data),
+        acl: vec![Acl::open()],
+        mode: CreateMode::Persistent,
+        stat: true,
+    })
+}
+
+/// Works in a session that lasts as long as the work.
+async fn in_session<T: Send + 'static>(
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+    work: impl AsyncFnOnce(&mut Visit) -> Result<T, Refusal> + Send + 'static,
+) -> Result<T, Refusal> {
+    let caller = Caller::new(site, arrival, headers)?;
+    on_node(site, headers, move |_, hub| {
+        Box::pin(async move {
+            let mut visit = Visit::open(hub, caller).await?;
+            let outcome = work(&mut visit).await;
+            visit.leave();
+            outcome
+        })
+    })
+    .await
+}
+
+/// A successful reply in the words of the WebSocket, with the path.
+fn shown_in_json(path: &str, reply: &Reply) -> Response {
+    let text = json::encode_reply(0, reply);
+    let mut all: Value = serde_json::from_str(&text).unwrap_or_default();
+    let mut shown = all["ok"].take();
+    if let Some(fields) = shown.as_object_mut() {
+        fields.remove("type");
+        fields.insert("path".into(), path.into());
+        fields.insert("zxid".into(), all["zxid"].take());
+    }
+    let version = shown["stat"]["version"].as_i64();
+    let tag = etag(
+        version
+            .and_then(|version| version.try_into().ok())
+            .unwrap_or(-1),
+    );
+    ([(header::ETAG, tag)], Json(shown)).into_response()
+}

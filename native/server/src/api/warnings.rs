@@ -1,0 +1,47 @@
+//! What a server wants its operator to know. The status lists it, and `doctor` prints it.
+
+use otterkeeper_api::status::Warning;
+
+use crate::driver::backup;
+use crate::peer::Peers;
+use crate::security::Security;
+use crate::telemetry::certificate_expiry;
+
+/// Everything that this server warns of at the moment.
+pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
+    let mut warnings = of_settings(peers.gate().security());
+    let of_kind = |kind| move |message: String| Warning::new(kind, &message);
+    warnings.extend(
+        certificate_expiry::warnings()
+            .into_iter()
+            .map(of_kind("certificate")),
+    );
+    warnings.extend(backup::warning().map(of_kind("backup")));
+    // The leader speaks for all members, but a server with the leader's own number greets only the others.
+    let leader = peers
+        .node()
+        .and_then(|hub| hub.with_view(|view| view.leader()));
+    let mut applicants = peers.applicants();
+    applicants.retain(|it| [Some(peers.own_id()), Some(it.member.id)].contains(&leader));
+    let advice = applicants.iter().map(|it| peers.advice_on(it));
+    warnings.extend(advice.map(of_kind("waiting_server")));
+    warnings
+}
+
+/// The warnings that follow from the settings alone. They are also logged at start.
+pub(crate) fn of_settings(security: &Security) -> Vec<Warning> {
+    let unprotected = security.unprotected.iter();
+    let mut warnings: Vec<Warning> = unprotected
+        .map(|what| Warning::new(&format!("unprotected_{}", what.name()), what.sentence()))
+        .collect();
+    if security.allows_plain_clients {
+        let message =
+            "--allow-plain lets clients connect without TLS: remove it once they all use TLS";
+        warnings.push(Warning::new(Warning::ALLOW_PLAIN, message));
+    }
+    if security.allows_plain_members {
+        let message = "--allow-plain lets any program pose as a member, without TLS or the secret: remove it once all members have them";
+        warnings.push(Warning::new(Warning::ALLOW_PLAIN, message));
+    }
+    warnings
+}

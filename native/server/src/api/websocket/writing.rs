@@ -1,0 +1,123 @@
+//! Methods of [`Client`] that send its frames.
+
+use core::future::poll_fn;
+use core::mem;
+use core::pin::{Pin, pin};
+use core::task::{Context, Poll};
+use core::time::Duration;
+use std::borrow::Cow;
+use std::rc::Rc;
+
+use axum::extract::ws::WebSocket;
+use futures_util::{FutureExt, Sink};
+use tokio::time::{Instant, interval, sleep};
+
+use super::outbox::length_of;
+use super::{Client, End};
+use crate::net::socket::{Socket, closes_at_once};
+use crate::telemetry::incidents::Incident;
+
+/// Time after which a client that reads nothing is disconnected.
+const STALL_LIMIT: Duration = Duration::from_secs(10);
+/// How often a connection that waits to write checks whether its client has sent anything.
+const LISTEN_EVERY: Duration = Duration::from_millis(250);
+/// The library moves the rest of a frame after each partial write, so a frame above this size is written in few pieces.
+const LONG_FRAME: usize = 4 << 20;
+const PIECES: usize = 32;
+
+const SLOW: End = End::CutOff(
+    Incident::SlowReader,
+    Cow::Borrowed("it does not take its replies"),
+);
+
+/// A step of writing to a WebSocket.
+type Write = fn(Pin<&mut WebSocket>, &mut Context<'_>) -> Poll<Result<(), axum::Error>>;
+
+impl Client {
+    /// Sends all waiting frames with one flush.
+    pub(super) async fn write(&mut self) -> Result<(), End> {
+        self.is_behind |= mem::take(&mut self.out.borrow_mut().has_waited);
+        self.check_backlog()?;
+        let (frames, end) = {
+            let mut out = self.out.borrow_mut();
+            let end = match (out.closing, out.is_sent_away) {
+                (Some(_), _) => Err(End::Closed),
+                (None, true) => Err(End::SentAway),
+                (None, false) => Ok(()),
+            };
+            out.bytes = 0;
+            out.window.drained();
+            (mem::take(&mut out.frames), end)
+        };
+        if !frames.is_empty() {
+            let longest = frames.iter().map(length_of).max().unwrap_or(0);
+            let widened = self.tcp.filter(|_| LONG_FRAME < longest);
+            widened.inspect(|it| it.buffer_little(longest / PIECES));
+            for frame in frames {
+                self.complete(Sink::poll_ready).await?;
+                let sent = Pin::new(&mut self.socket).start_send(frame);
+                sent.map_err(|_| End::Gone)?;
+            }
+            self.complete(Sink::poll_flush).await?;
+            widened.inspect(|it| it.buffer_little(0));
+        }
+        self.is_behind &= !self.out.borrow().frames.is_empty();
+        end
+    }
+
+    fn check_backlog(&self) -> Result<(), End> {
+        let out = self.out.borrow();
+        if self.is_behind && out.closing.is_some_and(closes_at_once) {
+            return Err(End::Late);
+        }
+        if let Some(tcp) = self.tcp.filter(|_| out.is_sent_away) {
+            tcp.buffer_much();
+        }
+        match out.window.is_overrun(out.bytes) {
+            true => Err(SLOW),
+            false => Ok(()),
+        }
+    }
+
+    /// Completes a step of writing. A backlog is written only under the session's lease, and a client counts as alive if it
+    /// makes room in a full socket or sends anything.
+    async fn complete(&mut self, write: Write) -> Result<(), End> {
+        if !self.is_behind {
+            let attempt = poll_fn(|cx| write(Pin::new(&mut self.socket), cx));
+            if let Some(written) = attempt.now_or_never() {
+                return written.map_err(|_| End::Gone);
+            }
+            self.is_behind = true;
+        }
+        let wake = Rc::clone(&self.wake);
+        let (mut stall, mut woken) = (pin!(sleep(STALL_LIMIT)), pin!(wake.notified()));
+        let (mut listen, mut unread) = (interval(LISTEN_EVERY), self.tcp.map(Socket::unread));
+        let written = poll_fn(|cx| {
+            while listen.poll_tick(cx).is_ready() {
+                let now = self.tcp.map(Socket::unread);
+                if mem::replace(&mut unread, now) < now {
+                    self.hub.touch(self.id);
+                }
+            }
+            while woken.as_mut().poll(cx).is_ready() {
+                woken.set(wake.notified());
+            }
+            self.check_backlog()?;
+            if self.hub.may_send_backlog(self.id, self.tcp) {
+                if self.tcp.is_some_and(Socket::has_room) {
+                    self.hub.touch(self.id);
+                    stall.as_mut().reset(Instant::now() + STALL_LIMIT);
+                }
+                if let Poll::Ready(written) = write(Pin::new(&mut self.socket), cx) {
+                    self.hub.touch(self.id);
+                    return Poll::Ready(written.map_err(|_| End::Gone));
+                }
+            }
+            stall.as_mut().poll(cx).map(|()| Err(SLOW))
+        })
+        .await;
+        // The wake-ups that this has taken were meant for the connection's loop too.
+        wake.notify_one();
+        written
+    }
+}

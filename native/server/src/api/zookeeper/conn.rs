@@ -1,0 +1,502 @@
+//! One TCP connection of a ZooKeeper client: it cuts frames out of what the socket has, passes all of them to the
+//! node, and writes all replies that are there with one call. A connection that idles holds no buffers. It knows when
+//! to stop reading and when to close, but not what requests mean.
+
+mod login;
+mod outbox;
+mod writing;
+
+use core::cell::RefCell;
+use core::future::{Future, poll_fn};
+use core::pin::{Pin, pin};
+use core::task::{Context, Poll, Waker};
+use core::time::Duration;
+use std::collections::VecDeque;
+use std::io;
+use std::os::fd::AsRawFd;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Instant;
+
+use bytes::{Buf, Bytes, BytesMut};
+use otterkeeper_core::base::id::{ConnId, Index};
+use otterkeeper_core::node::{CloseReason, Notice};
+use otterkeeper_core::request::{Extension, Identity, Request};
+use tokio::io::AsyncReadExt;
+use tokio::time::Sleep;
+
+pub(super) use self::outbox::Outbox;
+pub(super) use self::writing::linger;
+
+use self::login::Sasl;
+use self::outbox::{Phase, Sink};
+use super::decode::{self, op};
+use super::encode::{self, Tag};
+use super::{Server, four_letter_words};
+use crate::net::accept::turned_away;
+use crate::net::socket::Socket;
+use crate::net::stream::Stream;
+use crate::os::open_files::{Purpose, has_room};
+use crate::security::Security;
+use crate::security::login::schemes::WrongEnsemble;
+use crate::telemetry::incidents::{Incident, client_is_ahead, note};
+use crate::telemetry::zookeeper_metrics::{BYTES_RECEIVED, DROPPED, RESUMED};
+
+/// A connection to a server without a cluster is closed after this time.
+pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
+/// Bytes that one read can bring. One buffer of this size serves all connections.
+const READ_BYTES: usize = 64 << 10;
+
+/// The buffer that a server's connections read into, one at a time.
+pub(super) type Scratch = RefCell<BytesMut>;
+
+/// Why a connection ends.
+enum End {
+    /// The server closes the connection, and everything is written.
+    Done,
+    /// The client closed the connection, or the socket failed.
+    Gone,
+    /// The server closes the connection, and drops what the client has not taken.
+    Late,
+    /// The client broke the protocol or a limit, as this sentence about it says.
+    CutOff(Incident, String),
+}
+
+impl From<io::Error> for End {
+    fn from(_: io::Error) -> Self {
+        Self::Gone
+    }
+}
+
+impl From<crate::net::jute::Malformed> for End {
+    fn from(_: crate::net::jute::Malformed) -> Self {
+        Self::CutOff(Incident::Malformed, "a packet had no header".into())
+    }
+}
+
+/// The client gets no error, so that it tries its next server.
+impl From<WrongEnsemble> for End {
+    fn from(WrongEnsemble(name): WrongEnsemble) -> Self {
+        let why = format!("it expects the ensemble {name:?}, which is no --ensemble-name");
+        Self::CutOff(Incident::WrongEnsemble, why)
+    }
+}
+
+/// Serves one connection to its end. Its client has these identities already.
+pub(super) async fn run(
+    server: Rc<Server>,
+    security: Arc<Security>,
+    stream: Stream,
+    address: String,
+    ids: Vec<Identity>,
+) {
+    let _served = server.hub.serving();
+    let login = server.hub.limits().login;
+    let out = Rc::new(RefCell::new(Outbox::new(server.hub.flow())));
+    Socket(stream.as_raw_fd()).buffer_little(0);
+    let mut conn = Connection {
+        server,
+        security,
+        stream,
+        address,
+        ids,
+        rest: BytesMut::new(),
+        out,
+        stage: Stage::Fresh,
+        sasl: Sasl::NEW,
+        limit: Some(Box::pin(tokio::time::sleep(login))),
+        marks: VecDeque::new(),
+        seen: Index(0),
+        held: None,
+        last_read: 0,
+    };
+    let end = poll_fn(|cx| conn.poll(cx)).await;
+    if let Stage::Open(id) = conn.stage {
+        conn.server.forget(id);
+    }
+    let address = &conn.address;
+    if conn.out.borrow().closed == Some(CloseReason::Behind) {
+        let applied = conn.server.hub.with_view(|view| view.applied());
+        client_is_ahead(address, conn.seen, applied);
+    }
+    match end {
+        End::Done => conn.end_in_order().await,
+        End::Gone => DROPPED.add(1),
+        End::Late => conn.socket().reset_on_close(),
+        End::CutOff(Incident::TooManyFiles, _) => turned_away(address),
+        End::CutOff(incident, why) => {
+            if matches!(incident, Incident::SlowReader) {
+                conn.socket().reset_on_close();
+            }
+            note(incident, || {
+                format!("closed the connection of {address}: {why}")
+            });
+        }
+    }
+}
+
+struct Connection {
+    server: Rc<Server>,
+    security: Arc<Security>,
+    stream: Stream,
+    address: String,
+    /// The identities of the client that are known before it speaks.
+    ids: Vec<Identity>,
+    /// Bytes that were read and not yet passed on: part of a frame, or frames that must wait.
+    rest: BytesMut,
+    out: Rc<RefCell<Outbox>>,
+    stage: Stage,
+    sasl: Sasl,
+    /// Ends a handshake that takes too long, and a closing connection whose client takes no more bytes.
+    limit: Option<Pin<Box<Sleep>>>,
+    /// For each read that brought packets: the count of replies that answers all of them, and the time of the read.
+    marks: VecDeque<(u64, Instant)>,
+    /// The highest zxid that the client had seen when it connected.
+    seen: Index,
+    /// The next request, if it waits for its turn or for room at the node. ZooKeeper's clients before 3.7 do not know
+    /// the error for a server under load.
+    held: Option<Box<Ask>>,
+    /// The bytes that the last read brought.
+    last_read: usize,
+}
+
+/// A request on its way to the node.
+struct Ask {
+    tag: Tag,
+    request: Request,
+    extensions: Vec<Extension>,
+    length: usize,
+    is_write: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// Neither a four-letter word nor a first packet has come.
+    Fresh,
+    /// The node knows the connection by this id.
+    Open(ConnId),
+    /// The node has forgotten the connection, which is closed once the out-buffer is empty.
+    Ending,
+}
+
+impl Connection {
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
+        match self.advance(cx) {
+            Ok(()) => {
+                self.out.borrow_mut().asleep = Some(cx.waker().clone());
+                Poll::Pending
+            }
+            Err(end) => Poll::Ready(end),
+        }
+    }
+
+    /// Does everything that can be done without waiting. On return the task is registered with the socket, the timer
+    /// and the out-buffer, which can bring more work.
+    fn advance(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
+        self.out.borrow_mut().asleep = None;
+        loop {
+            self.write(cx)?;
+            self.watch_limit(cx)?;
+            if let (Stage::Open(id), Some(ask)) = (self.stage, self.held.take())
+                && self.pass_on(id, *ask, cx.waker())
+            {
+                continue;
+            }
+            if self.poll_login(cx) {
+                continue;
+            }
+            if !self.may_read() {
+                self.read_ahead(cx);
+                return Ok(());
+            }
+            if !self.rest.is_empty() {
+                let mut rest = core::mem::take(&mut self.rest);
+                let understood = self.understand(&mut rest, cx.waker());
+                self.rest = rest;
+                if understood? {
+                    continue;
+                }
+            }
+            // A client that keeps the socket full must let the others in.
+            let is_bulk = READ_BYTES / 4 <= self.last_read;
+            if is_bulk && !self.server.hub.turns().take(self.last_read, cx.waker()) {
+                return Ok(());
+            }
+            if self.read(cx)?.is_pending() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Reads a little while requests must wait, so that the client's pings still keep its session alive. The end of the
+    /// stream is left to `read`, after the requests before it.
+    fn read_ahead(&mut self, cx: &mut Context<'_>) {
+        let mut rest = core::mem::take(&mut self.rest);
+        while self.out.borrow().phase == Phase::Open && rest.len() < READ_BYTES {
+            rest.reserve(4 << 10);
+            let Ok(Poll::Ready(())) = self.fill(cx, &mut rest) else {
+                break;
+            };
+            self.touch();
+        }
+        if !rest.is_empty() {
+            self.rest = rest;
+        }
+    }
+
+    fn touch(&self) {
+        if let Stage::Open(id) = self.stage {
+            self.server.hub.touch(id);
+        }
+    }
+
+    /// Whether a packet has been read that the node does not have yet.
+    fn is_waiting(&self) -> bool {
+        self.held.is_some() || self.sasl.is_checking()
+    }
+
+    fn may_read(&self) -> bool {
+        let out = self.out.borrow();
+        match self.stage {
+            Stage::Fresh => true,
+            Stage::Open(_) => out.phase == Phase::Open && !out.is_full() && !self.is_waiting(),
+            Stage::Ending => false,
+        }
+    }
+
+    /// Reads once, and passes on the complete frames that this brings.
+    fn read(&mut self, cx: &mut Context<'_>) -> Result<Poll<()>, End> {
+        if self.rest.is_empty() {
+            let server = Rc::clone(&self.server);
+            let mut scratch = server.scratch.borrow_mut();
+            scratch.clear();
+            if scratch.capacity() < READ_BYTES / 4 {
+                scratch.reserve(READ_BYTES);
+            }
+            let read = self.fill(cx, &mut scratch)?;
+            if read.is_ready() {
+                self.borrow_buffer();
+                self.understand(&mut scratch, cx.waker())?;
+                self.rest = BytesMut::from(scratch.as_ref());
+            }
+            return Ok(read);
+        }
+        // Part of a frame is here already. Memory grows with the bytes that have come, never with the length that the
+        // frame claims.
+        let mut rest = core::mem::take(&mut self.rest);
+        self.server.hub.receiving(rest.len());
+        rest.reserve(rest.len().clamp(4 << 10, READ_BYTES));
+        let read = self.fill(cx, &mut rest);
+        if matches!(read, Ok(Poll::Ready(()))) {
+            self.understand(&mut rest, cx.waker())?;
+        }
+        if !rest.is_empty() {
+            self.rest = rest;
+        }
+        read
+    }
+
+    fn fill(&mut self, cx: &mut Context<'_>, buffer: &mut BytesMut) -> Result<Poll<()>, End> {
+        self.last_read = 0;
+        let read = pin!(self.stream.read_buf(buffer)).poll(cx);
+        match read? {
+            Poll::Ready(0) => Err(End::Gone),
+            Poll::Ready(len) => {
+                self.last_read = len;
+                BYTES_RECEIVED.add(len as u64);
+                Ok(Poll::Ready(()))
+            }
+            Poll::Pending => Ok(Poll::Pending),
+        }
+    }
+
+    /// Passes on the complete frames at the front of `buffer`, as long as the connection may read. Returns whether
+    /// there was one.
+    fn understand(&mut self, buffer: &mut BytesMut, waker: &Waker) -> Result<bool, End> {
+        let before = self.out.borrow().window.asked();
+        let now = self.server.hub.now();
+        while self.may_read() {
+            let Some(length) = buffer.first_chunk::<4>().copied() else {
+                break;
+            };
+            if self.stage == Stage::Fresh
+                && let Some(word) = four_letter_words::recognise(length)
+            {
+                self.say(word);
+                return Ok(true);
+            }
+            let length = self.checked(i32::from_be_bytes(length))?;
+            if buffer.len() < 4 + length {
+                break;
+            }
+            if let Stage::Open(id) = self.stage
+                && let Some((xid, path)) = decode::get_data(&buffer[4..4 + length])
+                && self.server.hub.read_data(now, id, path, |reply| {
+                    let bytes = reply
+                        .result
+                        .as_ref()
+                        .map_or(0, |(data, _)| data.map_or(0, <[u8]>::len));
+                    let has_turn = self.has_turn(bytes, waker);
+                    if has_turn {
+                        self.out.borrow_mut().answer_data(xid, &reply);
+                    }
+                    has_turn
+                })
+            {
+                buffer.advance(4 + length);
+                continue;
+            }
+            buffer.advance(4);
+            let frame = buffer.split_to(length).freeze();
+            match self.stage {
+                Stage::Open(id) => self.submit(id, &frame, waker)?,
+                _ => self.open(&frame)?,
+            }
+        }
+        let received = self.out.borrow().window.asked() + u64::from(self.is_waiting());
+        if before < received {
+            self.marks.push_back((received, Instant::now()));
+        }
+        Ok(before < received)
+    }
+
+    /// The length of a packet, unless it is beyond the limit.
+    fn checked(&self, length: i32) -> Result<usize, End> {
+        let limit = self.server.request_bytes;
+        match usize::try_from(length) {
+            Ok(length) if length <= limit => Ok(length),
+            Ok(length) => {
+                let why =
+                    format!("it sent a request of {length} bytes, and --request-bytes is {limit}");
+                Err(End::CutOff(Incident::LongRequest, why))
+            }
+            Err(_) => {
+                let why = format!("a packet began with the length {length}");
+                Err(End::CutOff(Incident::Malformed, why))
+            }
+        }
+    }
+
+    fn say(&mut self, word: &str) {
+        let server = &self.server;
+        let refusal = four_letter_words::refusal(word, &self.security, &self.ids);
+        let text = refusal.unwrap_or_else(|| {
+            if server.words.has(word) {
+                server.reset(word);
+            }
+            let facts = || server.facts_for(word, &self.address);
+            four_letter_words::answer_whole(word, &server.words, facts)
+        });
+        let mut out = self.out.borrow_mut();
+        out.buffer.bytes.extend_from_slice(text.as_bytes());
+        out.phase = Phase::Closing;
+    }
+
+    /// Opens the connection at the node with its first packet.
+    fn open(&mut self, frame: &Bytes) -> Result<(), End> {
+        self.out.borrow_mut().window.ask(frame.len(), None);
+        let hello = decode::hello(frame)?;
+        if !has_room(&self.stream, Purpose::Session) {
+            return Err(End::CutOff(Incident::TooManyFiles, String::new()));
+        }
+        RESUMED.add((hello.connect.session.0 != 0).into());
+        self.seen = hello.connect.last_zxid;
+        if self.server.hub.is_crowded(&self.address) {
+            let why = "its address has as many clients as --connections-per-address permits";
+            return Err(End::CutOff(Incident::CrowdedAddress, why.into()));
+        }
+        let sink = Box::new(Sink(Rc::clone(&self.out)));
+        let opened = self.server.hub.open(self.address.clone(), sink);
+        let id = opened.map_err(|_| {
+            let why = "there are as many clients as --connections permits";
+            End::CutOff(Incident::TooManyConnections, why.into())
+        })?;
+        self.stage = Stage::Open(id);
+        self.server.hub.notify(Notice::ZooKeeperClient(id));
+        for identity in self.ids.drain(..) {
+            self.server.hub.identify(id, identity);
+        }
+        let listed = (self.address.clone(), Rc::clone(&self.out));
+        self.server.connections.borrow_mut().insert(id, listed);
+        let tag = Tag::Handshake {
+            long: hello.long,
+            resumes: hello.connect.session.0 != 0,
+        };
+        self.server
+            .hub
+            .request(id, tag.into(), Request::Connect(hello.connect));
+        Ok(())
+    }
+
+    /// Answers a packet without the node, which only keeps the reply until its turn.
+    fn answer(&self, id: ConnId, xid: i32, op: i32, reply: Bytes, close: Option<CloseReason>) {
+        self.out.borrow_mut().window.ask(0, None);
+        if close.is_some() {
+            self.out.borrow_mut().phase = Phase::Parting;
+        }
+        let tag = Tag::Packet { xid, op };
+        self.server.hub.ready_reply(id, tag.into(), reply, close);
+    }
+
+    /// Whether a reply of this size may be made now. If not, the task is woken for its turn.
+    fn has_turn(&self, reply_bytes: usize, waker: &Waker) -> bool {
+        reply_bytes < self.server.hub.flow().large
+            || self.server.hub.turns().take(reply_bytes, waker)
+    }
+
+    /// Passes a request to the node, or holds it. Returns whether it was passed on.
+    fn pass_on(&mut self, id: ConnId, ask: Ask, waker: &Waker) -> bool {
+        let hub = &self.server.hub;
+        let reply_bytes = hub.reply_bytes(&ask.request);
+        if !self.has_turn(reply_bytes.unwrap_or(0), waker)
+            || ask.is_write && !hub.takes_write(id, ask.length)
+        {
+            self.held = Some(Box::new(ask));
+            return false;
+        }
+        self.out.borrow_mut().window.ask(ask.length, reply_bytes);
+        hub.extended_request(id, ask.tag.into(), ask.request, ask.extensions);
+        true
+    }
+
+    fn submit(&mut self, id: ConnId, frame: &Bytes, waker: &Waker) -> Result<(), End> {
+        if let Some(token) = decode::sasl(frame) {
+            let (xid, token) = token?;
+            self.converse(id, xid, &token);
+            return Ok(());
+        }
+        let (decode::Packet { xid, op, body }, extensions) = if self.server.has_extensions.get() {
+            let level = self.server.hub.with_view(|view| view.machine().features());
+            self.out.borrow_mut().dialect.packet(frame, level)?
+        } else {
+            (decode::packet(frame)?, Vec::new())
+        };
+        match body {
+            Ok(mut request) => {
+                for identity in self.security.logins.schemes.screen(&mut request)? {
+                    self.server.hub.identify(id, identity);
+                }
+                if request == Request::Close {
+                    self.out.borrow_mut().phase = Phase::Parting;
+                }
+                let ask = Ask {
+                    tag: Tag::Packet { xid, op },
+                    request,
+                    extensions,
+                    length: frame.len(),
+                    is_write: decode::is_write(frame),
+                };
+                self.pass_on(id, ask, waker);
+            }
+            Err(refusal) => {
+                // Only an unknown operation closes the connection.
+                let (op, close) = match refusal.close {
+                    true => (op::ERROR, Some(CloseReason::Refused)),
+                    false => (op, None),
+                };
+                self.answer(id, xid, op, encode::refusal(refusal.code), close);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,276 @@
+//! The half of a connection that the node talks to: it encodes replies and events into one buffer, counts packets,
+//! and knows whether more may be read.
+
+use core::cell::RefCell;
+use core::task::Waker;
+use std::rc::Rc;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use bytes::Bytes;
+use otterkeeper_core::base::id::Index;
+use otterkeeper_core::flow::{Limits, SendBuffer, Window};
+use otterkeeper_core::node::{CloseReason, DataNow};
+use otterkeeper_core::raft::configuration::Reader;
+use otterkeeper_core::request::{Reply, Response, WatchEvent};
+
+use crate::api::zookeeper::decode::{self, op};
+use crate::api::zookeeper::encode::{self, Tag};
+use crate::api::zookeeper::keeper::Dialect;
+use crate::api::zookeeper::{Latency, four_letter_words};
+use crate::driver::{ClientSink, Encoder};
+
+/// Packets on their way to a client, and counters of its connection.
+pub(in crate::api::zookeeper) struct Outbox {
+    /// Encoded packets.
+    pub(super) buffer: SendBuffer,
+    pub(super) phase: Phase,
+    pub(super) dialect: Dialect,
+    /// Why the node has closed the connection.
+    pub(super) closed: Option<CloseReason>,
+    /// Packets from the client, the first one included, and their replies.
+    pub(in crate::api::zookeeper) window: Window,
+    /// Packets to the client, events included.
+    pub(in crate::api::zookeeper) sent: u64,
+    /// The highest zxid that the client has been sent.
+    zxid: Index,
+    /// Id and timeout in milliseconds of the session; zeroes before the handshake.
+    session: (u64, u32),
+    established: SystemTime,
+    /// Xid and operation of the last request that was answered.
+    last: Option<(i32, i32)>,
+    /// When the socket took the last packets.
+    pub(super) written: Option<SystemTime>,
+    pub(super) latency: Latency,
+    /// The counts of received and sent packets at the last `crst`.
+    forgotten: (u64, u64),
+    /// Set while the connection's task sleeps.
+    pub(super) asleep: Option<Waker>,
+}
+
+/// How far a connection has come in its life.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Phase {
+    /// The session is not open yet.
+    Handshake,
+    Open,
+    /// The client has sent a packet after whose reply the connection is closed: nothing more is read.
+    Parting,
+    /// Nothing more is sent: once the socket has taken everything, the connection is closed.
+    Closing,
+}
+
+impl Outbox {
+    pub(super) fn new(limits: Limits) -> Self {
+        Self {
+            buffer: SendBuffer::default(),
+            phase: Phase::Handshake,
+            dialect: Dialect::default(),
+            closed: None,
+            window: Window::new(limits),
+            sent: 0,
+            zxid: Index(0),
+            session: (0, 0),
+            established: SystemTime::now(),
+            last: None,
+            written: None,
+            latency: Latency::default(),
+            forgotten: (0, 0),
+            asleep: None,
+        }
+    }
+
+    /// Whether the client has fallen too far behind for more of its requests to be read.
+    pub(super) fn is_full(&self) -> bool {
+        self.window.is_full(self.buffer.unsent().len())
+    }
+
+    /// The connection as the words `stat` and `cons` list it.
+    pub(in crate::api::zookeeper) fn shown(
+        &self,
+        address: String,
+    ) -> four_letter_words::Connection {
+        four_letter_words::Connection {
+            address,
+            queued: self.window.unanswered(),
+            received: self.window.asked() - self.forgotten.0,
+            sent: self.sent - self.forgotten.1,
+            paused: self.is_full(),
+            session: self.session.0,
+            timeout_ms: self.session.1,
+            established_ms: since_1970(self.established),
+            last_op: self.last.map_or("NA", |(_, op)| decode::letters(op)),
+            last_xid: self.last.map(|(xid, ..)| xid),
+            last_zxid: self.zxid.0,
+            last_ms: self.last.and(self.written).map_or(0, since_1970),
+            last_us: self.latency.last.get(),
+            latency_us: self.latency.read(),
+        }
+    }
+
+    /// Starts the counters again, as the word `crst` asks.
+    pub(in crate::api::zookeeper) fn reset(&mut self) {
+        self.forgotten = (self.window.asked(), self.sent);
+        self.last = None;
+        self.latency.reset();
+    }
+
+    /// Answers a `getData` that the connection has just received.
+    pub(super) fn answer_data(&mut self, xid: i32, reply: &DataNow<'_>) {
+        let before = self.buffer.bytes.len();
+        encode::data(&mut self.buffer.bytes, xid, reply);
+        self.window.ask(0, None);
+        self.last = Some((xid, op::GET_DATA));
+        self.zxid = self.zxid.max(reply.zxid);
+        self.answered(before);
+    }
+
+    /// Counts the reply that begins at this place in the buffer, and wakes the connection's task to write it.
+    fn answered(&mut self, from: usize) {
+        self.window.answer(self.buffer.bytes.len() - from);
+        self.sent += 1;
+        self.wake();
+    }
+
+    fn wake(&mut self) {
+        if let Some(waker) = self.asleep.take() {
+            waker.wake();
+        }
+    }
+
+    /// Answers the first packet. A connection that gets no session is closed.
+    fn shake_hands(&mut self, long: bool, resumes: bool, reply: Reply) {
+        match reply.result {
+            Ok(Response::Connected {
+                session,
+                password,
+                timeout_ms,
+                read_only,
+            }) => {
+                let out = &mut self.buffer.bytes;
+                encode::connected(out, session.0, &password, timeout_ms, read_only, long);
+                self.phase = Phase::Open;
+                self.session = (session.0, timeout_ms);
+            }
+            // A client that asked for a new session would take the zeroes for one.
+            Ok(Response::Expired) if resumes => {
+                encode::expired(&mut self.buffer.bytes, long);
+                self.phase = Phase::Closing;
+            }
+            _ => self.phase = Phase::Closing,
+        }
+    }
+}
+
+/// The node's end of an [`Outbox`].
+pub(super) struct Sink(pub(super) Rc<RefCell<Outbox>>);
+
+impl ClientSink for Sink {
+    fn reader(&self, tag: u64) -> Reader {
+        match Tag::from(tag) {
+            Tag::Packet {
+                op: op::RECONFIG, ..
+            } => Reader::Reconfig,
+            _ => Reader::ZooKeeper,
+        }
+    }
+
+    fn reply(&mut self, tag: u64, reply: Reply) {
+        let mut out = self.0.borrow_mut();
+        if out.phase == Phase::Closing {
+            return;
+        }
+        let (zxid, before) = (reply.zxid, out.buffer.bytes.len());
+        match Tag::from(tag) {
+            Tag::Handshake { long, resumes } => out.shake_hands(long, resumes, reply),
+            Tag::Packet { xid, op } => {
+                let out = &mut *out;
+                out.dialect.reply(&mut out.buffer.bytes, xid, op, &reply);
+                out.last = Some((xid, op));
+            }
+        }
+        out.zxid = out.zxid.max(zxid);
+        out.answered(before);
+    }
+
+    fn ready_reply(&mut self, tag: u64, reply: Bytes) {
+        let mut out = self.0.borrow_mut();
+        let Tag::Packet { xid, op } = Tag::from(tag) else {
+            return;
+        };
+        let zxid = match op {
+            op::SASL => Index(0),
+            // An unknown operation was never given a zxid.
+            op::ERROR => Index(u64::MAX),
+            _ => out.zxid,
+        };
+        let before = out.buffer.bytes.len();
+        encode::ready(&mut out.buffer.bytes, xid, zxid, &reply);
+        out.answered(before);
+    }
+
+    fn encoder(&self, tag: u64) -> Option<Encoder> {
+        let Tag::Packet { xid, op } = Tag::from(tag) else {
+            return None;
+        };
+        let shape = self.0.borrow_mut().dialect.take_shape(xid, op);
+        Some(Box::new(move |reply| {
+            let mut bytes = Vec::new();
+            match &shape {
+                Some(shape) => shape.reply(&mut bytes, xid, op, &reply),
+                None => encode::reply(&mut bytes, xid, op, &reply),
+            }
+            bytes
+        }))
+    }
+
+    fn encoded_reply(&mut self, tag: u64, zxid: Index, mut reply: Vec<u8>) {
+        let mut out = self.0.borrow_mut();
+        let before = out.buffer.bytes.len();
+        match before {
+            0 => out.buffer.bytes = reply,
+            _ => out.buffer.bytes.append(&mut reply),
+        }
+        // The reply has waited for its thread, so the lease is checked again.
+        let limits = *out.window.limits();
+        out.buffer.block(&limits);
+        if let Tag::Packet { xid, op } = Tag::from(tag) {
+            out.last = Some((xid, op));
+        }
+        out.zxid = out.zxid.max(zxid);
+        out.answered(before);
+    }
+
+    fn event(&mut self, event: WatchEvent) {
+        let mut out = self.0.borrow_mut();
+        if out.phase == Phase::Closing {
+            return;
+        }
+        encode::event(&mut out.buffer.bytes, &event);
+        out.zxid = out.zxid.max(event.zxid);
+        out.sent += 1;
+        out.wake();
+    }
+
+    fn resume(&mut self) {
+        self.0.borrow_mut().wake();
+    }
+
+    fn hangup(&mut self, reason: CloseReason) {
+        tracing::debug!(?reason, "closing a ZooKeeper connection");
+        let mut out = self.0.borrow_mut();
+        out.phase = Phase::Closing;
+        out.closed = Some(reason);
+        out.wake();
+    }
+
+    fn send_away(&mut self) {
+        let mut out = self.0.borrow_mut();
+        out.phase = Phase::Closing;
+        out.wake();
+    }
+}
+
+fn since_1970(time: SystemTime) -> u64 {
+    let since = time.duration_since(UNIX_EPOCH);
+    since.map_or(0, |since| since.as_millis() as u64)
+}

@@ -1,0 +1,380 @@
+//! The one task that owns the node. It gathers what happened since the last step (completions of the disk first,
+//! then peers, then clients), calls `step`, and carries out the outputs: writes go to the disk thread, messages to
+//! the links, replies to the connections. The driver knows no bytes, no sockets and no members.
+
+pub(crate) mod backup;
+mod builder;
+mod changes;
+mod config_znode;
+mod delivery;
+pub mod disk;
+mod disk_status;
+mod farewell;
+mod flow;
+mod handle;
+mod limits;
+pub(crate) mod memory;
+pub(crate) mod samples;
+mod traits;
+
+use core::cell::OnceCell;
+use core::convert::Infallible;
+use core::future::poll_fn;
+use core::task::Poll;
+use core::time::Duration;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Instant;
+
+use otterkeeper_core::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
+use otterkeeper_core::node::{Input, Node, Note, Notice, Output};
+use otterkeeper_core::raft::configuration::Configuration;
+use otterkeeper_core::raft::message::Message as RaftMessage;
+use otterkeeper_core::raft::note::Note as RaftNote;
+use otterkeeper_core::raft::note::Role;
+use otterkeeper_core::wire::message::Message;
+
+pub(crate) use self::changes::RoleChanges;
+pub use self::disk_status::DiskStatus;
+pub use self::handle::{Counters, NodeHandle, TooMany};
+pub use self::limits::ClientLimits;
+#[doc(hidden)]
+pub use self::traits::Scout;
+pub use self::traits::{ClientSink, Network, PeerProbe, Storage};
+pub use crate::os::clock::Clock;
+
+pub(crate) use self::handle::Reading;
+pub(crate) use self::traits::Encoder;
+
+use self::builder::Builder;
+use self::delivery::Delivery;
+use self::handle::TOUCH_EVERY;
+use crate::os::service_manager;
+use crate::telemetry::durations::{COMMITS, LEADERLESS};
+use crate::telemetry::incidents::{Incident, note};
+use crate::telemetry::zookeeper_metrics::{COMMITTED, SNAPSHOTS_SENT};
+
+/// Inputs of one kind that go into one step; the rest waits for the next.
+const INPUTS_PER_STEP: usize = 8_192;
+
+/// The loop around the node.
+pub struct Driver<S, N> {
+    handle: NodeHandle,
+    storage: S,
+    network: N,
+    clock: Clock,
+    inputs: Vec<Input>,
+    outputs: Vec<Output>,
+    /// Connections whose sinks were given something in the step under way.
+    unflushed: Vec<ConnId>,
+    /// Absent if its thread could not be started. The node then builds all replies itself.
+    builder: Option<Builder>,
+    /// The last write and the last snapshot part that the node knows to be durable.
+    written: WriteId,
+    saved: SaveId,
+    /// The last entries of writes that are not committed, and when they were written.
+    uncommitted: VecDeque<(Index, Instant)>,
+    /// The commit index after the last step.
+    commit: Index,
+    /// Since when there has been no leader.
+    leaderless: Option<Instant>,
+    /// Role, term and leader as they were logged last.
+    logged: Option<(Role, Term, Option<NodeId>)>,
+    /// The configuration that the network was given last.
+    configuration: Configuration,
+}
+
+impl<S: Storage, N: Network> Driver<S, N> {
+    /// A driver for `node`, and the handle for connections, links and operators. `connections` limits the clients.
+    pub fn new(
+        node: Node,
+        clock: Clock,
+        connections: usize,
+        disk: Arc<DiskStatus>,
+        storage: S,
+        network: N,
+    ) -> (Self, NodeHandle) {
+        let commit = node.view().commit();
+        let builder = Builder::start(Arc::clone(&disk)).ok();
+        let handle = NodeHandle::new(node, clock, connections, disk);
+        let long = u32::try_from(handle.flow().step).unwrap_or(u32::MAX);
+        let defers = builder.as_ref().map(|_| Notice::DeferRepliesFrom(long));
+        let driver = Self {
+            handle: handle.clone(),
+            storage,
+            network,
+            clock,
+            inputs: defers.into_iter().map(Input::from).collect(),
+            outputs: Vec::new(),
+            unflushed: Vec::new(),
+            builder,
+            written: WriteId(0),
+            saved: SaveId(0),
+            uncommitted: VecDeque::new(),
+            commit,
+            leaderless: Some(Instant::now()),
+            logged: None,
+            configuration: Configuration::default(),
+        };
+        (driver, handle)
+    }
+
+    /// Drives the node for as long as it is polled. It must be a task of its own: the future that a runtime blocks on
+    /// is woken through the kernel, even by its own thread.
+    ///
+    /// # Errors
+    /// A sentence for the operator, if the node or the disk says that this process must not go on.
+    pub async fn run(mut self) -> Result<Infallible, String> {
+        let mut alarm = core::pin::pin!(tokio::time::sleep(Duration::ZERO));
+        let disk = Arc::clone(&self.handle.0.disk);
+        loop {
+            let wait = self.wait();
+            if wait != Duration::ZERO {
+                // An alarm that rings too early does no harm, and most are put off before they ring. So it is set anew
+                // only when it would ring too late.
+                let due = tokio::time::Instant::now() + wait;
+                if due < alarm.deadline() || alarm.is_elapsed() {
+                    alarm.as_mut().reset(due);
+                }
+                tokio::select! {
+                    biased;
+                    () = disk.bell.notified() => {}
+                    () = &mut alarm => {}
+                }
+            }
+            let_ready_tasks_run().await;
+            if let Some(sentence) = disk.failure() {
+                return Err(sentence);
+            }
+            self.gather();
+            if let Some(ahead) = self.clock.follow() {
+                tracing::warn!(
+                    "the date of this machine was set {} s {}: this server follows slowly; start it again to follow at once",
+                    ahead.unsigned_abs() / 1_000_000,
+                    if 0 < ahead { "forward" } else { "back" },
+                );
+            }
+            self.handle.0.clock.set(self.clock);
+            let now = self.clock.now();
+            self.handle.0.flight.receive(now, &self.inputs);
+            self.handle
+                .0
+                .node
+                .borrow_mut()
+                .step(now, self.inputs.drain(..), &mut self.outputs);
+            self.handle
+                .with_view(|node| self.handle.flight().look(node));
+            self.carry_out()?;
+            self.handle.resume_writes(now);
+            self.handle.resume_backlogs();
+            self.time_commits();
+            self.log_role();
+            self.configure_network();
+        }
+    }
+
+    /// How long the next step can wait.
+    fn wait(&self) -> Duration {
+        let queues = self.handle.0.queues.borrow();
+        if !queues.peers.is_empty() || !queues.clients.is_empty() {
+            return Duration::ZERO;
+        }
+        let now = self.clock.now();
+        let mut deadline = self.handle.0.node.borrow().deadline();
+        if !queues.touched.is_empty() {
+            deadline = deadline.min(now + TOUCH_EVERY);
+        }
+        Duration::from_micros(deadline.since(now).0)
+    }
+
+    /// Collects the inputs of the next step: the disk's first, then the peers', then the clients'.
+    fn gather(&mut self) {
+        let shared = &*self.handle.0;
+        let written = shared.disk.last_written();
+        if self.written < written {
+            self.written = written;
+            self.inputs.push(Input::Written(written));
+        }
+        let saved = shared.disk.last_saved();
+        if self.saved < saved {
+            self.saved = saved;
+            self.inputs.push(Input::Saved(saved));
+        }
+        let mut queues = shared.queues.borrow_mut();
+        let peers = queues.peers.len().min(INPUTS_PER_STEP);
+        self.inputs.extend(queues.peers.drain(..peers));
+        if !queues.touched.is_empty() {
+            let mut conns = core::mem::take(&mut queues.touched);
+            conns.sort_unstable();
+            let mut clients = shared.clients.borrow_mut();
+            for conn in &conns {
+                if let Some(client) = clients.get_mut(conn) {
+                    client.touched = false;
+                }
+            }
+            self.inputs.push(Input::Touched { conns });
+        }
+        let requests = queues.take_clients(INPUTS_PER_STEP, &mut self.inputs);
+        self.handle.count(|counters| {
+            counters.steps += 1;
+            counters.received += peers as u64;
+            counters.requests += requests as u64;
+        });
+    }
+
+    /// Carries out the outputs of a step.
+    fn carry_out(&mut self) -> Result<(), String> {
+        let shared = &*self.handle.0;
+        let mut counters = shared.counters.get();
+        let mut delivery = Delivery {
+            shared,
+            clients: &mut shared.clients.borrow_mut(),
+            builder: self.builder.as_ref(),
+            unflushed: &mut self.unflushed,
+            now: OnceCell::new(),
+        };
+        delivery.take_built();
+        for output in self.outputs.drain(..) {
+            if let Output::Note(note) = &output {
+                shared.flight.note(note);
+            }
+            match output {
+                Output::Write { id, records } => {
+                    counters.writes += 1;
+                    shared.measure(&records.entries);
+                    if let Some(last) = records.entries.last() {
+                        self.uncommitted.push_back((last.id.index, Instant::now()));
+                    }
+                    self.storage.write(id, records);
+                }
+                Output::Save { id, part } => self.storage.save(id, part),
+                Output::Send { to, message } => {
+                    counters.sent += 1;
+                    let is_queued = self.network.send(to, &message);
+                    counters.dropped += u64::from(!is_queued);
+                    if let Message::Raft(RaftMessage::SnapshotPart { next: None, .. }) = message {
+                        SNAPSHOTS_SENT.add(is_queued.into());
+                    }
+                    shared.flight.send(to, &message, is_queued);
+                }
+                Output::Reply { conn, .. }
+                | Output::ReadyReply { conn, .. }
+                | Output::Notify { conn, .. }
+                | Output::Hangup { conn, .. } => delivery.take(conn, output)?,
+                Output::Identify {
+                    question,
+                    id,
+                    address,
+                } => self.handle.identify_server(question, id, address),
+                Output::Done { tag, result } => {
+                    if let Some(operator) = shared.queues.borrow_mut().admin_requests.remove(&tag) {
+                        // An error means that the operator did not wait for the end.
+                        let _ = operator.send(result);
+                    }
+                }
+                Output::Note(Note::Raft(RaftNote::ClockBehind { by })) => tracing::warn!(
+                    "the times in the log are {} s ahead of the clock of this machine: its clock is behind, or that of an earlier leader was ahead",
+                    by.as_ms() / 1_000
+                ),
+                Output::Note(Note::Raft(RaftNote::Role { role, term, why })) => {
+                    shared.changes.borrow_mut().note(role, term, why);
+                }
+                Output::Note(Note::SessionClosed {
+                    session,
+                    expired: true,
+                }) => note(Incident::SessionExpired, || {
+                    format!("session {session} has expired, because its client was silent")
+                }),
+                Output::Note(_) => {}
+                Output::Halt(why) => return Err(why.to_string()),
+            }
+        }
+        self.storage.flush();
+        self.network.flush();
+        delivery.flush();
+        shared.counters.set(counters);
+        Ok(())
+    }
+
+    /// Takes note of the entries that were committed by this step, if this member leads.
+    fn time_commits(&mut self) {
+        let node = self.handle.0.node.borrow();
+        let (commit, leads) = (node.view().commit(), node.view().role() == Role::Leader);
+        let before = core::mem::replace(&mut self.commit, commit);
+        if leads {
+            COMMITTED.add(commit.0.saturating_sub(before.0));
+        }
+        while let Some((_, since)) = self.uncommitted.pop_front_if(|(last, _)| *last <= commit) {
+            if leads {
+                COMMITS.add(since.elapsed());
+            }
+        }
+    }
+
+    /// Logs each change of the role, the term or the leader.
+    fn log_role(&mut self) {
+        let node = self.handle.0.node.borrow();
+        let view = node.view();
+        let present = (view.role(), view.term(), view.leader());
+        if self.logged != Some(present) {
+            self.logged = Some(present);
+            let (role, term, leader) = present;
+            let changes = &self.handle.0.changes;
+            changes.borrow_mut().settle(role, term, leader);
+            match leader {
+                None => {
+                    self.leaderless.get_or_insert_with(Instant::now);
+                }
+                Some(_) => {
+                    if let Some(since) = self.leaderless.take() {
+                        LEADERLESS.add(since.elapsed());
+                    }
+                }
+            }
+            let leader = leader.map_or_else(|| "none".into(), |leader| leader.to_string());
+            tracing::info!(?role, %term, %leader, "the role, the term or the leader changed");
+            service_manager::show(&format!("{role:?} in term {term}; leader: {leader}"));
+        }
+    }
+
+    /// Gives the network each new configuration.
+    fn configure_network(&mut self) {
+        let node = self.handle.0.node.borrow();
+        let view = node.view();
+        let configuration = view.configuration();
+        if self.configuration == *configuration {
+            return;
+        }
+        let own = view.id();
+        if configuration.member(own).is_none() && self.configuration.member(own).is_some() {
+            tracing::warn!(
+                "member {own} is being removed from the cluster: after that it serves no clients"
+            );
+        }
+        self.configuration = configuration.clone();
+        drop(node);
+        self.network.configured(&self.configuration);
+    }
+}
+
+/// Lets every task that is ready add its inputs first, so that they share one step. Unlike the runtime's own way to
+/// yield, this makes no system call.
+async fn let_ready_tasks_run() {
+    let mut yielded = false;
+    poll_fn(|cx| {
+        if core::mem::replace(&mut yielded, true) {
+            return Poll::Ready(());
+        }
+        cx.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
+}
+
+/// The earlier name of [`DiskStatus`].
+#[deprecated(note = "renamed to `DiskStatus`")]
+pub type Signals = DiskStatus;
+
+/// The earlier name of [`NodeHandle`].
+#[deprecated(note = "renamed to `NodeHandle`")]
+pub type Hub = NodeHandle;

@@ -1,0 +1,161 @@
+//! Hands the node's replies, events and hang-ups to the client connections, in order.
+
+use core::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use otterkeeper_core::base::id::ConnId;
+use otterkeeper_core::config::SHORT_REQUEST_BYTES;
+use otterkeeper_core::node::{Node, Output};
+use otterkeeper_core::request::{Error, Reply};
+
+use super::builder::{Builder, Built};
+use super::config_znode;
+use super::handle::{Client, Shared};
+use crate::net::socket::closes_at_once;
+use crate::telemetry::audit::Audited;
+use crate::telemetry::incidents::{Incident, note};
+
+/// The delivery of one step's outputs.
+pub(super) struct Delivery<'a> {
+    pub(super) shared: &'a Shared,
+    pub(super) clients: &'a mut BTreeMap<ConnId, Client>,
+    pub(super) builder: Option<&'a Builder>,
+    /// Connections whose sinks were given something.
+    pub(super) unflushed: &'a mut Vec<ConnId>,
+    pub(super) now: OnceCell<Instant>,
+}
+
+impl Delivery<'_> {
+    /// Delivers an output for a connection, or queues it behind a reply that is being built.
+    pub(super) fn take(&mut self, conn: ConnId, output: Output) -> Result<(), String> {
+        let Some(client) = self.clients.get_mut(&conn) else {
+            return Ok(());
+        };
+        match &output {
+            Output::ReadyReply { tag, .. } if is_deferred(&output) => {
+                let deferred = self.shared.node.borrow_mut().take_deferred(conn);
+                if let (Some(deferred), Some(builder)) = (deferred, self.builder) {
+                    if !builder.build((conn, deferred, client.sink.encoder(*tag))) {
+                        return Err(
+                            "the thread for long replies panicked; that is a bug, please report it"
+                                .into(),
+                        );
+                    }
+                    client.behind.push_back(output);
+                    return Ok(());
+                }
+            }
+            Output::Hangup { reason, .. } if closes_at_once(*reason) => {}
+            _ if !client.behind.is_empty() => {
+                client.behind.push_back(output);
+                return Ok(());
+            }
+            _ => {}
+        }
+        if !core::mem::replace(&mut client.unflushed, true) {
+            self.unflushed.push(conn);
+        }
+        if !deliver(output, client, self.shared, &self.now) {
+            self.clients.remove(&conn);
+        }
+        Ok(())
+    }
+
+    /// Delivers the replies that have been built, and what waited for them.
+    pub(super) fn take_built(&mut self) {
+        while let Some((conn, built)) = self.builder.and_then(Builder::next) {
+            let Some(client) = self.clients.get_mut(&conn) else {
+                continue;
+            };
+            if let Some(Output::ReadyReply { tag, .. }) = client.behind.pop_front() {
+                answered(client, &self.now);
+                match built {
+                    Built::Plain(reply) => client.sink.reply(tag, reply),
+                    Built::Encoded(zxid, bytes) => client.sink.encoded_reply(tag, zxid, bytes),
+                }
+            }
+            let mut is_open = true;
+            while let Some(output) = client.behind.pop_front_if(|it| !is_deferred(it)) {
+                is_open &= deliver(output, client, self.shared, &self.now);
+            }
+            match is_open {
+                true => client.sink.flush(),
+                false => drop(self.clients.remove(&conn)),
+            }
+        }
+    }
+
+    pub(super) fn flush(self) {
+        for conn in self.unflushed.drain(..) {
+            if let Some(client) = self.clients.get_mut(&conn) {
+                client.unflushed = false;
+                client.sink.flush();
+            }
+        }
+    }
+}
+
+fn is_deferred(output: &Output) -> bool {
+    matches!(output, Output::ReadyReply { reply, .. } if reply.is_empty())
+}
+
+/// Gives an output to a connection's sink. Returns false if it closes the connection.
+fn deliver(output: Output, client: &mut Client, shared: &Shared, now: &OnceCell<Instant>) -> bool {
+    match output {
+        Output::Reply { conn, tag, reply } => {
+            if reply.result == Err(Error::MarshallingError) {
+                note(Incident::LongWrite, || {
+                    format!(
+                        "refused a write that is {}",
+                        too_long(&shared.node.borrow())
+                    )
+                });
+            }
+            if let Some(audited) = answered(client, now) {
+                record(audited, conn, &reply, &shared.node.borrow());
+            }
+            let reply = config_znode::shown(reply, client.sink.reader(tag), &shared.node);
+            client.sink.reply(tag, reply);
+        }
+        Output::ReadyReply { tag, reply, .. } => client.sink.ready_reply(tag, reply),
+        Output::Notify { event, .. } => client.sink.event(event),
+        Output::Hangup { reason, .. } => {
+            client.sink.hangup(reason);
+            return false;
+        }
+        _ => {}
+    }
+    true
+}
+
+/// Times the connection's oldest request, which has its reply now. Returns what the audit log says of it.
+fn answered(client: &mut Client, now: &OnceCell<Instant>) -> Option<Audited> {
+    let waiting = client.waiting.pop_front()?;
+    let took = now.get_or_init(Instant::now).duration_since(waiting.since);
+    waiting.operation.durations().add(took);
+    waiting.audited
+}
+
+/// The limit that a refused write has exceeded.
+pub(super) fn too_long(node: &Node) -> String {
+    let (config, level) = (node.view().config(), node.view().machine().features());
+    let limit = config.request_bytes_at(level);
+    if limit < config.request_bytes {
+        format!(
+            "longer than {limit} bytes, as --request-bytes permits until the feature level is raised"
+        )
+    } else if SHORT_REQUEST_BYTES < limit {
+        format!(
+            "longer than {limit} bytes, or than {SHORT_REQUEST_BYTES} without its data, as --request-bytes permits"
+        )
+    } else {
+        format!("longer than {limit} bytes, as --request-bytes permits")
+    }
+}
+
+/// Writes what a client has changed, or tried to change, to the audit log.
+fn record(audited: Audited, conn: ConnId, reply: &Reply, node: &Node) {
+    let (session, ids) = node.view().client(conn).unwrap_or_default();
+    audited.record(session, ids, reply);
+}

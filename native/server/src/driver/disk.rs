@@ -1,0 +1,268 @@
+//! Two threads that write the log and the snapshots, so that votes and entries never wait for a snapshot.
+//! Each thread takes everything that is queued, makes it durable with one sync, and reports the highest
+//! number. An error is reported once and ends the thread, because a failed sync must not be repeated.
+
+use core::panic::AssertUnwindSafe;
+use core::time::Duration;
+use std::io;
+use std::panic::catch_unwind;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, JoinHandle};
+use std::time::Instant;
+
+use otterkeeper_core::base::id::{LogId, SaveId, WriteId};
+use otterkeeper_core::node::{Records, SavePart};
+
+use crate::driver::{DiskStatus, Storage};
+use crate::storage::files::{Files, is_full, lacks_descriptors};
+use crate::storage::snapshots::Snapshots;
+use crate::storage::wal::Wal;
+use crate::telemetry::durations::{LOG_WRITES, SNAPSHOTS};
+use crate::telemetry::incidents::{Incident, note};
+
+/// A write to the log that takes longer is logged and counted.
+const SLOW_WRITE: Duration = Duration::from_secs(1);
+
+/// The driver's handle to the two threads.
+pub struct Disk {
+    log: Arc<Queue<(WriteId, Records)>>,
+    parts: Arc<Queue<Job>>,
+    /// Writes of the current step, which `flush` queues together.
+    staged: Vec<(WriteId, Records)>,
+    threads: Vec<JoinHandle<()>>,
+}
+
+/// A job of the snapshot thread.
+enum Job {
+    Save(SaveId, SavePart),
+    /// The log names this snapshot durably, so older ones can be deleted.
+    InForce(LogId),
+}
+
+impl Disk {
+    /// Starts the threads.
+    pub fn start<F: Files>(
+        wal: Wal<F>,
+        snapshots: Snapshots<F>,
+        signals: &Arc<DiskStatus>,
+    ) -> io::Result<Self> {
+        let log = Arc::new(Queue::default());
+        let parts = Arc::new(Queue::default());
+        let threads = vec![
+            {
+                let (log, parts) = (Arc::clone(&log), Arc::clone(&parts));
+                spawn("log", signals, move |signals| {
+                    write_log(wal, &log, &parts, signals)
+                })?
+            },
+            {
+                let parts = Arc::clone(&parts);
+                spawn("snapshots", signals, move |signals| {
+                    write_snapshots(snapshots, &parts, signals)
+                })?
+            },
+        ];
+        Ok(Self {
+            log,
+            parts,
+            staged: Vec::new(),
+            threads,
+        })
+    }
+}
+
+impl Storage for Disk {
+    fn write(&mut self, id: WriteId, records: Records) {
+        self.staged.push((id, records));
+    }
+
+    fn save(&mut self, id: SaveId, part: SavePart) {
+        self.parts.push([Job::Save(id, part)]);
+    }
+
+    fn flush(&mut self) {
+        if !self.staged.is_empty() {
+            self.log.push(self.staged.drain(..));
+        }
+    }
+}
+
+impl Drop for Disk {
+    /// Waits until everything that is queued has been written.
+    fn drop(&mut self) {
+        self.log.close();
+        self.parts.close();
+        for thread in self.threads.drain(..) {
+            // A thread that panicked has reported that itself.
+            let _ = thread.join();
+        }
+    }
+}
+
+/// Starts a thread that reports its error or panic.
+fn spawn(
+    name: &'static str,
+    signals: &Arc<DiskStatus>,
+    work: impl FnOnce(&DiskStatus) -> io::Result<()> + Send + 'static,
+) -> io::Result<JoinHandle<()>> {
+    let signals = Arc::clone(signals);
+    thread::Builder::new().name(name.into()).spawn(move || {
+        match catch_unwind(AssertUnwindSafe(|| work(&signals))) {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => signals.fail(sentence(name, &error)),
+            Err(_) => signals.fail(format!(
+                "the {name} thread panicked; that is a bug, please report it"
+            )),
+        }
+    })
+}
+
+fn write_log<F: Files>(
+    mut wal: Wal<F>,
+    queue: &Queue<(WriteId, Records)>,
+    parts: &Queue<Job>,
+    signals: &DiskStatus,
+) -> io::Result<()> {
+    let mut batch = Vec::new();
+    while queue.take(&mut batch) {
+        let last = batch.last().map(|(id, _)| *id);
+        let in_force = batch
+            .iter()
+            .rev()
+            .find_map(|(_, records)| Some(records.snapshot.as_ref()?.last));
+        let begun = Instant::now();
+        wal.append(batch.drain(..).map(|(_, records)| records))?;
+        let took = begun.elapsed();
+        LOG_WRITES.add(took);
+        note_slow_write(took);
+        if let Some(last) = last {
+            signals.written(last);
+        }
+        if let Some(in_force) = in_force {
+            parts.push([Job::InForce(in_force)]);
+        }
+        wal.prepare(|work| {
+            thread::spawn(work);
+        });
+    }
+    wal.seal()
+}
+
+/// Followers and clients wait for each write, so a slow disk is what makes a server slow.
+fn note_slow_write(took: Duration) {
+    if SLOW_WRITE < took {
+        note(Incident::SlowSync, || {
+            format!("a write to the log took {took:.1?}: the disk is slow or busy")
+        });
+    }
+}
+
+fn write_snapshots<F: Files>(
+    mut snapshots: Snapshots<F>,
+    queue: &Queue<Job>,
+    signals: &DiskStatus,
+) -> io::Result<()> {
+    let (mut batch, mut begun) = (Vec::new(), None);
+    while queue.take(&mut batch) {
+        let (mut last, mut is_whole) = (None, false);
+        for job in batch.drain(..) {
+            match job {
+                Job::Save(id, part) => {
+                    if part.number == 0 {
+                        begun = Some(Instant::now());
+                    }
+                    is_whole |= part.last;
+                    snapshots.save(&part)?;
+                    last = Some(id);
+                }
+                Job::InForce(last) => snapshots.in_force(last)?,
+            }
+        }
+        snapshots.sync()?;
+        if let Some(last) = last {
+            signals.saved(last);
+        }
+        if let Some(begun) = begun.take_if(|_| is_whole) {
+            SNAPSHOTS.add(begun.elapsed());
+        }
+    }
+    Ok(())
+}
+
+fn sentence(what: &str, error: &io::Error) -> String {
+    let remedy = if is_full(error) {
+        "make room on that disk and start again"
+    } else if lacks_descriptors(error) {
+        "raise the limit of open files (LimitNOFILE of a systemd unit, or ulimit -n) and start again"
+    } else {
+        "look at the disk and the kernel's log before starting again"
+    };
+    format!(
+        "writing to the {what} failed ({error}); nothing that was acknowledged is lost; {remedy}"
+    )
+}
+
+/// A queue from the driver to a thread. The limits in the node's `Config` bound its length.
+struct Queue<T> {
+    state: Mutex<(Vec<T>, Closed)>,
+    filled: Condvar,
+}
+
+type Closed = bool;
+
+impl<T> Default for Queue<T> {
+    fn default() -> Self {
+        Self {
+            state: Mutex::new((Vec::new(), false)),
+            filled: Condvar::new(),
+        }
+    }
+}
+
+impl<T> Queue<T> {
+    fn push(&self, items: impl IntoIterator<Item = T>) {
+        self.lock().0.extend(items);
+        self.filled.notify_one();
+    }
+
+    fn close(&self) {
+        self.lock().1 = true;
+        self.filled.notify_one();
+    }
+
+    /// Waits for items and takes all of them. Returns false once the queue is closed and empty.
+    fn take(&self, batch: &mut Vec<T>) -> bool {
+        let mut state = self.lock();
+        while state.0.is_empty() && !state.1 {
+            state = self
+                .filled
+                .wait(state)
+                .unwrap_or_else(PoisonError::into_inner);
+        }
+        core::mem::swap(&mut state.0, batch);
+        !batch.is_empty()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, (Vec<T>, Closed)> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_names_its_own_remedy() {
+        for (code, remedy) in [
+            (libc::EMFILE, "LimitNOFILE"),
+            (libc::ENFILE, "LimitNOFILE"),
+            (libc::ENOSPC, "make room"),
+            (libc::EDQUOT, "make room"),
+            (libc::EIO, "look at the disk"),
+        ] {
+            let said = sentence("log", &io::Error::from_raw_os_error(code));
+            assert!(said.contains(remedy), "{said}");
+        }
+    }
+}

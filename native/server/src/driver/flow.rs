@@ -1,0 +1,130 @@
+//! Methods of [`NodeHandle`] that tell connections when to wait, and wake them afterwards
+//! (docs/design-rules.md#flow-control).
+
+use std::rc::Rc;
+
+use otterkeeper_core::base::id::ConnId;
+use otterkeeper_core::base::time::{Span, Time};
+use otterkeeper_core::config::SHORT_REQUEST_BYTES;
+use otterkeeper_core::flow::{self, Limits, Room, Turn};
+use otterkeeper_core::node::Notice;
+use otterkeeper_core::request::Request;
+
+use super::delivery::too_long;
+use super::handle::{NodeHandle, Queues};
+use crate::net::socket::Socket;
+use crate::net::throttle::Turns;
+
+/// More bytes than a command usually has beside the request of a client.
+const BESIDE_REQUEST: usize = 256;
+/// Time between two warnings of very long requests. Each lasts several times as long.
+const WARN_EVERY: Span = Span::from_ms(1_000);
+
+impl NodeHandle {
+    /// The limits of this server's windows and queues.
+    pub(crate) fn flow(&self) -> Limits {
+        self.0.flow.get()
+    }
+
+    /// Takes the bytes that have come of a request, before it is passed on. Copying a very long one stalls this member, so
+    /// its peers are warned while it arrives.
+    pub(crate) fn receiving(&self, bytes: usize) {
+        if bytes <= SHORT_REQUEST_BYTES as usize {
+            return;
+        }
+        let now = self.now();
+        if self.0.next_warning.get() <= now {
+            self.0.next_warning.set(now + WARN_EVERY);
+            self.notify(Notice::LongRequest);
+        }
+    }
+
+    /// Describes the limit on a write, as in "the request is ...".
+    pub(crate) fn too_long(&self) -> String {
+        too_long(&self.0.node.borrow())
+    }
+
+    /// About how many bytes the reply to a read would have now; `None` for other requests.
+    pub(crate) fn reply_bytes(&self, request: &Request) -> Option<usize> {
+        self.with_view(|view| flow::reply_bytes(request, view.machine().tree(), &self.flow()))
+    }
+
+    /// The turns that connections take for large pieces of work, weighed in bytes.
+    pub(crate) fn turns(&self) -> &Rc<Turns> {
+        &self.0.turns
+    }
+
+    /// Counts a client as alive although none of its requests was passed on.
+    pub(crate) fn touch(&self, conn: ConnId) {
+        if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
+            self.0.queues.borrow_mut().touch(conn, client);
+        }
+    }
+
+    /// Whether a write of this length may be passed on now, so that the node will not refuse it as too much. If not, the
+    /// sink's `resume` is called when it is the connection's turn.
+    pub(crate) fn takes_write(&self, conn: ConnId, length: usize) -> bool {
+        let bytes = (length + BESIDE_REQUEST) as u64;
+        let (mut clients, mut queues) = (self.0.clients.borrow_mut(), self.0.queues.borrow_mut());
+        let Some(client) = clients.get_mut(&conn) else {
+            return true;
+        };
+        let (asker, room) = ((conn, &mut client.turn), self.room(&queues));
+        let is_taken = queues.line.takes(asker, bytes, room, || self.now());
+        if is_taken {
+            queues.write_bytes += bytes;
+        }
+        is_taken
+    }
+
+    fn room(&self, queues: &Queues) -> Room {
+        self.with_view(|view| Room {
+            used: view.pending_bytes() + queues.write_bytes,
+            limit: view.config().pending_bytes,
+        })
+    }
+
+    /// Calls the connections for whose writes there is room now. Those that are still waiting count as alive.
+    pub(super) fn resume_writes(&self, now: Time) {
+        let mut queues = self.0.queues.borrow_mut();
+        if queues.line.is_empty() {
+            return;
+        }
+        let (mut clients, mut room) = (self.0.clients.borrow_mut(), self.room(&queues));
+        while let Some(conn) = queues.line.call(&mut room, now) {
+            if let Some(client) = clients.get_mut(&conn) {
+                client.turn = Turn::Called;
+                client.sink.resume();
+            }
+        }
+        for conn in queues.line.alive(now).collect::<Vec<_>>() {
+            if let Some(client) = clients.get_mut(&conn) {
+                queues.touch(conn, client);
+            }
+        }
+    }
+
+    /// Whether output that has had to wait may be written now. Otherwise the sink's `resume` is called once the session's
+    /// lease is renewed. A client that has made room in its socket meanwhile counts as alive.
+    pub(crate) fn may_send_backlog(&self, conn: ConnId, socket: Option<Socket>) -> bool {
+        let lease = self.with_view(|view| view.session_lease(conn));
+        let Some(ended) = lease.filter(|until| *until <= self.now()) else {
+            return true;
+        };
+        self.0.queues.borrow_mut().unleased.insert(conn, ended);
+        if socket.is_none_or(Socket::has_room) {
+            self.touch(conn);
+        }
+        false
+    }
+
+    pub(super) fn resume_backlogs(&self) {
+        self.0.queues.borrow_mut().unleased.retain(|conn, ended| {
+            let waits = self.with_view(|view| view.session_lease(*conn)) == Some(*ended);
+            if !waits && let Some(client) = self.0.clients.borrow_mut().get_mut(conn) {
+                client.sink.resume();
+            }
+            waits
+        });
+    }
+}

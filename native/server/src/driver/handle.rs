@@ -1,0 +1,579 @@
+//! The handle of the node. Connections and links pass inputs to the next step through it, and have reads answered
+//! beside the step. It lives on the thread of the driver, so nothing is locked.
+
+use core::cell::{Cell, OnceCell, RefCell};
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Instant;
+
+use bytes::Bytes;
+use otterkeeper_core::base::id::{ConnId, NodeId, SessionId};
+use otterkeeper_core::base::time::{Span, Time};
+use otterkeeper_core::flow::{Limits, Turn, WriteLine};
+use otterkeeper_core::node::{
+    Admin, CloseReason, DataNow, Input, Node, Notice, Output, ReadNow, View,
+};
+use otterkeeper_core::raft::configuration::Reader;
+use otterkeeper_core::raft::message::Entry;
+use otterkeeper_core::request::{Extended, Extension, Identity, Read, Reply, Request};
+use otterkeeper_core::wire::message::Message;
+use tokio::sync::oneshot;
+use tokio::task::spawn_local;
+
+use super::changes::RoleChanges;
+use super::config_znode;
+use super::disk_status::DiskStatus;
+use super::limits::{Addresses, ClientLimits, Place};
+use super::traits::{ClientSink, PeerProbe};
+use crate::net::throttle::Turns;
+use crate::os::clock::Clock;
+use crate::telemetry::audit::Audited;
+use crate::telemetry::durations::Operation;
+use crate::telemetry::flight_recorder::FlightRecorder;
+
+/// There are `Config::connections` client connections already.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct TooMany;
+
+/// Sessions that are alive without a request in a step are reported to the node after this time at the latest.
+pub(super) const TOUCH_EVERY: Span = Span::from_ms(200);
+
+/// Reads that are answered beside a step for each one that is timed.
+const READS_PER_LOOK: u64 = 64;
+
+/// Counters since the start of the process, for `/metrics` and `mntr`.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Counters {
+    /// Calls of `step`.
+    pub steps: u64,
+    /// Requests that were passed to `step`.
+    pub requests: u64,
+    /// Requests that were answered beside `step`.
+    pub reads: u64,
+    /// Messages from peers.
+    pub received: u64,
+    /// Messages to peers.
+    pub sent: u64,
+    /// Messages to peers that were dropped because a queue was full or a link down.
+    pub dropped: u64,
+    /// Writes handed to the disk.
+    pub writes: u64,
+}
+
+/// The outcome of a read without a session.
+pub(crate) enum Reading {
+    Done(Reply),
+    /// The work of building a long reply from a frozen state.
+    Long(Box<dyn FnOnce() -> Reply + Send>),
+}
+
+/// A handle to the node of this process. It is cheap to clone and stays on the thread of the driver.
+#[derive(Clone)]
+pub struct NodeHandle(pub(super) Rc<Shared>);
+
+/// What the handles and the driver share. Each part is borrowed for the length of one call only.
+pub(super) struct Shared {
+    pub(super) node: RefCell<Node>,
+    /// A copy of the driver's clock.
+    pub(super) clock: Cell<Clock>,
+    pub(super) clients: RefCell<BTreeMap<ConnId, Client>>,
+    pub(super) queues: RefCell<Queues>,
+    pub(super) counters: Cell<Counters>,
+    /// Encoded bytes of the last, the smallest and the largest entry that was written.
+    entry_bytes: Cell<Option<(u64, u64, u64)>>,
+    pub(super) disk: Arc<DiskStatus>,
+    /// How many client connections there may be.
+    limit: usize,
+    peer_probe: OnceCell<Box<dyn PeerProbe>>,
+    /// What one client may take.
+    limits: Cell<ClientLimits>,
+    pub(super) flow: Cell<Limits>,
+    /// When the peers may be warned of a very long request again.
+    pub(super) next_warning: Cell<Time>,
+    addresses: Addresses,
+    pub(super) turns: Rc<Turns>,
+    pub(super) changes: RefCell<RoleChanges>,
+    /// How many connections to clients are not over yet.
+    pub(super) served: Cell<usize>,
+    /// Whether this server stops.
+    pub(super) is_leaving: Cell<bool>,
+    pub(super) flight: FlightRecorder,
+    /// What the node was last told about room on the disks.
+    has_room: Cell<bool>,
+}
+
+/// Inputs for the next steps.
+#[derive(Default)]
+pub(super) struct Queues {
+    pub(super) peers: Vec<Input>,
+    pub(super) clients: Vec<Input>,
+    /// How many inputs have left `clients` for a step since the start.
+    pub(super) stepped: u64,
+    /// Connections with a read that was answered beside `step`, for the next `Touched`.
+    pub(super) touched: Vec<ConnId>,
+    /// When the first request in `clients` came. The others come at the same moment: a step takes what all connections
+    /// have read.
+    since: Option<Instant>,
+    /// Estimated bytes of the writes in `clients` that have asked for room.
+    pub(super) write_bytes: u64,
+    pub(super) line: WriteLine,
+    /// The connections whose backlog waits for the renewal of a lease, with the end of that lease.
+    pub(super) unleased: BTreeMap<ConnId, Time>,
+    last_conn: ConnId,
+    last_admin: u64,
+    /// Operators that wait for `Done`, by the tag of their request.
+    pub(super) admin_requests: BTreeMap<u64, oneshot::Sender<Result<(), String>>>,
+}
+
+pub(super) struct Client {
+    pub(super) sink: Box<dyn ClientSink>,
+    _place: Place,
+    pub(super) turn: Turn,
+    /// The last input of this connection, counted as `Queues::stepped` counts. Until it has been stepped, the node does
+    /// not know of all earlier requests, so nothing may be read beside `step`.
+    last_input: u64,
+    /// The connection is in `Queues::touched`.
+    pub(super) touched: bool,
+    /// The sink has been given something in the step under way.
+    pub(super) unflushed: bool,
+    /// The requests that wait for a step, in order.
+    pub(super) waiting: VecDeque<Waiting>,
+    /// A reply that is being built, and the outputs after it.
+    pub(super) behind: VecDeque<Output>,
+}
+
+/// A request that waits for its reply.
+pub(super) struct Waiting {
+    pub(super) operation: Operation,
+    pub(super) since: Instant,
+    /// What the audit log says of it.
+    pub(super) audited: Option<Audited>,
+}
+
+impl Client {
+    /// Whether a reply may be sent beside `step`, if so many inputs have been stepped.
+    fn is_in_step(&self, stepped: u64) -> bool {
+        self.last_input <= stepped && self.behind.is_empty()
+    }
+
+    /// Whether all requests that were passed on have their replies, if so many inputs have been stepped.
+    pub(super) fn waits_for_nothing(&self, stepped: u64) -> bool {
+        self.waiting.is_empty() && self.is_in_step(stepped)
+    }
+}
+
+impl Shared {
+    /// Takes note of the sizes of entries.
+    pub(super) fn measure(&self, entries: &[Entry]) {
+        for last in entries.iter().map(Entry::encoded_bytes) {
+            let (_, least, most) = self.entry_bytes.get().unwrap_or((last, last, last));
+            let sizes = (last, least.min(last), most.max(last));
+            self.entry_bytes.set(Some(sizes));
+        }
+    }
+}
+
+impl Queues {
+    /// Takes inputs of clients for a step, `most` at most.
+    pub(super) fn take_clients(&mut self, most: usize, inputs: &mut Vec<Input>) -> usize {
+        let count = self.clients.len().min(most);
+        inputs.extend(self.clients.drain(..count));
+        self.stepped += count as u64;
+        self.since = None;
+        if self.clients.is_empty() {
+            self.write_bytes = 0;
+        }
+        count
+    }
+
+    pub(super) fn touch(&mut self, conn: ConnId, client: &mut Client) {
+        if !core::mem::replace(&mut client.touched, true) {
+            self.touched.push(conn);
+        }
+    }
+
+    /// Queues an input of a client connection.
+    fn push(&mut self, client: &mut Client, input: Input) {
+        self.clients.push(input);
+        client.last_input = self.stepped + self.clients.len() as u64;
+    }
+}
+
+impl NodeHandle {
+    pub(super) fn new(node: Node, clock: Clock, limit: usize, disk: Arc<DiskStatus>) -> Self {
+        let flow = Limits::new(node.view().config(), ClientLimits::default().unsent_bytes);
+        let queues = Queues {
+            line: WriteLine::new(flow),
+            ..Queues::default()
+        };
+        Self(Rc::new(Shared {
+            node: RefCell::new(node),
+            clock: Cell::new(clock),
+            clients: RefCell::default(),
+            queues: RefCell::new(queues),
+            counters: Cell::default(),
+            entry_bytes: Cell::default(),
+            disk,
+            limit,
+            peer_probe: OnceCell::new(),
+            limits: Cell::default(),
+            addresses: Addresses::default(),
+            flow: Cell::new(flow),
+            turns: Turns::new(flow.step),
+            changes: RefCell::default(),
+            served: Cell::new(0),
+            next_warning: Cell::new(Time(0)),
+            is_leaving: Cell::new(false),
+            flight: FlightRecorder::default(),
+            has_room: Cell::new(true),
+        }))
+    }
+
+    /// The present time on the node's clock.
+    pub(crate) fn now(&self) -> Time {
+        self.0.clock.get().now()
+    }
+
+    /// What records the last minutes.
+    pub(crate) fn flight(&self) -> &FlightRecorder {
+        &self.0.flight
+    }
+
+    /// Opens a client connection. An `address` of the form `IP:PORT` identifies the client by its IP address.
+    ///
+    /// # Errors
+    /// If there are too many connections.
+    pub fn open(&self, address: String, sink: Box<dyn ClientSink>) -> Result<ConnId, TooMany> {
+        let mut clients = self.0.clients.borrow_mut();
+        if self.0.limit <= clients.len() {
+            return Err(TooMany);
+        }
+        let mut queues = self.0.queues.borrow_mut();
+        queues.last_conn = queues.last_conn.next();
+        let conn = queues.last_conn;
+        let mut client = Client {
+            sink,
+            _place: self.0.addresses.take_place(&address),
+            turn: Turn::Outside,
+            last_input: 0,
+            touched: false,
+            unflushed: false,
+            waiting: VecDeque::new(),
+            behind: VecDeque::new(),
+        };
+        queues.push(&mut client, Input::ClientOpened { conn, address });
+        clients.insert(conn, client);
+        self.0.disk.bell.notify_one();
+        Ok(conn)
+    }
+
+    /// What one client may take.
+    pub(crate) fn limits(&self) -> ClientLimits {
+        self.0.limits.get()
+    }
+
+    pub(crate) fn set_limits(&self, limits: ClientLimits) {
+        self.0.limits.set(limits);
+        let flow = self.with_view(|view| Limits::new(view.config(), limits.unsent_bytes));
+        self.0.flow.set(flow);
+    }
+
+    /// Whether the address in `IP:PORT` has as many connections as it may have.
+    pub(crate) fn is_crowded(&self, address: &str) -> bool {
+        self.limits().connections_per_address <= self.0.addresses.count(address)
+    }
+
+    /// Adds an identity to a connection. It counts for the requests that come after this call.
+    pub fn identify(&self, conn: ConnId, identity: Identity) {
+        self.queue(conn, Input::ClientIdentified { conn, identity });
+    }
+
+    /// Passes a request on. Its reply comes to the sink with the same tag: before this call returns if the node can
+    /// answer at once, else after a later step. Requests of a connection that is gone are dropped, and all while the server
+    /// stops.
+    pub fn request(&self, conn: ConnId, tag: u64, request: Request) {
+        self.extended_request(conn, tag, request, Vec::new());
+    }
+
+    /// As [`Self::request`], with an extension for each operation, or with none.
+    pub(crate) fn extended_request(
+        &self,
+        conn: ConnId,
+        tag: u64,
+        request: Request,
+        extensions: Vec<Extension>,
+    ) {
+        let mut clients = self.0.clients.borrow_mut();
+        let Some(client) = clients.get_mut(&conn).filter(|_| !self.is_leaving()) else {
+            return;
+        };
+        let mut queues = self.0.queues.borrow_mut();
+        let operation = Operation::of(&request);
+        let may_be_now = operation == Operation::Read || operation == Operation::Other;
+        let since = may_be_now.then(|| self.begin_read()).flatten();
+        if may_be_now
+            && extensions.is_empty()
+            && client.is_in_step(queues.stepped)
+            && let ReadNow::Now(reply) = self.0.node.borrow().read_at(self.now(), conn, &request)
+        {
+            let reader = client.sink.reader(tag);
+            let reply = config_znode::shown(reply, reader, &self.0.node);
+            client.sink.reply(tag, reply);
+            self.end_read(conn, client, &mut queues, since);
+            return;
+        }
+        client.waiting.push_back(Waiting {
+            operation,
+            since: *queues.since.get_or_insert_with(Instant::now),
+            audited: Audited::of(&request, &extensions),
+        });
+        let input = if extensions.is_empty() {
+            Input::Client { conn, tag, request }
+        } else {
+            let extended = Extended {
+                request,
+                extensions,
+            };
+            Notice::ExtendedRequest {
+                conn,
+                tag,
+                extended,
+            }
+            .into()
+        };
+        queues.push(client, input);
+        self.0.disk.bell.notify_one();
+    }
+
+    /// Passes the data of a znode to `answer`, if the node can answer at once. If it cannot, or `answer` declines, the read
+    /// must go through `request`. Reads that arrived together share one `now`.
+    pub(crate) fn read_data(
+        &self,
+        now: Time,
+        conn: ConnId,
+        path: &str,
+        answer: impl FnOnce(DataNow<'_>) -> bool,
+    ) -> bool {
+        let mut clients = self.0.clients.borrow_mut();
+        let Some(client) = clients.get_mut(&conn).filter(|_| !self.is_leaving()) else {
+            return false;
+        };
+        let mut queues = self.0.queues.borrow_mut();
+        if !client.is_in_step(queues.stepped) {
+            return false;
+        }
+        let since = self.begin_read();
+        let node = self.0.node.borrow();
+        if !node.data_at(now, conn, path).is_some_and(answer) {
+            return false;
+        }
+        self.end_read(conn, client, &mut queues, since);
+        true
+    }
+
+    /// The present time, for one read in `READS_PER_LOOK`: a read beside `step` takes about as long as a look at the clock.
+    fn begin_read(&self) -> Option<Instant> {
+        let is_timed = self.counters().reads.is_multiple_of(READS_PER_LOOK);
+        is_timed.then(Instant::now)
+    }
+
+    /// Takes note of a read that was answered beside `step`.
+    fn end_read(
+        &self,
+        conn: ConnId,
+        client: &mut Client,
+        queues: &mut Queues,
+        since: Option<Instant>,
+    ) {
+        if let Some(since) = since {
+            let durations = Operation::Read.durations();
+            durations.add_many(since.elapsed(), READS_PER_LOOK);
+        }
+        self.count(|counters| counters.reads += 1);
+        queues.touch(conn, client);
+    }
+
+    /// Answers a read from the present state, for a client with these identities that has no session.
+    pub(crate) fn read(&self, read: Read, ids: Vec<Identity>) -> Reading {
+        let bytes = self.reply_bytes(&Request::Read(read.clone()));
+        let (zxid, machine) = self.with_view(|view| (view.applied(), view.machine().clone()));
+        let build = move || Reply {
+            zxid,
+            result: machine.read(SessionId(0), &read, &ids),
+        };
+        match bytes < Some(self.flow().step) {
+            true => Reading::Done(config_znode::shown(
+                build(),
+                Reader::Otterkeeper,
+                &self.0.node,
+            )),
+            false => Reading::Long(Box::new(build)),
+        }
+    }
+
+    /// Queues a reply that the connection has made itself, behind those to its earlier requests. The sink gets it
+    /// back when it is due. With a reason in `close`, the connection is closed after this reply.
+    pub fn ready_reply(&self, conn: ConnId, tag: u64, reply: Bytes, close: Option<CloseReason>) {
+        let input = Input::ReadyReply {
+            conn,
+            tag,
+            reply,
+            close,
+        };
+        self.queue(conn, input);
+    }
+
+    /// Whether the members' disks have room for more data of clients.
+    pub(crate) fn has_room(&self) -> bool {
+        self.0.has_room.get()
+    }
+
+    /// Says whether the members' disks have room for more data of clients.
+    pub(crate) fn set_room(&self, is_left: bool) {
+        self.0.has_room.set(is_left);
+        let room = Input::Room { is_left };
+        self.0.queues.borrow_mut().clients.push(room);
+        self.0.disk.bell.notify_one();
+    }
+
+    /// Tells the node something in its next step, in order with the inputs of clients.
+    pub(crate) fn notify(&self, notice: Notice) {
+        self.0.queues.borrow_mut().clients.push(notice.into());
+        self.0.disk.bell.notify_one();
+    }
+
+    fn queue(&self, conn: ConnId, input: Input) {
+        if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
+            self.0.queues.borrow_mut().push(client, input);
+            self.0.disk.bell.notify_one();
+        }
+    }
+
+    /// Closes a connection whose client is gone. Its sink is dropped at once.
+    pub fn gone(&self, conn: ConnId) {
+        self.take_out(conn);
+    }
+
+    /// Forgets a connection.
+    pub(super) fn take_out(&self, conn: ConnId) -> Option<Client> {
+        let client = self.0.clients.borrow_mut().remove(&conn)?;
+        let gone = Input::ClientGone { conn };
+        self.0.queues.borrow_mut().clients.push(gone);
+        self.0.disk.bell.notify_one();
+        Some(client)
+    }
+
+    /// Looks at the node. `look` must not call the handle.
+    pub fn with_view<R>(&self, look: impl FnOnce(View<'_>) -> R) -> R {
+        look(self.0.node.borrow().view())
+    }
+
+    /// Passes an operator's request on and waits for its end.
+    ///
+    /// # Errors
+    /// The reason why the node refused or gave up.
+    pub async fn admin(&self, wish: Admin) -> Result<(), String> {
+        self.operate(|tag| Input::Admin { tag, wish }).await
+    }
+
+    /// Asks the node, which must lead, to raise the cluster's feature level, and waits for the outcome.
+    pub(crate) async fn raise_level(&self, level: u32) -> Result<(), String> {
+        let request = |tag| Notice::RaiseLevel { tag, level }.into();
+        self.operate(request).await
+    }
+
+    async fn operate(&self, request: impl FnOnce(u64) -> Input) -> Result<(), String> {
+        let answer = {
+            let mut queues = self.0.queues.borrow_mut();
+            queues.last_admin += 1;
+            let tag = queues.last_admin;
+            let (sender, answer) = oneshot::channel();
+            queues.admin_requests.insert(tag, sender);
+            queues.clients.push(request(tag));
+            answer
+        };
+        self.0.disk.bell.notify_one();
+        answer
+            .await
+            .unwrap_or_else(|_| Err("the server is stopping".into()))
+    }
+
+    /// Sets the component that identifies servers for the node. Later calls have no effect.
+    pub fn set_peer_probe(&self, probe: Box<dyn PeerProbe>) {
+        // An error means that there is one already.
+        let _ = self.0.peer_probe.set(probe);
+    }
+
+    /// The earlier name of `set_peer_probe`.
+    #[deprecated(note = "renamed to `set_peer_probe`")]
+    pub fn send_out(&self, probe: Box<dyn PeerProbe>) {
+        self.set_peer_probe(probe);
+    }
+
+    /// Has the probe identify a server, and passes the answer to the node.
+    pub(super) fn identify_server(&self, question: u64, id: NodeId, address: String) {
+        let handle = self.clone();
+        spawn_local(async move {
+            let replica = match handle.0.peer_probe.get() {
+                Some(probe) => probe.meet(id, address).await,
+                None => None,
+            };
+            let answer = Input::Identified { question, replica };
+            handle.0.queues.borrow_mut().clients.push(answer);
+            handle.0.disk.bell.notify_one();
+        });
+    }
+
+    /// How many client connections there are.
+    #[must_use]
+    pub fn connections(&self) -> usize {
+        self.0.clients.borrow().len()
+    }
+
+    /// The last changes of the role, the term or the leader.
+    pub(crate) fn role_changes(&self) -> RoleChanges {
+        self.0.changes.borrow().clone()
+    }
+
+    /// Counters since the start of the process.
+    #[must_use]
+    pub fn counters(&self) -> Counters {
+        self.0.counters.get()
+    }
+
+    /// How many reads there were if their durations count so many. A timed read counts for those beside it too, and the
+    /// last of these may be yet to come.
+    pub(crate) fn reads_among(&self, durations: u64) -> u64 {
+        let reads = self.counters().reads;
+        let counted = reads.div_ceil(READS_PER_LOOK) * READS_PER_LOOK;
+        (durations + reads).saturating_sub(counted)
+    }
+
+    /// Bytes of the last, the smallest and the largest entry since the start of the process. On a leader these are its
+    /// proposals.
+    pub(crate) fn proposal_bytes(&self) -> Option<(u64, u64, u64)> {
+        self.0.entry_bytes.get()
+    }
+
+    /// Passes a message from a peer on.
+    pub fn received(&self, from: NodeId, message: Message) {
+        self.hear(Input::Peer { from, message });
+    }
+
+    /// Reports that messages to this peer may have been lost.
+    pub fn peer_lost(&self, peer: NodeId) {
+        self.hear(Input::PeerLost { peer });
+    }
+
+    fn hear(&self, input: Input) {
+        self.0.queues.borrow_mut().peers.push(input);
+        self.0.disk.bell.notify_one();
+    }
+
+    pub(super) fn count(&self, change: impl FnOnce(&mut Counters)) {
+        let mut counters = self.0.counters.get();
+        change(&mut counters);
+        self.0.counters.set(counters);
+    }
+}

@@ -1,0 +1,292 @@
+//! Assembles one member of a cluster from all other parts, and runs it until it is stopped.
+
+mod bind;
+mod check;
+mod client_listeners;
+mod first_import;
+pub mod mirror;
+mod ports;
+mod rerun;
+mod stop;
+
+use core::cell::OnceCell;
+use core::net::SocketAddr;
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use anyhow::{Context, anyhow, bail};
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::node::Node;
+use otterkeeper_core::raft::configuration::{Configuration, Member, MemberRole};
+use tokio::task::spawn_local;
+
+use self::client_listeners::ClientPorts;
+use self::first_import::Swap;
+use self::ports::{Ports, listed_settings};
+use self::stop::{StopSignals, leave};
+use crate::api::http::{self, Site};
+use crate::api::zookeeper::Monitor;
+use crate::driver::disk::Disk;
+use crate::driver::{Clock, DiskStatus, Driver, NodeHandle, backup, memory};
+use crate::migration::follower::Follower;
+use crate::os::open_files::{self, Purpose};
+use crate::os::service_manager;
+use crate::peer::{Peers, Reserve};
+use crate::settings::{Predecessor, Server, Settings, Setup, ZooCfg};
+use crate::storage::files::Patience;
+use crate::storage::identity::{self, Cluster, DataDir};
+use crate::storage::store::Store;
+use crate::telemetry::{audit, logging};
+
+/// A member with valid settings that has not started yet.
+pub struct Launch {
+    server: Setup,
+    predecessor: Predecessor,
+    /// What has no effect in `zoo.cfg`, or works differently here.
+    notes: Vec<String>,
+    /// Set if the member mirrors a ZooKeeper.
+    follower: Option<Follower>,
+}
+
+impl Launch {
+    /// Validates the settings and loads the logins that they name.
+    pub fn new(
+        settings: Settings,
+        cfg: ZooCfg,
+        follower: Option<Follower>,
+    ) -> anyhow::Result<Self> {
+        let mut server = settings.into_setup()?;
+        server.security.logins.load()?;
+        Ok(Self {
+            server,
+            predecessor: cfg.predecessor,
+            notes: cfg.notes,
+            follower,
+        })
+    }
+
+    /// Checks the member's files without changing them. Returns notes for the operator.
+    pub fn check(mut self) -> anyhow::Result<Vec<String>> {
+        self.notes.extend(check::files(&self.server)?);
+        rerun::Guard::new(&self.server, &self.predecessor, self.follower.is_some()).check()?;
+        Ok(self.notes)
+    }
+
+    /// Runs the member until it is stopped. The log starts with `warnings`, and also receives the error of a failed run.
+    pub fn run(
+        self,
+        warnings: &[String],
+        colours: bool,
+        peer_proxy: Option<SocketAddr>,
+    ) -> anyhow::Result<ExitCode> {
+        let mut server = self.server;
+        let _last_lines = logging::start(server.log_level, server.log_json, colours)?;
+        for warning in warnings.iter().chain(&self.notes) {
+            tracing::warn!("{warning}");
+        }
+        if server.node.read_only_mode || self.follower.is_some() {
+            // ZooKeeper's clients look for a server with a leader by this word.
+            server.words.add("isro");
+        }
+        // One thread owns the node and every connection, so that they need no locks.
+        let runtime = tokio::runtime::LocalRuntime::new()?;
+        match runtime.block_on(serve(server, self.predecessor, self.follower, peer_proxy)) {
+            Ok(()) => Ok(ExitCode::SUCCESS),
+            Err(error) => {
+                tracing::error!("{error:#}");
+                Ok(ExitCode::FAILURE)
+            }
+        }
+    }
+}
+
+async fn serve(
+    server: Setup,
+    predecessor: Predecessor,
+    follower: Option<Follower>,
+    peer_proxy: Option<SocketAddr>,
+) -> anyhow::Result<()> {
+    let rerun = rerun::Guard::new(&server, &predecessor, follower.is_some());
+    rerun.check()?;
+    let mut swap = Swap::prepare(&server, predecessor.clone())?;
+    let mut stop = StopSignals::listen()?;
+    make_room_for_clients(server.node.connections);
+    start_audit_log(&server)?;
+    let ports = Ports::open(&server, follower.is_some(), peer_proxy).await?;
+    let id = server.node.id;
+    let unusable = || {
+        format!(
+            "the data directory {} cannot be used",
+            server.data.display()
+        )
+    };
+    let data = DataDir::lock(&server.data).with_context(unusable)?;
+    let identity = data.identity(id).with_context(unusable)?;
+    let patience = Patience::default();
+    let store = Store::open(&server.data, &identity, &patience).with_context(unusable)?;
+
+    let clients = ports.client_address(&server)?;
+    let clients = server.zk_config_entry.clone().unwrap_or(clients);
+    let peers = swap.peers(&server, identity, data, clients)?;
+    peers.set_learner(server.is_learner);
+    let Ports {
+        gate,
+        http,
+        side,
+        zookeeper,
+    } = ports;
+    peers.listens_at(http.local_addr()?);
+    let admin = server.security.admin_listen.clone().unwrap_or_default();
+    peers.protect(Rc::clone(&gate), admin);
+    let site = Rc::new(Site {
+        peers: peers.clone(),
+        host_names: server.host_names.clone(),
+        request_bytes: server.node.request_bytes,
+        hub: OnceCell::new(),
+    });
+    let monitor = Monitor::default();
+    let (at, shown) = (Rc::clone(&gate), (Rc::clone(&site), monitor.clone()));
+    spawn_local(http::serve_behind(at, http, side, shown));
+    peers.dial();
+    tracing::info!(member = %id, http = server.listen, zookeeper = server.zk_listen, "started");
+    service_manager::ready();
+
+    let (cluster, store) = tokio::select! {
+        biased;
+        () = stop.next() => return Ok(()),
+        formed = swap.form(&server, &peers, (store, &patience)) => formed?,
+        never = zookeeper.serve_words(&server.words) => match never {},
+    };
+    rerun.remember()?;
+    let (driver, hub) = start_node(&server, &cluster, store, &peers).with_context(unusable)?;
+    patience.set(true);
+    hub.set_limits(server.limits);
+    peers.attach(hub.clone());
+    let reserve = Reserve {
+        data: server.data.clone(),
+        bytes: server.disk_reserve,
+    };
+    spawn_local(peers.clone().watch_room(hub.clone(), reserve));
+    spawn_local(peers.clone().complete_mirror(hub.clone()));
+    hub.set_peer_probe(Box::new(peers.clone()));
+    // The cell is set here only, so this cannot fail.
+    let _ = site.hub.set(hub.clone());
+    let conf = listed_settings(&server, zookeeper.first());
+    let (words, users) = (server.words.clone(), server.users.clone());
+    monitor.begin(hub.clone(), server.node.request_bytes, (words, conf), users);
+    monitor.set_extensions(server.clickhouse_extensions);
+    match follower {
+        Some(follower) => spawn_local(take_over(follower, hub.clone(), zookeeper, monitor)),
+        None => spawn_local(zookeeper.serve(monitor)),
+    };
+
+    drive(driver, &peers, &patience, (hub, stop)).await
+}
+
+fn start_audit_log(server: &Server) -> anyhow::Result<()> {
+    let Some(file) = &server.audit_log else {
+        return Ok(());
+    };
+    let unusable = || format!("--audit-log {} cannot be written", file.display());
+    audit::start(file).with_context(unusable)
+}
+
+/// Starts the node of a member that belongs to a cluster, and its disk.
+fn start_node(
+    server: &Setup,
+    cluster: &Cluster,
+    store: Store,
+    peers: &Peers,
+) -> anyhow::Result<(Driver<Disk, Peers>, NodeHandle)> {
+    let mut config = server.node.clone();
+    config.replica = peers.replica();
+    config.members = first_members(cluster, &server.members);
+    let mut clock = Clock::start();
+    if config.lease_reads {
+        clock.keep_within(config.clock_drift_per_mille);
+    }
+    let connections = config.connections as usize;
+    let node = Node::boot(config, store.boot, identity::random()?, clock.now());
+    let node = node.map_err(|error| anyhow!("{}", error.0))?;
+    let signals = Arc::<DiskStatus>::default();
+    let disk = Disk::start(store.wal, store.snapshots, &signals)?;
+    let (driver, hub) = Driver::new(node, clock, connections, signals, disk, peers.clone());
+    let snapshots = server.data.join("snapshots");
+    hub.flight().begin(server.flight_bytes, snapshots);
+    spawn_local(memory::free_when_calm(hub.clone()));
+    backup::start(&server.backups, &cluster.id, &hub);
+    Ok((driver, hub))
+}
+
+/// Follows a ZooKeeper until this cluster has taken its place, and then opens the port for ZooKeeper's clients.
+async fn take_over(follower: Follower, hub: NodeHandle, ports: ClientPorts, monitor: Monitor) {
+    if let Err(error) = follower.feed(&hub).await {
+        return tracing::error!("ZooKeeper is not followed: {error:#}");
+    }
+    ports.serve(monitor).await;
+}
+
+/// Runs a member until it is to stop, until the other members refuse it, or until its disk fails.
+async fn drive(
+    driver: Driver<Disk, Peers>,
+    peers: &Peers,
+    patience: &Patience,
+    (hub, mut stop): (NodeHandle, StopSignals),
+) -> anyhow::Result<()> {
+    let mut driving = spawn_local(driver.run());
+    let stopped = async {
+        stop.next().await;
+        service_manager::stopping();
+        // A second signal ends it at once.
+        tokio::select! {
+            () = stop.next() => {}
+            () = leave(&hub) => {}
+        }
+    };
+    let refused = tokio::select! {
+        biased;
+        () = stopped => None,
+        sentence = peers.refused() => Some(sentence),
+        ended = &mut driving => {
+            let panicked = "the driver has panicked; this is a bug, please report it";
+            let Err(sentence) = ended.context(panicked)?;
+            bail!("{sentence}");
+        }
+    };
+    patience.set(false);
+    // Dropping the driver waits until the disk threads have written what is queued.
+    driving.abort();
+    let _ = driving.await;
+    if let Some(sentence) = refused {
+        bail!("{sentence}");
+    }
+    tracing::info!("stopped");
+    Ok(())
+}
+
+/// Raises the limit of open files, and says if it is too low for all clients.
+fn make_room_for_clients(connections: u32) {
+    open_files::raise_limit();
+    let room = open_files::room_for(Purpose::Session);
+    if room < connections.into() {
+        tracing::warn!(
+            "about {room} clients can be served instead of the {connections} of --connections, because this process may \
+             open only {} files: raise LimitNOFILE of the systemd unit, or `ulimit -n`",
+            open_files::limit()
+        );
+    }
+}
+
+/// The configuration of a new cluster.
+fn first_members(cluster: &Cluster, addresses: &BTreeMap<NodeId, String>) -> Configuration {
+    let members = cluster.members.iter().map(|member| Member {
+        id: member.node,
+        replica: member.replica.number(),
+        address: addresses.get(&member.node).cloned().unwrap_or_default(),
+        clients: member.clients.clone(),
+        standing: MemberRole::Voter,
+    });
+    Configuration::new(members.collect())
+}

@@ -1,0 +1,129 @@
+//! The part of `serve --check` that looks at files. It changes nothing, so it can run beside the server.
+
+use std::path::{Path, absolute};
+use std::{fs, io};
+
+use anyhow::{Context, bail};
+use nix::unistd::{AccessFlags, access};
+
+use crate::net::tls::Tls;
+use crate::os::address::{host_of, is_any};
+use crate::settings::Setup;
+use crate::storage::identity::Identity;
+use crate::storage::store::Store;
+use crate::telemetry::certificate_expiry;
+
+/// Checks the files that a start would use, and returns the warnings that it would log about them. Secrets are read with
+/// the settings.
+///
+/// # Errors
+/// A list of every file that cannot be used.
+pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
+    let (mut wrong, mut warnings) = (Vec::new(), Vec::new());
+    match Tls::load(&server.security) {
+        Ok(None) => {}
+        Ok(Some(tls)) => {
+            warnings.extend(tls.flaw());
+            wrong.extend(misnamed(server, &tls));
+        }
+        Err(error) => wrong.push(error.to_string()),
+    }
+    warnings.extend(certificate_expiry::warnings());
+    let backups = server.backups.directory.as_deref();
+    for (flag, outcome) in [
+        (
+            "--data",
+            Some(data(&server.data).and_then(|()| state(server))),
+        ),
+        ("--audit-log", server.audit_log.as_deref().map(log)),
+        ("--backup-dir", backups.map(directory)),
+    ] {
+        if let Some(Err(error)) = outcome {
+            wrong.push(format!("{flag} {error:#}"));
+        }
+    }
+    if !wrong.is_empty() {
+        bail!("some files cannot be used:\n  {}", wrong.join("\n  "));
+    }
+    Ok(warnings)
+}
+
+/// Why the other members will reject this server's certificate.
+fn misnamed(server: &Setup, tls: &Tls) -> Option<String> {
+    let host = host_of(server.members.get(&server.node.id)?);
+    let is_checked = server.security.verifies_member_hosts && !is_any(host);
+    (is_checked && !tls.is_for(host)).then(|| {
+        format!(
+            "--tls-cert is not for {host}, which --member-verify-host requires: issue one that is, or turn the check off \
+             on all servers, in zoo.cfg with ssl.quorum.hostnameVerification=false"
+        )
+    })
+}
+
+/// An absent data directory passes, because a service manager may create it.
+fn data(path: &Path) -> anyhow::Result<()> {
+    if !path
+        .try_exists()
+        .with_context(|| path.display().to_string())?
+    {
+        return Ok(());
+    }
+    directory(path)?;
+    for entry in fs::read_dir(path)? {
+        let path = entry?.path();
+        match path.is_dir() {
+            true if path.ends_with("lost+found") => {}
+            true => data(&path)?,
+            // A running server deletes old files.
+            false => {
+                permits(&path, AccessFlags::R_OK | AccessFlags::W_OK).or_else(|error| match path
+                    .exists()
+                {
+                    true => Err(error),
+                    false => Ok(()),
+                })?
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Reads the identity, and the log and the snapshot too unless a server is writing them.
+fn state(server: &Setup) -> anyhow::Result<()> {
+    let read = || match Identity::for_start(&server.data, server.node.id)? {
+        Some(identity)
+            if Identity::of_stopped(&server.data).is_ok() && identity.cluster.is_some() =>
+        {
+            Store::read(&server.data, &identity).map(drop)
+        }
+        _ => Ok(()),
+    };
+    read().with_context(|| server.data.display().to_string())
+}
+
+fn log(file: &Path) -> anyhow::Result<()> {
+    let file = absolute(file)?;
+    match file.parent() {
+        _ if file.is_dir() => bail!("{} is a directory", file.display()),
+        Some(parent) if !file.exists() => permits(&parent.join("."), AccessFlags::W_OK),
+        _ => permits(&file, AccessFlags::W_OK),
+    }
+}
+
+/// Checks that a directory can be written, or created.
+fn directory(path: &Path) -> anyhow::Result<()> {
+    let path = absolute(path)?;
+    let nearest = path.ancestors().find(|path| path.exists()).unwrap_or(&path);
+    if !nearest.is_dir() {
+        bail!("{} is not a directory", nearest.display());
+    }
+    permits(
+        nearest,
+        AccessFlags::R_OK | AccessFlags::W_OK | AccessFlags::X_OK,
+    )
+}
+
+fn permits(path: &Path, mode: AccessFlags) -> anyhow::Result<()> {
+    let permitted = access(path, mode).map_err(io::Error::from);
+    permitted.with_context(|| path.display().to_string())
+}

@@ -1,0 +1,14 @@
+//! What ZooKeeper's servers keep on their disks and send each other, for clusters that move here or back. `directory` reads
+//! the files of a server into a `tree`, and `snapshot` writes such a file. ZooKeeper's protocol for clients is in `api::zookeeper`.
+
+pub mod directory;
+pub(crate) mod fence;
+pub mod follower;
+mod input;
+pub(crate) mod leader;
+pub(crate) mod local_files;
+mod log;
+mod probe;
+pub mod snapshot;
+mod transaction;
+pub mod tree;

@@ -1,0 +1,229 @@
+//! The data directories of ZooKeeper's servers: which of them is the newest, and what it holds.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail};
+use indicatif::ProgressBar;
+
+use super::log::Log;
+use super::snapshot;
+use super::tree::Tree;
+
+/// The files of one server, with the zxids in their names, in this order.
+#[derive(Default, Debug)]
+pub struct Server {
+    pub directory: PathBuf,
+    snapshots: Vec<(u64, PathBuf)>,
+    logs: Vec<(u64, PathBuf)>,
+    /// Whether the directory has a file that only a `dataDir` has.
+    is_data_dir: bool,
+}
+
+/// How far the files of a server go.
+#[derive(Clone, Copy)]
+pub struct Reach {
+    /// The last zxid. It says which server has the newest state, as in ZooKeeper's elections.
+    pub zxid: u64,
+    /// Whether the logs go as far as the newest snapshot. If not, the current ones are probably elsewhere.
+    pub has_current_log: bool,
+}
+
+/// What was read, for the report.
+pub struct Found {
+    pub tree: Tree,
+    /// The snapshot, if there is one, and the number of later transactions.
+    pub snapshot: Option<PathBuf>,
+    pub transactions: u64,
+    /// What an operator should know.
+    pub remarks: Vec<String>,
+}
+
+/// The servers whose files are in these directories. A directory with logs alone is the `dataLogDir` of the server before
+/// it, whose `dataDir` may still hold older logs.
+pub fn servers(directories: &[PathBuf]) -> anyhow::Result<Vec<Server>> {
+    let mut servers: Vec<Server> = Vec::new();
+    for directory in directories {
+        let found = Server::find(directory)
+            .with_context(|| format!("{} cannot be read", directory.display()))?;
+        match servers.last_mut() {
+            Some(before) if found.is_log_dir_of(before) => before.add_logs_of(found),
+            _ if found.snapshots.is_empty() && found.logs.is_empty() => bail!(
+                "{} holds neither snapshots nor logs of ZooKeeper: name the directory that zoo.cfg calls dataDir, and \
+                 behind it the one that it calls dataLogDir",
+                directory.display()
+            ),
+            _ => servers.push(found),
+        }
+    }
+    Ok(servers)
+}
+
+impl Server {
+    /// The files in the directories that `zoo.cfg` names, which need not exist.
+    pub(super) fn of(data: &Path, logs: Option<&Path>) -> anyhow::Result<Self> {
+        let find = |directory: &Path| match Self::find(&directory.join("version-2")) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
+            found => found.with_context(|| format!("{} cannot be read", directory.display())),
+        };
+        let mut server = find(data)?;
+        let is_apart = |logs: &&Path| fs::canonicalize(logs).ok() != fs::canonicalize(data).ok();
+        if let Some(logs) = logs.filter(is_apart) {
+            server.add_logs_of(find(logs)?);
+        }
+        Ok(server)
+    }
+
+    fn add_logs_of(&mut self, log_dir: Self) {
+        self.logs.extend(log_dir.logs);
+        // The sort is stable, so of two logs with one name that of the `dataLogDir` is the later.
+        self.logs.sort_by_key(|(zxid, _)| *zxid);
+    }
+
+    /// The name and size of each file.
+    pub(super) fn sizes(&self) -> anyhow::Result<BTreeSet<(String, u64)>> {
+        let size = |(_, path): &(u64, PathBuf)| {
+            let unreadable = || format!("{} cannot be read", path.display());
+            let size = fs::metadata(path).with_context(unreadable)?.len();
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            Ok((name.into_owned(), size))
+        };
+        self.snapshots.iter().chain(&self.logs).map(size).collect()
+    }
+
+    fn find(directory: &Path) -> io::Result<Self> {
+        let inner = directory.join("version-2");
+        let place = if inner.is_dir() { &inner } else { directory };
+        let mut server = Self {
+            directory: directory.to_owned(),
+            is_data_dir: directory.join("myid").exists() || place.join("currentEpoch").exists(),
+            ..Self::default()
+        };
+        for entry in fs::read_dir(place)? {
+            let path = entry?.path();
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            let mut parts = name.split('.');
+            let kind = parts.next();
+            let zxid = parts
+                .next()
+                .and_then(|hex| u64::from_str_radix(hex, 16).ok());
+            let is_known = matches!(parts.next(), None | Some("gz" | "snappy"));
+            match (kind, zxid) {
+                (Some("snapshot"), Some(zxid)) if is_known => server.snapshots.push((zxid, path)),
+                (Some("log"), Some(zxid)) => server.logs.push((zxid, path)),
+                _ => {}
+            }
+        }
+        server.snapshots.sort();
+        server.logs.sort();
+        Ok(server)
+    }
+
+    /// A server of ZooKeeper 3.4 may have logs and no snapshot too.
+    fn is_log_dir_of(&self, before: &Self) -> bool {
+        let has_only_logs = !self.is_data_dir && !self.logs.is_empty();
+        self.snapshots.is_empty() && (before.logs.is_empty() || has_only_logs)
+    }
+
+    pub fn reach(&self, bar: &ProgressBar) -> anyhow::Result<Reach> {
+        let by_directory = self.logs.iter().map(|log| (log.1.parent(), log));
+        let last_logs: BTreeMap<_, _> = by_directory.collect();
+        let mut logged = None;
+        for (first, path) in last_logs.into_values() {
+            // A log is named after its first transaction, which may not be written yet. The one before it exists, unless
+            // this one begins an epoch.
+            let mut last = if 1 < *first as u32 { first - 1 } else { 0 };
+            each(path, bar, |transaction| last = last.max(transaction.zxid))?;
+            logged = logged.max(Some(last));
+        }
+        let snapshot = self.snapshots.last().map_or(0, |(zxid, _)| *zxid);
+        Ok(Reach {
+            zxid: snapshot.max(logged.unwrap_or(0)),
+            // An election without later writes leaves a snapshot that is named after its epoch, and no log has that zxid.
+            has_current_log: logged
+                .is_some_and(|logged| snapshot <= logged || snapshot as u32 == 0),
+        })
+    }
+
+    /// Reads the newest snapshot that is whole, and the transactions behind it.
+    pub fn read(&self, bar: &ProgressBar) -> anyhow::Result<Found> {
+        let mut remarks = Vec::new();
+        if self.snapshots.is_empty() {
+            // ZooKeeper 3.4 writes the first one late.
+            let mut tree = Tree::new();
+            let transactions = self.follow(&mut tree, bar)?;
+            return Ok(Found {
+                tree,
+                snapshot: None,
+                transactions,
+                remarks,
+            });
+        }
+        for (zxid, path) in self.snapshots.iter().rev() {
+            match snapshot::read(path, bar) {
+                Ok(mut tree) => {
+                    tree.set_zxid(*zxid);
+                    let transactions = self.follow(&mut tree, bar)?;
+                    return Ok(Found {
+                        tree,
+                        snapshot: Some(path.clone()),
+                        transactions,
+                        remarks,
+                    });
+                }
+                // ZooKeeper goes on with an older one too.
+                Err(error) => remarks.push(format!("{} was left out: {error}", path.display())),
+            }
+        }
+        bail!("no snapshot is whole: {}", remarks.join("; "))
+    }
+
+    /// Applies the transactions behind a snapshot, and returns their number.
+    fn follow(&self, tree: &mut Tree, bar: &ProgressBar) -> anyhow::Result<u64> {
+        let begin = tree.zxid();
+        // The last log that begins before the snapshot goes on behind it.
+        let first = self.logs.partition_point(|(zxid, _)| *zxid <= begin + 1);
+        let (mut count, mut gap) = (0, None);
+        for (at, (_, path)) in self.logs.iter().enumerate().skip(first.saturating_sub(1)) {
+            // Where the logs of two directories overlap, the later one has what the server went on with.
+            let end = self.logs.get(at + 1).map_or(u64::MAX, |(zxid, _)| *zxid);
+            each(path, bar, |transaction| {
+                if (begin + 1..end).contains(&transaction.zxid) {
+                    let before = tree.zxid();
+                    if gap.is_none() && !follows(before, transaction.zxid) {
+                        gap = Some((before, transaction.zxid, path.clone()));
+                    }
+                    tree.apply(transaction);
+                    count += 1;
+                }
+            })?;
+        }
+        if let Some((before, next, path)) = gap {
+            bail!(
+                "transactions are missing between {before:#x} and {next:#x}, with which {} goes on",
+                path.display()
+            );
+        }
+        Ok(count)
+    }
+}
+
+/// Whether no transaction is missing between two. Each leader counts from 1 in the lower half.
+const fn follows(before: u64, next: u64) -> bool {
+    next == before + 1 || (before >> 32 < next >> 32 && next as u32 == 1)
+}
+
+fn each(
+    path: &Path,
+    bar: &ProgressBar,
+    mut take: impl FnMut(super::transaction::Transaction),
+) -> anyhow::Result<()> {
+    let unreadable = || format!("{} cannot be read", path.display());
+    let mut log = Log::open(path, bar).with_context(unreadable)?;
+    while let Some(transaction) = log.next().with_context(unreadable)? {
+        take(transaction);
+    }
+    Ok(())
+}

@@ -1,0 +1,365 @@
+//! The znodes of a ZooKeeper server. Its transactions change them by ZooKeeper's own rules, because its snapshots are
+//! written while changes go on: the log behind a snapshot repeats some that the snapshot has already.
+
+use core::ops::Bound::{Excluded, Included, Unbounded};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use anyhow::bail;
+use otterkeeper_core::base::id::{Index, LogId, Term};
+use otterkeeper_core::base::time::{Span, Time};
+use otterkeeper_core::config::{Config, MAX_REQUEST_BYTES};
+use otterkeeper_core::request::Acl;
+use otterkeeper_core::service::machine::{Machine, StoredStat, StoredZnode};
+use otterkeeper_core::service::path::{self, depth};
+use otterkeeper_core::service::quota::{self, Usage};
+
+use super::transaction::{CONTAINER, Change, Create, TTL, Transaction};
+
+mod mirrored;
+mod sessions;
+
+#[derive(Default)]
+pub struct Tree {
+    znodes: BTreeMap<Box<str>, Znode>,
+    /// Each list that a znode has, once.
+    lists: BTreeSet<Arc<[Acl]>>,
+    /// The timeout of each session, in milliseconds.
+    sessions: BTreeMap<u64, u32>,
+    /// The znodes of each session, and of each time to live: the owner alone does not always tell which it is.
+    owned: BTreeMap<u64, BTreeSet<Box<str>>>,
+    /// The last change.
+    zxid: u64,
+    time_ms: u64,
+    /// The paths of the znodes that have changed since `take_changed`; `None` before the first call.
+    changed: Option<BTreeSet<Box<str>>>,
+}
+
+pub(super) struct Znode {
+    pub(super) data: Option<Box<[u8]>>,
+    pub(super) acl: List,
+    pub(super) stat: StoredStat,
+}
+
+/// The access control list of a znode.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum List {
+    Open,
+    Of(Arc<[Acl]>),
+    /// The snapshot does not have the list, because it is newer than the beginning of the snapshot. The log has it.
+    Later,
+}
+
+impl Tree {
+    /// The znodes of a ZooKeeper without any transaction.
+    pub(super) fn new() -> Self {
+        let mut tree = Self::default();
+        tree.add_system();
+        tree
+    }
+
+    /// The zxid of the last change.
+    pub const fn zxid(&self) -> u64 {
+        self.zxid
+    }
+
+    pub(super) fn set_zxid(&mut self, zxid: u64) {
+        self.zxid = zxid;
+    }
+
+    pub fn count(&self) -> usize {
+        self.znodes.len()
+    }
+
+    /// The ensemble's configuration. It is empty for a standalone server, and before ZooKeeper 3.5.
+    pub fn configuration(&self) -> String {
+        let znode = self.znodes.get(path::CONFIG);
+        let data = znode.and_then(|znode| znode.data.as_deref());
+        String::from_utf8_lossy(data.unwrap_or_default()).into_owned()
+    }
+
+    /// Adds a znode of a snapshot; returns `false` without its parent.
+    pub(super) fn add(&mut self, path: &str, znode: Znode) -> bool {
+        if path != "/" {
+            let Some(parent) = self.znodes.get_mut(path::parent(path)) else {
+                return false;
+            };
+            parent.stat.num_children += 1;
+        }
+        self.time_ms = self.time_ms.max(znode.stat.mtime_ms);
+        self.insert(path, znode);
+        true
+    }
+
+    fn insert(&mut self, path: &str, znode: Znode) {
+        let owner = znode.stat.owner;
+        if !matches!(owner, 0 | CONTAINER) {
+            self.owned.entry(owner).or_default().insert(path.into());
+        }
+        self.znodes.insert(path.into(), znode);
+    }
+
+    pub(super) fn list(&mut self, list: Vec<Acl>) -> List {
+        if list.is_empty() || list == [Acl::open()] {
+            return List::Open;
+        }
+        if let Some(known) = self.lists.get(&list[..]) {
+            return List::Of(Arc::clone(known));
+        }
+        let list: Arc<[Acl]> = list.into();
+        self.lists.insert(Arc::clone(&list));
+        List::Of(list)
+    }
+
+    pub(super) fn apply(&mut self, transaction: Transaction) {
+        let Transaction {
+            session,
+            zxid,
+            time_ms,
+            change,
+        } = transaction;
+        self.change(change, session, (zxid, time_ms));
+        self.zxid = self.zxid.max(zxid);
+        self.time_ms = self.time_ms.max(time_ms);
+    }
+
+    /// Makes a change, as far as it has not been made.
+    fn change(&mut self, change: Change, session: u64, moment: (u64, u64)) {
+        match change {
+            Change::Create(create) => self.create(create, moment),
+            Change::Delete { path } => self.delete(&path, moment.0),
+            Change::SetData {
+                path,
+                data,
+                version,
+            } => {
+                if let Some(znode) = self.znodes.get_mut(&*path) {
+                    znode.data = data;
+                    znode.stat.version = version;
+                    znode.stat.mzxid = Index(moment.0);
+                    znode.stat.mtime_ms = moment.1;
+                }
+                self.touch(&path);
+            }
+            Change::SetAcl { path, acl, version } => {
+                let list = self.list(acl);
+                if let Some(znode) = self.znodes.get_mut(&*path) {
+                    znode.acl = list;
+                    znode.stat.aversion = version;
+                }
+                self.touch(&path);
+            }
+            Change::OpenSession { timeout_ms } => self.add_session(session, timeout_ms),
+            Change::CloseSession { paths } => {
+                self.sessions.remove(&session);
+                paths.iter().for_each(|path| self.delete(path, moment.0));
+                let left = self.owned.remove(&session).unwrap_or_default();
+                left.iter().for_each(|path| self.delete(path, moment.0));
+            }
+            Change::All(all) => {
+                for change in all {
+                    self.change(change, session, moment);
+                }
+            }
+            Change::Nothing => {}
+        }
+    }
+
+    fn create(&mut self, create: Create, (zxid, time_ms): (u64, u64)) {
+        let Create { path, data, .. } = create;
+        let acl = self.list(create.acl);
+        self.touch(&path);
+        self.touch(path::parent(&path));
+        let is_new = !self.znodes.contains_key(&*path);
+        let Some(parent) = self.znodes.get_mut(path::parent(&path)) else {
+            return;
+        };
+        let parent = &mut parent.stat;
+        let cversion = match create.cversion {
+            -1 => parent.cversion.wrapping_add(1),
+            cversion => cversion,
+        };
+        if parent.cversion < cversion {
+            parent.cversion = cversion;
+            parent.pzxid = Index(zxid);
+        }
+        if !is_new {
+            if let Some(znode) = self.znodes.get_mut(&*path)
+                && znode.acl == List::Later
+            {
+                znode.acl = acl;
+            }
+            return;
+        }
+        parent.num_children += 1;
+        let stat = StoredStat {
+            czxid: Index(zxid),
+            mzxid: Index(zxid),
+            pzxid: Index(zxid),
+            ctime_ms: time_ms,
+            mtime_ms: time_ms,
+            owner: create.owner,
+            ..StoredStat::default()
+        };
+        self.insert(&path, Znode { data, acl, stat });
+    }
+
+    fn delete(&mut self, path: &str, zxid: u64) {
+        self.touch(path);
+        self.touch(path::parent(path));
+        let old = self.znodes.remove(path);
+        if let Some(parent) = self.znodes.get_mut(path::parent(path)) {
+            parent.stat.pzxid = parent.stat.pzxid.max(Index(zxid));
+            parent.stat.num_children -= u32::from(old.is_some());
+        }
+        let Some(old) = old else { return };
+        self.forget(path, &old.stat);
+        if 0 < old.stat.num_children {
+            // The snapshot has them from later changes, which come again.
+            let (from, behind) = (format!("{path}/"), format!("{path}0"));
+            let below = self
+                .znodes
+                .range::<str, _>((Included(&*from), Excluded(&*behind)));
+            let below: Vec<Box<str>> = below.map(|(path, _)| path.clone()).collect();
+            for path in below {
+                self.touch(&path);
+                if let Some(old) = self.znodes.remove(&path) {
+                    self.forget(&path, &old.stat);
+                }
+            }
+        }
+    }
+
+    /// Notes that this znode has changed.
+    fn touch(&mut self, path: &str) {
+        if let Some(changed) = &mut self.changed {
+            changed.insert(path.into());
+        }
+    }
+
+    /// The paths of the znodes that have changed since the last call; `None` if that is not known.
+    pub(super) fn take_changed(&mut self) -> Option<BTreeSet<Box<str>>> {
+        self.changed.replace(BTreeSet::new())
+    }
+
+    /// Forgets what has changed, because a mirror has taken over only a part of that.
+    pub(super) fn forget_changed(&mut self) {
+        self.changed = None;
+    }
+
+    /// Removes a znode from the list of its owner.
+    fn forget(&mut self, path: &str, stat: &StoredStat) {
+        if let Some(own) = self.owned.get_mut(&stat.owner) {
+            own.remove(path);
+            if own.is_empty() {
+                self.owned.remove(&stat.owner);
+            }
+        }
+    }
+
+    /// The state of a new cluster with these znodes, the last entry that it includes, and the time of that.
+    ///
+    /// # Errors
+    /// If an access control list is missing.
+    pub fn build_machine(&mut self, secret: [u8; 32]) -> anyhow::Result<(Machine, LogId, Time)> {
+        self.add_system();
+        self.count_quotas();
+        let stored = self.znodes.iter().map(|(path, znode)| znode.stored(path));
+        let mut all = stored.collect::<anyhow::Result<Vec<_>>>()?;
+        all.iter().try_for_each(check_size)?;
+        // The new tree has them in this order, and is made faster so.
+        all.sort_by_key(|znode| depth(znode.path));
+        let max_depth = Config::new(Default::default(), Vec::new()).max_depth;
+        let last = LogId {
+            term: Term(1),
+            index: Index(self.zxid),
+        };
+        let stamp = Time(0) + Span::from_ms(self.time_ms);
+        Ok((Machine::of_stored(secret, max_depth, all), last, stamp))
+    }
+
+    /// Adds the znodes of the system, some of which old versions do not have.
+    pub(super) fn add_system(&mut self) {
+        for path in ["/", path::ZOOKEEPER, path::QUOTA, path::CONFIG] {
+            self.add_missing(path);
+        }
+    }
+
+    /// Adds an empty znode, unless it is there.
+    fn add_missing(&mut self, path: &str) {
+        if !self.znodes.contains_key(path) {
+            let znode = Znode {
+                data: Some(Box::default()),
+                acl: List::Open,
+                stat: StoredStat::default(),
+            };
+            self.add(path, znode);
+        }
+    }
+
+    /// Counts what is below each quota, as ZooKeeper does when it starts.
+    pub(super) fn count_quotas(&mut self) {
+        let quotas = self.below(path::QUOTA).filter_map(|(path, _)| {
+            let subtree = quota::of_limits(path)?;
+            let own = self.znodes.get_key_value(subtree);
+            let all = own.into_iter().chain(self.below(subtree));
+            let used = all.fold(Usage::default(), |used, (_, znode)| {
+                let bytes = znode.data.as_ref().map_or(0, |data| data.len() as i64);
+                used.plus(Usage { count: 1, bytes })
+            });
+            Some((quota::stats_path(subtree), used))
+        });
+        for (path, used) in quotas.collect::<Vec<_>>() {
+            if let Some(znode) = self.znodes.get_mut(&*path) {
+                znode.data = Some(used.to_string().into_bytes().into());
+                self.touch(&path);
+            }
+        }
+    }
+
+    fn below(&self, path: &str) -> impl Iterator<Item = (&Box<str>, &Znode)> {
+        let prefix = path::prefix(path).into_owned();
+        let from = self.znodes.range::<str, _>((Included(&*prefix), Unbounded));
+        from.take_while(move |(path, _)| path.starts_with(&*prefix))
+    }
+}
+
+impl Znode {
+    /// This znode as a machine stores it.
+    fn stored<'a>(&'a self, path: &'a str) -> anyhow::Result<StoredZnode<'a>> {
+        let acl = match &self.acl {
+            List::Open => None,
+            List::Of(list) => Some(&**list),
+            List::Later => bail!("the access control list of {path} is missing"),
+        };
+        Ok(StoredZnode {
+            path,
+            data: self.data.as_deref(),
+            acl,
+            stat: self.stat,
+        })
+    }
+}
+
+/// Refuses a znode whose part of a snapshot would not fit into one message between members.
+fn check_size(znode: &StoredZnode<'_>) -> anyhow::Result<()> {
+    let limit_mib = MAX_REQUEST_BYTES as usize >> 20;
+    let bytes = znode.path.len() + znode.data.map_or(0, <[u8]>::len);
+    if limit_mib << 20 < bytes {
+        bail!(
+            "{} has {bytes} bytes, and the limit is {limit_mib} MiB: shrink or delete it in ZooKeeper",
+            znode.path
+        );
+    }
+    Ok(())
+}
+
+/// Whether an owner has the form of a time to live.
+pub const fn is_ttl(owner: u64) -> bool {
+    owner >> 40 == TTL >> 40
+}
+
+/// The top byte of a session is its server's id, so it may be 128 or more.
+pub(super) const fn is_ephemeral(stat: &StoredStat) -> bool {
+    !matches!(stat.owner, 0 | CONTAINER) && !is_ttl(stat.owner)
+}

@@ -1,0 +1,268 @@
+//! TLS of a server: its own certificate, the authorities that it trusts, and what the other end of a connection has
+//! proved. `transport` decides which connections need it.
+
+mod encrypted_key;
+mod host;
+mod inspect;
+mod pem_files;
+mod quorum;
+pub(crate) mod stores;
+mod subject;
+mod verifier;
+
+use core::cell::RefCell;
+use core::net::IpAddr;
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use otterkeeper_client::pem;
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::WebPkiClientVerifier;
+use rustls::server::danger::ClientCertVerifier;
+use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use tokio::net::TcpStream;
+use tokio_rustls::{TlsAcceptor, TlsConnector};
+
+use self::pem_files::{Content, Each, Pem, Source};
+pub(crate) use self::quorum::QuorumConnector;
+pub use self::subject::subject_of;
+use self::verifier::MemberVerifier;
+use super::stream::{Binding, Encrypted, Proof, Protocol};
+use crate::security::Security;
+use crate::telemetry::certificate_expiry::{self, Validity};
+
+/// The label by which both ends derive a number that no other connection has.
+const BINDING: &[u8] = b"EXPORTER-otterkeeper-members";
+
+/// The certificates of this server, and what follows from them for connections.
+pub(crate) struct Tls {
+    files: Each<Source>,
+    /// What the files held when they were read last.
+    contents: RefCell<Each<Content>>,
+    present: RefCell<Rc<Present>>,
+    verifies_member_hosts: bool,
+}
+
+/// What new connections use.
+struct Present {
+    http: TlsAcceptor,
+    zookeeper: TlsAcceptor,
+    connector: TlsConnector,
+    /// Tells the certificates of clients.
+    clients: Option<Arc<dyn ClientCertVerifier>>,
+    /// Tells the certificates of members.
+    members: Option<Arc<dyn ClientCertVerifier>>,
+    own: Vec<CertificateDer<'static>>,
+    validities: Vec<Validity>,
+    flaw: Option<String>,
+}
+
+impl Tls {
+    /// Reads the files of the settings; `None` if they name no certificate.
+    ///
+    /// # Errors
+    /// If a file cannot be read, or the key does not fit the certificate.
+    pub(crate) fn load(security: &Security) -> io::Result<Option<Self>> {
+        let Some(files) = Each::of(security) else {
+            return Ok(None);
+        };
+        let contents = files.read()?;
+        let present = Present::new(&contents.decode()?)?;
+        present.announce();
+        Ok(Some(Self {
+            files,
+            contents: RefCell::new(contents),
+            present: RefCell::new(Rc::new(present)),
+            verifies_member_hosts: security.verifies_member_hosts,
+        }))
+    }
+
+    /// Why some clients will refuse the certificate of this server, if that is foreseeable.
+    pub(crate) fn flaw(&self) -> Option<String> {
+        self.present.borrow().flaw.clone()
+    }
+
+    /// Whether members that check host names can accept this server as `host`. It blocks while it asks DNS.
+    pub(crate) fn is_for(&self, host: &str) -> bool {
+        let present = self.present.borrow();
+        present
+            .own
+            .first()
+            .is_some_and(|own| host::may_fit(own, host))
+    }
+
+    /// Reads the files again. New connections use what they hold. Returns whether that is something new. Also repeats
+    /// the warnings about expiry when they are due.
+    ///
+    /// # Errors
+    /// If the files cannot be used. What they held before stays in use.
+    pub(crate) fn reload(&self) -> io::Result<bool> {
+        let outcome = self.replace_if_changed();
+        certificate_expiry::remind();
+        outcome
+    }
+
+    fn replace_if_changed(&self) -> io::Result<bool> {
+        let contents = self.files.read()?;
+        if *self.contents.borrow() == contents {
+            return Ok(false);
+        }
+        let present = Present::new(&contents.decode()?)?;
+        present.announce();
+        self.present.replace(Rc::new(present));
+        self.contents.replace(contents);
+        Ok(true)
+    }
+
+    /// Encrypts a connection that was accepted.
+    pub(crate) async fn accept(
+        &self,
+        stream: TcpStream,
+        protocol: Protocol,
+    ) -> io::Result<(Box<dyn Encrypted>, Proof)> {
+        let present = Rc::clone(&self.present.borrow());
+        let (acceptor, members) = match protocol {
+            Protocol::Http => (&present.http, present.members.as_deref()),
+            Protocol::ZooKeeper => (&present.zookeeper, None),
+        };
+        let stream = acceptor.accept(stream).await.map_err(inspect::explained)?;
+        let (socket, session) = stream.get_ref();
+        let chain = session.peer_certificates().unwrap_or_default();
+        // The handshake has verified the chain, but with members it may have done so against their authorities.
+        let is_client = members.is_none() || is_trusted(chain, present.clients.as_deref());
+        let own = chain.first().filter(|_| is_client);
+        let binding = session.export_keying_material([0; 32], BINDING, None);
+        let proof = Proof {
+            binding: Some(binding.map_err(io::Error::other)?),
+            subject: own.and_then(|own| subject_of(own)).map(Into::into),
+            is_member: is_trusted(chain, members) && self.fits_host(chain, socket, None).await,
+        };
+        Ok((Box::new(stream), proof))
+    }
+
+    /// Encrypts a connection to another member.
+    pub(crate) async fn connect(
+        &self,
+        stream: TcpStream,
+        host: &str,
+    ) -> io::Result<(Box<dyn Encrypted>, Binding)> {
+        let connector = self.present.borrow().connector.clone();
+        let name = match host.parse::<IpAddr>() {
+            Ok(address) => ServerName::IpAddress(address.into()),
+            Err(_) => ServerName::try_from(host.to_owned()).map_err(io::Error::other)?,
+        };
+        let stream = connector
+            .connect(name, stream)
+            .await
+            .map_err(inspect::explained)?;
+        let (socket, session) = stream.get_ref();
+        let chain = session.peer_certificates().unwrap_or_default();
+        if !self.fits_host(chain, socket, Some(host)).await {
+            return Err(io::Error::other(format!(
+                "its certificate is not for {host}, which --member-verify-host demands; in zoo.cfg, \
+                 ssl.quorum.hostnameVerification=false turns that off"
+            )));
+        }
+        let binding = session.export_keying_material([0; 32], BINDING, None);
+        let binding = binding.map_err(io::Error::other)?;
+        Ok((Box::new(stream), binding))
+    }
+
+    /// Whether a member's certificate names the other end of the socket, or need not.
+    async fn fits_host(
+        &self,
+        chain: &[CertificateDer<'_>],
+        socket: &TcpStream,
+        dialled: Option<&str>,
+    ) -> bool {
+        match (chain.first(), socket.peer_addr()) {
+            _ if !self.verifies_member_hosts => true,
+            (Some(own), Ok(address)) => host::fits(own, address.ip(), dialled).await,
+            _ => false,
+        }
+    }
+}
+
+impl Present {
+    fn new(files: &Each<Pem>) -> io::Result<Self> {
+        let validities = files.validities()?;
+        let trusted = |file: &Option<Pem>| file.as_ref().map(Pem::authorities).transpose();
+        let clients = trusted(&files.authorities)?;
+        let members = trusted(&files.member_authorities)?;
+        let both = [&clients, &members].into_iter().flatten();
+        let both: RootCertStore = both.flat_map(|store| store.roots.clone()).collect();
+        let both = verifier(Some(both).filter(|both| !both.is_empty()))?;
+
+        let (certificate, key) = (&files.certificate, &files.key);
+        let known = members.clone().or(clients.clone());
+        let dials = ClientConfig::builder_with_provider(provider())
+            .with_safe_default_protocol_versions()
+            .map_err(io::Error::other)?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(MemberVerifier::new(known, provider())?))
+            .with_client_auth_cert(certificate.chain()?, key.key()?)
+            .map_err(|error| pem::unfit(&error, &certificate.path, &key.path))?;
+
+        let clients = verifier(clients)?;
+        let own = (certificate, key);
+        let for_zookeeper = files.zk_key_store.as_ref().map_or(own, |it| (it, it));
+        Ok(Self {
+            http: acceptor(own, both)?,
+            zookeeper: acceptor(for_zookeeper, clients.clone())?,
+            connector: TlsConnector::from(Arc::new(dials)),
+            clients,
+            members: verifier(members)?,
+            own: certificate.chain()?,
+            validities,
+            flaw: files.flaw(),
+        })
+    }
+
+    /// Logs what is wrong with the certificates that come into use.
+    fn announce(&self) {
+        certificate_expiry::track(self.validities.clone());
+        if let Some(flaw) = &self.flaw {
+            tracing::warn!("{flaw}");
+        }
+    }
+}
+
+fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::aws_lc_rs::default_provider())
+}
+
+/// It lets a handshake without a certificate pass, because monitoring needs none. `transport` refuses such clients.
+fn verifier(trusted: Option<RootCertStore>) -> io::Result<Option<Arc<dyn ClientCertVerifier>>> {
+    let build = |trusted| {
+        WebPkiClientVerifier::builder_with_provider(Arc::new(trusted), provider())
+            .allow_unauthenticated()
+            .build()
+    };
+    trusted.map(build).transpose().map_err(io::Error::other)
+}
+
+fn acceptor(
+    (certificate, key): (&Pem, &Pem),
+    verifier: Option<Arc<dyn ClientCertVerifier>>,
+) -> io::Result<TlsAcceptor> {
+    let mut config = ServerConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?
+        .with_client_cert_verifier(verifier.unwrap_or_else(WebPkiClientVerifier::no_client_auth))
+        .with_single_cert(certificate.chain()?, key.key()?)
+        .map_err(|error| pem::unfit(&error, &certificate.path, &key.path))?;
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    Ok(TlsAcceptor::from(Arc::new(config)))
+}
+
+/// Whether the other end has shown a certificate that this verifier accepts.
+fn is_trusted(chain: &[CertificateDer<'_>], verifier: Option<&dyn ClientCertVerifier>) -> bool {
+    let (Some((own, above)), Some(verifier)) = (chain.split_first(), verifier) else {
+        return false;
+    };
+    verifier
+        .verify_client_cert(own, above, UnixTime::now())
+        .is_ok()
+}

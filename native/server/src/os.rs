@@ -1,0 +1,104 @@
+//! The operating system. Where only Linux has a feature, other systems get a substitute. The server is built and tested on
+//! Linux; `cargo xtask test --full` checks that it compiles for macOS.
+
+#[cfg(windows)]
+compile_error!(
+    "Otterkeeper runs on Linux and macOS; on Windows, use the Windows Subsystem for Linux (WSL)"
+);
+
+pub mod address;
+pub mod atomic_file;
+pub(crate) mod clock;
+pub mod open_files;
+pub(crate) mod service_manager;
+pub mod text_file;
+
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::statvfs::statvfs;
+use nix::sys::time::{TimeVal, TimeValLike};
+use nix::unistd::{SysconfVar, geteuid, setgid, setuid, sysconf};
+
+/// Lets the other threads of this process go first. Only Linux tells threads apart; elsewhere nothing changes.
+pub(crate) fn lower_priority() {
+    #[cfg(target_os = "linux")]
+    // SAFETY: the call changes the priority of the calling thread and touches no memory. `nix` does not wrap it.
+    unsafe {
+        libc::setpriority(libc::PRIO_PROCESS, 0, 10);
+    }
+}
+
+/// Makes a process of root continue as the owner of `path`, or of the nearest directory above it that exists, so that the
+/// server can use the files that it creates there.
+pub fn become_owner_of(path: &Path) -> io::Result<()> {
+    let whole = std::path::absolute(path)?;
+    let Some(nearest) = whole.ancestors().find_map(|path| path.metadata().ok()) else {
+        return Ok(());
+    };
+    if geteuid().is_root() && nearest.uid() != 0 {
+        leave_groups()?;
+        setgid(nearest.gid().into())?;
+        setuid(nearest.uid().into())?;
+    }
+    Ok(())
+}
+
+fn leave_groups() -> nix::Result<()> {
+    #[cfg(not(target_vendor = "apple"))]
+    return nix::unistd::setgroups(&[]);
+    #[cfg(target_vendor = "apple")]
+    // SAFETY: the call reads no memory for an empty list. `nix` does not wrap it on macOS.
+    return nix::errno::Errno::result(unsafe { libc::setgroups(0, core::ptr::null()) }).map(drop);
+}
+
+/// Bytes that are free for this process on the disk of `path`; `None` if the system does not say.
+pub(crate) fn free_bytes(path: &Path) -> Option<u64> {
+    let disk = statvfs(path).ok()?;
+    // The types of the fields differ between systems.
+    #[allow(clippy::useless_conversion)]
+    Some(u64::from(disk.blocks_available()).saturating_mul(disk.fragment_size().into()))
+}
+
+/// What this process has used so far.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Usage {
+    /// Processor time in milliseconds.
+    pub(crate) cpu_ms: u64,
+    /// Bytes of memory at present; `None` if the system does not say.
+    pub(crate) memory_bytes: Option<u64>,
+}
+
+impl Usage {
+    pub(crate) fn read() -> Self {
+        let ms = |time: TimeVal| time.num_milliseconds().cast_unsigned();
+        let used = getrusage(UsageWho::RUSAGE_SELF);
+        Self {
+            cpu_ms: used.map_or(0, |used| ms(used.user_time()) + ms(used.system_time())),
+            memory_bytes: resident_bytes(),
+        }
+    }
+}
+
+/// Bytes of this process that are in memory. Only Linux tells them cheaply.
+fn resident_bytes() -> Option<u64> {
+    let text = std::fs::read_to_string("/proc/self/statm").ok()?;
+    let pages: u64 = text.split(' ').nth(1)?.parse().ok()?;
+    let page = sysconf(SysconfVar::PAGE_SIZE).ok()??;
+    Some(pages * u64::try_from(page).ok()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_process_has_used_something() {
+        let block = vec![1_u8; 8 << 20];
+        let used = Usage::read();
+        let least = block.len() as u64;
+        assert!(used.memory_bytes.is_none_or(|bytes| least < bytes));
+    }
+}

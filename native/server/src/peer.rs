@@ -1,0 +1,416 @@
+//! Connections between members.
+//!
+//! Each pair of members has two WebSocket connections: *control* for votes and heartbeats, *bulk* for entries
+//! and snapshots, so that heartbeats never wait for data. The member with the higher number dials. If it
+//! stays silent, the other one dials: a member that was removed while it was away is dialled by no other and
+//! must learn of its removal.
+//!
+//! The first frame each way is a handshake. All further frames are messages in the binary encoding of the
+//! core. A full queue drops messages and reports that to the node, which repeats what is needed.
+//!
+//! **Forming a cluster.** At the first start no member belongs to a cluster, and no node runs. The member
+//! with the lowest number waits until every other one on the list has connected, each with an empty data
+//! directory and the same list. It then draws the id of the cluster, stores it with the replica id of each
+//! member, and dials again. An empty member joins a cluster only if the cluster's list holds its replica id:
+//! such a member has never voted, so it cannot have forgotten a vote. A member that returns with a new data
+//! directory has another replica id and must be added anew.
+//!
+//! **Joining a cluster.** An empty server greets every server that it knows, twice a second. Once it has met a member of a
+//! cluster it remembers that, never forms one itself, and waits to be added. The members note it as an applicant. The one
+//! that is asked to add it, or a leader with `auto-join`, learns its replica id. Once the configuration holds that id, the
+//! members accept the new one, and it stores the cluster's id. From then on the configuration in the log decides which
+//! members are connected.
+//!
+//! **Provisional clusters.** A cluster that was made from existing data serves no clients until a majority of its peer list
+//! has joined it, because the same data may have been restored on several machines.
+//!
+//! **Feature levels.** Each handshake names the newest level that the sender supports, and the level of its cluster. The
+//! member that forms a cluster picks the newest that all support. A peer that does not support the cluster's is refused.
+//!
+//! **Recognition.** Anything that can reach this port can claim to be a member. `credentials` tells members from others,
+//! if the settings give them something to prove.
+//!
+//! **Moving.** A member is dialled at its address in the configuration and at the one on the command line, in
+//! turn. `relocation` brings the configuration up to date.
+
+mod disk_space;
+mod forming;
+mod health;
+mod import_agreement;
+mod link;
+mod log_limit;
+mod membership;
+mod question;
+#[cfg(test)]
+mod tests;
+mod wire;
+
+use core::cell::{Cell, OnceCell, RefCell};
+use core::time::Duration;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use otterkeeper_core::base::id::{Index, NodeId};
+use otterkeeper_core::flow::{Limits, is_bulk};
+use otterkeeper_core::node::Notice;
+use otterkeeper_core::raft::configuration::{Configuration, Member as Configured};
+use otterkeeper_core::wire::message::Message;
+use tokio::sync::Notify;
+use tokio::task::spawn_local;
+use tokio_tungstenite::tungstenite::Message as Frame;
+
+pub(crate) use self::disk_space::Reserve;
+use self::disk_space::Room;
+pub(crate) use self::import_agreement::Contribution;
+use self::import_agreement::Swap;
+pub use self::link::frame_limits;
+use self::log_limit::Warnings;
+pub(crate) use self::membership::applicants::Applicant;
+use self::membership::growth::Newcomer;
+#[doc(hidden)]
+pub use self::membership::provisional::KEEP_ONE_CLUSTER;
+use self::membership::provisional::Rivals;
+use self::membership::relocation::Said;
+pub(crate) use self::question::NotAsked;
+use self::question::{Answerer, Questions};
+pub(crate) use self::wire::credentials::{Channel, NONCE};
+use self::wire::handshake::Process;
+use self::wire::lane::{Lane, LaneKind};
+use self::wire::last_append::LastAppend;
+use self::wire::pulse::Mark;
+pub(crate) use self::wire::traffic::LinkView;
+use self::wire::traffic::Traffic;
+use crate::driver::{Network, NodeHandle};
+use crate::net::transport::Gate;
+use crate::storage::identity::{DataDir, Identity, Member, RandomId};
+
+/// This member's connections to its peers. Clones share them; they stay on the driver's thread.
+#[derive(Clone)]
+pub struct Peers(Rc<Shared>);
+
+struct Shared {
+    identity: RefCell<Identity>,
+    data: DataDir,
+    /// HOST:PORT of all members in the settings, this one included.
+    listed: BTreeMap<NodeId, String>,
+    /// What this member says of its addresses.
+    said: RefCell<Said>,
+    /// This process, as another one may claim to be the same member.
+    process: RefCell<Option<Process>>,
+    /// The last committed entry that each replica has acknowledged, as far as this member has heard.
+    acknowledged: RefCell<BTreeMap<Mark, Index>>,
+    warnings: Warnings,
+    room: Room,
+    /// How connections to and from peers are protected.
+    gate: RefCell<Rc<Gate>>,
+    /// Whether this member was started to join a cluster that exists.
+    joins: bool,
+    /// Why it was, if the operator did not ask for that.
+    why_it_joins: RefCell<Option<String>>,
+    newcomer: Newcomer,
+    /// With `auto-join`: how long a member must be silent before it is replaced.
+    auto_join: Cell<Option<Duration>>,
+    /// The empty servers that have greeted this member lately.
+    applicants: RefCell<Vec<Applicant>>,
+    /// The members of which a majority must join before clients are served; empty once the cluster is established.
+    awaited: RefCell<Vec<NodeId>>,
+    rivals: Rivals,
+    swap: Swap,
+    /// The feature level that the cluster was formed with, or that a peer has reported; 0 if it is unknown.
+    level: Cell<u32>,
+    peers: RefCell<BTreeMap<NodeId, Rc<Peer>>>,
+    /// The configuration that the node applied last.
+    members: RefCell<Configuration>,
+    /// The last configuration whose differences from the one before were logged.
+    logged: RefCell<Configuration>,
+    encoded: LastAppend,
+    /// What this member says when others ask. Absent before its HTTP port is served.
+    answerer: OnceCell<Answerer>,
+    /// The node that receives the messages. Absent until the cluster has been formed.
+    hub: RefCell<Option<NodeHandle>>,
+    /// Why this member cannot go on, for the operator.
+    refused: RefCell<Option<String>>,
+    /// Notified when `identity`, `refused` or a peer's `empty` changes.
+    news: Notify,
+}
+
+struct Peer {
+    /// HOST:PORT of the peer in the configuration; empty while it is unknown.
+    address: RefCell<String>,
+    /// HOST:PORT of the peer on the command line; empty if it is not listed there.
+    listed: String,
+    /// Where this member reached the peer last; empty if only the peer has dialled.
+    dialled: RefCell<String>,
+    /// What the peer said of itself in its last handshake.
+    said: RefCell<Said>,
+    lanes: [Lane; 2],
+    traffic: Traffic,
+    questions: Questions,
+    /// Description of the peer as a first member. Present while it is connected with an empty data directory.
+    empty: RefCell<Option<Member>>,
+    /// The newest feature level that the peer supports, from the handshake that set `empty`.
+    supports: Cell<u32>,
+    /// Replica id of the peer, from its last handshake.
+    replica: RefCell<Option<RandomId>>,
+    /// The peer's process, from the same handshake.
+    process: RefCell<Option<Process>>,
+    /// The peer's clock, in microseconds ahead of that of this member.
+    clock: Cell<Option<i64>>,
+    /// Whether the peer's disk is nearly full, as it says.
+    lacks_room: Cell<bool>,
+    /// Seconds without both connections.
+    silent: Cell<u32>,
+    /// Whether the loss of the peer is in the log of this member.
+    is_reported: Cell<bool>,
+    /// Why the peer could not be reached at the first start; empty if it was not tried.
+    trouble: RefCell<String>,
+    /// Whether the peer has been dropped, so that dialling ends.
+    gone: Cell<bool>,
+}
+
+impl Peers {
+    /// Creates the connections of the member that `identity` describes; `dial` starts them. `members` holds
+    /// the HOST:PORT of every member, this one included, or only this one if it `joins` a cluster that
+    /// exists. `clients` is the HOST:PORT for ZooKeeper's clients, or empty.
+    #[must_use]
+    pub fn new(
+        identity: Identity,
+        data: DataDir,
+        members: &BTreeMap<NodeId, String>,
+        joins: bool,
+        clients: String,
+    ) -> Self {
+        let known = identity.contacts.iter().chain(members);
+        let listed = |id| members.get(id).map_or("", String::as_str);
+        let peers = known
+            .filter(|(id, _)| **id != identity.node)
+            .map(|(id, address)| (*id, Peer::new(address, listed(id))))
+            .collect();
+        let said = Said::new(listed(&identity.node), clients, &identity);
+        let awaited = match data.awaited() {
+            Some(awaited) if awaited.is_empty() => members.keys().copied().collect(),
+            awaited => awaited.unwrap_or_default(),
+        };
+        Self(Rc::new(Shared {
+            peers: RefCell::new(peers),
+            identity: RefCell::new(identity),
+            data,
+            listed: members.clone(),
+            said: RefCell::new(said),
+            process: RefCell::default(),
+            acknowledged: RefCell::default(),
+            warnings: Warnings::default(),
+            room: Room::default(),
+            gate: RefCell::new(Gate::open()),
+            joins,
+            why_it_joins: RefCell::default(),
+            newcomer: Newcomer::default(),
+            auto_join: Cell::default(),
+            applicants: RefCell::default(),
+            awaited: RefCell::new(awaited),
+            rivals: Rivals::default(),
+            swap: Swap::default(),
+            level: Cell::default(),
+            members: RefCell::default(),
+            logged: RefCell::default(),
+            encoded: LastAppend::default(),
+            answerer: OnceCell::new(),
+            hub: RefCell::default(),
+            refused: RefCell::default(),
+            news: Notify::new(),
+        }))
+    }
+
+    /// Protects the connections by this gate. `admin` is the HOST:PORT for administrators, or empty. Call it before
+    /// `dial`.
+    pub(crate) fn protect(&self, gate: Rc<Gate>, admin: String) {
+        self.0.gate.replace(gate);
+        self.0.said.borrow_mut().admin = admin;
+    }
+
+    /// Turns `auto-join` on with this period of silence, and sets why this server forms no cluster. Call it before `dial`.
+    pub(crate) fn set_joining(&self, auto_join: Option<Duration>, why_it_joins: Option<String>) {
+        self.0.auto_join.set(auto_join);
+        self.0.why_it_joins.replace(why_it_joins);
+    }
+
+    /// As `addresses`, but where administrators reach the members.
+    pub(crate) fn admin_addresses(&self) -> Vec<(NodeId, String)> {
+        let peers = self.0.peers.borrow();
+        let admin = |id: &NodeId| {
+            let admin = peers.get(id)?.said.borrow().admin.clone();
+            (!admin.is_empty()).then_some(admin)
+        };
+        let known = self.addresses().into_iter();
+        known
+            .map(|(id, address)| (id, admin(&id).unwrap_or(address)))
+            .collect()
+    }
+
+    /// Numbers of the other members and their HTTP addresses, as HOST:PORT.
+    #[must_use]
+    pub fn addresses(&self) -> Vec<(NodeId, String)> {
+        let peers = self.0.peers.borrow();
+        let known = peers.iter().map(|(id, peer)| (*id, peer.reached_at()));
+        known.filter(|(_, address)| !address.is_empty()).collect()
+    }
+
+    /// HOST:PORT at which a member is reached, or should be.
+    pub(crate) fn address_of(&self, member: &Configured) -> String {
+        let peer = self.peer(member.id);
+        peer.map_or_else(|| member.address.clone(), |peer| peer.reached_at())
+    }
+
+    /// Whether this member waits to be added to a cluster.
+    #[must_use]
+    pub fn is_joining(&self) -> bool {
+        let identity = self.0.identity.borrow();
+        identity.cluster.is_none()
+            && (self.0.joins || !identity.contacts.is_empty() || self.is_swapping())
+    }
+
+    /// The id of the cluster that this member belongs to.
+    #[must_use]
+    pub fn cluster(&self) -> Option<String> {
+        let identity = self.0.identity.borrow();
+        identity
+            .cluster
+            .as_ref()
+            .map(|cluster| cluster.id.to_string())
+    }
+
+    /// Waits until the cluster refuses this member, and returns the reason.
+    pub async fn refused(&self) -> String {
+        loop {
+            if let Some(sentence) = self.0.refused.borrow_mut().take() {
+                return sentence;
+            }
+            self.0.news.notified().await;
+        }
+    }
+
+    /// Sets the node that receives the messages.
+    pub fn attach(&self, hub: NodeHandle) {
+        hub.notify(Notice::FoundingLevel(self.0.level.get()));
+        spawn_local(self.clone().keep_addresses(hub.clone()));
+        spawn_local(self.clone().watch_health(hub.clone()));
+        spawn_local(self.clone().add_ensemble(hub.clone()));
+        match self.0.auto_join.get() {
+            Some(silence) => spawn_local(self.clone().admit_applicants(hub.clone(), silence)),
+            None => spawn_local(self.clone().advise_on_growth(hub.clone())),
+        };
+        *self.0.hub.borrow_mut() = Some(hub.clone());
+        self.serve_once_established(hub);
+    }
+
+    /// Number of peers that are connected by both connections.
+    #[must_use]
+    pub fn reached(&self) -> usize {
+        let peers = self.0.peers.borrow();
+        peers.values().filter(|peer| peer.is_up()).count()
+    }
+
+    /// The node that receives the messages, once the cluster has been formed.
+    pub(crate) fn node(&self) -> Option<NodeHandle> {
+        self.0.hub.borrow().clone()
+    }
+
+    /// The number of this member.
+    pub(crate) fn own_id(&self) -> NodeId {
+        self.0.identity.borrow().node
+    }
+
+    /// How connections to other members are protected.
+    pub(crate) fn gate(&self) -> Rc<Gate> {
+        Rc::clone(&self.0.gate.borrow())
+    }
+
+    fn peer(&self, id: NodeId) -> Option<Rc<Peer>> {
+        self.0.peers.borrow().get(&id).cloned()
+    }
+
+    fn stop_refused(&self, sentence: String) {
+        *self.0.refused.borrow_mut() = Some(sentence);
+        self.0.news.notify_one();
+    }
+}
+
+impl Network for Peers {
+    fn send(&mut self, to: NodeId, message: &Message) -> bool {
+        let peers = self.0.peers.borrow();
+        let Some(lane) = peers.get(&to).map(|peer| peer.lane(lane_of(message))) else {
+            return false;
+        };
+        if !lane.up.get() {
+            return false;
+        }
+        let queued = lane.push(Frame::Binary(self.0.encoded.encode(message)));
+        if !queued && let Some(hub) = &*self.0.hub.borrow() {
+            hub.peer_lost(to);
+        }
+        queued
+    }
+
+    fn flush(&mut self) {
+        self.0.encoded.clear();
+        for lane in self.0.peers.borrow().values().flat_map(|peer| &peer.lanes) {
+            lane.flush();
+        }
+    }
+
+    fn configured(&mut self, configuration: &Configuration) {
+        self.follow(configuration);
+    }
+}
+
+impl Peer {
+    fn new(address: &str, listed: &str) -> Rc<Self> {
+        // No setting of a server changes these.
+        let limits = Limits::default();
+        Rc::new(Self {
+            address: RefCell::new(address.to_owned()),
+            listed: listed.to_owned(),
+            dialled: RefCell::default(),
+            said: RefCell::default(),
+            process: RefCell::default(),
+            clock: Cell::default(),
+            lacks_room: Cell::default(),
+            silent: Cell::default(),
+            is_reported: Cell::default(),
+            trouble: RefCell::default(),
+            traffic: Traffic::default(),
+            questions: Questions::default(),
+            lanes: [limits.control_queue, limits.bulk_queue].map(Lane::new),
+            empty: RefCell::default(),
+            supports: Cell::default(),
+            replica: RefCell::default(),
+            gone: Cell::new(false),
+        })
+    }
+
+    /// Whether the peer is connected by both connections.
+    fn is_up(&self) -> bool {
+        self.lanes.iter().all(|lane| lane.up.get())
+    }
+
+    /// Closes both connections.
+    fn disconnect(&self) {
+        self.lanes.iter().for_each(|lane| {
+            lane.replace();
+        });
+    }
+
+    fn lane(&self, kind: LaneKind) -> &Lane {
+        match kind {
+            LaneKind::Control => &self.lanes[0],
+            LaneKind::Bulk => &self.lanes[1],
+        }
+    }
+}
+
+const fn lane_of(message: &Message) -> LaneKind {
+    match is_bulk(message) {
+        true => LaneKind::Bulk,
+        false => LaneKind::Control,
+    }
+}

@@ -1,0 +1,395 @@
+//! The life of a connection: dialling, accepting, and carrying messages until it breaks. `admission` decides
+//! which peers are accepted.
+
+use core::cell::Cell;
+use core::time::Duration;
+use std::rc::Rc;
+
+use bytes::Bytes;
+use futures_util::StreamExt;
+use futures_util::stream::SplitStream;
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::flow::MAX_MESSAGE_BYTES;
+use otterkeeper_core::wire::message::Message;
+use otterkeeper_core::wire::{self, WireError};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio::task::spawn_local;
+use tokio::time::{sleep, timeout};
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
+use tokio_tungstenite::tungstenite::http::header::SEC_WEBSOCKET_KEY;
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::{Error, Message as Frame};
+use tokio_tungstenite::{WebSocketStream, client_async_with_config};
+
+use super::membership::relocation::Said;
+use super::wire::credentials::{Channel, End, NONCE};
+use super::wire::handshake::{Handshake, Hello, Refusal, receive_handshake, send_handshake};
+use super::wire::lane::LaneKind;
+use super::wire::pulse::Pulse;
+use super::{Peer, Peers};
+use crate::net::stream::Stream;
+
+/// Commands are copied out of a shorter message, because it shares the read buffer with others.
+const SHARED_BYTES: usize = 256 << 10;
+
+/// Size of the read buffer. The library fills the buffer with zeroes before each read, so a larger one costs
+/// more than it saves.
+const READ_BYTES: usize = 16 << 10;
+
+/// Limit on the time for a TCP connection and its handshake.
+pub(super) const HANDSHAKE_LIMIT: Duration = Duration::from_secs(2);
+
+/// Time between two checks whether the node has been started.
+const START_POLL: Duration = Duration::from_millis(5);
+
+/// First and longest pause before the next attempt to dial. The pause doubles after each failure.
+const BACK_OFF: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
+
+/// Silence of a peer that should dial, after which this member dials instead.
+const SILENCE_LIMIT: Duration = Duration::from_secs(3);
+
+impl Peers {
+    /// Starts dialling. Call it on the driver's thread.
+    pub fn dial(&self) {
+        let peers = self.0.peers.borrow();
+        for (id, peer) in &*peers {
+            if !peer.address_to_dial(0).is_empty() {
+                self.dial_peer(*id, peer);
+            }
+        }
+        spawn_local(self.clone().keep_greeting());
+    }
+
+    pub(super) fn dial_peer(&self, id: NodeId, peer: &Rc<Peer>) {
+        let is_lower = id < self.0.identity.borrow().node;
+        for lane in [LaneKind::Control, LaneKind::Bulk] {
+            let (peers, peer) = (self.clone(), Rc::clone(peer));
+            match is_lower {
+                true => spawn_local(peers.keep_dialling(id, peer, lane)),
+                false => spawn_local(peers.dial_if_forgotten(id, peer, lane)),
+            };
+        }
+    }
+
+    /// Serves a connection that a peer has dialled.
+    pub async fn accept<S: AsyncRead + AsyncWrite + Unpin>(self, socket: WebSocketStream<S>) {
+        self.accept_on(Channel::default(), socket).await;
+    }
+
+    /// As `accept`, for a connection of which this is known.
+    pub(crate) async fn accept_on<S: AsyncRead + AsyncWrite + Unpin>(
+        self,
+        channel: Channel,
+        mut socket: WebSocketStream<S>,
+    ) {
+        let Ok(Some(handshake)) = timeout(HANDSHAKE_LIMIT, receive_handshake(&mut socket)).await
+        else {
+            return;
+        };
+        if let Handshake::Hello(hello) | Handshake::Meet(hello) = &handshake
+            && let Err(refusal) = self.recognise(hello, &channel, End::Dials)
+        {
+            return self.refuse(hello.from, refusal, &mut socket).await;
+        }
+        let proof = self.prove(&channel, End::Answers);
+        let hello = match handshake {
+            Handshake::Hello(hello) => hello,
+            Handshake::Meet(hello) => {
+                self.greeted(&hello);
+                let answer = self.hello(hello.from, hello.lane, proof);
+                // A server that misses the reply asks again.
+                let _ = send_handshake(&mut socket, &Handshake::Hello(answer)).await;
+                return;
+            }
+            Handshake::Refused { .. } => return,
+        };
+        self.started().await;
+        let (from, lane) = (hello.from, hello.lane);
+        match self.check(&hello) {
+            Ok(()) => {
+                let answer = self.hello(from, lane, proof);
+                let we_were_empty = answer.cluster.is_none();
+                let sent = send_handshake(&mut socket, &Handshake::Hello(answer)).await;
+                // If a cluster was formed meanwhile, closing the connection makes the peer dial again and
+                // learn of it.
+                let peer_was_empty = hello.cluster.is_none();
+                let stale =
+                    we_were_empty && peer_was_empty && self.0.identity.borrow().cluster.is_some();
+                if sent.is_some() && !stale {
+                    self.carry(&hello, socket).await;
+                }
+            }
+            Err(refusal) => self.refuse(from, refusal, &mut socket).await,
+        }
+    }
+
+    async fn refuse<S: AsyncRead + AsyncWrite + Unpin>(
+        &self,
+        from: NodeId,
+        Refusal { sentence, r#final }: Refusal,
+        socket: &mut WebSocketStream<S>,
+    ) {
+        self.warn_of_refusal(from, &sentence);
+        // A peer that misses this reply dials again.
+        let _ = send_handshake(socket, &Handshake::Refused { sentence, r#final }).await;
+    }
+
+    fn warn_of_refusal(&self, peer: NodeId, sentence: &str) {
+        let sentence = format!("member {peer} is refused: {sentence}");
+        match self.is_joining() {
+            true => tracing::debug!("{sentence}"),
+            false => self.0.warnings.warn(&sentence),
+        }
+    }
+
+    async fn keep_dialling(self, to: NodeId, peer: Rc<Peer>, lane: LaneKind) {
+        let (mut pause, mut failures) = (BACK_OFF.0, 0);
+        while !peer.gone.get() {
+            let address = peer.address_to_dial(failures);
+            self.started().await;
+            if self.holds_back_from(to) {
+                sleep(BACK_OFF.0).await;
+                continue;
+            }
+            match timeout(HANDSHAKE_LIMIT, self.dial_once(to, &address, lane)).await {
+                Ok(Some((hello, socket))) => {
+                    (pause, failures) = (BACK_OFF.0, 0);
+                    peer.dialled.replace(address);
+                    self.carry(&hello, socket).await;
+                }
+                _ => {
+                    pause = (pause * 2).min(BACK_OFF.1);
+                    failures += 1;
+                }
+            }
+            sleep(pause).await;
+        }
+    }
+
+    /// Dials a peer that should dial this member but stays silent. The cluster may have removed this member
+    /// while it was away, and it learns of that only by dialling.
+    async fn dial_if_forgotten(self, to: NodeId, peer: Rc<Peer>, lane: LaneKind) {
+        let mut failures = 0;
+        while !peer.gone.get() {
+            let before = peer.lane(lane).link.get();
+            sleep(SILENCE_LIMIT).await;
+            let now = peer.lane(lane);
+            let is_silent = !now.up.get() && now.link.get() == before;
+            if !is_silent || self.0.identity.borrow().cluster.is_none() {
+                continue;
+            }
+            let address = peer.address_to_dial(failures);
+            failures += 1;
+            if let Ok(Some((hello, socket))) =
+                timeout(HANDSHAKE_LIMIT, self.dial_once(to, &address, lane)).await
+            {
+                peer.dialled.replace(address);
+                self.carry(&hello, socket).await;
+            }
+        }
+    }
+
+    /// Dials once. Returns the peer's handshake and the connection if both sides accept each other.
+    pub(super) async fn dial_once(
+        &self,
+        to: NodeId,
+        address: &str,
+        lane: LaneKind,
+    ) -> Option<(Hello, WebSocketStream<Stream>)> {
+        let (mut socket, channel) = self.connect(to, address).await?;
+        let proof = self.prove(&channel, End::Dials);
+        let hello = Handshake::Hello(self.hello(to, lane, proof));
+        send_handshake(&mut socket, &hello).await?;
+        match receive_handshake(&mut socket).await? {
+            Handshake::Hello(hello) => match self
+                .recognise(&hello, &channel, End::Answers)
+                .and_then(|()| self.check(&hello))
+            {
+                Ok(()) => Some((hello, socket)),
+                Err(Refusal { sentence, .. }) => {
+                    self.warn_of_refusal(to, &sentence);
+                    None
+                }
+            },
+            // A refusal proves nothing about its sender, so none stops this member.
+            Handshake::Refused { sentence, .. } => {
+                match self.is_joining() {
+                    true => tracing::debug!(peer = %to, "refused by the peer: {sentence}"),
+                    false => self
+                        .0
+                        .warnings
+                        .warn(&format!("refused by member {to}: {sentence}")),
+                }
+                None
+            }
+            Handshake::Meet(_) => None,
+        }
+    }
+
+    /// Opens a connection to member `to`, or to a server that is to become it.
+    pub(super) async fn connect(
+        &self,
+        to: NodeId,
+        address: &str,
+    ) -> Option<(WebSocketStream<Stream>, Channel)> {
+        let gate = Rc::clone(&self.0.gate.borrow());
+        let (stream, binding) = match gate.dial(address).await {
+            Ok(connected) => connected,
+            Err(error) => {
+                // A member that is down is reported elsewhere.
+                if error.raw_os_error().is_none() {
+                    let why = format!("no connection to member {to} at {address}: {error}");
+                    self.0.warnings.warn(&why);
+                }
+                return None;
+            }
+        };
+        let request = format!("ws://{address}/peer").into_client_request().ok()?;
+        let key = request
+            .headers()
+            .get(SEC_WEBSOCKET_KEY)?
+            .as_bytes()
+            .to_vec();
+        let config = Some(frame_limits());
+        match client_async_with_config(request, stream, config).await {
+            Ok((socket, answer)) => {
+                let nonce = answer.headers().get(NONCE);
+                let nonce = nonce.map_or(&[][..], |nonce| nonce.as_bytes());
+                Some((socket, Channel::dialled(&key, nonce, binding)))
+            }
+            Err(Error::Http(answer)) => {
+                let body = answer.body().as_deref().unwrap_or_default();
+                let why = String::from_utf8_lossy(body);
+                let why = format!(
+                    "member {to} at {address} refuses connections: {}",
+                    why.trim()
+                );
+                self.0.warnings.warn(&why);
+                None
+            }
+            Err(_) => None,
+        }
+    }
+
+    /// Waits shortly for the node of a member that belongs to a cluster. The node starts soon after the
+    /// process, and its log decides which peers are accepted.
+    async fn started(&self) {
+        let until = tokio::time::Instant::now() + HANDSHAKE_LIMIT / 2;
+        let is_waiting =
+            || self.0.identity.borrow().cluster.is_some() && self.0.hub.borrow().is_none();
+        while is_waiting() && tokio::time::Instant::now() < until {
+            sleep(START_POLL).await;
+        }
+    }
+
+    /// Carries messages both ways until the connection breaks or another one replaces it.
+    async fn carry<S: AsyncRead + AsyncWrite + Unpin>(
+        &self,
+        hello: &Hello,
+        socket: WebSocketStream<S>,
+    ) {
+        let from = hello.from;
+        // The peer may have been added by a configuration that this member's log does not hold yet.
+        let peer = self.peer(from).unwrap_or_else(|| {
+            let peer = Peer::new("", "");
+            self.0.peers.borrow_mut().insert(from, Rc::clone(&peer));
+            peer
+        });
+        let lane = peer.lane(hello.lane);
+        let link = lane.replace();
+        lane.up.set(true);
+        *peer.replica.borrow_mut() = Some(hello.replica.clone());
+        peer.said.replace(Said::of(hello));
+        peer.process.replace(hello.process.clone());
+        peer.questions.are_answered.set(hello.answers);
+        let ping = || match hello.lane {
+            LaneKind::Control => {
+                let pulse = self.pulse().map_or_else(Bytes::new, |pulse| pulse.encode());
+                peer.traffic.ping(&pulse);
+                pulse
+            }
+            LaneKind::Bulk => Bytes::new(),
+        };
+        let (sink, stream) = socket.split();
+        let received = Cell::new(true);
+        tokio::select! {
+            biased;
+            () = self.read((from, &peer), stream, &received) => {}
+            () = lane.write(link, sink, (&received, &peer.traffic), ping) => {}
+        }
+        if lane.link.get() == link {
+            lane.up.set(false);
+            lane.clear();
+            peer.questions.drop_all();
+            *peer.empty.borrow_mut() = None;
+        }
+        if let Some(hub) = &*self.0.hub.borrow() {
+            hub.peer_lost(from);
+        }
+    }
+
+    async fn read<S>(
+        &self,
+        (from, peer): (NodeId, &Peer),
+        mut stream: SplitStream<WebSocketStream<S>>,
+        received: &Cell<bool>,
+    ) where
+        S: AsyncRead + AsyncWrite + Unpin,
+    {
+        while let Some(Ok(frame)) = stream.next().await {
+            received.set(true);
+            if matches!(frame, Frame::Binary(_) | Frame::Text(_)) {
+                peer.traffic.count_received(frame.len());
+            }
+            match frame {
+                Frame::Binary(bytes) => match decode(&bytes) {
+                    Ok(message) => {
+                        if let Some(hub) = &*self.0.hub.borrow() {
+                            hub.received(from, message);
+                        }
+                    }
+                    Err(error) => {
+                        return tracing::warn!(peer = %from, "closing the connection, because a message cannot be decoded: {error}");
+                    }
+                },
+                Frame::Ping(bytes) => {
+                    if let Some(pulse) = Pulse::decode(&bytes) {
+                        self.felt(from, &pulse);
+                    }
+                }
+                Frame::Pong(bytes) => peer.traffic.pong(&bytes),
+                Frame::Text(text) => self.hear(from, &text),
+                Frame::Close(_) | Frame::Frame(_) => return,
+            }
+        }
+    }
+}
+
+fn decode(bytes: &Bytes) -> Result<Message, WireError> {
+    match bytes.len() {
+        ..SHARED_BYTES => wire::decode_message(bytes),
+        _ => wire::decode_message_shared(bytes),
+    }
+}
+
+/// Limits of the WebSocket connections between members.
+#[must_use]
+pub fn frame_limits() -> WebSocketConfig {
+    WebSocketConfig::default()
+        .max_message_size(Some(MAX_MESSAGE_BYTES))
+        .max_frame_size(Some(MAX_MESSAGE_BYTES))
+        .read_buffer_size(READ_BYTES)
+}
+
+/// Whether a server takes connections at this address.
+///
+/// # Errors
+/// Why not, in the words of the operating system.
+pub(super) async fn listens(address: &str) -> Result<(), String> {
+    match timeout(HANDSHAKE_LIMIT, TcpStream::connect(address)).await {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(error)) => Err(error.to_string()),
+        Err(_) => Err("no reply in time".to_owned()),
+    }
+}

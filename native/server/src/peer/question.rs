@@ -1,0 +1,151 @@
+//! Questions that members ask each other for people, beside the messages of their nodes: what a member does, and which
+//! clients it has. They are texts on the connections that members have anyway, so only members ask. `cluster_report` knows what they
+//! mean.
+//!
+//! A member answers only for itself, so no question goes on to a third one. Members of earlier versions would close the
+//! connection; they are recognised by their handshake and never asked.
+
+use core::cell::{Cell, RefCell};
+use core::pin::Pin;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use otterkeeper_core::base::id::NodeId;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use tokio::sync::oneshot;
+use tokio::task::spawn_local;
+use tokio_tungstenite::tungstenite::Message as Frame;
+
+use super::wire::lane::LaneKind;
+use super::{Peer, Peers};
+
+/// Limit on the questions to one peer that wait for their answers.
+const OPEN_QUESTIONS: usize = 64;
+/// Longer texts go beside the entries of the log, so that heartbeats do not wait for them.
+const SHORT: usize = 64 << 10;
+
+/// A text between two members.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Words {
+    Question { number: u64, asks: Value },
+    Answer { number: u64, says: Value },
+}
+
+/// What a member answers to a question.
+pub(crate) type Answerer = Box<dyn Fn(Peers, Value) -> Pin<Box<dyn Future<Output = Value>>>>;
+
+/// The questions to one peer.
+#[derive(Default)]
+pub(super) struct Questions {
+    /// Whether the peer answers questions, by its handshake.
+    pub(super) are_answered: Cell<bool>,
+    last: Cell<u64>,
+    open: RefCell<BTreeMap<u64, oneshot::Sender<Value>>>,
+}
+
+impl Questions {
+    /// Gives up all questions, because their answers may be lost with a connection.
+    pub(super) fn drop_all(&self) {
+        self.open.borrow_mut().clear();
+    }
+}
+
+/// Why a peer is not asked.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum NotAsked {
+    /// There is no connection to it.
+    Away,
+    /// It is of an earlier version, which answers no questions.
+    Older,
+    /// Too many questions wait for their answers.
+    Busy,
+}
+
+impl Peers {
+    /// Sets what this member answers. Later calls have no effect.
+    pub(crate) fn answer_with(&self, answerer: Answerer) {
+        // The HTTP port of the process calls this once.
+        let _ = self.0.answerer.set(answerer);
+    }
+
+    /// Asks a member, which may be this one. The answer comes later, or the channel closes if the connection ends.
+    pub(crate) fn ask(
+        &self,
+        to: NodeId,
+        asks: Value,
+    ) -> Result<oneshot::Receiver<Value>, NotAsked> {
+        let (sender, answer) = oneshot::channel();
+        if to == self.own_id() {
+            self.answer(asks, move |says| drop(sender.send(says)));
+            return Ok(answer);
+        }
+        let peer = self.peer(to).filter(|peer| peer.is_up());
+        let peer = peer.ok_or(NotAsked::Away)?;
+        let questions = &peer.questions;
+        if !questions.are_answered.get() {
+            return Err(NotAsked::Older);
+        }
+        let mut open = questions.open.borrow_mut();
+        open.retain(|_, answer| !answer.is_closed());
+        if OPEN_QUESTIONS <= open.len() {
+            return Err(NotAsked::Busy);
+        }
+        let number = questions.last.get() + 1;
+        questions.last.set(number);
+        open.insert(number, sender);
+        match say(&peer, &Words::Question { number, asks }) {
+            true => Ok(answer),
+            false => Err(NotAsked::Busy),
+        }
+    }
+
+    /// Finds what this member answers, and passes it on.
+    fn answer(&self, asks: Value, pass_on: impl FnOnce(Value) + 'static) {
+        let answer = self.0.answerer.get();
+        let answer = answer.map(|answer| answer(self.clone(), asks));
+        spawn_local(async move {
+            pass_on(match answer {
+                Some(answer) => answer.await,
+                None => Value::Null,
+            });
+        });
+    }
+
+    /// Takes a text of a peer. What this version does not know is left alone.
+    pub(super) fn hear(&self, from: NodeId, text: &str) {
+        let Some(peer) = self.peer(from) else { return };
+        match serde_json::from_str(text) {
+            Ok(Words::Question { number, asks }) => {
+                // An answer that finds no room is missed by the peer, which says so.
+                self.answer(asks, move |says| {
+                    say(&peer, &Words::Answer { number, says });
+                });
+            }
+            Ok(Words::Answer { number, says }) => {
+                peer.traffic.hear();
+                let asked = peer.questions.open.borrow_mut().remove(&number);
+                if let Some(asked) = asked {
+                    // The question may have been given up.
+                    let _ = asked.send(says);
+                }
+            }
+            Err(error) => tracing::debug!(peer = %from, "a text is not understood: {error}"),
+        }
+    }
+}
+
+/// Sends a text. Returns false if there is no room for it.
+fn say(peer: &Rc<Peer>, words: &Words) -> bool {
+    let Ok(text) = serde_json::to_string(words) else {
+        return false;
+    };
+    let lane = peer.lane(match text.len() <= SHORT {
+        true => LaneKind::Control,
+        false => LaneKind::Bulk,
+    });
+    let is_queued = lane.up.get() && lane.push(Frame::text(text));
+    lane.flush();
+    is_queued
+}

@@ -1,0 +1,315 @@
+//! Members on loopback addresses, each with a data directory, connected by real sockets.
+
+use core::time::Duration;
+use std::fs;
+use std::path::Path;
+
+use futures_util::StreamExt;
+use otterkeeper_core::base::id::{Index, LogId, Term};
+use otterkeeper_core::base::time::Time;
+use otterkeeper_core::raft::configuration::{Member as Configured, MemberRole};
+use otterkeeper_core::raft::message::{Entry, Message as RaftMessage, Payload};
+use otterkeeper_core::wire;
+use tokio::net::TcpListener;
+use tokio::runtime::LocalRuntime;
+use tokio::task::spawn_local;
+use tokio::time::{sleep, timeout};
+use tokio_tungstenite::tungstenite::Message as Frame;
+use tokio_tungstenite::{WebSocketStream, accept_async_with_config};
+
+use super::*;
+use crate::net::stream::Stream;
+
+/// Listeners for `count` members, and their addresses.
+async fn listeners(count: u64) -> (Vec<TcpListener>, BTreeMap<NodeId, String>) {
+    let mut bound = Vec::new();
+    let mut members = BTreeMap::new();
+    for id in 1..=count {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        members.insert(NodeId(id), listener.local_addr().unwrap().to_string());
+        bound.push(listener);
+    }
+    (bound, members)
+}
+
+fn member(
+    path: &Path,
+    id: u64,
+    listener: TcpListener,
+    members: &BTreeMap<NodeId, String>,
+) -> Peers {
+    let data = DataDir::lock(path).unwrap();
+    let identity = data.identity(NodeId(id)).unwrap();
+    let peers = Peers::new(identity, data, members, false, String::new());
+    peers.listens_at(listener.local_addr().unwrap());
+    let accepting = peers.clone();
+    spawn_local(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            let peers = accepting.clone();
+            spawn_local(async move {
+                if let Ok(socket) = accept_async_with_config(stream, Some(frame_limits())).await {
+                    peers.accept(socket).await;
+                }
+            });
+        }
+    });
+    peers.dial();
+    peers
+}
+
+#[test]
+fn empty_members_form_one_cluster_and_an_unknown_replica_waits() {
+    let scratch = tempfile::tempdir().unwrap();
+    LocalRuntime::new().unwrap().block_on(async {
+        let (bound, members) = listeners(3).await;
+        let mut all = Vec::new();
+        for (id, listener) in (1..).zip(bound) {
+            all.push(member(
+                &scratch.path().join(id.to_string()),
+                id,
+                listener,
+                &members,
+            ));
+        }
+        let clusters = [
+            all[0].formed().await,
+            all[1].formed().await,
+            all[2].formed().await,
+        ];
+        assert_eq!(clusters[0].as_ref().unwrap().members.len(), 3);
+        assert!(clusters.iter().all(|cluster| *cluster == clusters[0]));
+        let all_reached = async {
+            while all.iter().any(|peers| peers.reached() < 2) {
+                sleep(Duration::from_millis(5)).await;
+            }
+        };
+        timeout(Duration::from_secs(10), all_reached).await.unwrap();
+
+        // Another server is started as member 3, with an empty data directory.
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let unknown = member(&scratch.path().join("unknown"), 3, listener, &members);
+        let is_noted = async {
+            while all[..2].iter().any(|peers| peers.applicants().is_empty()) {
+                sleep(Duration::from_millis(5)).await;
+            }
+        };
+        timeout(Duration::from_secs(10), is_noted).await.unwrap();
+        assert!(unknown.is_joining());
+        assert!(all.iter().all(|peers| peers.reached() == 2));
+    });
+}
+
+/// The configuration takes over an address only if the member answers there, and keeps one at which it does.
+#[test]
+fn a_moved_member_is_found_where_it_answers() {
+    let scratch = tempfile::tempdir().unwrap();
+    LocalRuntime::new().unwrap().block_on(async {
+        let (mut bound, members) = listeners(2).await;
+        let (second, first) = (bound.pop().unwrap(), bound.pop().unwrap());
+        let one = member(&scratch.path().join("1"), 1, first, &members);
+        let two = member(&scratch.path().join("2"), 2, second, &members);
+        let formed = one.formed().await.unwrap();
+        two.formed().await.unwrap();
+        while one.reached() < 1 {
+            sleep(Duration::from_millis(5)).await;
+        }
+        let configured = |address: &str| Configured {
+            id: NodeId(2),
+            replica: formed.members[1].replica.number(),
+            address: address.to_owned(),
+            clients: String::new(),
+            standing: MemberRole::Voter,
+        };
+        let right = &members[&NodeId(2)];
+        // The first address is closed, and the second one belongs to another member.
+        for wrong in ["127.0.0.1:1", &members[&NodeId(1)]] {
+            let moved = one.moved(&configured(wrong)).await.unwrap();
+            assert_eq!(moved.address, *right);
+        }
+        let (_, port) = right.rsplit_once(':').unwrap();
+        let other_name = format!("localhost:{port}");
+        assert_eq!(one.moved(&configured(&other_name)).await, None);
+        assert_eq!(one.moved(&configured(right)).await, None);
+    });
+}
+
+/// Two servers were started with one number, and another one is missing.
+#[test]
+fn the_first_start_says_what_is_wrong() {
+    let scratch = tempfile::tempdir().unwrap();
+    LocalRuntime::new().unwrap().block_on(async {
+        let (mut bound, mut members) = listeners(3).await;
+        members.insert(NodeId(3), "127.0.0.1:1".into());
+        let (other, second, first) = (
+            bound.pop().unwrap(),
+            bound.pop().unwrap(),
+            bound.pop().unwrap(),
+        );
+        let one = member(&scratch.path().join("1"), 1, first, &members);
+        let _two = member(&scratch.path().join("2"), 2, second, &members);
+        while one.reached() < 1 {
+            sleep(Duration::from_millis(5)).await;
+        }
+        let twin = member(&scratch.path().join("twin"), 2, other, &members);
+        let hello = twin.hello(NodeId(1), LaneKind::Control, Default::default());
+        let refusal = one.check(&hello).unwrap_err();
+        assert!(!refusal.r#final);
+        assert!(
+            refusal
+                .sentence
+                .contains("both say that they are member 2: start one")
+        );
+
+        one.look_for_missing().await;
+        let waits = one.waits_for().unwrap();
+        assert!(
+            waits.contains("waits for member 3 at 127.0.0.1:1 (Connection refused"),
+            "{waits}"
+        );
+    });
+}
+
+/// The data directory of a running member was copied, and a server was started with the copy.
+#[test]
+fn a_copy_of_a_running_member_is_refused() {
+    let scratch = tempfile::tempdir().unwrap();
+    LocalRuntime::new().unwrap().block_on(async {
+        let (mut bound, members) = listeners(2).await;
+        let (second, first) = (bound.pop().unwrap(), bound.pop().unwrap());
+        let one = member(&scratch.path().join("1"), 1, first, &members);
+        let two = member(&scratch.path().join("2"), 2, second, &members);
+        one.formed().await.unwrap();
+        two.formed().await.unwrap();
+        while one.reached() < 1 {
+            sleep(Duration::from_millis(5)).await;
+        }
+        let hello = two.hello(NodeId(1), LaneKind::Control, Default::default());
+        assert!(one.refuse_twin(&hello).is_ok());
+        fs::create_dir(scratch.path().join("copy")).unwrap();
+        fs::copy(
+            scratch.path().join("2/identity"),
+            scratch.path().join("copy/identity"),
+        )
+        .unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let copy = member(&scratch.path().join("copy"), 2, listener, &members);
+        let hello = copy.hello(NodeId(1), LaneKind::Control, Default::default());
+        let refusal = one.refuse_twin(&hello).unwrap_err();
+        assert!(
+            refusal.sentence.contains("Stop the copy"),
+            "{}",
+            refusal.sentence
+        );
+        assert!(
+            !refusal.r#final,
+            "the original is refused too, if it comes second"
+        );
+    });
+}
+
+#[test]
+fn a_member_alone_forms_its_cluster_at_once() {
+    let scratch = tempfile::tempdir().unwrap();
+    LocalRuntime::new().unwrap().block_on(async {
+        let (mut bound, members) = listeners(1).await;
+        let path = scratch.path().join("1");
+        let peers = member(&path, 1, bound.remove(0), &members);
+        let cluster = peers.formed().await.unwrap();
+        let stored = fs::read_to_string(path.join("identity")).unwrap();
+        assert!(stored.contains(&cluster.id.to_string()));
+    });
+}
+
+/// An append of one entry with a megabyte of data.
+fn append(index: u64) -> Message {
+    let term = Term(1);
+    let id = |index| LogId {
+        term,
+        index: Index(index),
+    };
+    let entry = Entry {
+        id: id(index),
+        stamp: Time(index),
+        payload: Payload::Command(vec![7; 1 << 20].into()),
+    };
+    Message::Raft(RaftMessage::Append {
+        term,
+        prev: id(index - 1),
+        entries: vec![entry],
+        commit: Index(0),
+    })
+}
+
+fn heartbeat(round: u64) -> Message {
+    Message::Raft(RaftMessage::Heartbeat {
+        term: Term(1),
+        commit: Index(0),
+        round,
+    })
+}
+
+/// The next message on a connection. Pings are skipped.
+async fn next(socket: &mut WebSocketStream<Stream>) -> Message {
+    let message = async {
+        loop {
+            match socket
+                .next()
+                .await
+                .expect("the connection is open")
+                .unwrap()
+            {
+                Frame::Binary(bytes) => return wire::decode_message(&bytes).unwrap(),
+                Frame::Ping(_) => {}
+                frame => panic!("{frame:?}"),
+            }
+        }
+    };
+    timeout(Duration::from_secs(10), message)
+        .await
+        .expect("a message within the time limit")
+}
+
+/// A peer reads nothing from the bulk connection until sockets and queue are full. Every heartbeat arrives
+/// all the same.
+#[test]
+fn heartbeats_pass_the_data_that_a_slow_peer_does_not_take() {
+    let scratch = tempfile::tempdir().unwrap();
+    LocalRuntime::new().unwrap().block_on(async {
+        let (mut bound, members) = listeners(2).await;
+        let mut leader = member(&scratch.path().join("1"), 1, bound.remove(0), &members);
+        // The test dials for the other member.
+        let data = DataDir::lock(&scratch.path().join("2")).unwrap();
+        let identity = data.identity(NodeId(2)).unwrap();
+        let slow = Peers::new(identity, data, &members, false, String::new());
+        let dial = |lane| slow.dial_once(NodeId(1), &members[&NodeId(1)], lane);
+        let first = dial(LaneKind::Control).await;
+        leader.formed().await.unwrap();
+        drop(first);
+        let (_, mut control) = dial(LaneKind::Control).await.unwrap();
+        let (_, mut bulk) = dial(LaneKind::Bulk).await.unwrap();
+        while leader.reached() < 1 {
+            sleep(Duration::from_millis(5)).await;
+        }
+
+        let (mut sent, mut refused) = (0, 0);
+        while refused < 5 {
+            if leader.send(NodeId(2), &append(sent + 1)) {
+                (sent, refused) = (sent + 1, 0);
+            } else {
+                refused += 1;
+            }
+            leader.flush();
+            sleep(Duration::from_millis(if refused == 0 { 1 } else { 20 })).await;
+        }
+        let queued = Limits::default().bulk_queue as u64 >> 20;
+        assert!(queued <= sent, "{sent} MB filled it");
+        for round in 1..=50 {
+            assert!(leader.send(NodeId(2), &heartbeat(round)), "round {round}");
+            leader.flush();
+            assert_eq!(next(&mut control).await, heartbeat(round));
+        }
+        for index in 1..=sent {
+            assert_eq!(next(&mut bulk).await, append(index));
+        }
+    });
+}

@@ -1,0 +1,8 @@
+//! What travels over a connection between members: the handshake, credentials, queues of frames and pings.
+
+pub(super) mod credentials;
+pub(super) mod handshake;
+pub(super) mod lane;
+pub(super) mod last_append;
+pub(super) mod pulse;
+pub(super) mod traffic;

@@ -1,0 +1,186 @@
+//! How members recognise each other: by a secret that all of them know, or by certificates that only they have.
+//!
+//! Each end proves the secret without sending it, by a checksum over what belongs to this connection alone. So nothing
+//! that was heard on one connection is a proof on another.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use hmac::{Hmac, Mac};
+use sha2::Sha256;
+
+use super::handshake::{Hello, Refusal, SecretProof};
+use crate::net::stream::{Binding, Proof};
+use crate::peer::Peers;
+use crate::security::Secret;
+
+/// The header in which the end that answers a connection sends its random text.
+pub(crate) const NONCE: &str = "x-otterkeeper-nonce";
+
+/// A connection between two servers, as far as they recognise each other by it.
+#[derive(Default)]
+pub(crate) struct Channel {
+    /// What belongs to this connection alone: random texts of both ends, and what TLS derives.
+    transcript: Vec<u8>,
+    is_encrypted: bool,
+    /// Whether the other end has shown the certificate of a member.
+    has_certificate: bool,
+}
+
+/// An end of a connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::peer) enum End {
+    Dials,
+    Answers,
+}
+
+impl Channel {
+    /// A connection that another server has dialled.
+    pub(crate) fn accepted(key: &[u8], nonce: &str, proof: &Proof) -> Self {
+        Self {
+            has_certificate: proof.is_member,
+            ..Self::new(key, nonce.as_bytes(), proof.binding)
+        }
+    }
+
+    /// A connection that this server has dialled.
+    pub(in crate::peer) fn dialled(key: &[u8], nonce: &[u8], binding: Option<Binding>) -> Self {
+        Self {
+            // Without it there would be no connection, if certificates are demanded.
+            has_certificate: binding.is_some(),
+            ..Self::new(key, nonce, binding)
+        }
+    }
+
+    fn new(key: &[u8], nonce: &[u8], binding: Option<Binding>) -> Self {
+        let binding = binding.as_ref().map_or(&[][..], |binding| &binding[..]);
+        Self {
+            transcript: [key, b" ", nonce, b" ", binding].concat(),
+            is_encrypted: !binding.is_empty(),
+            has_certificate: false,
+        }
+    }
+
+    fn checksum(&self, secret: &str, end: End) -> Hmac<Sha256> {
+        let mut checksum =
+            Hmac::<Sha256>::new_from_slice(secret.as_bytes()).expect("a key may have any length");
+        checksum.update(match end {
+            End::Dials => b"dials ",
+            End::Answers => b"answers ",
+        });
+        checksum.update(&self.transcript);
+        checksum
+    }
+
+    fn proof(&self, secret: &Secret, end: End) -> SecretProof {
+        let by = |text| BASE64.encode(self.checksum(text, end).finalize().into_bytes());
+        SecretProof {
+            untrimmed: Some(by(secret.untrimmed())),
+            trimmed: (secret.text() != secret.untrimmed()).then(|| by(secret.text())),
+        }
+    }
+
+    /// Whether the other end has proved the secret.
+    fn is_proved(&self, secret: &Secret, end: End, proof: &SecretProof) -> bool {
+        proof.untrimmed.iter().chain(&proof.trimmed).any(|proof| {
+            let proof = BASE64.decode(proof).unwrap_or_default();
+            let fits = |text| self.checksum(text, end).verify_slice(&proof).is_ok();
+            fits(secret.text()) || fits(secret.untrimmed())
+        })
+    }
+}
+
+impl Peers {
+    /// Proves the secret, if there is one. `end` is this server's.
+    pub(in crate::peer) fn prove(&self, channel: &Channel, end: End) -> SecretProof {
+        let gate = self.0.gate.borrow();
+        let secret = gate.security().member_secret.as_ref();
+        secret.map_or_else(SecretProof::default, |secret| channel.proof(secret, end))
+    }
+
+    /// Decides whether the server that sent `hello` is one that may know the members. `end` is its own.
+    pub(in crate::peer) fn recognise(
+        &self,
+        hello: &Hello,
+        channel: &Channel,
+        end: End,
+    ) -> Result<(), Refusal> {
+        let gate = self.0.gate.borrow();
+        let security = gate.security();
+        let refuse = |sentence: &str| {
+            Err(Refusal {
+                sentence: sentence.to_owned(),
+                r#final: false,
+            })
+        };
+        let mut lacks_secret = false;
+        match (&security.member_secret, &hello.proof.untrimmed) {
+            (None, _) => {}
+            (Some(_), None) if security.allows_plain_members => lacks_secret = true,
+            (Some(_), None) => return refuse("it was started without --member-secret"),
+            (Some(secret), Some(_)) if channel.is_proved(secret, end, &hello.proof) => {}
+            (Some(_), Some(_)) => return refuse("it has another --member-secret"),
+        }
+        let outcome = if security.member_authorities.is_some() && !channel.has_certificate {
+            refuse(match security.verifies_member_hosts {
+                true => "it has no certificate for its host from an authority in --member-ca",
+                false => "it has no certificate of an authority in --member-ca",
+            })
+        } else if security.certificate.is_some() && !channel.is_encrypted {
+            refuse("it came without TLS: see --allow-plain")
+        } else {
+            Ok(())
+        };
+        if !security.allows_plain_members {
+            return outcome;
+        }
+        let is_protected = outcome.is_ok() && !lacks_secret;
+        gate.plain().note_handshake(hello.from, is_protected);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proof_counts_for_one_end_of_one_connection() {
+        let secret = |text| Secret::read(text).unwrap();
+        let channel = |key: &[u8]| Channel::dialled(key, b"nonce", Some([7; 32]));
+        let proof = channel(b"key").proof(&secret("otter"), End::Dials);
+        let proved = |key: &[u8], text, end| channel(key).is_proved(&secret(text), end, &proof);
+        assert!(proved(b"key", "otter", End::Dials));
+        assert!(!proved(b"key", "otter", End::Answers));
+        assert!(!proved(b"key", "raft", End::Dials));
+        assert!(!proved(b"other", "otter", End::Dials));
+        let plain = Channel::dialled(b"key", b"nonce", None);
+        assert!(!plain.is_proved(&secret("otter"), End::Dials, &proof));
+        assert!(!plain.is_proved(&secret("otter"), End::Dials, &SecretProof::default()));
+    }
+
+    #[test]
+    fn blanks_around_a_secret_separate_no_members() {
+        let channel = Channel::dialled(b"key", b"nonce", None);
+        let secrets =
+            ["otter", "otter \n", "\u{FEFF}otter"].map(|text| Secret::read(text).unwrap());
+        for own in &secrets {
+            let proof = channel.proof(own, End::Dials);
+            assert!(
+                secrets
+                    .iter()
+                    .all(|other| channel.is_proved(other, End::Dials, &proof))
+            );
+        }
+        // What 0.1.1 sends and expects, given the same file.
+        let released = channel.checksum("otter ", End::Dials).finalize();
+        let released = SecretProof {
+            untrimmed: Some(BASE64.encode(released.into_bytes())),
+            trimmed: None,
+        };
+        assert!(channel.is_proved(&secrets[1], End::Dials, &released));
+        assert_eq!(
+            channel.proof(&secrets[1], End::Dials).untrimmed,
+            released.untrimmed
+        );
+    }
+}

@@ -1,0 +1,113 @@
+//! What goes over the connections to a peer, and how long a ping takes there and back.
+
+use core::cell::{Cell, RefCell};
+use core::time::Duration;
+use std::time::Instant;
+
+use bytes::Bytes;
+use otterkeeper_core::base::id::NodeId;
+
+use crate::peer::Peers;
+
+/// What is measured of a peer's connections since this process started.
+#[derive(Default)]
+pub(in crate::peer) struct Traffic {
+    /// Bytes of all messages, without those that the connections add.
+    pub(in crate::peer) sent: Cell<u64>,
+    pub(in crate::peer) received: Cell<u64>,
+    /// The last ping on the control connection, and when it was sent.
+    pinged: RefCell<Option<(Bytes, Instant)>>,
+    /// How long the last answered ping took.
+    round_trip: Cell<Option<Duration>>,
+    /// When the peer gave its last sign of life that counts here: the answer to a ping or to a question.
+    heard: Cell<Option<Instant>>,
+}
+
+impl Traffic {
+    pub(in crate::peer) fn count_sent(&self, bytes: usize) {
+        self.sent.set(self.sent.get() + bytes as u64);
+    }
+
+    pub(in crate::peer) fn count_received(&self, bytes: usize) {
+        self.received.set(self.received.get() + bytes as u64);
+    }
+
+    pub(in crate::peer) fn ping(&self, carried: &Bytes) {
+        let ping = (carried.clone(), Instant::now());
+        self.pinged.replace(Some(ping));
+    }
+
+    /// Takes the answer to a ping, which carries what the ping did.
+    pub(in crate::peer) fn pong(&self, carried: &Bytes) {
+        self.hear();
+        let mut pinged = self.pinged.borrow_mut();
+        if let Some((_, since)) = pinged.take_if(|(sent, _)| sent == carried) {
+            self.round_trip.set(Some(since.elapsed()));
+        }
+    }
+
+    pub(in crate::peer) fn hear(&self) {
+        self.heard.set(Some(Instant::now()));
+    }
+
+    /// Since when the peer has been silent.
+    pub(in crate::peer) fn heard(&self) -> Option<Instant> {
+        self.heard.get()
+    }
+}
+
+/// A link to a peer, as this member sees it.
+#[derive(Debug)]
+pub(crate) struct LinkView {
+    pub(crate) to: NodeId,
+    /// Whether both connections are there.
+    pub(crate) is_up: bool,
+    pub(crate) round_trip: Option<Duration>,
+    pub(crate) sent_bytes: u64,
+    pub(crate) received_bytes: u64,
+}
+
+impl Peers {
+    /// The links to all peers, in the order of their numbers.
+    pub(crate) fn links(&self) -> Vec<LinkView> {
+        let peers = self.0.peers.borrow();
+        let links = peers.iter().map(|(to, peer)| {
+            let is_up = peer.is_up();
+            LinkView {
+                to: *to,
+                is_up,
+                round_trip: peer.traffic.round_trip.get().filter(|_| is_up),
+                sent_bytes: peer.traffic.sent.get(),
+                received_bytes: peer.traffic.received.get(),
+            }
+        });
+        links.collect()
+    }
+
+    pub(crate) fn is_connected(&self, id: NodeId) -> bool {
+        self.peer(id).is_some_and(|peer| peer.is_up())
+    }
+
+    /// For how long a peer has given no sign of life; `None` if it never did.
+    pub(crate) fn silence_of(&self, id: NodeId) -> Option<Duration> {
+        Some(self.peer(id)?.traffic.heard()?.elapsed())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_answer_to_the_last_ping_is_timed() {
+        let traffic = Traffic::default();
+        let [first, second] = [&b"1"[..], b"2"].map(Bytes::from_static);
+        traffic.ping(&first);
+        traffic.ping(&second);
+        traffic.pong(&first);
+        assert_eq!(traffic.round_trip.get(), None);
+        assert!(traffic.heard().is_some());
+        traffic.pong(&second);
+        assert!(traffic.round_trip.get().is_some());
+    }
+}

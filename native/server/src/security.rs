@@ -1,0 +1,380 @@
+//! What protects a server: TLS, and what members and administrators must know or have. `transport` and `http` enforce it.
+
+pub(crate) mod access_table;
+pub mod login;
+
+use core::fmt;
+use core::net::IpAddr;
+use std::fs;
+use std::path::PathBuf;
+
+use otterkeeper_core::request::Identity;
+use otterkeeper_core::service::acl::SUPER;
+
+use self::login::Logins;
+use crate::os::address::host_of;
+use crate::os::text_file::text_of;
+
+/// The settings that protect a server.
+#[derive(Clone, Default, Debug)]
+pub struct Security {
+    /// The certificate chain and the private key of this server. With them, all ports take TLS.
+    pub certificate: Option<PathBuf>,
+    /// See `certificate`.
+    pub key: Option<PathBuf>,
+    /// The authorities whose certificates clients may show.
+    pub authorities: Option<PathBuf>,
+    /// Whether clients are asked for a certificate.
+    pub client_certificates: ClientCertificates,
+    /// Whether clients may connect without TLS all the same.
+    pub allows_plain_clients: bool,
+    /// Whether members may connect without TLS, secret or certificate all the same.
+    pub allows_plain_members: bool,
+    /// The text by which members recognise each other.
+    pub member_secret: Option<Secret>,
+    /// The authorities whose certificates only members have.
+    pub member_authorities: Option<PathBuf>,
+    /// The text that makes the sender of an HTTP request an administrator.
+    pub admin_token: Option<Secret>,
+    /// The subjects of the certificates that make a client an administrator.
+    pub admin_certificates: Vec<String>,
+    /// HOST:PORT of the port that alone takes administration.
+    pub admin_listen: Option<String>,
+    /// What only administrators see.
+    pub closed: Vec<Part>,
+    /// What other machines can do although only some of them should.
+    pub(crate) unprotected: Vec<Unprotected>,
+    /// Whether the port of `zk-listen` takes TLS, if that differs from the HTTP port.
+    pub(crate) zk_tls: Option<PortTls>,
+    /// The certificate chain and key for ZooKeeper's clients, if they differ from `certificate` and `key`.
+    pub(crate) zk_key_store: Option<PathBuf>,
+    /// Whether a member's certificate must name its host.
+    pub(crate) verifies_member_hosts: bool,
+    #[cfg_attr(not(feature = "tls"), allow(dead_code))]
+    pub(crate) passwords: Passwords,
+    pub(crate) logins: Logins,
+}
+
+/// The passwords of the files with the same names in [`Security`].
+#[derive(Clone, Default, Debug)]
+#[cfg_attr(not(feature = "tls"), allow(dead_code))]
+pub(crate) struct Passwords {
+    /// Also for `certificate`.
+    pub(crate) key: Option<Secret>,
+    pub(crate) zk_key_store: Option<Secret>,
+    pub(crate) authorities: Option<Secret>,
+    pub(crate) member_authorities: Option<Secret>,
+}
+
+/// A key store or a trust store, in any format.
+#[cfg_attr(not(feature = "tls"), allow(dead_code))]
+pub struct StoreFile {
+    pub(crate) path: PathBuf,
+    pub(crate) password: Option<Secret>,
+}
+
+/// Whether a port of a server with a certificate takes TLS.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum PortTls {
+    Off,
+    Optional,
+    Required,
+}
+
+/// Something that every program can do which reaches the server.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Unprotected {
+    /// Change the members.
+    Administration,
+    /// Pose as a member.
+    Membership,
+}
+
+impl Unprotected {
+    pub(crate) const ALL: [Self; 2] = [Self::Administration, Self::Membership];
+
+    /// Its name in the metrics.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Administration => "administration",
+            Self::Membership => "membership",
+        }
+    }
+
+    /// What an operator should know of it.
+    pub(crate) const fn sentence(self) -> &'static str {
+        match self {
+            Self::Administration => {
+                "every program that reaches this server can remove members: set --admin-token, or --admin-listen"
+            }
+            Self::Membership => {
+                "every program that reaches this server can pose as a member: set --member-secret, or --member-ca"
+            }
+        }
+    }
+}
+
+/// Whether clients are asked for a certificate, in ZooKeeper's words.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub enum ClientCertificates {
+    /// They are not.
+    None,
+    /// They are, and may have none.
+    #[default]
+    Want,
+    /// They are, and must have one.
+    Need,
+}
+
+/// A part of the HTTP port that can be closed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Part {
+    /// `/metrics`
+    Metrics,
+    /// The page.
+    Page,
+    /// The status and the list of members.
+    Status,
+}
+
+/// A text that is never shown.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Secret(String);
+
+impl Secret {
+    /// Reads a secret: the text itself, or `@FILE` for a file that holds it.
+    ///
+    /// # Errors
+    /// If the file cannot be read, or the secret is empty.
+    #[doc(hidden)]
+    pub fn read(text: &str) -> Result<Self, String> {
+        let secret = match text.strip_prefix('@') {
+            Some(file) => {
+                let bytes = fs::read(file).map_err(|error| format!("@{file}: {error}"))?;
+                text_of(&bytes).map_err(|why| format!("@{file}: {why}"))?;
+                Self(String::from_utf8_lossy(&bytes).into_owned())
+            }
+            None => Self(text.to_owned()),
+        };
+        match secret.text() {
+            "" => Err("is empty".into()),
+            _ => Ok(secret),
+        }
+    }
+
+    /// The text, without a byte-order mark and blanks around it. It must not reach a log or an error.
+    pub(crate) fn text(&self) -> &str {
+        self.0.trim_start_matches('\u{FEFF}').trim()
+    }
+
+    /// The text as versions up to 0.1.1 read it, whose members must still recognise this one.
+    pub(crate) fn untrimmed(&self) -> &str {
+        self.0.trim_end_matches(['\r', '\n'])
+    }
+
+    /// The text as a bearer token.
+    ///
+    /// # Errors
+    /// If an HTTP header cannot carry it.
+    #[doc(hidden)]
+    pub fn token(&self) -> Result<&str, &'static str> {
+        let is_allowed = |byte: u8| byte.is_ascii_graphic() || matches!(byte, b' ' | b'\t');
+        match self.text().bytes().all(is_allowed) {
+            true => Ok(self.text()),
+            false => Err(
+                "must be one line of ASCII, because it travels in an HTTP header: `openssl rand -hex 32` makes one",
+            ),
+        }
+    }
+}
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("(secret)")
+    }
+}
+
+impl Security {
+    /// Whether only administrators may change the cluster.
+    pub(crate) const fn guards_administration(&self) -> bool {
+        self.admin_token.is_some()
+            || !self.admin_certificates.is_empty()
+            || self.admin_listen.is_some()
+    }
+
+    /// Whether members recognise each other.
+    pub(crate) const fn guards_members(&self) -> bool {
+        self.member_secret.is_some() || self.member_authorities.is_some()
+    }
+
+    /// The identities that a certificate with this subject gives to a client.
+    pub(crate) fn identities(&self, subject: Option<&str>) -> Vec<Identity> {
+        let identity = |scheme: &str, id: &str| Identity {
+            scheme: scheme.to_owned(),
+            id: id.to_owned(),
+        };
+        let Some(subject) = subject else {
+            return Vec::new();
+        };
+        let mut ids = vec![identity("x509", subject)];
+        if self.is_admin_certificate(subject) {
+            ids.push(identity(SUPER, ""));
+        }
+        ids
+    }
+
+    /// Whether a certificate with this subject is an administrator's. Blanks behind commas do not count.
+    pub(crate) fn is_admin_certificate(&self, subject: &str) -> bool {
+        let short = |subject: &str| subject.replace(", ", ",");
+        let mut known = self.admin_certificates.iter();
+        known.any(|known| short(known) == short(subject))
+    }
+
+    /// Finds what is unprotected on a server that listens at this address and may have other members.
+    pub(crate) fn find_unprotected(&mut self, listen: &str, is_alone: bool) {
+        let administration = self.admin_listen.as_deref().unwrap_or(listen);
+        let proves = self.admin_token.is_some() || !self.admin_certificates.is_empty();
+        if !proves && !is_loopback(administration) {
+            self.unprotected.push(Unprotected::Administration);
+        }
+        if !is_alone && !self.guards_members() && !is_loopback(listen) {
+            self.unprotected.push(Unprotected::Membership);
+        }
+    }
+
+    /// Adds to `wrong` what does not fit together.
+    pub(crate) fn check(&self, wrong: &mut Vec<String>) {
+        if let Some(Err(why)) = self.admin_token.as_ref().map(Secret::token) {
+            wrong.push(format!("--admin-token {why}"));
+        }
+        self.logins.check(wrong);
+        let has_tls = self.certificate.is_some();
+        let mut demand = |holds: bool, why: &str| {
+            if !holds {
+                wrong.push(why.to_owned());
+            }
+        };
+        demand(
+            has_tls == self.key.is_some(),
+            "--tls-cert and --tls-key belong together: give both or neither",
+        );
+        demand(
+            has_tls || self.authorities.is_none(),
+            "--tls-ca needs --tls-cert and --tls-key",
+        );
+        demand(
+            has_tls || self.member_authorities.is_none(),
+            "--member-ca needs --tls-cert and --tls-key",
+        );
+        demand(
+            has_tls || self.zk_key_store.is_none(),
+            "--zk-key-store needs --tls-cert and --tls-key",
+        );
+        demand(
+            has_tls || self.zk_tls.is_none_or(|tls| tls == PortTls::Off),
+            "--zk-tls needs --tls-cert and --tls-key, unless it is off",
+        );
+        demand(
+            self.member_authorities.is_some() || !self.verifies_member_hosts,
+            "--member-verify-host needs --member-ca",
+        );
+        // Members' certificates open the HTTP port, which is all that has TLS then.
+        let is_for_members = self.member_authorities.is_some() && self.zk_tls == Some(PortTls::Off);
+        demand(
+            self.authorities.is_some()
+                || is_for_members
+                || self.client_certificates != ClientCertificates::Need,
+            "--tls-client-auth need needs --tls-ca, or no client can connect",
+        );
+        demand(
+            self.authorities.is_some() || self.admin_certificates.is_empty(),
+            "--admin-cert needs --tls-ca",
+        );
+        demand(
+            self.closed.is_empty() || self.guards_administration(),
+            "--admin-only needs --admin-token, --admin-cert or --admin-listen",
+        );
+    }
+}
+
+/// Whether only programs on the same machine reach this address.
+pub(crate) fn is_loopback(address: &str) -> bool {
+    let host = host_of(address);
+    let ip = host.parse::<IpAddr>();
+    ip.map_or(host == "localhost", |ip| ip.is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_unprotected_is_known() {
+        let check = |listen: &str, is_alone, security: &Security, expected: &[Unprotected]| {
+            let mut security = security.clone();
+            security.find_unprotected(listen, is_alone);
+            assert_eq!(security.unprotected, expected, "{listen}");
+        };
+        let all = Unprotected::ALL;
+        let none = Security::default();
+        check("127.0.0.1:1", false, &none, &[]);
+        check("localhost:1", false, &none, &[]);
+        check("0.0.0.0:1", false, &none, &all);
+        check("keeper:1", true, &none, &all[..1]);
+        let mut some = none.clone();
+        some.admin_listen = Some("127.0.0.1:2".into());
+        check("0.0.0.0:1", false, &some, &all[1..]);
+        some.admin_listen = Some("0.0.0.0:2".into());
+        some.member_secret = Secret::read("otter").ok();
+        check("0.0.0.0:1", false, &some, &all[..1]);
+        some.admin_token = Secret::read("otter").ok();
+        check("0.0.0.0:1", false, &some, &[]);
+    }
+
+    #[test]
+    fn a_secret_is_read_and_never_shown() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("secret");
+        fs::write(&file, "otter raft\r\n").unwrap();
+        let secret = Secret::read(&format!("@{}", file.display())).unwrap();
+        fs::write(&file, "\n").unwrap();
+        let empty = Secret::read(&format!("@{}", file.display()));
+        assert_eq!(secret.text(), "otter raft");
+        assert_eq!(format!("{secret:?}"), "(secret)");
+        assert_eq!(empty, Err("is empty".into()));
+        assert!(Secret::read("@/none").unwrap_err().starts_with("@/none: "));
+    }
+
+    #[test]
+    fn secret_files_are_read_as_editors_save_them() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("secret");
+        let read = |bytes: &[u8]| {
+            fs::write(&file, bytes).unwrap();
+            Secret::read(&format!("@{}", file.display()))
+        };
+        for saved in ["\u{FEFF}a b\r\n", "a b \t\n  \n", "\n a b\u{A0}"] {
+            assert_eq!(read(saved.as_bytes()).unwrap().token(), Ok("a b"));
+        }
+        assert_eq!(read("\u{FEFF} \n".as_bytes()), Err("is empty".into()));
+        assert!(read(b"\xFF\xFEa\0").unwrap_err().contains("UTF-16"));
+        for unfit in ["p\u{E4}ss", "two\nlines"] {
+            assert!(read(unfit.as_bytes()).unwrap().token().is_err());
+        }
+    }
+
+    #[test]
+    fn a_certificate_is_an_identity() {
+        let security = Security {
+            admin_certificates: vec!["CN=ann, O=otter".into()],
+            ..Security::default()
+        };
+        let schemes = |subject: &str| {
+            let ids = security.identities(Some(subject));
+            ids.into_iter().map(|id| id.scheme).collect::<Vec<_>>()
+        };
+        assert_eq!(schemes("CN=ann,O=otter"), ["x509", "super"]);
+        assert_eq!(schemes("CN=bob,O=otter"), ["x509"]);
+        assert!(security.identities(None).is_empty());
+    }
+}

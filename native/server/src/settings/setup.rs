@@ -1,0 +1,113 @@
+//! The checked settings of a server.
+
+use core::ops::{Deref, DerefMut};
+use core::time::Duration;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::config::Config;
+use tracing::Level;
+
+use crate::api::zookeeper::{Users, four_letter_words};
+use crate::driver::ClientLimits;
+use crate::driver::backup::Schedule;
+use crate::security::Security;
+
+/// The checked settings of a server.
+#[derive(Clone, Debug)]
+pub struct Server {
+    /// Settings of the node.
+    pub node: Config,
+    /// The data directory.
+    pub data: PathBuf,
+    /// HOST:PORT of the HTTP port.
+    pub listen: String,
+    /// HOST:PORT of the port for ZooKeeper's protocol, if there is one.
+    pub zk_listen: Option<String>,
+    /// HOST:PORT at which ZooKeeper's clients reach this server, if an operator has named it for them.
+    pub zk_advertise: Option<String>,
+    /// HOST:PORT of each member, this one included.
+    pub members: BTreeMap<NodeId, String>,
+    /// Whether `members` holds only this server because no member was listed.
+    pub is_alone: bool,
+    /// Whether the server waits until it is added to a cluster that exists.
+    pub joins: bool,
+    /// Host names under which browsers may reach the server: those that were given, and its own.
+    pub host_names: Vec<String>,
+    /// The four-letter words that the server answers.
+    pub words: four_letter_words::Allowed,
+    /// Names and passwords for SASL.
+    pub users: Users,
+    /// What protects the server.
+    pub security: Security,
+    /// The least serious level that the log has.
+    pub log_level: Level,
+    /// Whether each line of the log is JSON.
+    pub log_json: bool,
+    /// What one client may take.
+    pub limits: ClientLimits,
+    /// The file of the audit log, if there is one.
+    pub audit_log: Option<PathBuf>,
+    /// Bytes that stay free on the disk.
+    pub disk_reserve: u64,
+    /// Bytes of the flight recorder, or 0 for none.
+    pub flight_bytes: u64,
+}
+
+/// The successor of [`Server`], which takes no new fields.
+#[derive(Clone, Debug)]
+pub(crate) struct Setup {
+    pub(crate) server: Server,
+    /// HOST:PORT at which the other members reach this server, if `--advertise` names it.
+    pub(crate) advertise: Option<String>,
+    /// This server's address for clients as the configuration holds it, if `--zk-config-entry` applies.
+    pub(crate) zk_config_entry: Option<String>,
+    /// Whether this server asks to be added as a learner.
+    pub(crate) is_learner: bool,
+    /// HOST:PORT of a second port for ZooKeeper's clients, which takes only TLS.
+    pub(crate) zk_tls_listen: Option<String>,
+    /// HOST:PORT of a port that serves only `/commands`.
+    pub(crate) commands_listen: Option<String>,
+    /// HOST:PORT of a port that serves only `/metrics`.
+    pub(crate) metrics_listen: Option<String>,
+    /// Whether empty servers join, and replace lost disks, without an operator.
+    pub(crate) auto_join: bool,
+    /// How long a member must be silent before an empty server replaces it.
+    pub(crate) replace_after: Duration,
+    /// Whether ZooKeeper's port offers ClickHouse Keeper's extensions.
+    pub(crate) clickhouse_extensions: bool,
+    pub(crate) backups: Schedule,
+}
+
+impl Setup {
+    pub(super) fn new(server: Server) -> Self {
+        Self {
+            server,
+            advertise: None,
+            zk_config_entry: None,
+            is_learner: false,
+            zk_tls_listen: None,
+            commands_listen: None,
+            metrics_listen: None,
+            auto_join: false,
+            replace_after: Duration::ZERO,
+            clickhouse_extensions: false,
+            backups: Schedule::default(),
+        }
+    }
+}
+
+impl Deref for Setup {
+    type Target = Server;
+
+    fn deref(&self) -> &Server {
+        &self.server
+    }
+}
+
+impl DerefMut for Setup {
+    fn deref_mut(&mut self) -> &mut Server {
+        &mut self.server
+    }
+}

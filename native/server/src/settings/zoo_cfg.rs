@@ -1,0 +1,141 @@
+//! Translates the configuration of a ZooKeeper server into settings of this server.
+//!
+//! The translation fails closed: the server must not listen wider, trust more or demand less than ZooKeeper would.
+//! `sources` collects the keys, each step takes those that it translates, and `keys` judges the rest.
+
+pub mod control;
+mod draft;
+mod image;
+mod jaas;
+mod jvm;
+mod kerberos;
+mod keys;
+mod latin1;
+mod quorum;
+mod server_line;
+mod shell;
+mod sources;
+mod steps;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Context, bail};
+
+use self::draft::Draft;
+pub use self::draft::Surroundings;
+pub(crate) use self::quorum::QuorumTls;
+use self::server_line::ServerLine;
+use self::steps::members::{self, Ensemble};
+use self::steps::{access, commands, limits, monitoring, ports, tls};
+use super::{Predecessor, properties};
+
+/// What a `zoo.cfg` says.
+#[derive(Default, Debug)]
+pub struct ZooCfg {
+    /// Values by the names of this server's settings.
+    pub(super) settings: BTreeMap<&'static str, Vec<String>>,
+    /// What has no effect here or works differently, each with the reason.
+    pub(crate) notes: Vec<String>,
+    pub(crate) predecessor: Predecessor,
+}
+
+/// A value of the form `server.N=HOST:PORT:PORT`, with an optional role and an optional address for clients.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ZooServer {
+    /// HOST:PORT at which the leader takes the others.
+    pub(crate) quorum: String,
+    /// HOST:PORT for clients.
+    pub(crate) clients: String,
+    pub(crate) is_observer: bool,
+}
+
+impl ZooCfg {
+    /// Reads the file, or the variables of a container image if there is no such file.
+    ///
+    /// # Errors
+    /// If a file cannot be read, or a key is refused. All refusals are listed together.
+    pub fn read(path: &Path, around: &Surroundings) -> anyhow::Result<Self> {
+        let (mut draft, ensemble) = identify(path, around)?;
+        translate(&mut draft, &ensemble, path)?;
+        Self::finish(draft, path)
+    }
+
+    /// As `read`, for commands that open no port. They lack the server's flags, so only what concerns its number and
+    /// data directory is refused.
+    ///
+    /// # Errors
+    /// If a file cannot be read, or one of the two is unknown.
+    pub fn place(path: &Path, around: &Surroundings) -> anyhow::Result<Self> {
+        let (mut draft, ensemble) = identify(path, around)?;
+        let of_place = draft.wrong.len();
+        translate(&mut draft, &ensemble, path)?;
+        draft.wrong.truncate(of_place);
+        Self::finish(draft, path)
+    }
+
+    fn finish(draft: Draft, path: &Path) -> anyhow::Result<Self> {
+        if !draft.wrong.is_empty() {
+            bail!(
+                "{} cannot be used as it is:\n  {}\nto do without a key, name it in --zoo-cfg-ignore",
+                path.display(),
+                draft.wrong.join("\n  ")
+            );
+        }
+        Ok(Self {
+            settings: draft.settings,
+            notes: draft.notes,
+            predecessor: draft.predecessor,
+        })
+    }
+
+    /// The servers that the file names.
+    ///
+    /// # Errors
+    /// If it cannot be read, or names servers in another form.
+    pub fn servers(path: &Path) -> anyhow::Result<BTreeMap<u64, ZooServer>> {
+        let mut values = properties::parse(&latin1::read(path)?);
+        if let Some(file) = values.remove("dynamicConfigFile") {
+            values.extend(properties::parse(&latin1::read(Path::new(&file))?));
+        }
+        let port = values.get("clientPort").or(values.get("secureClientPort"));
+        let port = port.cloned().unwrap_or_default();
+        let server = |(key, value): (&String, &String)| {
+            let id = key.strip_prefix("server.")?.parse::<u64>().ok();
+            let server = ServerLine::parse(value).map(|line| ZooServer {
+                clients: format!(
+                    "{}:{}",
+                    line.client_host.as_deref().unwrap_or("0.0.0.0"),
+                    line.client_port.map_or(port.clone(), |own| own.to_string())
+                ),
+                quorum: line.address(),
+                is_observer: line.is_observer,
+            });
+            let file = path.display();
+            let wrong = || format!("{file}: {key}={value} is not server.N=HOST:PORT:PORT");
+            Some(id.zip(server).with_context(wrong))
+        };
+        values.iter().filter_map(server).collect()
+    }
+}
+
+fn identify<'a>(path: &Path, around: &'a Surroundings) -> anyhow::Result<(Draft<'a>, Ensemble)> {
+    let mut draft = sources::collect(path, around)?;
+    let ensemble = members::identify(&mut draft)?;
+    Ok((draft, ensemble))
+}
+
+fn translate(draft: &mut Draft, ensemble: &Ensemble, path: &Path) -> anyhow::Result<()> {
+    jvm::add_properties(draft, path)?;
+    members::translate(draft, ensemble);
+    commands::translate(draft, ensemble.is_distributed);
+    let clients = ports::translate(draft, ensemble);
+    monitoring::translate(draft);
+    tls::translate(draft, clients, ensemble.is_distributed);
+    access::translate(draft, ensemble.is_distributed);
+    limits::translate(draft);
+    keys::judge_rest(draft);
+    Ok(())
+}

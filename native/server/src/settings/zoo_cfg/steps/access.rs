@@ -1,0 +1,128 @@
+//! Who must authenticate, and who has special rights.
+
+use super::ports::reaches_as_far_as_listen;
+use crate::security::is_loopback;
+use crate::settings::zoo_cfg::draft::{Draft, Entry};
+use crate::settings::zoo_cfg::{jaas, kerberos};
+use crate::storage::identity::RandomId;
+
+pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, is_distributed: bool) {
+    jaas::translate(draft);
+    kerberos::translate(draft);
+    sasl_rights(draft);
+    ensemble_names(draft);
+    enforce_schemes(draft);
+    if let Some(algorithm) = draft.take("DigestAuthenticationProvider.digestAlg") {
+        draft.set("digest-algorithm", algorithm.value);
+    }
+    if let Some(digest) = draft.take("DigestAuthenticationProvider.superDigest") {
+        draft.set("super-digest", digest.value);
+    }
+    if draft.take_on("reconfigEnabled").is_some() {
+        draft.set("reconfig", true);
+    }
+    let sasl = draft.take_on("quorum.auth.enableSasl");
+    if let Some(sasl) = sasl.filter(|_| is_distributed) {
+        if draft
+            .value("member-secret")
+            .or(draft.value("member-ca"))
+            .is_none()
+        {
+            let why =
+                "is not supported between members: set --member-secret or --member-ca instead";
+            draft.refuse(&sasl, why);
+        }
+        guard_administration(draft, &sasl);
+        let needs_certificate = draft.value("tls-client-auth").as_deref() == Some("need");
+        if !reaches_as_far_as_listen(draft)
+            && !needs_certificate
+            && draft.value("enforce-auth").is_none()
+        {
+            let why = "keeps clients off the port between members, where the HTTP API would serve them here: set \
+                       --enforce-auth, or firewall that port and ignore this key";
+            draft.refuse(&sasl, why);
+        }
+    }
+}
+
+fn sasl_rights(draft: &mut Draft) {
+    for user in draft.take_all(|key| key == "superUser" || key.starts_with("superUser.")) {
+        if !user.value.is_empty() {
+            draft.push("sasl-super-user", user.value);
+        }
+    }
+    match draft.take_on("allowSaslFailedClients") {
+        Some(on) if on.value.eq_ignore_ascii_case("true") => draft.set("sasl-allow-failed", true),
+        Some(other) => draft.note(&other, "is off: ZooKeeper takes only `true`"),
+        None => {}
+    }
+}
+
+/// The scheme exists only with its provider, which accepts any name unless it is given some.
+fn ensemble_names(draft: &mut Draft) {
+    const PROVIDER: &str = "org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider";
+    let mut has_provider = false;
+    for provider in draft.take_all(|key| key.starts_with("authProvider.")) {
+        match provider.value == PROVIDER {
+            true => has_provider = true,
+            false => draft.add(provider),
+        }
+    }
+    if !has_provider {
+        return;
+    }
+    let Some(names) = draft.take("ensembleAuthName") else {
+        return draft.set("ensemble-name", "*");
+    };
+    for name in names.value.split(',').map(str::trim) {
+        match name {
+            "*" => draft.refuse(&names, "has the name *, which would mean any name here"),
+            name => draft.push("ensemble-name", name),
+        }
+    }
+}
+
+fn enforce_schemes(draft: &mut Draft) {
+    if draft.take_on("sessionRequireClientSASLAuth").is_some() {
+        draft.set("enforce-auth", "sasl");
+    } else if let Some(enabled) = draft.take_on("enforce.auth.enabled")
+        && !draft.is_given("enforce-auth")
+    {
+        let Some(schemes) = draft.take("enforce.auth.schemes") else {
+            return draft.refuse(&enabled, "needs enforce.auth.schemes");
+        };
+        for scheme in schemes.value.trim_end_matches(',').split(',') {
+            match &*scheme.trim().to_lowercase() {
+                scheme @ ("digest" | "sasl" | "x509" | "ip") => draft.push("enforce-auth", scheme),
+                _ => draft.refuse(&schemes, "may list only digest, sasl, x509 and ip"),
+            }
+        }
+    }
+    if draft.value("enforce-auth").as_deref() == Some("sasl")
+        && draft
+            .value("sasl-user")
+            .or(draft.value("kerberos-keytab"))
+            .is_none()
+    {
+        let why = "SASL is enforced, but it has no users: name the JAAS file in SERVER_JVMFLAGS, or set --sasl-user or --kerberos-keytab";
+        draft.notes.push(why.into());
+    }
+}
+
+/// With `cause`, ZooKeeper keeps strangers off the port between its servers. Here that port also takes administration.
+pub(in crate::settings::zoo_cfg) fn guard_administration(draft: &mut Draft, cause: &Entry) {
+    let guards = ["admin-token", "admin-cert", "admin-listen"];
+    let is_guarded = guards.iter().any(|guard| draft.value(guard).is_some());
+    let is_local = draft.value("listen").is_none_or(|own| is_loopback(&own));
+    if is_guarded || is_local {
+        return;
+    }
+    match RandomId::draw() {
+        Ok(unknown) => {
+            draft.set("admin-token", unknown);
+            let why = "protects the port between members, so nobody can administer the cluster until you set --admin-token";
+            draft.note(cause, why);
+        }
+        Err(error) => draft.refuse(cause, format_args!("needs --admin-token: {error}")),
+    }
+}

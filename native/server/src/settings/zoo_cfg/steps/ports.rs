@@ -1,0 +1,122 @@
+//! The addresses at which the server listens: never wider than ZooKeeper's.
+
+use super::members::Ensemble;
+use crate::os::address::{host_of, host_port, is_any};
+use crate::security::is_loopback;
+use crate::settings::zoo_cfg::draft::{Draft, Entry};
+
+/// The `listen` of a single server, until the AdminServer's port is known.
+pub(in crate::settings::zoo_cfg) const ANY_LOCAL_PORT: &str = "127.0.0.1:0";
+
+/// What the ports for clients take.
+pub(in crate::settings::zoo_cfg) struct Clients {
+    /// The value of `zk-tls`, if `zk-listen` takes plain connections.
+    pub(in crate::settings::zoo_cfg) plain_port_tls: Option<&'static str>,
+    /// Whether whoever reaches `listen` reaches a plain port for clients too.
+    pub(in crate::settings::zoo_cfg) is_plain_at_listen: bool,
+    /// The key that turns TLS on.
+    pub(in crate::settings::zoo_cfg) tls: Option<Entry>,
+}
+
+/// Sets `listen`, `zk-listen` and `zk-tls-listen`.
+pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
+    match ensemble.is_distributed {
+        true => listen_as_member(draft, ensemble),
+        // A single ZooKeeper has no port that could serve data over HTTP to other machines.
+        false => draft.set("listen", ANY_LOCAL_PORT),
+    }
+    listen_for_clients(draft, ensemble)
+}
+
+fn listen_as_member(draft: &mut Draft, ensemble: &Ensemble) {
+    let on_all = draft.take_on("quorumListenOnAllIPs").is_some();
+    let Some((own, entry)) = ensemble.own_line() else {
+        return;
+    };
+    let (host, port) = (if on_all { own.wildcard() } else { &own.host }, own.port);
+    draft.set("listen", format_args!("{host}:{port}"));
+    let listen = draft.value("listen").unwrap_or_default();
+    if !listen.ends_with(&format!(":{port}")) && !draft.is_given("peer") {
+        let why = format_args!("sends the members to port {port}, but --listen is {listen}");
+        draft.note(entry, why);
+    }
+}
+
+fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
+    let own = ensemble.own_line();
+    let wildcard = own.map_or("0.0.0.0", |(line, _)| line.wildcard());
+    let mut plain = take_port(draft, "clientPort");
+    let mut plain_host = take_host(draft, "clientPortAddress");
+    if let Some((line, entry)) = own.filter(|_| !draft.is_ignored("clientPort"))
+        && let Some(port) = line.client_port
+    {
+        let differs = plain.as_ref().is_some_and(|(other, _)| *other != port);
+        if differs && !draft.is_given("zk-listen") {
+            draft.refuse(entry, "and clientPort name different ports for clients");
+        }
+        plain = Some((port, entry.clone()));
+        let named = line.client_host.clone().filter(|host| !is_any(host));
+        plain_host = named.or(plain_host).or(line.client_host.clone());
+    }
+    let secure = take_port(draft, "secureClientPort");
+    let secure_host = take_host(draft, "secureClientPortAddress");
+    let unified = draft.take_on("client.portUnification");
+    let mut open = |setting, host: Option<String>, (port, entry): &(u16, Entry)| match host_port(
+        &format!("{}:{port}", host.as_deref().unwrap_or(wildcard)),
+    ) {
+        Ok(address) => draft.set(setting, address),
+        Err(why) => draft.refuse(entry, format_args!("has an invalid address: {why}")),
+    };
+    match (&plain, &secure) {
+        (Some(plain), Some(secure)) => {
+            open("zk-listen", plain_host, plain);
+            open("zk-tls-listen", secure_host, secure);
+        }
+        (Some(plain), None) => open("zk-listen", plain_host, plain),
+        (None, Some(secure)) => open("zk-listen", secure_host, secure),
+        (None, None) => {
+            draft.set("zk-listen", "off");
+            if !draft.is_given("zk-listen") {
+                let why =
+                    "there is no port for ZooKeeper's clients: add clientPort, or set --zk-listen";
+                draft.notes.push(why.into());
+            }
+        }
+    }
+    let is_plain = plain.is_some() || secure.is_none();
+    Clients {
+        plain_port_tls: is_plain.then_some(if unified.is_some() { "optional" } else { "off" }),
+        is_plain_at_listen: is_plain && reaches_as_far_as_listen(draft),
+        tls: secure.map(|(_, entry)| entry).or(unified),
+    }
+}
+
+/// Whether whoever reaches `listen` reaches the port for clients too.
+pub(in crate::settings::zoo_cfg) fn reaches_as_far_as_listen(draft: &Draft) -> bool {
+    let [clients, listen] = ["zk-listen", "listen"].map(|it| draft.value(it).unwrap_or_default());
+    is_any(&clients)
+        || host_of(&clients) == host_of(&listen)
+        || is_loopback(&clients) && is_loopback(&listen)
+}
+
+pub(in crate::settings::zoo_cfg) fn take_port(
+    draft: &mut Draft,
+    key: &str,
+) -> Option<(u16, Entry)> {
+    let (number, entry) = draft.take_number(key)?;
+    let port = u16::try_from(number).ok();
+    if port.is_none() {
+        draft.refuse(&entry, "must be a port from 0 to 65535");
+    }
+    Some((port?, entry))
+}
+
+/// Java takes an empty name for the loopback address.
+pub(in crate::settings::zoo_cfg) fn take_host(draft: &mut Draft, key: &str) -> Option<String> {
+    let host = draft.take(key)?.value;
+    Some(if host.is_empty() {
+        "127.0.0.1".into()
+    } else {
+        host
+    })
+}

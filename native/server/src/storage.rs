@@ -1,0 +1,10 @@
+//! The data directory: the identity of a member, its write-ahead log and its snapshots, and the format of exports.
+
+pub mod export_format;
+pub mod files;
+pub mod identity;
+pub(crate) mod import_rules;
+pub mod new_cluster;
+pub mod snapshots;
+pub mod store;
+pub mod wal;

@@ -1,0 +1,10 @@
+//! What a server records about itself: its log, the audit log, counters, timings and the flight recorder.
+
+pub(crate) mod audit;
+#[cfg_attr(not(feature = "tls"), allow(dead_code))]
+pub(crate) mod certificate_expiry;
+pub(crate) mod durations;
+pub(crate) mod flight_recorder;
+pub(crate) mod incidents;
+pub(crate) mod logging;
+pub(crate) mod zookeeper_metrics;

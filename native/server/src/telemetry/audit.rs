@@ -1,0 +1,217 @@
+//! The audit log: which client changed what, and what administrators did. Its lines are those of ZooKeeper's, so that
+//! programs which read them go on working.
+
+use core::fmt::Write as _;
+use core::sync::atomic::{AtomicU64, Ordering};
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::time::SystemTime;
+
+use otterkeeper_core::base::id::SessionId;
+use otterkeeper_core::request::{
+    Change, CreateMode, Extension, Identity, Op, Reply, Request, Response,
+};
+use otterkeeper_core::service::acl;
+
+use super::logging::LineWriter;
+
+static LOG: OnceLock<LineWriter> = OnceLock::new();
+/// How often the file was to be opened again.
+static REOPENED: AtomicU64 = AtomicU64::new(0);
+
+/// Starts the audit log in this file.
+///
+/// # Errors
+/// If the file cannot be opened.
+pub(crate) fn start(path: &Path) -> io::Result<()> {
+    let writer = LineWriter::start(Reopening {
+        path: path.to_owned(),
+        file: open(path)?,
+        reopened: REOPENED.load(Ordering::Relaxed),
+    })?;
+    // There is one audit log in a process, so this is the first call.
+    let _ = LOG.set(writer);
+    Ok(())
+}
+
+/// Opens the file again before the next line, because another program has moved it away.
+pub(crate) fn reopen() {
+    REOPENED.fetch_add(1, Ordering::Relaxed);
+}
+
+/// Lines that could not be written since the start of the process.
+pub(crate) fn lost_lines() -> u64 {
+    LOG.get().map_or(0, LineWriter::lost)
+}
+
+/// The changes that a client has asked for, by their place in the request. A check in a multi is `None`.
+pub(crate) struct Audited(Vec<Option<Changed>>);
+
+struct Changed {
+    operation: &'static str,
+    path: String,
+    /// The field that ZooKeeper's lines have after the path.
+    detail: Option<(&'static str, String)>,
+}
+
+impl Changed {
+    fn of(op: &Op, extension: Option<&Extension>) -> Option<Self> {
+        let (operation, detail) = match op {
+            Op::Create { mode, .. } => ("create", Some(("znode_type", type_of(*mode).into()))),
+            Op::Delete { .. } => ("delete", None),
+            Op::SetData { .. } => ("setData", None),
+            Op::SetAcl { acl, .. } => ("setAcl", Some(("acl", acl::text(&acl::masked(acl))))),
+            Op::Check { .. } => return None,
+        };
+        let operation = match extension {
+            Some(Extension::CreateIfNotExists) => "createIfNotExists",
+            Some(Extension::RemoveRecursive { .. }) => "removeRecursive",
+            _ => operation,
+        };
+        Some(Self {
+            operation,
+            path: op.path().to_owned(),
+            detail,
+        })
+    }
+}
+
+impl Audited {
+    /// The changes of a request; `None` if it has none, or nothing is audited.
+    pub(crate) fn of(request: &Request, extensions: &[Extension]) -> Option<Self> {
+        LOG.get()?;
+        let changed = |(at, op): (usize, &Op)| Changed::of(op, extensions.get(at));
+        let all = |ops: &[Op]| ops.iter().enumerate().map(changed).collect();
+        Some(Self(match request {
+            Request::Write(op) => vec![changed((0, op))],
+            Request::Multi(ops) => all(ops),
+            Request::Once(once) => match &once.change {
+                Change::One(op) => vec![changed((0, op))],
+                Change::All(ops) => all(ops),
+            },
+            Request::Reconfig(_) => vec![Some(Changed {
+                operation: "reconfig",
+                path: "/zookeeper/config".into(),
+                detail: None,
+            })],
+            _ => return None,
+        }))
+    }
+
+    /// Writes a line for each change.
+    pub(crate) fn record(self, session: SessionId, ids: &[Identity], reply: &Reply) {
+        let session = format!("{:#x}", session.0);
+        let ip = ids.iter().find(|id| id.scheme == "ip");
+        let ip = ip.map_or("", |id| &id.id);
+        let users: Vec<&str> = ids.iter().map(acl::user).collect();
+        let users = users.join(",");
+        let results = match &reply.result {
+            Ok(Response::Multi(results)) => results,
+            result => core::slice::from_ref(result),
+        };
+        let succeeded = results.iter().all(Result::is_ok);
+        for (place, changed) in self.0.iter().enumerate() {
+            let Some(changed) = changed else { continue };
+            // Only the reply has the number of a sequential znode.
+            let path = match results.get(place) {
+                Some(Ok(Response::Created { path, .. })) => path,
+                _ => &changed.path,
+            };
+            let mut fields = vec![
+                ("session", &*session),
+                ("user", &users),
+                ("ip", ip),
+                ("operation", changed.operation),
+                ("znode", path),
+            ];
+            fields.extend(changed.detail.iter().map(|(key, value)| (*key, &**value)));
+            fields.push(("result", if succeeded { "success" } else { "failure" }));
+            write_line(&fields);
+        }
+    }
+}
+
+/// What an administrator asks for over HTTP.
+pub(crate) struct AdminRequest {
+    pub(crate) users: Vec<String>,
+    pub(crate) ip: String,
+    pub(crate) operation: String,
+}
+
+impl AdminRequest {
+    /// Writes a line with this result.
+    pub(crate) fn record(&self, result: &str) {
+        // As in the lines of clients, the address is the first identity.
+        let users = [core::slice::from_ref(&self.ip), &self.users].concat();
+        write_line(&[
+            ("user", &users.join(",")),
+            ("ip", &self.ip),
+            ("operation", &self.operation),
+            ("result", result),
+        ]);
+    }
+}
+
+fn write_line(fields: &[(&str, &str)]) {
+    let Some(mut log) = LOG.get().cloned() else {
+        return;
+    };
+    let mut line = humantime::format_rfc3339_millis(SystemTime::now()).to_string();
+    for (place, (key, value)) in fields.iter().enumerate() {
+        let separator = if place == 0 { ' ' } else { '\t' };
+        let _ = write!(line, "{separator}{key}=");
+        // A client's text must not begin another field or line. Some readers end lines at Unicode's separators too.
+        for letter in value.chars() {
+            match letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}') {
+                true => line.extend(letter.escape_unicode()),
+                false => line.push(letter),
+            }
+        }
+    }
+    line.push('\n');
+    // A line that is lost is counted.
+    let _ = log.write_all(line.as_bytes());
+}
+
+/// A file that is opened again when it was moved away.
+struct Reopening {
+    path: PathBuf,
+    file: File,
+    reopened: u64,
+}
+
+impl Write for Reopening {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        let reopened = REOPENED.load(Ordering::Relaxed);
+        if self.reopened != reopened {
+            self.file = open(&self.path)?;
+            self.reopened = reopened;
+        }
+        self.file.write(line)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
+}
+
+fn open(path: &Path) -> io::Result<File> {
+    let mut options = File::options();
+    options.append(true).create(true).mode(0o600).open(path)
+}
+
+/// ZooKeeper's name of a kind of znode.
+fn type_of(mode: CreateMode) -> &'static str {
+    match mode {
+        CreateMode::Persistent => "persistent",
+        CreateMode::Ephemeral => "ephemeral",
+        CreateMode::PersistentSequential => "persistent_sequential",
+        CreateMode::EphemeralSequential => "ephemeral_sequential",
+        CreateMode::Container | CreateMode::ContainerSequential => "container",
+        CreateMode::Ttl { .. } => "persistent_with_ttl",
+        CreateMode::TtlSequential { .. } => "persistent_sequential_with_ttl",
+    }
+}

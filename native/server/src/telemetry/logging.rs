@@ -1,0 +1,181 @@
+//! The log of a server, on standard error. A thread of its own writes the lines, so that a full disk, a closed pipe or
+//! a reader that hangs costs lines, which are counted, and neither ends nor stops the server.
+//!
+//! `tracing-appender` does the same, but prints to standard output when its thread hangs at the end of the process.
+//! That output usually leads to the same reader.
+
+use core::sync::atomic::{AtomicU64, Ordering};
+use core::time::Duration;
+use std::backtrace::{Backtrace, BacktraceStatus};
+use std::io::{self, Write};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::{Arc, OnceLock};
+use std::thread;
+use std::time::Instant;
+
+use tracing::Level;
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::prelude::*;
+
+/// The prefix of the names of all of Otterkeeper's crates, and so of their log targets.
+const OWN_TARGETS: &str = "otterkeeper";
+/// Limit on the lines that wait to be written. Further ones are lost.
+const WAITING_LINES: usize = 10_000;
+/// Limit on the time that the end of the process waits for the last lines.
+const LAST_LINES_LIMIT: Duration = Duration::from_secs(1);
+
+/// The writer of this process.
+static WRITER: OnceLock<LineWriter> = OnceLock::new();
+
+/// Starts the log of this process, panics included. The last lines are written when the returned value is dropped.
+pub(crate) fn start(level: Level, json: bool, colours: bool) -> io::Result<LastLines> {
+    let writer = LineWriter::start(io::stderr())?;
+    // There is one log in a process, so this is the first call.
+    let writer = WRITER.get_or_init(|| writer);
+    let lines = tracing_subscriber::fmt()
+        .with_writer(|| writer.clone())
+        .with_max_level(level)
+        .with_target(false);
+    // Libraries log what passes through them, such as whole WebSocket frames with passwords and data.
+    let own = Targets::new().with_target(OWN_TARGETS, level);
+    match json {
+        true => lines.json().flatten_event(true).finish().with(own).init(),
+        false => lines.with_ansi(colours).finish().with(own).init(),
+    }
+    // The standard library's hook would wait for standard error.
+    std::panic::set_hook(Box::new(|panic| {
+        let backtrace = Backtrace::capture();
+        match backtrace.status() {
+            BacktraceStatus::Captured => tracing::error!("{panic}\n{backtrace}"),
+            _ => tracing::error!("{panic}"),
+        }
+    }));
+    Ok(LastLines(writer.clone()))
+}
+
+/// Lines that could not be written since the start of the process.
+pub(crate) fn lost_lines() -> u64 {
+    WRITER.get().map_or(0, LineWriter::lost)
+}
+
+/// Waits for the last lines of the log when it is dropped, but not longer than a second.
+pub(crate) struct LastLines(LineWriter);
+
+impl Drop for LastLines {
+    fn drop(&mut self) {
+        let until = Instant::now() + LAST_LINES_LIMIT;
+        while self.0.counts.waiting.load(Ordering::Acquire) != 0 && Instant::now() < until {
+            thread::sleep(Duration::from_millis(1));
+        }
+    }
+}
+
+/// The way to the thread that writes. It takes one whole line at a time and never waits.
+#[derive(Clone)]
+pub(crate) struct LineWriter {
+    lines: SyncSender<Vec<u8>>,
+    counts: Arc<Counts>,
+}
+
+#[derive(Default)]
+struct Counts {
+    waiting: AtomicU64,
+    lost: AtomicU64,
+}
+
+impl LineWriter {
+    pub(crate) fn start(out: impl Write + Send + 'static) -> io::Result<Self> {
+        let (lines, queue) = sync_channel(WAITING_LINES);
+        let counts = Arc::<Counts>::default();
+        let shared = Arc::clone(&counts);
+        thread::Builder::new()
+            .name("logging".into())
+            .spawn(move || write_lines(out, &queue, &shared))?;
+        Ok(Self { lines, counts })
+    }
+
+    /// Lines that could not be written.
+    pub(crate) fn lost(&self) -> u64 {
+        self.counts.lost.load(Ordering::Relaxed)
+    }
+}
+
+impl Write for LineWriter {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        self.counts.waiting.fetch_add(1, Ordering::AcqRel);
+        if self.lines.try_send(line.to_vec()).is_err() {
+            self.counts.waiting.fetch_sub(1, Ordering::AcqRel);
+            self.counts.lost.fetch_add(1, Ordering::Relaxed);
+        }
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Writes lines for as long as the process lives. After a gap it says how many are missing.
+fn write_lines(mut out: impl Write, queue: &Receiver<Vec<u8>>, counts: &Counts) {
+    let mut told = 0;
+    for line in queue {
+        let written = out.write_all(&line).is_ok();
+        counts.waiting.fetch_sub(1, Ordering::AcqRel);
+        if !written {
+            counts.lost.fetch_add(1, Ordering::Relaxed);
+            continue;
+        }
+        let lost = counts.lost.load(Ordering::Relaxed);
+        if told < lost {
+            tracing::warn!(
+                lines = lost - told,
+                "lines of a log are missing, because they could not be written in time"
+            );
+            told = lost;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Takes a line for each permission.
+    struct Reader(Receiver<io::Result<()>>);
+
+    impl Write for Reader {
+        fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+            self.0.recv().map_err(io::Error::other)??;
+            Ok(line.len())
+        }
+
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn a_reader_that_hangs_or_fails_costs_only_lines() {
+        let (permissions, reader) = sync_channel(WAITING_LINES + 10);
+        let mut writer = LineWriter::start(Reader(reader)).unwrap();
+        for _ in 0..WAITING_LINES + 10 {
+            writer.write_all(b"a line\n").unwrap();
+        }
+        let lost = |writer: &LineWriter| writer.counts.lost.load(Ordering::Relaxed);
+        // One line may be with the reader already.
+        assert!((9..=10).contains(&lost(&writer)), "{}", lost(&writer));
+        let before = lost(&writer);
+        permissions
+            .send(Err(io::ErrorKind::StorageFull.into()))
+            .unwrap();
+        for _ in 0..WAITING_LINES {
+            permissions.send(Ok(())).unwrap();
+        }
+        drop(LastLines(writer.clone()));
+        assert_eq!(lost(&writer), before + 1);
+        // With a reader that hangs, the end waits for a second.
+        writer.write_all(b"the last words\n").unwrap();
+        writer.write_all(b"more of them\n").unwrap();
+        drop(LastLines(writer));
+    }
+}

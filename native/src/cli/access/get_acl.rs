@@ -1,0 +1,32 @@
+//! `getAcl` and `acl get`: print the ACL of a znode.
+
+use otterkeeper_core::request::{ReadKind, Response};
+use otterkeeper_core::service::acl;
+
+use crate::cli::args::values::present_znode;
+use crate::cli::console::failure::Failure;
+use crate::cli::console::terminal::inline;
+use crate::cli::remote::Session;
+
+/// Show the ACL of a znode.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Print the Stat of the znode too.
+    #[arg(short = 's', long)]
+    stat: bool,
+    #[arg(value_parser = present_znode)]
+    path: String,
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    let read = session.read(ReadKind::Acl, &args.path, false);
+    if let Response::Acl { acl, stat } = read.await? {
+        for entry in acl.chunks(1) {
+            session.print(inline(&acl::text(entry)))?;
+        }
+        if args.stat {
+            session.print_stat(&stat)?;
+        }
+    }
+    Ok(())
+}

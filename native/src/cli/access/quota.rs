@@ -1,0 +1,333 @@
+//! `quota`, and zkCli's `listquota`, `setquota` and `delquota`: quotas of subtrees, in ZooKeeper's znodes below
+//! `/zookeeper/quota`. The servers count what a subtree uses, and refuse writes that exceed a hard limit.
+
+use std::process::ExitCode;
+
+use otterkeeper_core::request::{Acl, CreateMode, Error, Op, ReadKind, Request, Response};
+use otterkeeper_core::service::path;
+use otterkeeper_core::service::quota::{Limits, Usage, limits_path, of_limits, stats_path};
+
+use serde_json::json;
+
+use crate::cli::args::values::{present_znode, znode};
+use crate::cli::console::failure::Failure;
+use crate::cli::remote::{Remote, Session};
+
+/// Show, set or remove the quota of a subtree.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(clap::Subcommand)]
+enum Command {
+    /// Show the quota of a subtree and how much of it is used.
+    Get {
+        #[command(flatten)]
+        remote: Remote,
+        #[command(flatten)]
+        get: ListArgs,
+    },
+    /// Set the quota of a subtree. Limits that are not given keep their values.
+    Set {
+        #[command(flatten)]
+        remote: Remote,
+        #[command(flatten)]
+        set: SetArgs,
+    },
+    /// Remove limits from the quota of a subtree. Without a flag, the whole quota is removed.
+    Delete {
+        #[command(flatten)]
+        remote: Remote,
+        #[command(flatten)]
+        delete: DeleteArgs,
+    },
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    match args.command {
+        Command::Get { remote, get } => remote
+            .for_reading()
+            .run(async |session| list(get, session).await),
+        Command::Set { remote, set: args } => remote.run(async |session| set(args, session).await),
+        Command::Delete {
+            remote,
+            delete: args,
+        } => remote.run(async |session| delete(args, session).await),
+    }
+}
+
+/// Show the quota of a subtree and how much of it is used.
+#[derive(clap::Args)]
+pub(crate) struct ListArgs {
+    #[arg(value_parser = present_znode)]
+    path: String,
+}
+
+/// Limits on a subtree.
+#[derive(clap::Args)]
+#[group(id = "limits", required = true, multiple = true)]
+pub(crate) struct SetLimits {
+    /// Soft limit on the number of znodes, including the root of the subtree. Exceeding it is only reported.
+    #[arg(short = 'n', long, value_name = "COUNT", value_parser = clap::value_parser!(i64).range(0..))]
+    count: Option<i64>,
+    /// Soft limit on the data of the subtree in bytes. Exceeding it is only reported.
+    #[arg(short = 'b', long, value_name = "BYTES", value_parser = clap::value_parser!(i64).range(0..))]
+    bytes: Option<i64>,
+    /// Hard limit on the number of znodes, including the root of the subtree. Writes that exceed it are
+    /// refused.
+    #[arg(short = 'N', long, value_name = "COUNT", value_parser = clap::value_parser!(i64).range(0..))]
+    hard_count: Option<i64>,
+    /// Hard limit on the data of the subtree in bytes. Writes that exceed it are refused.
+    #[arg(short = 'B', long, value_name = "BYTES", value_parser = clap::value_parser!(i64).range(0..))]
+    hard_bytes: Option<i64>,
+}
+
+/// Set the quota of a subtree. Limits that are not given keep their values.
+///
+/// A subtree with a quota cannot be part of another one, because the servers count a znode only for the nearest
+/// quota.
+#[derive(clap::Args)]
+pub(crate) struct SetArgs {
+    #[command(flatten)]
+    limits: SetLimits,
+    #[arg(value_parser = znode)]
+    path: String,
+}
+
+/// Remove limits from the quota of a subtree. Without a flag, the whole quota is removed.
+#[derive(clap::Args)]
+pub(crate) struct DeleteArgs {
+    /// Remove the soft limit on the number of znodes.
+    #[arg(short = 'n', long)]
+    count: bool,
+    /// Remove the soft limit on bytes.
+    #[arg(short = 'b', long)]
+    bytes: bool,
+    /// Remove the hard limit on the number of znodes.
+    #[arg(short = 'N', long)]
+    hard_count: bool,
+    /// Remove the hard limit on bytes.
+    #[arg(short = 'B', long)]
+    hard_bytes: bool,
+    #[arg(value_parser = znode)]
+    path: String,
+}
+
+pub(crate) async fn list(args: ListArgs, session: &mut Session<'_>) -> Result<(), Failure> {
+    let path = args.path;
+    let Some((limits, _)) = limits(session, &path).await? else {
+        let none = json!({ "path": path, "quota": null });
+        return session.print_or_json(format_args!("quota for {path} does not exist"), &none);
+    };
+    let mut used = Usage::default();
+    if let Response::Data { data, .. } = session.look_up(ReadKind::Data, &stats_path(&path)).await?
+    {
+        used = Usage::parse(&data.unwrap_or_default());
+    }
+    let others = overlapping(session, &path).await?;
+    let limit =
+        |(count, bytes): (Option<i64>, Option<i64>)| json!({ "count": count, "bytes": bytes });
+    let json = json!({
+        "path": path,
+        "quota": limits.to_string(),
+        "used": used.to_string(),
+        "soft": limit(limits.soft),
+        "hard": limit(limits.hard),
+        "usage": { "count": used.count, "bytes": used.bytes },
+        "overlaps": others,
+    });
+    let mut lines = format!("quota of {path}: {limits}\nused by {path}: {used}");
+    for (what, used, soft, hard) in [
+        ("znodes", used.count, limits.soft.0, limits.hard.0),
+        ("bytes", used.bytes, limits.soft.1, limits.hard.1),
+    ] {
+        let number =
+            |limit: Option<i64>| limit.map_or_else(|| "none".into(), |limit| limit.to_string());
+        lines.push_str(&format!(
+            "\n{what}: {used} used; soft limit {}, hard limit {}",
+            number(soft),
+            number(hard)
+        ));
+    }
+    if !others.is_empty() {
+        lines.push_str(&format!(
+            "\nthe usage may be wrong, because these subtrees overlap and have a quota too: {}; \
+             delete all but one of the quotas, and set that one anew",
+            others.join(", ")
+        ));
+    }
+    session.print_or_json(lines, &json)
+}
+
+pub(crate) async fn set(args: SetArgs, session: &mut Session<'_>) -> Result<(), Failure> {
+    let SetArgs { limits: new, path } = args;
+    // The subtree must exist, as in zkCli. The servers would accept a quota without one.
+    session.look_up(ReadKind::Exists, &path).await?;
+    let old = limits(session, &path).await?;
+    if old.is_none()
+        && let Some(other) = overlapping(session, &path).await?.first()
+    {
+        let place = match other.len() < path.len() {
+            true => "above",
+            false => "below",
+        };
+        return Err(Failure::Usage(format!(
+            "{other} {place} {path} has a quota, and a znode counts only for one: see `delquota {other}`"
+        )));
+    }
+    let (mut all, version) = old.unwrap_or((Limits::default(), -1));
+    all.soft = (new.count.or(all.soft.0), new.bytes.or(all.soft.1));
+    all.hard = (new.hard_count.or(all.hard.0), new.hard_bytes.or(all.hard.1));
+    write(session, &path, &all, (0 <= version).then_some(version)).await
+}
+
+pub(crate) async fn delete(args: DeleteArgs, session: &mut Session<'_>) -> Result<(), Failure> {
+    let path = args.path;
+    let Some((mut all, version)) = limits(session, &path).await? else {
+        return Err(session.refuse(Error::NoNode, &format!("{path} has no quota")));
+    };
+    let named = args.count || args.bytes || args.hard_count || args.hard_bytes;
+    let goes = |flag| flag || !named;
+    all.soft = (
+        all.soft.0.filter(|_| !goes(args.count)),
+        all.soft.1.filter(|_| !goes(args.bytes)),
+    );
+    all.hard = (
+        all.hard.0.filter(|_| !goes(args.hard_count)),
+        all.hard.1.filter(|_| !goes(args.hard_bytes)),
+    );
+    if all != Limits::default() {
+        return write(session, &path, &all, Some(version)).await;
+    }
+    let delete = |path| Op::Delete { path, version: -1 };
+    let request = Request::Multi(vec![delete(stats_path(&path)), delete(limits_path(&path))]);
+    session.change_all(&path, request).await
+}
+
+/// The subtrees with a quota that contain this one or are part of it.
+async fn overlapping(session: &mut Session<'_>, path: &str) -> Result<Vec<String>, Failure> {
+    let mut found = Vec::new();
+    let mut above = path;
+    while above != "/" {
+        above = path::parent(above);
+        if limits(session, above).await?.is_some() {
+            found.push(above.to_owned());
+        }
+    }
+    let own = limits_path(path);
+    match session.subtree(path::parent(&own)).await {
+        Ok(places) => {
+            let others = places.iter().filter(|place| **place != own);
+            found.extend(
+                others
+                    .filter_map(|place| of_limits(place))
+                    .map(str::to_owned),
+            );
+        }
+        // There is no quota here or below.
+        Err(Failure::Refused {
+            error: Error::NoNode,
+            ..
+        }) => {}
+        Err(failure) => return Err(failure),
+    }
+    Ok(found)
+}
+
+/// The limits of a subtree, and the version of the znode that holds them.
+async fn limits(session: &mut Session<'_>, path: &str) -> Result<Option<(Limits, i32)>, Failure> {
+    match session.look_up(ReadKind::Data, &limits_path(path)).await {
+        Ok(Response::Data { data, stat }) => Ok(Some((
+            Limits::parse(&data.unwrap_or_default()),
+            stat.version,
+        ))),
+        Ok(_) => Ok(None),
+        Err(Failure::Refused {
+            error: Error::NoNode,
+            ..
+        }) => Ok(None),
+        Err(failure) => Err(failure),
+    }
+}
+
+/// Sets all limits of a subtree without printing.
+pub(crate) async fn replace(
+    session: &mut Session<'_>,
+    path: &str,
+    limits: &Limits,
+) -> Result<(), Failure> {
+    let old = self::limits(session, path).await?;
+    let ops = match old {
+        Some((_, version)) => vec![set_limits(path, limits, version)],
+        None => create_limits(session, path, limits).await?,
+    };
+    session.multi(path, Request::Multi(ops)).await
+}
+
+async fn write(
+    session: &mut Session<'_>,
+    path: &str,
+    limits: &Limits,
+    version: Option<i32>,
+) -> Result<(), Failure> {
+    match version {
+        Some(version) => {
+            let set = set_limits(path, limits, version);
+            session.request(path, Request::Write(set)).await?;
+            Ok(())
+        }
+        None => {
+            let ops = create_limits(session, path, limits).await?;
+            session.change_all(path, Request::Multi(ops)).await
+        }
+    }
+}
+
+/// The operation that changes the limits of a subtree with a quota.
+fn set_limits(path: &str, limits: &Limits, version: i32) -> Op {
+    Op::SetData {
+        path: limits_path(path),
+        data: Some(limits.to_string().into()),
+        version,
+    }
+}
+
+/// The operations that give a subtree its first quota. The parents of their znodes are created at once.
+async fn create_limits(
+    session: &Session<'_>,
+    path: &str,
+    limits: &Limits,
+) -> Result<Vec<Op>, Failure> {
+    let place = limits_path(path);
+    let create = |path: &str, data| Op::Create {
+        path: path.to_owned(),
+        data,
+        acl: vec![Acl::open()],
+        mode: CreateMode::Persistent,
+        stat: false,
+    };
+    let mut above = Vec::new();
+    let mut at = path::parent(&place);
+    while at != path::QUOTA {
+        above.push(at.to_owned());
+        at = path::parent(at);
+    }
+    for path in above.iter().rev() {
+        match session.call(path, Request::Write(create(path, None))).await {
+            Ok(_)
+            | Err(Failure::Refused {
+                error: Error::NodeExists,
+                ..
+            }) => {}
+            Err(failure) => return Err(failure),
+        }
+    }
+    let limits = Some(limits.to_string().into());
+    let used = Some(Usage::default().to_string().into());
+    Ok(vec![
+        create(&place, limits),
+        create(&stats_path(path), used),
+    ])
+}

@@ -1,0 +1,102 @@
+//! `setAcl` and `acl set`: replace the ACL of a znode, or of a whole subtree.
+
+use otterkeeper_core::request::{Acl, Op, Request, Response};
+use otterkeeper_core::service::acl;
+use otterkeeper_server::security::login::schemes::Algorithm;
+
+use crate::cli::args::values::znode;
+use crate::cli::console::failure::Failure;
+use crate::cli::remote::Session;
+
+/// Replace the ACL of a znode.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Print the Stat of the znode afterwards.
+    #[arg(short = 's', long)]
+    stat: bool,
+    /// Replace only if the ACL has this version (aclVersion).
+    #[arg(short = 'v', long, value_name = "VERSION", default_value_t = -1, allow_negative_numbers = true)]
+    version: i32,
+    /// Replace the ACLs of everything below the znode too, one after the other.
+    #[arg(short = 'R', long, conflicts_with_all = ["stat", "version"])]
+    recursive: bool,
+    #[arg(value_parser = znode)]
+    path: String,
+    /// The new ACL: entries SCHEME:ID:PERMISSIONS with commas between them, such as
+    /// `world:anyone:r,auth::cdrwa`. The letters stand for create, delete, read, write and admin; auth stands
+    /// for the users of --auth.
+    #[arg(value_parser = list)]
+    acl: AclList,
+}
+
+/// An ACL in one argument.
+#[derive(Clone)]
+pub(crate) struct AclList(pub(crate) Vec<Acl>);
+
+/// Parses an ACL in the format of zkCli.
+pub(crate) fn list(text: &str) -> Result<AclList, String> {
+    let parsed = acl::parse(text).ok_or("expected SCHEME:ID:cdrwa, with commas between entries")?;
+    for entry in parsed.iter().filter(|entry| !may_match(entry)) {
+        eprintln!(
+            "no client will match digest:{}, because an ACL names a password by its digest; \
+             `otterkeeper acl digest USER:PASSWORD` prints it",
+            entry.id
+        );
+    }
+    Ok(AclList(parsed))
+}
+
+/// Whether the id of the digest scheme has the form USER:DIGEST. As ZooKeeper does, the servers accept any text.
+fn may_match(entry: &Acl) -> bool {
+    entry.scheme != "digest" || Algorithm::all().any(|algorithm| algorithm.fits(&entry.id))
+}
+
+impl Args {
+    /// The operation, also for use in a multi.
+    pub(crate) fn op(self) -> Op {
+        let AclList(acl) = self.acl;
+        Op::SetAcl {
+            path: self.path,
+            acl,
+            version: self.version,
+        }
+    }
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    if args.recursive {
+        let AclList(acl) = args.acl;
+        let mut paths = session.subtree(&args.path).await?;
+        // Children come first, because the new ACL of a parent may deny access to them.
+        paths.reverse();
+        for path in paths {
+            let set = Op::SetAcl {
+                path: path.clone(),
+                acl: acl.clone(),
+                version: -1,
+            };
+            session.request(&path, Request::Write(set)).await?;
+        }
+        return Ok(());
+    }
+    let (path, with_stat) = (args.path.clone(), args.stat);
+    match session.request(&path, Request::Write(args.op())).await? {
+        Response::Stat(stat) if with_stat => session.print_stat(&stat),
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_plain_password_is_no_digest() {
+        let matches = |text| acl::parse(text).expect("an ACL").iter().all(may_match);
+        assert!(matches(
+            "world:anyone:r,digest:op:nKUq6BFZ4qf1nrH4TLzqgPRt8ag=:cdrwa"
+        ));
+        assert!(!matches("world:anyone:r,digest:op:secret:cdrwa"));
+        assert!(!matches("digest:op:cdrwa"));
+    }
+}

@@ -1,0 +1,19 @@
+//! `whoami`: prints the identities of this client.
+
+use otterkeeper_core::request::{Request, Response};
+
+use crate::cli::console::failure::Failure;
+use crate::cli::remote::Session;
+
+/// Print the identities that the servers give to this client, for use in ACLs.
+#[derive(clap::Args)]
+pub(crate) struct Args {}
+
+pub(crate) async fn run(Args {}: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    if let Response::Identities(ids) = session.request("/", Request::WhoAmI).await? {
+        for id in ids {
+            session.print(format_args!("{}: {}", id.scheme, id.id))?;
+        }
+    }
+    Ok(())
+}

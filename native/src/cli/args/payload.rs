@@ -1,0 +1,132 @@
+//! Data on the command line: a text, or the contents of a file or of standard input.
+
+use std::borrow::Cow;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use bytes::Bytes;
+use otterkeeper_core::config::MAX_REQUEST_BYTES;
+use serde_json::{Value, json};
+
+use crate::cli::console::failure::Failure;
+
+/// No server takes a longer request, whatever its settings are.
+const LIMIT: u64 = MAX_REQUEST_BYTES as u64;
+
+/// Where data comes from if it is not given as a text, and how it is encoded.
+#[derive(clap::Args, Default)]
+pub(crate) struct Source {
+    /// Take the data from this file, byte for byte, or from standard input if it is `-`.
+    #[arg(long, value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// The data is given in base64.
+    #[arg(short = 'b', long)]
+    base64: bool,
+}
+
+/// What standard input holds.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StandardInput {
+    /// Data, if an argument asks for it.
+    Data,
+    /// The commands of a shell or of a multi.
+    Commands,
+}
+
+impl Source {
+    /// The data. `text` is what the command line has in its place, if no file is named.
+    pub(crate) fn read(
+        self,
+        text: Option<String>,
+        input: StandardInput,
+    ) -> Result<Option<Bytes>, Failure> {
+        let data = match &self.file {
+            Some(file) => Some(contents(file, input)?),
+            None => text.map(Bytes::from),
+        };
+        match data {
+            Some(data) if self.base64 => {
+                let bytes = BASE64.decode(data.trim_ascii());
+                let refuse =
+                    |error| Failure::Usage(format!("the data is not valid base64: {error}"));
+                Ok(Some(bytes.map_err(refuse)?.into()))
+            }
+            data => Ok(data),
+        }
+    }
+}
+
+/// Data in the format of the WebSocket.
+pub(crate) fn in_json(data: &[u8]) -> Value {
+    match core::str::from_utf8(data) {
+        Ok(text) => json!({ "text": text }),
+        Err(_) => json!({ "base64": BASE64.encode(data) }),
+    }
+}
+
+/// Fails if standard input holds commands instead of data.
+pub(crate) fn refuse_commands(input: StandardInput) -> Result<(), Failure> {
+    match input {
+        StandardInput::Data => Ok(()),
+        StandardInput::Commands => Err(Failure::Usage(
+            "standard input holds the commands, so data cannot come from it: name a file".into(),
+        )),
+    }
+}
+
+/// The contents of a file, or of standard input if its name is `-`.
+pub(crate) fn contents(file: &Path, input: StandardInput) -> Result<Bytes, Failure> {
+    let is_input = file.as_os_str() == "-";
+    if is_input {
+        refuse_commands(input)?;
+    }
+    let name = match is_input {
+        true => "standard input".to_owned(),
+        false => file.display().to_string(),
+    };
+    let mut bytes = Vec::new();
+    let read = match is_input {
+        true => io::stdin().take(LIMIT + 1).read_to_end(&mut bytes),
+        false => File::open(file).and_then(|file| file.take(LIMIT + 1).read_to_end(&mut bytes)),
+    };
+    read.map_err(|error| Failure::Usage(format!("{name} cannot be read: {error}")))?;
+    match bytes.len() as u64 <= LIMIT {
+        true => Ok(bytes.into()),
+        false => Err(Failure::Usage(format!(
+            "{name} is longer than {LIMIT} bytes, and no server takes so much in one znode"
+        ))),
+    }
+}
+
+/// Whether a terminal shows the data as it is.
+pub(crate) fn is_text(data: &[u8]) -> bool {
+    let is_shown = |letter: char| !letter.is_control() || matches!(letter, '\n' | '\r' | '\t');
+    core::str::from_utf8(data).is_ok_and(|text| text.chars().all(is_shown))
+}
+
+/// Data within a line for people. A terminal could take other than text for commands.
+pub(crate) fn shown(data: &[u8]) -> Cow<'_, str> {
+    match is_text(data) {
+        true => String::from_utf8_lossy(data),
+        false => format!("({} bytes that are no text)", data.len()).into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn escape_codes_are_no_text() {
+        assert!(is_text(
+            "otters,\tzwei Meerotter\r\n\u{6c34}\u{736d}\n".as_bytes()
+        ));
+        for data in [&b"\x1b[31mred"[..], b"\0", b"\xff", b"\x07"] {
+            assert!(!is_text(data), "{data:?}");
+            assert!(shown(data).ends_with("no text)"));
+        }
+    }
+}

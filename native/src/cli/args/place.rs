@@ -1,0 +1,121 @@
+//! Which member and which data directory a command means. The server's own settings can say it, so that nobody has to guess.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use clap::error::ErrorKind;
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::node::Inheritance;
+use otterkeeper_server::os;
+use otterkeeper_server::settings::{Settings, Surroundings, ZooCfg};
+use otterkeeper_server::storage::new_cluster;
+
+/// The files with a server's settings.
+#[derive(clap::Args, Clone)]
+pub(crate) struct SettingsFiles {
+    /// TOML file with the server's settings. Flags and environment variables take precedence.
+    #[arg(long, env = "OTTERKEEPER_CONFIG", value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// File with which a ZooKeeper server is started. Its settings count where no other ones are given. Without the file,
+    /// the variables of ZooKeeper's container image count.
+    #[arg(long, env = "OTTERKEEPER_ZOO_CFG", value_name = "FILE")]
+    zoo_cfg: Option<PathBuf>,
+    /// Key of --zoo-cfg to leave out, such as one that is refused. Give one for each key.
+    #[arg(
+        long,
+        env = "OTTERKEEPER_ZOO_CFG_IGNORE",
+        value_name = "KEY",
+        value_delimiter = ','
+    )]
+    zoo_cfg_ignore: Vec<String>,
+}
+
+impl SettingsFiles {
+    /// The settings of the files below those of `flags`, and what else ZooKeeper's file says.
+    pub(crate) fn below(&self, flags: Settings) -> anyhow::Result<(Settings, ZooCfg)> {
+        self.merge(flags, ZooCfg::read)
+    }
+
+    /// The settings of the files, for a command that serves no clients.
+    pub(crate) fn read(&self) -> anyhow::Result<Settings> {
+        Ok(self.merge(Settings::default(), ZooCfg::place)?.0)
+    }
+
+    fn merge(
+        &self,
+        flags: Settings,
+        translate: fn(&Path, &Surroundings) -> anyhow::Result<ZooCfg>,
+    ) -> anyhow::Result<(Settings, ZooCfg)> {
+        let settings = flags.over_file(self.config.as_ref())?;
+        let Some(file) = &self.zoo_cfg else {
+            return Ok((settings, ZooCfg::default()));
+        };
+        let text = |text: OsString| text.to_string_lossy().into_owned();
+        let variables = std::env::vars_os().map(|(name, value)| (text(name), text(value)));
+        let around = Surroundings {
+            variables: variables.collect(),
+            ignored: &self.zoo_cfg_ignore,
+            given: &|name| settings.given(name).map(str::to_owned),
+        };
+        let cfg = translate(file, &around)?;
+        Ok((settings.over_zoo_cfg(&cfg), cfg))
+    }
+}
+
+/// Options of the commands that write the data directory of a new cluster.
+#[derive(clap::Args)]
+pub(crate) struct PlaceArgs {
+    /// Number of the member.
+    #[arg(long, env = "OTTERKEEPER_ID", value_name = "N", value_parser = clap::value_parser!(u64).range(..=NodeId::MAX_SERVER_ID))]
+    id: Option<u64>,
+    /// Data directory to write, which must hold no member's data.
+    #[arg(long, env = "OTTERKEEPER_DATA", value_name = "DIR")]
+    data: Option<PathBuf>,
+    #[command(flatten)]
+    files: SettingsFiles,
+}
+
+/// A member's number and data directory.
+pub(crate) struct Place {
+    id: NodeId,
+    pub(crate) data: PathBuf,
+}
+
+impl PlaceArgs {
+    pub(crate) fn place(&self) -> anyhow::Result<Place> {
+        let mut flags = toml::Table::new();
+        flags.extend(self.id.map(|id| ("id".into(), id.cast_signed().into())));
+        let data = self.data.as_ref().map(|data| data.display().to_string());
+        flags.extend(data.map(|data| ("data".into(), data.into())));
+        let flags = Settings::try_from(flags).map_err(anyhow::Error::msg)?;
+        let (settings, _) = self.files.merge(flags, ZooCfg::place)?;
+        let listed = settings.given("id").and_then(|id| id.parse().ok());
+        let id = self.id.or(listed.filter(|id| *id <= NodeId::MAX_SERVER_ID));
+        let data = self
+            .data
+            .clone()
+            .or(settings.given("data").map(PathBuf::from));
+        match (id, data) {
+            (Some(id), Some(data)) => Ok(Place {
+                id: NodeId::of_server(id),
+                data,
+            }),
+            _ => misused("give the server's --config, or --id and --data"),
+        }
+    }
+}
+
+impl Place {
+    /// Writes a new cluster of this one member.
+    pub(crate) fn found(&self, inheritance: Inheritance) -> anyhow::Result<()> {
+        let owner = || format!("cannot continue as the owner of {}", self.data.display());
+        os::become_owner_of(&self.data).with_context(owner)?;
+        new_cluster::write(&self.data, self.id, inheritance)
+    }
+}
+
+/// Ends the program as for a missing flag.
+pub(crate) fn misused(why: &str) -> ! {
+    clap::Error::raw(ErrorKind::MissingRequiredArgument, format!("{why}\n")).exit()
+}

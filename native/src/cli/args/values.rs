@@ -1,0 +1,47 @@
+//! Parsers of the values that several commands take: addresses, paths of znodes, and session ids.
+
+use otterkeeper_core::base::id::SessionId;
+use otterkeeper_core::service::path;
+use otterkeeper_server::os::address::host_port;
+
+/// Parses `HOST:PORT`.
+pub(crate) fn server(text: &str) -> Result<String, String> {
+    let address = host_port(text.trim()).ok();
+    let address = address.filter(|address| !address.ends_with(":0"));
+    address.ok_or_else(|| "expected HOST:PORT, such as 127.0.0.1:8080".into())
+}
+
+/// Parses the path of a znode.
+pub(crate) fn znode(text: &str) -> Result<String, String> {
+    match path::check(text) {
+        Ok(()) => Ok(text.to_owned()),
+        Err(why) => Err(why.to_string()),
+    }
+}
+
+/// Parses the path of a znode that is only read. One slash at its end is left out, as shells add it.
+pub(crate) fn present_znode(text: &str) -> Result<String, String> {
+    match text.strip_suffix('/') {
+        None | Some("") => znode(text),
+        Some(path) => znode(path),
+    }
+}
+
+/// Parses the path of a new znode. It may end with a slash: the sequence number is then the whole name.
+pub(crate) fn new_znode(text: &str) -> Result<String, String> {
+    match text.strip_suffix('/') {
+        None | Some("") => znode(text),
+        Some(parent) => znode(parent).map(|_| text.to_owned()),
+    }
+}
+
+/// Parses the id of a session.
+pub(crate) fn session_id(text: &str) -> Result<SessionId, String> {
+    let number = match text.strip_prefix("0x") {
+        Some(digits) => u64::from_str_radix(digits, 16),
+        None => text.parse(),
+    };
+    number
+        .map(SessionId)
+        .map_err(|_| "expected a number, such as 0x1f or 31".into())
+}

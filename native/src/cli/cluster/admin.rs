@@ -1,0 +1,283 @@
+//! `otterkeeper cluster`: shows and changes the cluster as a whole, over HTTP.
+
+mod leader;
+mod level;
+mod members;
+mod operator;
+pub(super) mod survey;
+mod take_over;
+mod transfer;
+
+use std::io::{self, Write};
+use std::process::ExitCode;
+
+use comfy_table::{Table, presets};
+use otterkeeper_api::names::{MemberRole, State};
+use serde_json::{Value, json};
+
+use self::survey::{Answer, Answers, NoStatus, refusals, statuses, survey};
+use super::config;
+use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::console::terminal::print_error;
+use crate::cli::remote::{Remote, Servers};
+
+/// Show the state of the cluster, transfer the leadership, or change the members.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(clap::Subcommand)]
+enum Command {
+    /// Print the role and state of each member.
+    Status(Status),
+    /// Print the members in the format of /zookeeper/config.
+    Config {
+        #[command(flatten)]
+        remote: Remote,
+        #[command(flatten)]
+        config: config::Args,
+    },
+    /// Transfer the leadership to another member.
+    Transfer(transfer::Args),
+    /// Add the empty servers that wait, or one of them. Each votes once it has caught up with the log.
+    Add(members::Add),
+    /// Swap in the empty server that waits under the number of a member whose disk was lost.
+    Replace(members::Replace),
+    /// Turn a learner into a voter.
+    Promote(members::One),
+    /// Remove a member. A leader that is removed first completes the change.
+    Remove(members::One),
+    /// Raise the feature level after all members are upgraded. Older versions cannot rejoin afterwards.
+    RaiseLevel(operator::Operator),
+    /// Have a mirror take ZooKeeper's place: wait until its client ports are closed and every write is here, then switch.
+    TakeOver(take_over::Args),
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Status {
+    #[command(flatten)]
+    servers: Servers,
+    /// Print one JSON object that contains the status of each member unchanged.
+    #[arg(long)]
+    json: bool,
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    match args.command {
+        Command::Status(args) => status(args),
+        Command::Config { remote, config } => {
+            remote.run(async |session| config::run(config, session).await)
+        }
+        Command::Transfer(args) => transfer::run(args),
+        Command::Add(args) => members::add(args),
+        Command::Replace(args) => members::replace(&args),
+        Command::Promote(args) => members::promote(args),
+        Command::Remove(args) => members::remove(args),
+        Command::RaiseLevel(operator) => level::raise(&operator),
+        Command::TakeOver(args) => take_over::run(&args),
+    }
+}
+
+pub(crate) fn status(Status { servers, json }: Status) -> anyhow::Result<ExitCode> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    let answers = runtime.block_on(survey(&servers));
+    let reached = answers
+        .values()
+        .filter_map(|answer| answer.as_ref().ok())
+        .count();
+    if json {
+        let members: Vec<Value> = answers.iter().map(as_json).collect();
+        writeln!(io::stdout(), "{}", json!({ "members": members }))?;
+    } else if 0 < reached {
+        writeln!(io::stdout(), "{}", table(&answers))?;
+        if let Some(sentence) = verdict(&answers) {
+            print_error(&sentence);
+        }
+    } else if let Some(refusals) = refusals(&answers) {
+        print_error(&refusals);
+    } else {
+        let reasons: Vec<String> = answers
+            .iter()
+            .filter_map(|(server, answer)| Some(format!("{server}: {}", answer.as_ref().err()?)))
+            .collect();
+        print_error(&format!(
+            "no member can be reached ({}): start one with `otterkeeper dev`, or give the address of one with --server HOST:PORT",
+            reasons.join("; ")
+        ));
+    }
+    Ok(match (reached, verdict(&answers)) {
+        (0, _) => ExitCode::from(UNREACHABLE),
+        (_, Some(_)) => ExitCode::FAILURE,
+        (_, None) => ExitCode::SUCCESS,
+    })
+}
+
+fn as_json((server, answer): (&String, &Result<Answer, NoStatus>)) -> Value {
+    match answer {
+        Ok(answer) => json!({ "server": server, "status": answer.json }),
+        Err(why) => json!({ "server": server, "error": why.to_string() }),
+    }
+}
+
+fn table(answers: &Answers) -> Table {
+    let mut table = Table::new();
+    table.load_preset(presets::NOTHING);
+    table.set_header([
+        "ID", "SERVER", "ROLE", "TERM", "COMMIT", "APPLIED", "ZNODES", "SESSIONS", "LEVEL",
+    ]);
+    for (server, answer) in answers {
+        let status = match answer {
+            Ok(answer) => &answer.status,
+            Err(why) => {
+                let state = match why {
+                    NoStatus::Down(_) => "down",
+                    NoStatus::Refused(_) => "no access",
+                };
+                table.add_row(["?", server, state]);
+                continue;
+            }
+        };
+        let summary = &status.summary;
+        let own = status
+            .members
+            .iter()
+            .find(|member| Some(member.id) == summary.id);
+        let role = match (summary.state, own.map(|member| member.standing)) {
+            (State::Running, Some(learner @ MemberRole::Learner)) => learner.as_str(),
+            (State::Running, _) => summary.role.as_str(),
+            (state, _) => state.as_str(),
+        };
+        let Some(id) = summary.id else {
+            table.add_row(["", server, role]);
+            continue;
+        };
+        table.add_row([
+            id.to_string(),
+            server.clone(),
+            role.to_owned(),
+            status.term.to_string(),
+            status.commit.to_string(),
+            summary.applied.to_string(),
+            summary.znodes.to_string(),
+            summary.sessions.to_string(),
+            summary
+                .feature_level
+                .map(|level| level.to_string())
+                .unwrap_or_default(),
+        ]);
+    }
+    table
+}
+
+/// What is wrong with the cluster, if anything.
+pub(crate) fn verdict(answers: &Answers) -> Option<String> {
+    if let Some(sentence) = survey::several_clusters(answers) {
+        return Some(sentence);
+    }
+    let waiting = statuses(answers).find(|(_, status)| status.summary.state == State::Forming);
+    if let Some((_, status)) = waiting
+        && let Some(sentence) = &status.waits_for
+    {
+        return Some(format!("the cluster has not been formed: {sentence}"));
+    }
+    let mut members = statuses(answers).filter(|(_, status)| status.summary.cluster.is_some());
+    if let Some(sentence) = members.find_map(|(_, status)| status.waits_for.clone()) {
+        return Some(sentence);
+    }
+    let refusals = refusals(answers);
+    // A server that refuses may be the leader, and its reason may be why the others know none.
+    if refusals.is_none() && statuses(answers).all(|(_, status)| status.summary.leader.is_none()) {
+        let empty =
+            statuses(answers).find_map(|(server, it)| Some((server, it.waits_for.as_ref()?)));
+        let empty = empty.map_or_else(String::new, |(server, why)| format!(". {server}: {why}"));
+        return Some(format!(
+            "there is no leader: a majority of the members must run and reach each other{empty}"
+        ));
+    }
+    let down = answers
+        .iter()
+        .filter(|(_, answer)| matches!(answer, Err(NoStatus::Down(_))));
+    let down: Vec<&str> = down.map(|(server, _)| &**server).collect();
+    let down = (!down.is_empty()).then(|| {
+        format!(
+            "a member cannot be reached ({}): check its process and its network",
+            down.join(", ")
+        )
+    });
+    refusals
+        .into_iter()
+        .chain(down)
+        .reduce(|first, second| format!("{first}; {second}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(members: &[Value], expected: Option<&str>) {
+        let verdict = verdict(&survey::answers_of(members));
+        match (&verdict, expected) {
+            (Some(verdict), Some(part)) => assert!(verdict.contains(part), "{verdict}"),
+            _ => assert_eq!(verdict.as_deref(), expected),
+        }
+    }
+
+    #[test]
+    fn the_verdict_names_the_cause() {
+        let of = |cluster: &str| json!({ "cluster": cluster, "leader": 1 });
+        check(&[of("a"), of("a")], None);
+        check(
+            &[of("a"), of("b"), of("a")],
+            Some("2 clusters, and not one (h:1, h:3: serving clients; h:2: serving clients)"),
+        );
+        check(&[of("a"), Value::Null], Some("cannot be reached (h:2)"));
+        check(
+            &[json!({ "cluster": "a", "leader": null })],
+            Some("no leader"),
+        );
+        let expired = json!("the certificate has expired");
+        check(
+            &[
+                json!({ "leader": null }),
+                expired.clone(),
+                expired,
+                Value::Null,
+            ],
+            Some(
+                "status of h:2, h:3: the certificate has expired; a member cannot be reached (h:4)",
+            ),
+        );
+        let waits = "the first start needs all members, and waits for member 3 at h:3";
+        check(
+            &[json!({ "state": "forming", "waits_for": waits })],
+            Some(waits),
+        );
+    }
+
+    #[test]
+    fn the_table_shows_learners_and_the_feature_level() {
+        let members = json!([{ "id": 1, "standing": "voter" }, { "id": 2, "standing": "learner" }]);
+        let of = |id| json!({ "id": id, "state": "running", "role": "follower", "members": members, "feature_level": 3 });
+        let table = table(&survey::answers_of(&[
+            of(1),
+            of(2),
+            json!("it wants TLS"),
+            Value::Null,
+        ]))
+        .to_string();
+        let rows = table
+            .lines()
+            .map(|row| Vec::from_iter(row.split_whitespace()).join(" "));
+        let expected = [
+            "1 h:1 follower 0 0 0 0 0 3",
+            "2 h:2 learner 0 0 0 0 0 3",
+            "? h:3 no access",
+            "? h:4 down",
+        ];
+        assert_eq!(Vec::from_iter(rows)[1..], expected);
+    }
+}

@@ -1,0 +1,203 @@
+//! The search for all members of a cluster and their leader.
+
+use core::fmt;
+use core::time::Duration;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use otterkeeper_api::ErrorReply;
+use otterkeeper_api::legacy::Status;
+use otterkeeper_api::names::Role;
+use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
+use otterkeeper_server::peer::KEEP_ONE_CLUSTER;
+use serde::Deserialize;
+use serde_json::Value;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use crate::cli::remote::Servers;
+use crate::cli::remote::http::exchange_within;
+use crate::cli::remote::protection::Access;
+
+/// A server that takes longer to reply counts as down.
+const LIMIT: Duration = Duration::from_secs(2);
+
+/// Status of each member, or why there is none, by the address of the member.
+pub(crate) type Answers = BTreeMap<String, Result<Answer, NoStatus>>;
+
+/// Why there is no status from a server.
+#[derive(Clone, Debug)]
+pub(crate) enum NoStatus {
+    /// Nothing listens at its address, or nothing replies.
+    Down(String),
+    /// It runs, but wants TLS or a token, for example, or its certificate is not accepted.
+    Refused(String),
+}
+
+impl fmt::Display for NoStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::Down(why) | Self::Refused(why)) = self;
+        f.write_str(why)
+    }
+}
+
+fn not_otterkeeper(_: serde_json::Error) -> NoStatus {
+    NoStatus::Refused(NOT_OTTERKEEPER.to_owned())
+}
+
+/// The status of one member.
+pub(crate) struct Answer {
+    pub(crate) status: Status,
+    /// The same as the server sent it, with the fields of newer versions.
+    pub(super) json: Value,
+}
+
+impl Answer {
+    pub(crate) fn read(json: Value) -> Result<Self, NoStatus> {
+        let status = Status::deserialize(&json).map_err(not_otterkeeper)?;
+        Ok(Self { status, json })
+    }
+
+    pub(crate) fn leads(&self) -> bool {
+        self.status.summary.role == Role::Leader
+    }
+}
+
+/// Asks the given servers for their status, and then all members that they name. A member with several
+/// addresses appears once.
+pub(crate) async fn survey(Servers { server, access }: &Servers) -> Answers {
+    let mut answers = Answers::new();
+    let mut known = BTreeSet::new();
+    let mut ahead = VecDeque::from(server.clone());
+    while let Some(server) = ahead.pop_front() {
+        if answers.contains_key(&server) {
+            continue;
+        }
+        let answer = status_of(access, &server).await.and_then(Answer::read);
+        if let Ok(Answer { status, .. }) = &answer {
+            // Members of two clusters may have the same number.
+            let member = |id| (id, status.summary.cluster.clone());
+            if status
+                .summary
+                .id
+                .is_some_and(|id| !known.insert(member(id)))
+            {
+                continue;
+            }
+            // Skip members that have replied, whatever their address was.
+            let others = status.other_members.iter();
+            let others = others.filter(|other| !known.contains(&member(other.id)));
+            ahead.extend(others.map(|other| other.http.clone()));
+        }
+        answers.insert(server, answer);
+    }
+    answers
+}
+
+/// Status of one member.
+pub(crate) async fn status_of(access: &Access, server: &str) -> Result<Value, NoStatus> {
+    let ask = async {
+        match exchange_within(2 * LIMIT, access, server, ("GET", "/api/status"), &[]).await {
+            Ok(reply) => Ok(reply),
+            // If the port is open, what failed came after that, such as the TLS handshake.
+            Err(why) if TcpStream::connect(server).await.is_ok() => Err(NoStatus::Refused(why)),
+            Err(why) => Err(NoStatus::Down(why)),
+        }
+    };
+    let reply = timeout(LIMIT, ask).await;
+    let (code, body) = reply.map_err(|_| NoStatus::Down("no reply in time".to_owned()))??;
+    let why = match code {
+        200 => return serde_json::from_str(&body).map_err(not_otterkeeper),
+        _ if body.trim().is_empty() => format!("it replies with HTTP status {code}"),
+        _ => format!("it answers: {}", said(&body)),
+    };
+    Err(NoStatus::Refused(why))
+}
+
+/// Names the servers that run but give no status, with their reasons. `None` if there is no such server.
+pub(crate) fn refusals(answers: &Answers) -> Option<String> {
+    let mut servers = BTreeMap::<&str, Vec<&str>>::new();
+    for (server, answer) in answers {
+        if let Err(NoStatus::Refused(why)) = answer {
+            servers.entry(why).or_default().push(server);
+        }
+    }
+    let sentences = servers
+        .iter()
+        .map(|(why, servers)| format!("cannot get the status of {}: {why}", servers.join(", ")));
+    (!servers.is_empty()).then(|| Vec::from_iter(sentences).join("; "))
+}
+
+/// Why no leader is among these answers.
+pub(super) fn no_leader(answers: &Answers) -> String {
+    let absent = || "no leader can be reached: see `otterkeeper cluster status`".to_owned();
+    let known = several_clusters(answers).or_else(|| refusals(answers));
+    known.unwrap_or_else(absent)
+}
+
+/// Describes the clusters among these servers, if they are more than one.
+pub(crate) fn several_clusters(answers: &Answers) -> Option<String> {
+    let mut clusters = BTreeMap::<&str, Vec<(&String, &Status)>>::new();
+    for (server, status) in statuses(answers) {
+        if let Some(cluster) = &status.summary.cluster {
+            clusters.entry(cluster).or_default().push((server, status));
+        }
+    }
+    let describe = |members: &Vec<(&String, &Status)>| {
+        let servers: Vec<&str> = members.iter().map(|(server, _)| server.as_str()).collect();
+        let any = |holds: fn(&Status) -> bool| members.iter().any(|(_, status)| holds(status));
+        let state = if any(|it| it.waits_for.is_some()) {
+            "restored or recovered, has never served"
+        } else if any(|it| it.summary.leader.is_some()) {
+            "serving clients"
+        } else {
+            "without a leader"
+        };
+        format!("{}: {state}", servers.join(", "))
+    };
+    let clusters: Vec<String> = clusters.values().map(describe).collect();
+    (1 < clusters.len()).then(|| {
+        format!(
+            "these servers are {} clusters, and not one ({}): {KEEP_ONE_CLUSTER}",
+            clusters.len(),
+            clusters.join("; ")
+        )
+    })
+}
+
+/// The sentence in an answer that refuses a request, in plain text or in JSON.
+pub(crate) fn said(body: &str) -> String {
+    let refusal = serde_json::from_str::<ErrorReply>(body);
+    let text = refusal
+        .as_ref()
+        .map_or(body.trim(), |refusal| &refusal.message);
+    text.chars().take(300).collect()
+}
+
+/// The servers that have sent their status.
+pub(crate) fn statuses(answers: &Answers) -> impl Iterator<Item = (&String, &Status)> {
+    let answers = answers.iter();
+    answers.filter_map(|(server, answer)| Some((server, &answer.as_ref().ok()?.status)))
+}
+
+/// Address of the member that is leader. Among several clusters there is none, so that no command changes the wrong one.
+pub(super) fn leader_of(answers: &Answers) -> Option<&String> {
+    if several_clusters(answers).is_some() {
+        return None;
+    }
+    let mut answers = answers.iter();
+    answers.find_map(|(server, answer)| answer.as_ref().ok()?.leads().then_some(server))
+}
+
+/// The answers of the servers `h:1`, `h:2` and so on. Null stands for one that is down, and a string for a refusal.
+#[cfg(test)]
+pub(crate) fn answers_of(members: &[Value]) -> Answers {
+    let answer = |(port, status): (u16, &Value)| {
+        let answer = match status {
+            Value::Null => Err(NoStatus::Down("connection refused".to_owned())),
+            Value::String(why) => Err(NoStatus::Refused(why.clone())),
+            status => Answer::read(status.clone()),
+        };
+        (format!("h:{port}"), answer)
+    };
+    (1..).zip(members).map(answer).collect()
+}

@@ -1,0 +1,110 @@
+//! `otterkeeper cluster take-over`: has a mirror take ZooKeeper's place, and waits until it has.
+
+use core::time::Duration;
+use std::process::ExitCode;
+
+use otterkeeper_api::take_over::{Switch, TakeOver};
+use tokio::time::{Instant, sleep};
+
+use super::leader::Failed;
+use super::operator::Operator;
+use super::survey::{no_leader, said, several_clusters, statuses, survey};
+use crate::cli::args::time_spans;
+use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::remote::http::exchange;
+
+const ASK_EVERY: Duration = Duration::from_millis(100);
+
+#[derive(clap::Args)]
+pub(super) struct Args {
+    #[command(flatten)]
+    operator: Operator,
+    /// How long to wait before the request is withdrawn, such as 90s.
+    #[arg(long, value_name = "TIME", default_value = "5m", value_parser = time_spans::or_seconds)]
+    timeout: Duration,
+}
+
+pub(super) fn run(args: &Args) -> anyhow::Result<ExitCode> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    match runtime.block_on(args.take_over()) {
+        Ok(switch) => args.operator.done(&summary(&switch)),
+        Err(Failed(code, why)) => args.operator.failed(code, &why),
+    }
+}
+
+impl Args {
+    async fn take_over(&self) -> Result<Switch, Failed> {
+        let begun = Instant::now();
+        let mirror = self.find_mirror().await?;
+        let mut told = Vec::new();
+        loop {
+            let is_late = self.timeout <= begun.elapsed();
+            let method = if is_late { "DELETE" } else { "POST" };
+            let report = self.ask(&mirror, method).await?;
+            if let Some(switch) = report.done {
+                return Ok(switch);
+            }
+            if is_late && !report.switching {
+                return Err(Failed(1, self.timed_out(&told, report.requested)));
+            }
+            if told != report.obstacles && !report.obstacles.is_empty() {
+                eprintln!("waiting: {}", report.obstacles.join("; "));
+            }
+            told = report.obstacles;
+            sleep(ASK_EVERY).await;
+        }
+    }
+
+    /// The member that runs `otterkeeper mirror`, which has then been asked to take over.
+    async fn find_mirror(&self) -> Result<String, Failed> {
+        let answers = survey(&self.operator.servers).await;
+        if let Some(why) = several_clusters(&answers) {
+            return Err(Failed(1, why));
+        }
+        let mut failure = Failed(UNREACHABLE, no_leader(&answers));
+        for (server, _) in statuses(&answers) {
+            match self.ask(server, "POST").await {
+                Ok(_) => return Ok(server.clone()),
+                Err(why) => failure = why,
+            }
+        }
+        Err(failure)
+    }
+
+    async fn ask(&self, server: &str, method: &str) -> Result<TakeOver, Failed> {
+        let access = &self.operator.servers.access;
+        let failed = |code, why: &str| Failed(code, format!("{server}: {why}"));
+        match exchange(access, server, method, "/api/v1/take-over").await {
+            Ok((200, body)) => serde_json::from_str(&body).map_err(|_| failed(1, &said(&body))),
+            Ok((_, body)) => Err(failed(1, &said(&body))),
+            Err(why) => Err(failed(
+                UNREACHABLE,
+                &format!("{why}. The mirror may still take over: repeat this command"),
+            )),
+        }
+    }
+
+    fn timed_out(&self, obstacles: &[String], is_requested: bool) -> String {
+        let cause = match obstacles {
+            [] => "the mirror has not yet confirmed that it has every write".to_owned(),
+            _ => obstacles.join("; "),
+        };
+        let outcome = match is_requested {
+            true => "The mirror goes on trying, because of --take-over or SIGUSR1",
+            false => "The request is withdrawn, so ZooKeeper's ports may be opened again",
+        };
+        format!("no take-over within {:?}: {cause}. {outcome}", self.timeout)
+    }
+}
+
+fn summary(switch: &Switch) -> String {
+    let gap = switch.gap_ms.map_or_else(String::new, |ms| {
+        format!(", {ms} ms after its last client port was seen open")
+    });
+    format!(
+        "took over {} znodes at ZooKeeper's zxid {:#x}{gap}",
+        switch.znodes, switch.zxid.0
+    )
+}

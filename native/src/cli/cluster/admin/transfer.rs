@@ -1,0 +1,60 @@
+//! `otterkeeper cluster transfer`: transfers the leadership to another member, or cancels such a transfer.
+//! The request goes to the leader.
+
+use std::process::ExitCode;
+
+use super::operator::Operator;
+use super::survey::{leader_of, no_leader, said, survey};
+use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::remote::http::exchange;
+
+#[derive(clap::Args)]
+pub(super) struct Args {
+    #[command(flatten)]
+    operator: Operator,
+    /// Number of the next leader. Without it, the leader selects the member whose log is most complete.
+    #[arg(value_name = "MEMBER")]
+    to: Option<u64>,
+    /// Cancel the transfer that is in progress.
+    #[arg(long, conflicts_with = "to")]
+    cancel: bool,
+}
+
+pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    runtime.block_on(ask(args))
+}
+
+async fn ask(
+    Args {
+        operator,
+        to,
+        cancel,
+    }: Args,
+) -> anyhow::Result<ExitCode> {
+    let answers = survey(&operator.servers).await;
+    let Some(leader) = leader_of(&answers) else {
+        return operator.failed(UNREACHABLE, &no_leader(&answers));
+    };
+    let answer = answers[leader].as_ref().ok();
+    if let Some(to) = to
+        && answer.is_some_and(|answer| answer.status.summary.id == Some(to))
+    {
+        return operator.done(&format!("member {to} leads already"));
+    }
+    let path = match to {
+        Some(to) => format!("/api/transfer?to={to}"),
+        None => "/api/transfer".to_owned(),
+    };
+    let (method, done) = match cancel {
+        true => ("DELETE", "cancelled"),
+        false => ("POST", "transferred"),
+    };
+    match exchange(&operator.servers.access, leader, method, &path).await {
+        Ok((200, _)) => operator.done(done),
+        Ok((_, why)) => operator.failed(1, &said(&why)),
+        Err(why) => operator.failed(UNREACHABLE, &format!("{leader}: {why}")),
+    }
+}

@@ -1,0 +1,183 @@
+//! `otterkeeper certificate`: makes an authority, and certificates of it for servers and clients. For clusters without
+//! an authority of their own.
+
+mod renew;
+
+use core::time::Duration;
+use std::fs::Permissions;
+use std::io::{self, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::SystemTime;
+
+use anyhow::{Context, bail};
+use otterkeeper_client::pem;
+use otterkeeper_server::os::atomic_file::AtomicFile;
+use otterkeeper_server::storage::identity::RandomId;
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
+    Issuer, KeyPair, KeyUsagePurpose, date_time_ymd,
+};
+use rustls::pki_types::CertificateDer;
+
+const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+/// The days for which an authority is valid.
+const AUTHORITY_DAYS: u32 = 3_650;
+/// The days for which other certificates are valid by default.
+const DAYS: u32 = 365;
+/// The name of the authority's files.
+const AUTHORITY: &str = "authority";
+/// Clocks of other machines may be so much behind.
+const GRACE: Duration = Duration::from_secs(60 * 60);
+
+/// Make certificates for TLS: an authority first, then one for each server and client.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(clap::Subcommand)]
+enum Command {
+    /// Make an authority: authority.pem and authority-key.pem.
+    Authority {
+        /// Directory for the files.
+        #[arg(value_name = "DIR")]
+        directory: PathBuf,
+    },
+    /// Make a certificate of the authority: NAME.pem and NAME-key.pem.
+    Issue {
+        /// Directory that holds the authority, and gets the files.
+        #[arg(value_name = "DIR")]
+        directory: PathBuf,
+        /// Name of the server or the client.
+        #[arg(value_name = "NAME")]
+        name: String,
+        /// Host names and IP addresses under which others reach the server. Without any, NAME is one.
+        #[arg(value_name = "HOST")]
+        hosts: Vec<String>,
+        /// Days until it expires.
+        #[arg(long, default_value_t = DAYS, value_parser = clap::value_parser!(u32).range(1..=3_650))]
+        days: u32,
+    },
+    /// Extend certificates, keeping their subjects, host names and keys. Running servers pick up the new files.
+    Renew {
+        /// Directory that holds the authority and the certificates.
+        #[arg(value_name = "DIR")]
+        directory: PathBuf,
+        /// Names of servers or clients, or `authority` for the authority itself.
+        #[arg(value_name = "NAME", required = true)]
+        names: Vec<String>,
+        /// Days from now until they expire [default: 365, and 3650 for the authority]
+        #[arg(long, value_parser = clap::value_parser!(u32).range(1..=3_650))]
+        days: Option<u32>,
+    },
+}
+
+pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
+    match &args.command {
+        Command::Authority { directory } => authority(directory)?,
+        Command::Issue {
+            directory,
+            name,
+            hosts,
+            days,
+        } => issue(directory, name, hosts, *days)?,
+        Command::Renew {
+            directory,
+            names,
+            days,
+        } => renew::renew(directory, names, *days)?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn authority(directory: &Path) -> anyhow::Result<()> {
+    // Java keeps one authority per name, so an old and a new one in the same file must differ.
+    let name = format!("Otterkeeper authority {:.8}", RandomId::draw()?.to_string());
+    let mut params = params(&name, &[], AUTHORITY_DAYS)?;
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+    let key = KeyPair::generate()?;
+    let certificate = params.self_signed(&key)?;
+    store(directory, AUTHORITY, &certificate.pem(), &key)
+}
+
+fn issue(directory: &Path, name: &str, hosts: &[String], days: u32) -> anyhow::Result<()> {
+    if name.is_empty() || name.contains('/') || name == AUTHORITY {
+        bail!("{name:?} cannot be the name of a certificate");
+    }
+    let (_, issuer) = read_authority(directory)?;
+    let own = [name.to_owned()];
+    let mut params = params(name, if hosts.is_empty() { &own } else { hosts }, days)?;
+    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+    params.extended_key_usages = vec![
+        // Members are both to each other.
+        ExtendedKeyUsagePurpose::ServerAuth,
+        ExtendedKeyUsagePurpose::ClientAuth,
+    ];
+    params.use_authority_key_identifier_extension = true;
+    let key = KeyPair::generate()?;
+    let certificate = params.signed_by(&key, &issuer)?;
+    store(directory, name, &certificate.pem(), &key)
+}
+
+/// The authority's certificate, and what signs in its name.
+fn read_authority(
+    directory: &Path,
+) -> anyhow::Result<(CertificateDer<'static>, Issuer<'static, KeyPair>)> {
+    let (file, key) = (
+        directory.join("authority.pem"),
+        directory.join("authority-key.pem"),
+    );
+    let read = |file| {
+        let advice = "the authority cannot be read; `otterkeeper certificate authority` makes one";
+        pem::read(file).context(advice)
+    };
+    let certificate = pem::certificates(&read(&file)?, &file)?.swap_remove(0);
+    let key = KeyPair::try_from(&pem::private_key(&read(&key)?, &key)?)?;
+    let issuer = Issuer::from_ca_cert_der(&certificate, key)?;
+    Ok((certificate, issuer))
+}
+
+fn params(name: &str, hosts: &[String], days: u32) -> anyhow::Result<CertificateParams> {
+    let mut params = CertificateParams::new(hosts)
+        .with_context(|| format!("{} cannot stand in a certificate", hosts.join(", ")))?;
+    params.distinguished_name = DistinguishedName::new();
+    params.distinguished_name.push(DnType::CommonName, name);
+    let now = SystemTime::UNIX_EPOCH.elapsed()?;
+    let start = date_time_ymd(1970, 1, 1);
+    params.not_before = start + now.saturating_sub(GRACE);
+    params.not_after = start + now + DAY * days;
+    Ok(params)
+}
+
+/// Writes a certificate and its key, which only its owner may read. Neither may exist yet.
+fn store(directory: &Path, name: &str, certificate: &str, key: &KeyPair) -> anyhow::Result<()> {
+    std::fs::create_dir_all(directory)?;
+    let key = key.serialize_pem();
+    let mut files = Vec::new();
+    for (file, text, mode) in [
+        (format!("{name}-key.pem"), &*key, 0o600),
+        (format!("{name}.pem"), certificate, 0o644),
+    ] {
+        let path = directory.join(file);
+        if path.exists() {
+            let (path, directory) = (path.display(), directory.display());
+            bail!(
+                "{path} exists already: `otterkeeper certificate renew {directory} {name}` extends the certificate"
+            );
+        }
+        let unusable = || format!("{} cannot be written", path.display());
+        let mut new = AtomicFile::create(&path).with_context(unusable)?;
+        new.file.set_permissions(Permissions::from_mode(mode))?;
+        new.file.write_all(text.as_bytes()).with_context(unusable)?;
+        files.push((new, path));
+    }
+    for (new, path) in files {
+        new.keep()?;
+        writeln!(io::stdout(), "{}", path.display())?;
+    }
+    Ok(())
+}

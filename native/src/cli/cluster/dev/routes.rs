@@ -1,0 +1,158 @@
+//! The supervisor's port: the page, the controls below `/api/v1/dev`, and a relay to the nodes for everything else.
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use axum::extract::{Request, State};
+use axum::http::{HeaderValue, Method, StatusCode, header};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{any, get, post};
+use axum::{Json, Router};
+use bytes::Bytes;
+use otterkeeper_api::dev::{
+    DemoRequest, HealRequest, NodeRequest, ROOT, SplitRequest, Status, WriteRequest,
+};
+use otterkeeper_server::api::http::{Refusal, from_json, no_route, page_file, wrong_method};
+use tokio::time::timeout;
+
+use super::cluster::{Cluster, Shared, update, wait_for};
+use super::demo::Demo;
+use super::guard::{check_host, check_origin};
+use super::processes::Processes;
+use super::relay::relay;
+
+/// How long a split without groups waits for an election.
+const ELECTION_TIME: Duration = Duration::from_secs(3);
+
+/// What the controls act on.
+pub(super) struct Supervisor {
+    pub(super) shared: Shared,
+    pub(super) processes: Processes,
+    pub(super) demo: Demo,
+}
+
+type Own = State<Arc<Supervisor>>;
+type Reply = Result<Json<Status>, Refusal>;
+
+impl Supervisor {
+    fn reply(&self) -> Reply {
+        Ok(Json(self.shared.borrow().status()))
+    }
+
+    /// The node that a request names.
+    fn node(&self, body: &Bytes) -> Result<usize, Refusal> {
+        let NodeRequest { node } = from_json(body)?;
+        self.shared.borrow().check_id(node)
+    }
+}
+
+pub(super) fn router(supervisor: Arc<Supervisor>) -> Router {
+    let at = |name| format!("{ROOT}/{name}");
+    Router::new()
+        .route(ROOT, get(async |own: Own| own.reply()))
+        .route(&at("kill"), post(kill))
+        .route(&at("restart"), post(restart))
+        .route(&at("pause"), post(pause))
+        .route(&at("resume"), post(resume))
+        .route(&at("split"), post(split))
+        .route(&at("heal"), post(heal))
+        .route(&at("demo"), post(count).delete(remove_demo))
+        .route(&at("write"), post(write))
+        // A member that came in here would get around a split.
+        .route("/peer", any(no_route))
+        .method_not_allowed_fallback(wrong_method)
+        .fallback(async |own: Own, request: Request| relay(&own.shared, request).await)
+        .layer(from_fn_with_state(Arc::clone(&supervisor), admit))
+        .with_state(supervisor)
+}
+
+/// Serves the page, to which any site may link. Everything else is only for the page itself and for programs.
+async fn admit(own: Own, request: Request, next: Next) -> Result<Response, Refusal> {
+    check_host(request.headers())?;
+    if let Some(mut file) = page(&request) {
+        // In a frame, another site could trick a visitor into pressing the buttons.
+        let no_frames = HeaderValue::from_static("SAMEORIGIN");
+        file.headers_mut()
+            .insert(header::X_FRAME_OPTIONS, no_frames);
+        return Ok(file);
+    }
+    check_origin(request.headers())?;
+    own.shared.borrow().refuse_if_stopping()?;
+    Ok(next.run(request).await)
+}
+
+/// The file of the page that a request asks for, if any.
+fn page(request: &Request) -> Option<Response> {
+    if ![Method::GET, Method::HEAD].contains(request.method()) {
+        return None;
+    }
+    let file = match request.uri().path().trim_start_matches('/') {
+        // Tells the page that there is a cluster behind this address, and that it may break it.
+        "place.txt" => "dev\n".into_response(),
+        "" => page_file("index.html", request.headers()),
+        path => page_file(path, request.headers()),
+    };
+    (file.status() != StatusCode::NOT_FOUND).then_some(file)
+}
+
+async fn kill(own: Own, body: Bytes) -> Reply {
+    own.processes.kill(own.node(&body)?).await;
+    own.reply()
+}
+
+async fn restart(own: Own, body: Bytes) -> Reply {
+    own.processes.restart(own.node(&body)?).await?;
+    own.reply()
+}
+
+async fn pause(own: Own, body: Bytes) -> Reply {
+    own.processes.pause(own.node(&body)?)?;
+    own.reply()
+}
+
+async fn resume(own: Own, body: Bytes) -> Reply {
+    own.processes.resume(own.node(&body)?)?;
+    own.reply()
+}
+
+async fn split(own: Own, body: Bytes) -> Reply {
+    let SplitRequest { groups } = from_json(&body)?;
+    if own.shared.borrow().nodes.len() == 1 {
+        return Err(Refusal::conflict("a cluster of one node cannot be split"));
+    }
+    let groups = match groups {
+        Some(groups) => groups,
+        None => {
+            let minority = |cluster: &Cluster| Some(cluster.minority_with(cluster.leader()?));
+            let minority = timeout(ELECTION_TIME, wait_for(&own.shared, minority)).await;
+            let why = "there is no leader to cut off: name the groups, or heal the cluster";
+            vec![minority.map_err(|_| Refusal::conflict(why))?]
+        }
+    };
+    update(&own.shared, |cluster| cluster.split(groups))?;
+    own.reply()
+}
+
+async fn heal(own: Own, body: Bytes) -> Reply {
+    let HealRequest {} = from_json(&body)?;
+    own.processes.heal()?;
+    own.reply()
+}
+
+async fn count(own: Own, body: Bytes) -> Reply {
+    let DemoRequest { counting } = from_json(&body)?;
+    own.demo.set_counting(counting).await?;
+    own.reply()
+}
+
+async fn write(own: Own, body: Bytes) -> Reply {
+    let WriteRequest { client, value } = from_json(&body)?;
+    own.demo.write(client, value).await?;
+    own.reply()
+}
+
+async fn remove_demo(own: Own) -> Reply {
+    own.demo.remove().await?;
+    own.reply()
+}

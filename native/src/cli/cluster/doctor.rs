@@ -1,0 +1,410 @@
+//! `doctor`: says what is wrong with a cluster or will be, and what to do.
+
+mod plain;
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+use std::process::ExitCode;
+
+use otterkeeper_api::legacy::{Member, Status};
+use otterkeeper_api::names::{Role, State};
+use serde_json::json;
+
+use super::admin::survey::{Answers, NoStatus, refusals, several_clusters, statuses, survey};
+use super::admin::verdict;
+use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::remote::Servers;
+
+/// Entries of the log by which a follower may be behind before that is worth a line.
+const USUAL_LAG: u64 = 1_000;
+
+/// Examine the cluster, and say what to do about what is found.
+///
+/// The exit code is 1 if clients are affected, and 3 if no server can be reached.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    servers: Servers,
+    /// Print one line of JSON for each finding.
+    #[arg(long)]
+    json: bool,
+}
+
+/// How much a finding matters.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Level {
+    Good,
+    Warning,
+    Problem,
+}
+
+type Finding = (Level, String);
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    let answers = runtime.block_on(survey(&args.servers));
+    let mut findings = examine(&answers);
+    findings.extend(runtime.block_on(plain::examine(&args.servers.access, &answers)));
+    for (level, text) in &findings {
+        let word = match level {
+            Level::Good => "ok",
+            Level::Warning => "warning",
+            Level::Problem => "problem",
+        };
+        match args.json {
+            true => writeln!(
+                io::stdout(),
+                "{}",
+                json!({ "level": word, "message": text })
+            )?,
+            false => writeln!(io::stdout(), "{word:<9}{text}")?,
+        }
+    }
+    Ok(
+        match findings.iter().any(|(level, _)| *level == Level::Problem) {
+            _ if answers.values().all(Result::is_err) => ExitCode::from(UNREACHABLE),
+            true => ExitCode::FAILURE,
+            false => ExitCode::SUCCESS,
+        },
+    )
+}
+
+/// Everything that can be said of these servers.
+fn examine(answers: &Answers) -> Vec<Finding> {
+    if answers.values().all(Result::is_err) {
+        let servers: Vec<&str> = answers.keys().map(String::as_str).collect();
+        let text = refusals(answers).unwrap_or_else(|| {
+            format!(
+                "no server can be reached ({}): start one, or name one with --server HOST:PORT",
+                servers.join(", ")
+            )
+        });
+        return vec![(Level::Problem, text)];
+    }
+    // Comparing the members of two clusters would only mislead.
+    if let Some(text) = several_clusters(answers) {
+        return vec![(Level::Problem, text)];
+    }
+    let mut findings = Vec::new();
+    findings.extend(verdict(answers).map(|text| (Level::Problem, text)));
+    let running: Vec<(&String, &Status)> = statuses(answers)
+        .filter(|(_, status)| status.summary.state != State::Forming)
+        .collect();
+    let leader = running
+        .iter()
+        .find(|(_, status)| status.summary.role == Role::Leader);
+    if let Some((server, status)) = leader {
+        findings.push((
+            Level::Good,
+            format!(
+                "member {} at {server} leads",
+                status.summary.id.unwrap_or_default()
+            ),
+        ));
+        findings.extend(running.iter().filter_map(|other| cut_off(*other)));
+        // A server that refuses may well be a voter that runs.
+        if !answers
+            .values()
+            .any(|answer| matches!(answer, Err(NoStatus::Refused(_))))
+        {
+            findings.extend(quorum(status, &running));
+        }
+        findings.extend(running.iter().filter_map(|other| lag(status, *other)));
+    }
+    for (server, status) in &running {
+        if status.summary.state == State::Removed {
+            let text = format!(
+                "{server} was removed from the cluster, and serves no clients: stop it, and take its address out of the clients' lists"
+            );
+            findings.push((Level::Warning, text));
+        }
+    }
+    findings.extend(running.iter().filter_map(|one| disk(*one)));
+    findings.extend(running.iter().filter_map(|one| outage(*one)));
+    findings.extend(versions(&running));
+    findings.extend(leader.and_then(|(_, status)| feature_level(status, &running)));
+    findings.extend(leader.and_then(|(_, status)| quotas(status)));
+    findings.extend(mirror(&running));
+    findings.extend(statuses(answers).flat_map(warnings));
+    findings
+}
+
+/// Whether a member of a cluster that has a leader does not follow it.
+fn cut_off((server, status): (&String, &Status)) -> Option<Finding> {
+    (status.summary.state == State::Running && status.summary.leader.is_none()).then(|| {
+        let text = format!(
+            "{server} runs but is not in touch with the leader: check its network, its version and its log"
+        );
+        (Level::Problem, text)
+    })
+}
+
+/// How many voters may fail.
+fn quorum(leader: &Status, running: &[(&String, &Status)]) -> Vec<Finding> {
+    let voters = &leader.voters;
+    let up = running
+        .iter()
+        .filter(|(_, status)| status.summary.leader.is_some())
+        .filter_map(|(_, status)| status.summary.id)
+        .filter(|id| voters.contains(id))
+        .count();
+    let spare = up.saturating_sub(voters.len() / 2 + 1);
+    let text = format!(
+        "{up} of {} voters run, and {spare} more may fail",
+        voters.len()
+    );
+    let mut findings = vec![match (spare, voters.len()) {
+        (0, 1) => (
+            Level::Warning,
+            "there is one voter: if it fails, so does the cluster, so add two more members".into(),
+        ),
+        (0, all) if up == all => (Level::Warning, text),
+        (0, _) => (
+            Level::Warning,
+            format!("{text}: bring the others back soon"),
+        ),
+        _ => (Level::Good, text),
+    }];
+    if 1 < voters.len() && voters.len().is_multiple_of(2) {
+        findings.push((
+            Level::Warning,
+            format!(
+                "{} voters survive no more failures than {}: add or remove one",
+                voters.len(),
+                voters.len() - 1
+            ),
+        ));
+    }
+    findings
+}
+
+/// Whether a server is far behind the leader.
+fn lag(leader: &Status, (server, status): (&String, &Status)) -> Option<Finding> {
+    // A server that waits to be added has no log yet.
+    status.summary.id?;
+    let behind = leader.commit.0.saturating_sub(status.summary.applied.0);
+    (USUAL_LAG < behind).then(|| {
+        let text = format!(
+            "{server} is {behind} entries behind the leader: if that does not shrink, look at its disk and its network"
+        );
+        (Level::Warning, text)
+    })
+}
+
+/// Whether a server's disk is nearly full.
+fn disk((server, status): (&String, &Status)) -> Option<Finding> {
+    if status.summary.only_deletes {
+        let text = format!(
+            "clients of {server} may only read and delete, because the disks of too many members are nearly full: make room"
+        );
+        return Some((Level::Problem, text));
+    }
+    status.summary.disk_nearly_full.then(|| {
+        let text = format!("the disk of {server} is nearly full: make room");
+        (Level::Warning, text)
+    })
+}
+
+/// Whether a member that knows a leader still serves no clients.
+fn outage((server, status): (&String, &Status)) -> Option<Finding> {
+    let why = status.summary.outage.as_ref()?;
+    let is_news = status.summary.state == State::Running && status.summary.leader.is_some();
+    is_news.then(|| (Level::Warning, format!("{server} serves no clients: {why}")))
+}
+
+/// Whether all members support a higher feature level than the cluster has.
+fn feature_level(leader: &Status, running: &[(&String, &Status)]) -> Option<Finding> {
+    let level = leader.summary.feature_level?;
+    let newest = |member: &Member| {
+        let (_, status) = running
+            .iter()
+            .find(|(_, it)| it.summary.id == Some(member.id))?;
+        status.summary.newest_feature_level
+    };
+    let newest = leader.members.iter().map(newest).min()??;
+    (level < newest).then(|| {
+        let text = format!(
+            "the cluster is at feature level {level}, and all members support level {newest}: once you are sure that you will not downgrade, run `otterkeeper cluster raise-level`"
+        );
+        (Level::Warning, text)
+    })
+}
+
+/// Whether all servers have one version.
+fn versions(running: &[(&String, &Status)]) -> Option<Finding> {
+    let versions = running.iter().map(|(_, status)| &*status.summary.version);
+    let versions: BTreeSet<&str> = versions.filter(|version| !version.is_empty()).collect();
+    (1 < versions.len()).then(|| {
+        let versions: Vec<&str> = versions.into_iter().collect();
+        let text = format!(
+            "the servers have several versions ({}): finish the upgrade",
+            versions.join(", ")
+        );
+        (Level::Warning, text)
+    })
+}
+
+/// Whether the cluster is a mirror of ZooKeeper, and which members keep it up to date.
+fn mirror(running: &[(&String, &Status)]) -> Option<Finding> {
+    let mirrors = running
+        .iter()
+        .filter_map(|(server, status)| Some((server.as_str(), status.summary.mirror.as_ref()?)));
+    mirrors.clone().next()?;
+    let feeders = mirrors.filter(|(_, mirror)| mirror.feeding);
+    let feeders = Vec::from_iter(feeders.map(|(server, _)| server)).join(", ");
+    let text = "the cluster is a read-only mirror of ZooKeeper";
+    Some(match feeders.is_empty() {
+        false => (Level::Good, format!("{text}, fed by {feeders}")),
+        true => (
+            Level::Warning,
+            format!(
+                "{text}, and no member that answers feeds it: run one with `otterkeeper mirror`, and check that it reaches ZooKeeper's leader"
+            ),
+        ),
+    })
+}
+
+/// What a server itself warns of.
+fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
+    let warnings = status.summary.warnings.iter();
+    warnings
+        .map(|warning| (Level::Warning, format!("{server}: {}", warning.message)))
+        .collect()
+}
+
+/// Subtrees that hold more than their quota.
+fn quotas(leader: &Status) -> Option<Finding> {
+    let over = &leader.summary.quotas_exceeded;
+    (!over.is_empty()).then(|| {
+        let text = format!(
+            "more than their quotas is in {}: see `otterkeeper quota get`, and delete something or raise the quota",
+            over.join(", ")
+        );
+        (Level::Warning, text)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+    use crate::cli::cluster::admin::survey::answers_of;
+
+    fn member(id: u64, role: &str) -> Value {
+        json!({
+            "id": id, "role": role, "leader": 1, "cluster": "a", "state": "running", "version": "1",
+            "voters": [1, 2, 3], "commit": "5000", "applied": "5000", "quotas_exceeded": [],
+        })
+    }
+
+    fn check(members: &[Value], expected: &[(Level, &str)]) {
+        let findings = examine(&answers_of(members));
+        assert_eq!(findings.len(), expected.len(), "{findings:?}");
+        for ((level, text), (wanted, part)) in findings.iter().zip(expected) {
+            assert!(level == wanted && text.contains(part), "{text}");
+        }
+    }
+
+    #[test]
+    fn each_finding_has_its_level() {
+        let leads = (Level::Good, "member 1 at h:1 leads");
+        let all = [
+            member(1, "leader"),
+            member(2, "follower"),
+            member(3, "follower"),
+        ];
+        check(&all, &[leads, (Level::Good, "1 more may fail")]);
+        check(
+            &[all[0].clone(), all[1].clone(), Value::Null],
+            &[
+                (Level::Problem, "h:3"),
+                leads,
+                (Level::Warning, "0 more may fail"),
+            ],
+        );
+        let mut cut_off = all.clone();
+        cut_off[2]["leader"] = Value::Null;
+        check(
+            &cut_off,
+            &[
+                leads,
+                (Level::Problem, "h:3 runs but is not in touch"),
+                (Level::Warning, "0 more may fail"),
+            ],
+        );
+        let mut late = all.clone();
+        late[1]["applied"] = "7".into();
+        late[2]["version"] = "2".into();
+        late[0]["quotas_exceeded"] = json!(["/app"]);
+        late[1]["disk_nearly_full"] = true.into();
+        check(
+            &late,
+            &[
+                leads,
+                (Level::Good, "1 more"),
+                (Level::Warning, "h:2 is 4993 entries behind"),
+                (Level::Warning, "the disk of h:2"),
+                (Level::Warning, "(1, 2)"),
+                (Level::Warning, "/app"),
+            ],
+        );
+        check(&[Value::Null], &[(Level::Problem, "no server")]);
+    }
+
+    #[test]
+    fn mirrors_refusals_and_warnings_are_named() {
+        let mut all = [
+            member(1, "leader"),
+            member(2, "follower"),
+            member(3, "follower"),
+        ];
+        let (leads, spare) = ((Level::Good, "leads"), (Level::Good, "1 more"));
+        all[0]["mirror"] = json!({ "feeding": false });
+        check(
+            &all,
+            &[
+                leads,
+                spare,
+                (Level::Warning, "no member that answers feeds it"),
+            ],
+        );
+        all[1]["mirror"] = json!({ "feeding": true });
+        all[1]["warnings"] = json!([{ "kind": "of_a_newer_version", "message": "look here" }]);
+        all[2] = json!("it wants TLS");
+        let refused = (Level::Problem, "status of h:3: it wants TLS");
+        check(
+            &all,
+            &[
+                refused,
+                leads,
+                (Level::Good, "fed by h:2"),
+                (Level::Warning, "h:2: look here"),
+            ],
+        );
+    }
+
+    #[test]
+    fn a_higher_level_is_suggested_once_all_members_support_it() {
+        let mut all = [
+            member(1, "leader"),
+            member(2, "follower"),
+            member(3, "follower"),
+        ];
+        all[0]["members"] = json!([{ "id": 1 }, { "id": 2 }, { "id": 3 }]);
+        all[0]["feature_level"] = 1.into();
+        let usual = [(Level::Good, "leads"), (Level::Good, "1 more")];
+        for upgraded in 0..3 {
+            check(&all, &usual);
+            all[upgraded]["newest_feature_level"] = 3.into();
+        }
+        check(
+            &all,
+            &[usual[0], usual[1], (Level::Warning, "cluster raise-level")],
+        );
+        all[0]["feature_level"] = 3.into();
+        check(&all, &usual);
+    }
+}

@@ -1,0 +1,105 @@
+//! Who still depends on `--allow-plain`. Only those who may see the sessions are told.
+
+use core::time::Duration;
+
+use otterkeeper_api::clients::Sessions;
+use otterkeeper_api::status::Warning;
+use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
+
+use super::{Finding, Level};
+use crate::cli::cluster::admin::survey::{Answers, said, statuses};
+use crate::cli::remote::http::exchange_within;
+use crate::cli::remote::protection::Access;
+
+/// How many clients are named.
+const NAMED: usize = 20;
+/// More than a server waits for the other members.
+const LIMIT: Duration = Duration::from_secs(5);
+
+/// Asks a member that has `--allow-plain`, if there is one. It gathers the connections of the whole cluster.
+pub(super) async fn examine(access: &Access, answers: &Answers) -> Vec<Finding> {
+    let allows_plain = |warning: &Warning| warning.kind == Warning::ALLOW_PLAIN;
+    let mut members = statuses(answers).filter(|(_, status)| status.summary.id.is_some());
+    let Some((server, _)) =
+        members.find(|(_, status)| status.summary.warnings.iter().any(allows_plain))
+    else {
+        return Vec::new();
+    };
+    match ask(access, server).await {
+        Ok(plain) => findings(&plain),
+        Err(why) => {
+            let text = format!("{server} does not say who still connects without TLS: {why}");
+            vec![(Level::Warning, text)]
+        }
+    }
+}
+
+async fn ask(access: &Access, server: &str) -> Result<Sessions, String> {
+    let path = format!("/api/v1/sessions?plain&limit={NAMED}");
+    match exchange_within(LIMIT, access, server, ("GET", &path), &[]).await? {
+        (200, body) => serde_json::from_str(&body).map_err(|_| NOT_OTTERKEEPER.to_owned()),
+        (_, body) => Err(said(&body)),
+    }
+}
+
+fn findings(plain: &Sessions) -> Vec<Finding> {
+    let list = |ids: &[u64]| Vec::from_iter(ids.iter().map(|id| format!("member {id}"))).join(", ");
+    let mut texts = Vec::new();
+    let clients = plain.sessions.iter().filter_map(|session| {
+        Some(format!(
+            "{} at member {}",
+            session.address.as_ref()?,
+            session.member?
+        ))
+    });
+    let clients = Vec::from_iter(clients).join(", ");
+    if !clients.is_empty() {
+        let more = if plain.more {
+            ", and more: see /api/v1/sessions?plain"
+        } else {
+            ""
+        };
+        texts.push(format!(
+            "clients are still connected without TLS: {clients}{more}"
+        ));
+    }
+    let members = list(plain.plain_members.as_deref().unwrap_or_default());
+    if !members.is_empty() {
+        texts.push(format!(
+            "members are still connected without TLS or the secret: {members}"
+        ));
+    }
+    if !plain.missing.is_empty() {
+        let missing = list(&plain.missing);
+        texts.push(format!(
+            "connections without TLS are not known for {missing} (down, or an older version)"
+        ));
+    }
+    if texts.is_empty() {
+        let text = "no session or member depends on --allow-plain at the moment";
+        return vec![(Level::Good, text.to_owned())];
+    }
+    texts
+        .into_iter()
+        .map(|text| (Level::Warning, text))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_silent_member_is_not_taken_as_proof() {
+        let mut plain = Sessions::default();
+        assert_eq!(findings(&plain)[0].0, Level::Good);
+        plain.missing.push(3);
+        let [(level, text)] = &findings(&plain)[..] else {
+            panic!("one finding is expected")
+        };
+        assert!(
+            *level == Level::Warning && text.contains("not known for member 3"),
+            "{text}"
+        );
+    }
+}

@@ -1,0 +1,205 @@
+//! `otterkeeper flight save`: gathers the flight recordings of all members into one file, for the page.
+
+use core::future::poll_fn;
+use core::pin::Pin;
+use core::time::Duration;
+use std::io::Write;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::anyhow;
+use axum::body::HttpBody;
+use axum::http::Request;
+use otterkeeper_core::base::time::Time;
+use otterkeeper_core::flight::{Piece, Recorder};
+use otterkeeper_core::wire::flight::{Pieces, Records, begin};
+use otterkeeper_core::wire::format::FLIGHT;
+use tokio::time::timeout;
+
+use super::admin::survey::{Answer, survey};
+use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::console::progress::progress;
+use crate::cli::console::terminal::print_error;
+use crate::cli::console::whole_file::Output;
+use crate::cli::remote::administrator::Administrator;
+use crate::cli::remote::http::{NoStream, stream_of};
+
+/// A member that sends nothing for this time counts as down.
+const LIMIT: Duration = Duration::from_secs(20);
+
+/// Save what the members' flight recorders have: the last minutes of elections, messages and indexes.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(clap::Subcommand)]
+enum Command {
+    /// Gather the recordings of all members that answer into one file, which the page opens.
+    Save(Box<Save>),
+}
+
+#[derive(clap::Args)]
+struct Save {
+    /// File to write, which must not exist yet, or - for standard output.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// Add the snapshot and the log of one member, so that the page can apply them again. The file then holds what a
+    /// backup holds.
+    #[arg(long)]
+    with_data: bool,
+    #[command(flatten)]
+    administrator: Administrator,
+}
+
+pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
+    let Command::Save(args) = &args.command;
+    let output = Output::open(&args.file)?;
+    let mut bytes = Vec::new();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    let (saved, silent) = runtime.block_on(gather(args, &mut bytes))?;
+    for (server, why) in &silent {
+        print_error(&format!("{server} gives no recording: {why}"));
+    }
+    if saved.is_empty() {
+        return Ok(ExitCode::from(UNREACHABLE));
+    }
+    let lines = saved.iter().map(|Saved { recorder, first }| {
+        let seconds = recorder.saved.since(*first).as_ms() / 1_000;
+        format!("member {}: the last {seconds} s", recorder.id)
+    });
+    output.finish(&bytes, &lines.collect::<Vec<_>>().join("\n"))?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// A recording that was saved.
+struct Saved {
+    recorder: Recorder,
+    /// The time of its first record.
+    first: Time,
+}
+
+/// Asks all members, and writes what they answer. Returns the recordings, and why the others gave none.
+async fn gather(
+    args: &Save,
+    out: &mut impl Write,
+) -> anyhow::Result<(Vec<Saved>, Vec<(String, String)>)> {
+    let answers = survey(&args.administrator.servers).await;
+    // The leader has the most of the log.
+    let mut members: Vec<(&String, Option<bool>)> = answers
+        .iter()
+        .map(|(server, answer)| (server, answer.as_ref().ok().map(Answer::leads)))
+        .collect();
+    members.sort_by_key(|(_, leads)| *leads != Some(true));
+    let (mut saved, mut silent) = (Vec::new(), Vec::new());
+    let mut wants_data = args.with_data;
+    out.write_all(&begin())?;
+    for (server, _) in members {
+        if let Err(why) = &answers[server] {
+            silent.push((server.clone(), why.to_string()));
+            continue;
+        }
+        let answer = recording_of(args, server, wants_data).await;
+        match answer.and_then(|bytes| Ok((check(&bytes)?, bytes))) {
+            Ok((recording, bytes)) => {
+                out.write_all(&bytes[begin().len()..])?;
+                saved.push(recording);
+                wants_data = false;
+            }
+            Err(why) => silent.push((server.clone(), format!("{why:#}"))),
+        }
+    }
+    Ok((saved, silent))
+}
+
+/// The answer of one member.
+async fn recording_of(args: &Save, server: &str, with_data: bool) -> anyhow::Result<Vec<u8>> {
+    let path = match with_data {
+        true => "/api/v1/flight?data",
+        false => "/api/v1/flight",
+    };
+    let users = args.administrator.users();
+    let request = stream_of(
+        &args.administrator.servers.access,
+        server,
+        Request::get(path),
+        users,
+    );
+    let late = || anyhow!("no reply in time");
+    let answer = timeout(LIMIT, request).await.map_err(|_| late())?;
+    let mut body = answer.map_err(|no| match no {
+        NoStream::Lost(why) => anyhow!(why),
+        NoStream::Refused { message, .. } => anyhow!(message),
+    })?;
+    let bar = progress(None, "bytes saved");
+    let mut bytes = Vec::new();
+    loop {
+        let frame = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx));
+        let Some(frame) = timeout(LIMIT, frame).await.map_err(|_| late())? else {
+            break;
+        };
+        if let Ok(part) = frame?.into_data() {
+            bytes.extend_from_slice(&part);
+            bar.inc(part.len() as u64);
+        }
+    }
+    bar.finish_and_clear();
+    Ok(bytes)
+}
+
+/// Makes sure that an answer is whole.
+fn check(bytes: &[u8]) -> anyhow::Result<Saved> {
+    let wrong = |error| anyhow!(FLIGHT.describe(error));
+    let mut recorder = None;
+    let mut first = Time::NEVER;
+    let mut is_whole = false;
+    for piece in Pieces::new(bytes).map_err(wrong)? {
+        let piece = piece.map_err(wrong)?;
+        is_whole = piece == Piece::End;
+        match piece {
+            Piece::Recorder(one) => recorder = Some(one),
+            Piece::Rare(block) | Piece::Common(block) => {
+                let record = Records::new(&block).next().transpose().map_err(wrong)?;
+                first = record.map_or(first, |record| first.min(record.time));
+            }
+            _ => {}
+        }
+    }
+    match recorder.filter(|_| is_whole) {
+        Some(recorder) => Ok(Saved { recorder, first }),
+        None => Err(anyhow!("the answer ended early")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use otterkeeper_core::base::id::NodeId;
+    use otterkeeper_core::base::time::Span;
+    use otterkeeper_core::wire::flight::put_piece;
+
+    use super::*;
+
+    #[test]
+    fn half_an_answer_is_refused() {
+        let recorder = Recorder {
+            id: NodeId(1),
+            version: "1".to_owned(),
+            members: vec![NodeId(1)],
+            started: Time(8),
+            saved: Time(9),
+            election: (Span(1), Span(2)),
+            heartbeat: Span(1),
+        };
+        let mut bytes = begin();
+        put_piece(&Piece::Recorder(recorder), &mut bytes);
+        let half = bytes.len();
+        put_piece(&Piece::End, &mut bytes);
+        assert!(check(&bytes).is_ok());
+        for end in 0..half + 1 {
+            assert!(check(&bytes[..end]).is_err(), "{end}");
+        }
+    }
+}

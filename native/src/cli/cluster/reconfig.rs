@@ -1,0 +1,88 @@
+//! `reconfig`: changes the members of the cluster, in ZooKeeper's format.
+
+use otterkeeper_server::os::text_file;
+use std::path::PathBuf;
+
+use otterkeeper_core::base::id::Index;
+use otterkeeper_core::request::{Reconfig, Request, Response};
+
+use crate::cli::args::payload::contents;
+use crate::cli::console::failure::Failure;
+use crate::cli::remote::Session;
+
+/// Change the members of the cluster. The servers must have been started with --reconfig.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Print the Stat of /zookeeper/config too.
+    #[arg(short = 's', long)]
+    stat: bool,
+    /// Change only if the configuration has this version, in hexadecimal digits as `config` prints it.
+    #[arg(short = 'v', long, value_name = "VERSION", value_parser = version)]
+    version: Option<Index>,
+    /// Members to add or change, such as server.3=host:2888:3888:participant;2181, with commas between them.
+    #[arg(
+        long,
+        value_name = "SERVERS",
+        default_value = "",
+        hide_default_value = true
+    )]
+    add: String,
+    /// Numbers of the members to remove, with commas between them.
+    #[arg(
+        long,
+        value_name = "IDS",
+        default_value = "",
+        hide_default_value = true
+    )]
+    remove: String,
+    /// The complete new list of members, with commas between them.
+    #[arg(long, value_name = "SERVERS", conflicts_with_all = ["add", "remove", "file"], default_value = "", hide_default_value = true)]
+    members: String,
+    /// File with the complete new list of members, one a line.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["add", "remove"])]
+    file: Option<PathBuf>,
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    let members = match &args.file {
+        None => args.members,
+        Some(file) => {
+            let bytes = contents(file, session.standard_input())?;
+            let text = text_file::decode(&bytes).map_err(|error| {
+                Failure::Usage(format!("{} cannot be read: {error}", file.display()))
+            })?;
+            let of_members = text.lines().filter(|line| line.starts_with("server."));
+            of_members.collect::<Vec<_>>().join(",")
+        }
+    };
+    if args.add.is_empty() && args.remove.is_empty() && members.is_empty() {
+        let what = "give members to add (-add) or to remove (-remove), or the complete list (-members, -file)";
+        return Err(Failure::Usage(what.into()));
+    }
+    let request = Request::Reconfig(Reconfig {
+        joining: args.add,
+        leaving: args.remove,
+        members,
+        version: args.version,
+        met: Vec::new(),
+    });
+    if let Response::Data { data, stat } = session.request("/zookeeper/config", request).await? {
+        let data = data.unwrap_or_default();
+        session.print(format_args!(
+            "Committed new configuration:\n{}",
+            String::from_utf8_lossy(&data)
+        ))?;
+        if args.stat {
+            session.print_stat(&stat)?;
+        }
+    }
+    Ok(())
+}
+
+fn version(text: &str) -> Result<Index, String> {
+    let digits = text.strip_prefix("0x").unwrap_or(text);
+    let number = u64::from_str_radix(digits, 16);
+    number
+        .map(Index)
+        .map_err(|_| "expected hexadecimal digits".into())
+}

@@ -1,0 +1,229 @@
+//! `otterkeeper recover`: makes a cluster of one member from its data directory, after a majority of the others was
+//! lost for good. The state at the end of the log becomes the first snapshot of the new cluster.
+
+mod survivor;
+
+use core::time::Duration;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::{Context, anyhow, bail};
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::node::Inheritance;
+use otterkeeper_core::raft::configuration::{Member, MemberRole};
+use otterkeeper_core::request::Identity;
+use otterkeeper_core::service::acl::SUPER;
+use otterkeeper_server::driver::Clock;
+use otterkeeper_server::os;
+use otterkeeper_server::os::atomic_file::AtomicFile;
+use otterkeeper_server::storage::export_format::writer::Frozen;
+use otterkeeper_server::storage::files::Patience;
+use otterkeeper_server::storage::identity::{self, Cluster, DataDir, RandomId};
+use otterkeeper_server::storage::new_cluster::{self, NEXT_STEPS};
+use otterkeeper_server::storage::store::Store;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use self::survivor::{Survivor, unusable};
+use super::admin::survey::status_of;
+use crate::cli::args::place::{SettingsFiles, misused};
+use crate::cli::remote::protection::Access;
+
+/// A member that accepts no connection within this time counts as lost.
+const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+
+/// Make a new cluster of one from the data directory of a member, after the majority was lost for good.
+///
+/// The server must be stopped. Writes that only the lost members had are missing afterwards, and all sessions expire.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Data directory of the member. With --check, repeat it to compare several.
+    #[arg(long, env = "OTTERKEEPER_DATA", value_name = "DIR")]
+    data: Vec<PathBuf>,
+    /// Number of the member, as a safeguard against a wrong directory.
+    #[arg(long, value_name = "N")]
+    id: Option<u64>,
+    #[command(flatten)]
+    files: SettingsFiles,
+    /// Change nothing: say how far each directory has come, and which one to recover.
+    #[arg(long)]
+    check: bool,
+    /// Change nothing: save the directory's znodes as `export` would, to compare or import them.
+    #[arg(long, value_name = "FILE", conflicts_with = "check")]
+    export: Option<PathBuf>,
+    /// Go on even if other members of the old cluster answer.
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    access: Access,
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    let settings = args.files.read()?;
+    let mut paths = args.data;
+    if paths.is_empty() {
+        paths.extend(settings.given("data").map(PathBuf::from));
+    }
+    let path = match &paths[..] {
+        [] => misused("give the server's --config, or --data"),
+        _ if args.check => return compare(&paths),
+        [path] => path,
+        _ => misused("only --check takes several directories"),
+    };
+    let survivor = Survivor::read(path)?;
+    let id = survivor.identity.node;
+    if let Some(other) = args.id.filter(|other| NodeId::of_server(*other) != id) {
+        let why = anyhow!("it belongs to member {id}, but this is member {other}");
+        return Err(why.context(unusable(path)));
+    }
+    if let Some(file) = &args.export {
+        return export(survivor, file);
+    }
+    survivor.check_recoverable()?;
+    if !args.force {
+        refuse_if_others_answer(&args.access.or_those_of(&settings), &survivor)?;
+    }
+    let (own, last) = (alone(&survivor), survivor.last_entry());
+    drop(survivor);
+    let znodes = found(path, own).with_context(|| unusable(path))?;
+    writeln!(
+        io::stdout(),
+        "member {id} is a new cluster of its own, with {znodes} znodes, as of {last}. Writes that the others \
+         acknowledged without this member are missing.\n{NEXT_STEPS}"
+    )?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The survivor as the only member of a new cluster.
+fn alone(survivor: &Survivor) -> Member {
+    let id = survivor.identity.node;
+    let old = survivor.members.member(id);
+    Member {
+        id,
+        replica: survivor.identity.replica.number(),
+        address: old.map(|old| old.address.clone()).unwrap_or_default(),
+        clients: old.map(|old| old.clients.clone()).unwrap_or_default(),
+        standing: MemberRole::Voter,
+    }
+}
+
+/// Turns the directory into that of a new cluster. Returns the number of its znodes.
+fn found(path: &Path, own: Member) -> anyhow::Result<u64> {
+    os::become_owner_of(path)?;
+    let data = DataDir::lock(path)?;
+    let mut identity = data.identity(own.id)?;
+    let mut store = Store::open(path, &identity, &Patience::default())?;
+    let term = store.boot.vote.term.next();
+    let inheritance = Inheritance::of_disk(store.boot).map_err(|error| anyhow!(error.0))?;
+    let (meta, state) = inheritance.found(own, identity::random()?, Clock::start().now());
+    new_cluster::save(&state, &meta, &mut store.snapshots)?;
+
+    // With the new cluster's id first, an interruption leaves a member that serves nothing, and can be recovered again.
+    identity.cluster = Some(Cluster {
+        id: RandomId::draw()?,
+        members: Vec::new(),
+    });
+    identity.contacts.clear();
+    data.store(&identity)?;
+    data.set_awaited(Some(&[]))?;
+    store.wal.append([new_cluster::first_records(meta, term)])?;
+    store.wal.seal()?;
+    Ok(state.tree().count())
+}
+
+/// Describes each directory, and names the one with the most recent log.
+fn compare(paths: &[PathBuf]) -> anyhow::Result<ExitCode> {
+    let mut out = io::stdout();
+    let mut usable = Vec::new();
+    for path in paths {
+        match Survivor::read(path).and_then(|it| it.check_recoverable().map(|()| it)) {
+            Ok(it) => {
+                let (id, last) = (it.identity.node, it.last_entry());
+                writeln!(out, "{}: member {id}, {last}", path.display())?;
+                usable.push((
+                    it.last(),
+                    it.identity.cluster.map(|cluster| cluster.id),
+                    path,
+                ));
+            }
+            Err(error) => writeln!(out, "{}: {error:#}", path.display())?,
+        }
+    }
+    let Some((_, cluster, best)) = usable.iter().rev().max_by_key(|(last, ..)| last.0) else {
+        bail!("no directory can be recovered");
+    };
+    if usable.iter().any(|(_, other, _)| other != cluster) {
+        bail!("these directories belong to different clusters, so their logs cannot be compared");
+    }
+    match paths.len() {
+        1 => writeln!(
+            out,
+            "Recover the member with the highest term, and among those the highest entry."
+        )?,
+        _ => writeln!(
+            out,
+            "Recover {}: none has a more recent log.",
+            best.display()
+        )?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Saves the state at the end of the log, whatever its ACLs say: whoever can read the directory can read all of it.
+fn export(survivor: Survivor, file: &Path) -> anyhow::Result<ExitCode> {
+    let (own, last, zxid) = (
+        alone(&survivor),
+        survivor.last_entry(),
+        survivor.last().0.index,
+    );
+    let inheritance = Inheritance::of_disk(survivor.boot).map_err(|error| anyhow!(error.0))?;
+    let (_, machine) = inheritance.found(own, identity::random()?, Clock::start().now());
+    let ids = vec![Identity {
+        scheme: SUPER.into(),
+        id: String::new(),
+    }];
+    let root = "/".into();
+    let frozen = Frozen {
+        machine,
+        zxid,
+        ids,
+        root,
+    };
+    let unwritable = || format!("{} cannot be written", file.display());
+    let mut whole = AtomicFile::create(file).with_context(unwritable)?;
+    let written = frozen.write(|part| whole.file.write_all(&part));
+    written
+        .and_then(|()| whole.keep())
+        .with_context(unwritable)?;
+    writeln!(io::stdout(), "saved the znodes as of {last}")?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Two clusters with the same znodes must not serve beside each other unnoticed.
+fn refuse_if_others_answer(access: &Access, survivor: &Survivor) -> anyhow::Result<()> {
+    let members = survivor.members.members().iter();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    for Member { id, address, .. } in members.filter(|it| it.id != survivor.identity.node) {
+        if let Some(answer) = runtime.block_on(sign_of_life(access, address)) {
+            bail!(
+                "member {id} answers at {address}{answer}: start this member too if that makes a majority, or stop the other \
+                 one and move its data directory aside. --force goes on without that, and its writes are lost to the new cluster"
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Whatever accepts a connection counts as alive, unless it says that it is empty. Returns a remark on its answer.
+async fn sign_of_life(access: &Access, address: &str) -> Option<String> {
+    let connected = timeout(CONNECT_LIMIT, TcpStream::connect(address)).await;
+    drop(connected.ok()?.ok()?);
+    match status_of(access, address).await {
+        Ok(status) if status["state"] == "joining" || status["state"] == "forming" => None,
+        Ok(_) => Some(String::new()),
+        Err(why) => Some(format!(", and does not say that it is empty ({why})")),
+    }
+}

@@ -1,0 +1,78 @@
+//! `otterkeeper serve`: collects the settings of one member from flags and files, and runs it.
+
+mod variables;
+
+use core::net::SocketAddr;
+use std::process::ExitCode;
+
+use clap::CommandFactory;
+use otterkeeper_server::member::Launch;
+use otterkeeper_server::migration::follower::Follower;
+use otterkeeper_server::settings::{Server, Settings};
+
+use self::variables::unknown_variables;
+use crate::cli::Cli;
+use crate::cli::args::place::SettingsFiles;
+use crate::cli::console::failure::MISUSED;
+use crate::cli::console::terminal::{colours, print_error};
+
+/// Run one member of a cluster.
+#[derive(clap::Args, Clone)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    files: SettingsFiles,
+    /// Only check the settings and the files that they name, and print the settings as a TOML file without secrets.
+    #[arg(long)]
+    pub(crate) check: bool,
+    /// Set by `otterkeeper dev`: the proxy for all connections to other members.
+    #[arg(long, hide = true, value_name = "ADDRESS")]
+    peer_proxy: Option<SocketAddr>,
+    #[command(flatten)]
+    settings: Settings,
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    run_following(args, None)
+}
+
+/// Runs a member of a cluster that mirrors a ZooKeeper, until the cluster has taken its place and beyond.
+pub(crate) fn run_as_mirror(args: Args, follower: Follower) -> anyhow::Result<ExitCode> {
+    run_following(args, Some(follower))
+}
+
+fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitCode> {
+    let misused = |error: anyhow::Error| {
+        print_error(&format!("{error:#}; see `otterkeeper serve --help`"));
+        ExitCode::from(MISUSED)
+    };
+    let prepared = args.files.below(args.settings).and_then(|(settings, cfg)| {
+        Ok((settings.to_toml(), Launch::new(settings, cfg, follower)?))
+    });
+    let (text, launch) = match prepared {
+        Ok(prepared) => prepared,
+        Err(error) => return Ok(misused(error)),
+    };
+    if !args.check {
+        return launch.run(&misspelt_variables(), colours(), args.peer_proxy);
+    }
+    Ok(launch.check().map_or_else(misused, |notes| {
+        notes.iter().for_each(|note| println!("# {note}"));
+        print!("{text}");
+        ExitCode::SUCCESS
+    }))
+}
+
+/// The checked settings.
+pub(crate) fn server_of(args: Args) -> anyhow::Result<Server> {
+    args.files.below(args.settings)?.0.validate()
+}
+
+/// Warnings about environment variables that are probably misspelt settings.
+fn misspelt_variables() -> Vec<String> {
+    let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+    let warning = |(name, near)| {
+        format!("the variable {name} has no effect: the nearest one that has is {near}")
+    };
+    let unknown = unknown_variables(&Cli::command(), names);
+    unknown.into_iter().map(warning).collect()
+}

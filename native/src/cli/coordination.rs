@@ -1,0 +1,9 @@
+//! Commands for locks, elections, queues, groups, services and settings.
+
+pub(crate) mod elect;
+pub(crate) mod group;
+pub(crate) mod job;
+pub(crate) mod lock;
+pub(crate) mod queue;
+pub(crate) mod service;
+pub(crate) mod settings;

@@ -1,0 +1,139 @@
+//! `otterkeeper group`: shows the members of a group, and can join it. The znodes are those of kazoo's `Party`.
+
+use core::pin::pin;
+use std::process::ExitCode;
+
+use bytes::Bytes;
+use otterkeeper_client::{ClientError, unique};
+use otterkeeper_core::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
+use serde_json::json;
+
+use super::lock::place;
+use crate::cli::args::payload::{in_json, shown};
+use crate::cli::console::failure::{Failure, MISUSED};
+use crate::cli::console::signals::ended;
+use crate::cli::console::terminal::print_error;
+use crate::cli::remote::Remote;
+
+/// Show the members of a group, or join it.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(clap::Subcommand)]
+enum Command {
+    /// Print the members of a group.
+    List {
+        #[command(flatten)]
+        remote: Remote,
+        /// Print the members again after each change, until Ctrl-C.
+        #[arg(short, long)]
+        follow: bool,
+        /// The group: a path, or a name below /groups.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/groups", text))]
+        path: String,
+    },
+    /// Join a group until Ctrl-C, and print its members after each change.
+    Join {
+        #[command(flatten)]
+        remote: Remote,
+        /// The group: a path, or a name below /groups.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/groups", text))]
+        path: String,
+        /// What the other members see, for example an address.
+        text: String,
+    },
+}
+
+/// Print the members of a group. This is the earlier form of `group list` and `group join`.
+#[derive(clap::Args)]
+pub(crate) struct MembersArgs {
+    #[command(flatten)]
+    remote: Remote,
+    /// Print the members again after each change, until Ctrl-C.
+    #[arg(short, long)]
+    follow: bool,
+    /// Join the group while this command runs. Other members see this text, for example an address.
+    #[arg(long, value_name = "TEXT", requires = "follow")]
+    join: Option<String>,
+    /// The group: a path, or a name below /groups.
+    #[arg(value_name = "NAME", value_parser = |text: &str| place("/groups", text))]
+    path: Option<String>,
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    match args.command {
+        Command::List {
+            remote,
+            follow,
+            path,
+        } => show(remote, path, follow, None),
+        Command::Join { remote, path, text } => show(remote, path, true, Some(text)),
+    }
+}
+
+pub(crate) fn members(args: MembersArgs) -> anyhow::Result<ExitCode> {
+    let Some(path) = args.path else {
+        print_error("name a group; the members of the cluster are in `otterkeeper cluster status`");
+        return Ok(ExitCode::from(MISUSED));
+    };
+    show(args.remote, path, args.follow, args.join)
+}
+
+/// Prints the members of a group, and joins it with a text.
+fn show(
+    remote: Remote,
+    path: String,
+    follow: bool,
+    join: Option<String>,
+) -> anyhow::Result<ExitCode> {
+    remote.run(async |session| {
+        let mut group = session.client.start(GroupWatcher::new(&path));
+        group.send(GroupWatcher::call);
+        let data = Bytes::from(join.clone().unwrap_or_default());
+        let mut member = session.client.start(Member::new(&path, unique(), data));
+        if join.is_some() {
+            member.send(Member::join);
+        }
+        let mut ended = pin!(ended());
+        loop {
+            tokio::select! {
+                biased;
+                event = group.next_event() => match event {
+                    Some(GroupEvent::Present(members)) => {
+                        for member in &members {
+                            let line = format!("{} {}", member.token, shown(&member.data));
+                            let json = json!({
+                                "token": member.token.to_string(),
+                                "name": member.name,
+                                "data": in_json(&member.data),
+                            });
+                            session.print_or_json(line, &json)?;
+                        }
+                        if !follow {
+                            return Ok(());
+                        }
+                        session.print(format_args!("-- {} members", members.len()))?;
+                    }
+                    Some(GroupEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
+                    None => return Err(CLOSED.into()),
+                },
+                event = member.next_event() => match event {
+                    Some(MemberEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
+                    Some(MemberEvent::Lost) => eprintln!("the session has expired; joining the group again"),
+                    Some(_) => {}
+                    None => return Err(CLOSED.into()),
+                },
+                event = session.next() => {
+                    let event = event?;
+                    session.report_connection(&event);
+                }
+                outcome = &mut ended => return outcome,
+            }
+        }
+    })
+}
+
+const CLOSED: ClientError = ClientError::Lost("the client is closed");

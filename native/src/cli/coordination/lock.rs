@@ -1,0 +1,244 @@
+//! `otterkeeper lock`: runs a command while it holds a lock, and stops the command if another client may hold
+//! the lock.
+
+use core::pin::pin;
+use core::time::Duration;
+use std::ffi::OsString;
+use std::process::ExitCode;
+
+use bytes::Bytes;
+use otterkeeper_client::{ClientError, Running, unique};
+use otterkeeper_core::base::id::Index;
+use otterkeeper_core::recipe::lock::{Kind, Lock, LockEvent};
+use otterkeeper_core::request::Listed;
+use otterkeeper_core::service::path;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::job::{self, Job, cannot_run, exit_code};
+use crate::cli::args::payload::shown;
+use crate::cli::args::time_spans::or_seconds;
+use crate::cli::console::failure::Failure;
+use crate::cli::console::signals::Signals;
+use crate::cli::console::terminal::print_error;
+use crate::cli::remote::listing::children;
+use crate::cli::remote::{Remote, Session};
+
+/// Exit code if the lock was not acquired, or was lost while the command ran. `timeout` and `env` use codes
+/// nearby.
+const NOT_HELD: u8 = 125;
+/// Time that the servers have to confirm that a lock, an entry or an address is given up. Without their reply, that
+/// happens when the session ends.
+pub(crate) const REPLY_TIME: Duration = Duration::from_secs(5);
+/// Time after which a command says that it waits.
+const SILENCE: Duration = Duration::from_secs(1);
+
+/// Arguments of the commands that run another command under a lock.
+#[derive(clap::Args)]
+pub(crate) struct Guarded {
+    /// Give up if the lock cannot be acquired within this time, as 10s or in seconds.
+    #[arg(long, value_name = "TIME", value_parser = or_seconds)]
+    wait: Option<Duration>,
+    /// Let the command run on if the session may have expired, and only warn. The command must then pass its
+    /// fencing token to every resource that it changes.
+    #[arg(long)]
+    warn: bool,
+    /// The command and its arguments. The environment variable OTTERKEEPER_TOKEN contains the fencing token.
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    command: Vec<OsString>,
+}
+
+/// Run a command while holding a lock.
+///
+/// The lock is released when the command and all that it has started have ended. Signals are passed on to all of them.
+/// The exit code is that of the command, or 125 if the lock was not acquired or was lost.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    remote: Remote,
+    /// Share the lock with other clients that use --read.
+    #[arg(long, conflicts_with = "write")]
+    read: bool,
+    /// Exclude clients that use --read, too.
+    #[arg(long)]
+    write: bool,
+    /// The lock: a path, or a name below /locks.
+    #[arg(value_name = "NAME", value_parser = |text: &str| place("/locks", text))]
+    path: String,
+    // These arguments follow the name, as on the command line.
+    #[command(flatten)]
+    guarded: Guarded,
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    let Args {
+        remote,
+        read,
+        write,
+        guarded,
+        path,
+    } = args;
+    let kind = match (read, write) {
+        (true, _) => Kind::Read,
+        (_, true) => Kind::Write,
+        _ => Kind::Exclusive,
+    };
+    remote.run(async |session| {
+        let mut lock = session
+            .client
+            .start(Lock::new(&path, kind, unique(), name()));
+        guarded.run(session, &mut lock).await
+    })
+}
+
+/// Parses a path, or a name below `parent`.
+pub(crate) fn place(parent: &str, text: &str) -> Result<String, String> {
+    let path = if text.starts_with('/') {
+        text.to_owned()
+    } else {
+        format!("{parent}/{text}")
+    };
+    match path::check(&path) {
+        Ok(()) if path != "/" && !text.is_empty() => Ok(path),
+        Err(why) if !text.is_empty() => Err(format!("{path:?} is not a valid path: {why}")),
+        _ => Err(format!(
+            "expected a path such as {parent}/backup, or a name below {parent}"
+        )),
+    }
+}
+
+/// Host name and process id, which show other users who holds or wants a lock.
+pub(crate) fn name() -> Bytes {
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    Bytes::from(format!("{}-{}", host.trim(), std::process::id()))
+}
+
+impl Guarded {
+    /// Acquires the lock and runs the command under it.
+    pub(crate) async fn run(
+        &self,
+        session: &mut Session<'_>,
+        lock: &mut Running<Lock>,
+    ) -> Result<(), Failure> {
+        let mut signals = Signals::listen();
+        let token = self.acquire(session, lock, &mut signals).await?;
+        let outcome = self.under(lock, token, &mut signals).await;
+        release(lock).await;
+        outcome
+    }
+
+    /// Waits for the lock and returns its fencing token.
+    async fn acquire(
+        &self,
+        session: &mut Session<'_>,
+        lock: &mut Running<Lock>,
+        signals: &mut Signals,
+    ) -> Result<Index, Failure> {
+        let limit = self.wait.and_then(|wait| Instant::now().checked_add(wait));
+        let mut silence = pin!(sleep(SILENCE));
+        let mut is_told = false;
+        let path = lock.recipe().path().to_owned();
+        lock.send(Lock::acquire);
+        loop {
+            tokio::select! {
+                biased;
+                event = lock.next_event() => match event {
+                    Some(LockEvent::Acquired { token }) => return Ok(token),
+                    Some(LockEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
+                    Some(_) => {}
+                    None => return Err(ClientError::Lost("the client is closed").into()),
+                },
+                event = session.next() => {
+                    let event = event?;
+                    session.report_connection(&event);
+                }
+                () = &mut silence, if !is_told => {
+                    is_told = true;
+                    let holder = holder(session, &path).await.unwrap_or_default();
+                    let holder = crate::cli::console::terminal::for_stderr(&holder);
+                    eprintln!("waiting for {path}{holder}; Ctrl-C ends this command");
+                }
+                () = sleep_until(limit.unwrap_or_else(Instant::now)), if limit.is_some() => {
+                    release(lock).await;
+                    print_error(&format!(
+                        "{path} is held by another client; `otterkeeper ls {path}` lists its waiting clients, and --wait sets a longer time"
+                    ));
+                    return Err(Failure::Reported(NOT_HELD));
+                }
+                _ = signals.next() => {
+                    release(lock).await;
+                    return Err(Failure::Reported(NOT_HELD));
+                }
+            }
+        }
+    }
+
+    /// Runs the command until it ends, or ends it if the lock is lost.
+    async fn under(
+        &self,
+        lock: &mut Running<Lock>,
+        token: Index,
+        signals: &mut Signals,
+    ) -> Result<(), Failure> {
+        let path = lock.recipe().path().to_owned();
+        let mut command = job::command(&self.command);
+        command
+            .env("OTTERKEEPER_TOKEN", token.to_string())
+            .env("OTTERKEEPER_LOCK", &path);
+        let job = Job::start(&mut command);
+        let mut job = job.map_err(|error| cannot_run(&self.command, &error))?;
+        let mut is_lost = false;
+        loop {
+            tokio::select! {
+                biased;
+                status = job.ended(signals) => {
+                    let code = exit_code(status.map_err(Failure::Output)?);
+                    return match code {
+                        _ if is_lost => Err(Failure::Reported(NOT_HELD)),
+                        0 => Ok(()),
+                        code => Err(Failure::Reported(code)),
+                    };
+                }
+                event = lock.next_event(), if !is_lost => match event {
+                    Some(LockEvent::Suspended) if self.warn => print_error(&format!(
+                        "the session may have expired, and another client may hold {path}; \
+                         token {token} belongs to this command"
+                    )),
+                    Some(LockEvent::Resumed) => eprintln!("{path} is still held by this command"),
+                    Some(LockEvent::Lost) if self.warn => {
+                        is_lost = true;
+                        print_error(&format!("{path} is lost, but the command runs on"));
+                    }
+                    Some(LockEvent::Suspended | LockEvent::Lost) | None => {
+                        is_lost = true;
+                        print_error(&format!("another client may hold {path}; ending the command"));
+                        job.end();
+                    }
+                    Some(_) => {}
+                },
+            }
+        }
+    }
+}
+
+/// What a lock's first znode says of its holder; `None` if this cannot be read.
+async fn holder(session: &Session<'_>, path: &str) -> Option<String> {
+    let contenders = children(session, path, true, usize::MAX).await.ok()?;
+    let number = |znode: &&Listed| {
+        let digits = znode.name.rsplit(|letter: char| !letter.is_ascii_digit());
+        digits.map(str::to_owned).next()
+    };
+    let first = contenders.iter().min_by_key(number)?;
+    let name = shown(first.data.as_deref()?);
+    (!name.is_empty()).then(|| format!(", held by {name}"))
+}
+
+/// Releases the lock unless it is lost, and waits until that is done.
+async fn release(lock: &mut Running<Lock>) {
+    lock.send(Lock::release);
+    while !lock.recipe().is_idle() {
+        let event = tokio::time::timeout(REPLY_TIME, lock.next_event()).await;
+        if !matches!(event, Ok(Some(_))) {
+            return;
+        }
+    }
+}

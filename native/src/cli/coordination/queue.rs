@@ -1,0 +1,276 @@
+//! `otterkeeper queue`: adds entries to a queue and takes them out. The znodes are those of kazoo's queue.
+
+use core::time::Duration;
+use std::ffi::OsString;
+use std::process::{ExitCode, Stdio};
+
+use bytes::Bytes;
+use otterkeeper_client::{ClientError, Running};
+use otterkeeper_core::base::id::Index;
+use otterkeeper_core::recipe::queue::{
+    Consumer, ConsumerEvent, LAST_PRIORITY, Producer, ProducerEvent,
+};
+use otterkeeper_core::request::{Error, Listed};
+use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use super::job::{self, Job, exit_code, not_started};
+use super::lock::{REPLY_TIME, name, place};
+use crate::cli::args::payload::{Source, StandardInput, in_json, shown};
+use crate::cli::args::time_spans::or_seconds;
+use crate::cli::console::failure::Failure;
+use crate::cli::console::signals::Signals;
+use crate::cli::console::terminal::print_error;
+use crate::cli::remote::listing::children;
+use crate::cli::remote::{Remote, Session};
+
+/// Add entries to a queue, or take them out.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Verb,
+}
+
+#[derive(clap::Subcommand)]
+enum Verb {
+    /// Add a value at the end of a queue.
+    Put {
+        #[command(flatten)]
+        remote: Remote,
+        /// Priority of the entry. Lower numbers are taken first.
+        #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u16).range(0..=i64::from(LAST_PRIORITY)))]
+        priority: u16,
+        /// The queue: a path, or a name below /queues.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
+        path: String,
+        /// Print the name of the entry and nothing else.
+        #[arg(short = 'q', long)]
+        quiet: bool,
+        #[command(flatten)]
+        source: Source,
+        /// Data of the entry.
+        #[arg(required_unless_present = "file", conflicts_with = "file")]
+        value: Option<String>,
+    },
+    /// Print all entries in the order in which they are taken, with their names.
+    List {
+        #[command(flatten)]
+        remote: Remote,
+        /// The queue: a path, or a name below /queues.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
+        path: String,
+    },
+    /// Print the first entry, and leave it in the queue.
+    Peek {
+        #[command(flatten)]
+        remote: Remote,
+        /// The queue: a path, or a name below /queues.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
+        path: String,
+    },
+    /// Take the first entry and print it. Waits if the queue is empty.
+    ///
+    /// With a command, the entry is passed to its standard input, and deleted once the command succeeds. If
+    /// the command or this machine fails, another consumer takes the entry. SIGTERM and Ctrl-C end the command
+    /// and give the entry back. The exit code is that of the command.
+    Take {
+        #[command(flatten)]
+        remote: Remote,
+        /// Give up if there is no entry within this time, as 10s or in seconds.
+        #[arg(long, value_name = "TIME", value_parser = or_seconds)]
+        wait: Option<Duration>,
+        /// The queue: a path, or a name below /queues.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
+        path: String,
+        /// The command that processes the entry. The environment variable OTTERKEEPER_TOKEN contains the
+        /// fencing token.
+        #[arg(last = true, value_name = "COMMAND")]
+        command: Vec<OsString>,
+    },
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    match args.command {
+        Verb::Put {
+            remote,
+            priority,
+            path,
+            quiet,
+            source,
+            value,
+        } => remote.run(async |session| {
+            let value = source.read(value, StandardInput::Data)?.unwrap_or_default();
+            let mut producer = session.client.start(Producer::new(&path));
+            producer.send(|producer, out| producer.put(priority, value, out));
+            match producer.next_event().await {
+                Some(ProducerEvent::Stored { name }) => {
+                    let line = if quiet {
+                        name.clone()
+                    } else {
+                        format!("Put {name}")
+                    };
+                    session.print_or_json(line, &json!({ "name": name }))
+                }
+                Some(ProducerEvent::Failed(error)) => Err(Failure::Refused { error, path }),
+                None => Err(CLOSED.into()),
+            }
+        }),
+        Verb::List { remote, path } => remote.run(async |session| {
+            for (name, data) in entries(session, &path, usize::MAX).await? {
+                let line = format!("{name} {}", shown(&data));
+                session.print_or_json(line, &json!({ "name": name, "data": in_json(&data) }))?;
+            }
+            Ok(())
+        }),
+        Verb::Peek { remote, path } => {
+            remote.run(
+                async |session| match entries(session, &path, 1).await?.pop() {
+                    Some((name, data)) => show(session, &data, json!({ "name": name })),
+                    None => Err(session.refuse(Error::NoNode, &format!("{path} has no entries"))),
+                },
+            )
+        }
+        Verb::Take {
+            remote,
+            wait,
+            path,
+            command,
+        } => remote.run(async |session| {
+            let name = String::from_utf8_lossy(&name()).into_owned();
+            let consumer = session.client.start(Consumer::new(&path, &name));
+            take(session, consumer, path, wait, &command).await
+        }),
+    }
+}
+
+const CLOSED: ClientError = ClientError::Lost("the client is closed");
+
+async fn take(
+    session: &mut Session<'_>,
+    mut consumer: Running<Consumer>,
+    path: String,
+    wait: Option<Duration>,
+    command: &[OsString],
+) -> Result<(), Failure> {
+    let mut signals = Signals::listen();
+    let limit = wait.and_then(|wait| Instant::now().checked_add(wait));
+    consumer.send(Consumer::take);
+    let (name, value, token) = loop {
+        tokio::select! {
+            biased;
+            event = consumer.next_event() => match event {
+                Some(ConsumerEvent::Taken { name, value, token }) => break (name, value, token),
+                Some(ConsumerEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
+                Some(_) => {}
+                None => return Err(CLOSED.into()),
+            },
+            event = session.next() => {
+                let event = event?;
+                session.report_connection(&event);
+            }
+            () = sleep_until(limit.unwrap_or_else(Instant::now)), if limit.is_some() => {
+                return Err(session.refuse(Error::NoNode, &format!("{path} has no entries")));
+            }
+            // A claim on an entry ends with the session.
+            _ = signals.next() => return Err(signals.failure()),
+        }
+    };
+    if command.is_empty() {
+        show(
+            session,
+            &value,
+            json!({ "name": name, "token": token.to_string() }),
+        )?;
+    } else if let Err((why, code)) = work(command, value, token, &mut signals).await {
+        print_error(&format!(
+            "{}: {why}; the entry stays in the queue",
+            command[0].to_string_lossy()
+        ));
+        consumer.send(Consumer::give_back);
+        // Without a reply, the claim ends with the session.
+        let _ = timeout(REPLY_TIME, consumer.next_event()).await;
+        return Err(Failure::Reported(code));
+    }
+    finish(consumer, path, &mut signals).await
+}
+
+/// The names and data of the first entries, in the order in which they are taken.
+async fn entries(
+    session: &Session<'_>,
+    path: &str,
+    count: usize,
+) -> Result<Vec<(String, Bytes)>, Failure> {
+    let listed = children(session, &format!("{path}/entries"), true, count).await;
+    let listed = listed.map_err(|failure| match failure {
+        Failure::Refused { error, .. } => Failure::Refused {
+            error,
+            path: path.to_owned(),
+        },
+        failure => failure,
+    })?;
+    let entry = |znode: Listed| (znode.name, znode.data.unwrap_or_default());
+    Ok(listed.into_iter().map(entry).collect())
+}
+
+/// Prints an entry: its data as it is, or in JSON with what `about` says of it.
+fn show(session: &Session<'_>, data: &[u8], mut about: Value) -> Result<(), Failure> {
+    about["data"] = in_json(data);
+    session.print_bytes(data)?;
+    session.print_or_json("", &about)
+}
+
+/// Runs a command with the entry as its input. An error says why the work is not done, and has the exit code.
+async fn work(
+    words: &[OsString],
+    value: Bytes,
+    token: Index,
+    signals: &mut Signals,
+) -> Result<(), (String, u8)> {
+    let mut command = job::command(words);
+    command
+        .env("OTTERKEEPER_TOKEN", token.to_string())
+        .stdin(Stdio::piped());
+    let mut job =
+        Job::start(&mut command).map_err(|error| (error.to_string(), not_started(&error)))?;
+    if let Some(mut input) = job.take_input() {
+        // The command need not read its input.
+        tokio::spawn(async move { input.write_all(&value).await });
+    }
+    match job.ended(signals).await {
+        // Many programs exit with 0 when they are asked to end.
+        Ok(status) if job.is_ending() => {
+            let why = "it was ended before its work was done";
+            Err((why.into(), exit_code(status).max(1)))
+        }
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err((status.to_string(), exit_code(status))),
+        Err(error) => Err((error.to_string(), 1)),
+    }
+}
+
+/// Deletes the entry, whose work is done.
+async fn finish(
+    mut consumer: Running<Consumer>,
+    path: String,
+    signals: &mut Signals,
+) -> Result<(), Failure> {
+    consumer.send(Consumer::finish);
+    let why = loop {
+        tokio::select! {
+            biased;
+            event = consumer.next_event() => match event {
+                Some(ConsumerEvent::Finished) => return Ok(()),
+                Some(ConsumerEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
+                Some(ConsumerEvent::Lost) => break "the session expired",
+                Some(_) => {}
+                None => return Err(CLOSED.into()),
+            },
+            _ = signals.next() => break "this command was ended",
+        }
+    };
+    print_error(&format!(
+        "{why} before the entry was deleted; another consumer may take it again"
+    ));
+    Err(Failure::Reported(1))
+}

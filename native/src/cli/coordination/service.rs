@@ -1,0 +1,174 @@
+//! `otterkeeper service`: registers and finds the addresses of a service. The znodes are those of kazoo's
+//! `Party`.
+
+use std::ffi::OsString;
+use std::process::ExitCode;
+
+use otterkeeper_client::{ServiceEvent, ServiceWatch};
+use otterkeeper_core::recipe::group::GroupMember;
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::job::{self, Job, cannot_run, exit_code};
+use super::lock::{REPLY_TIME, place};
+use crate::cli::console::failure::Failure;
+use crate::cli::console::signals::{Signals, ended};
+use crate::cli::remote::listing::print_names;
+use crate::cli::remote::{Remote, Session};
+
+/// Register the address of a service, or find the addresses of one.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Verb,
+}
+
+#[derive(clap::Subcommand)]
+enum Verb {
+    /// Register an address of a service while a command runs, or until Ctrl-C.
+    ///
+    /// If the session expires, for example because this machine was suspended, the address is registered
+    /// again. The exit code is that of the command. Signals are passed on to the command, and the address stays
+    /// registered until the command and all that it has started have ended.
+    Register {
+        #[command(flatten)]
+        remote: Remote,
+        /// The service: a path, or a name below /services.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/services", text))]
+        path: String,
+        /// Address of the service, for example HOST:PORT.
+        address: String,
+        /// The command and its arguments.
+        #[arg(last = true, value_name = "COMMAND")]
+        command: Vec<OsString>,
+    },
+    /// Print the addresses of a service, or the names of all services below /services.
+    List {
+        #[command(flatten)]
+        remote: Remote,
+        /// The service: a path, or a name below /services.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/services", text))]
+        path: Option<String>,
+    },
+    /// Print the addresses of a service, and then every change, until Ctrl-C.
+    Watch {
+        #[command(flatten)]
+        remote: Remote,
+        /// The service: a path, or a name below /services.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/services", text))]
+        path: String,
+    },
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    match args.command {
+        Verb::Register {
+            remote,
+            path,
+            address,
+            command,
+        } => remote.run(async |session| register(session, &path, &address, &command).await),
+        Verb::List { remote, path } => remote.run(async |session| {
+            let Some(path) = path else {
+                return print_names(session, "/services").await;
+            };
+            let mut service = session.client.service(&path);
+            let seen = service.next_event().await?;
+            show(session, &seen)
+        }),
+        Verb::Watch { remote, path } => remote.run(async |session| {
+            let service = session.client.service(&path);
+            tokio::select! {
+                outcome = ended() => outcome,
+                outcome = watch(session, service) => outcome,
+            }
+        }),
+    }
+}
+
+async fn register(
+    session: &mut Session<'_>,
+    path: &str,
+    address: &str,
+    command: &[OsString],
+) -> Result<(), Failure> {
+    let mut signals = Signals::listen();
+    let registration = tokio::select! {
+        registration = session.client.register(path, address) => registration?,
+        _ = signals.next() => return Err(Failure::Reported(1)),
+    };
+    eprintln!("registered {address} for {path}");
+    let outcome = work(session, command, &mut signals).await;
+    if let Ok(reply) = timeout(REPLY_TIME, registration.deregister()).await {
+        reply?;
+    }
+    outcome
+}
+
+/// Runs the command, or waits for a signal if there is none.
+async fn work(
+    session: &mut Session<'_>,
+    words: &[OsString],
+    signals: &mut Signals,
+) -> Result<(), Failure> {
+    if words.is_empty() {
+        return tokio::select! {
+            _ = signals.next() => Ok(()),
+            outcome = report_events(session) => outcome,
+        };
+    }
+    let mut job =
+        Job::start(&mut job::command(words)).map_err(|error| cannot_run(words, &error))?;
+    let status = tokio::select! {
+        status = job.ended(signals) => status?,
+        _ = report_events(session) => {
+            // The client is closed, which ends the registration.
+            job.end();
+            job.ended(signals).await?
+        }
+    };
+    match exit_code(status) {
+        0 => Ok(()),
+        code => Err(Failure::Reported(code)),
+    }
+}
+
+/// Reports changes of the connection.
+async fn report_events(session: &mut Session<'_>) -> Result<(), Failure> {
+    loop {
+        let event = session.next().await?;
+        session.report_connection(&event);
+    }
+}
+
+async fn watch(session: &mut Session<'_>, mut service: ServiceWatch) -> Result<(), Failure> {
+    loop {
+        tokio::select! {
+            biased;
+            seen = service.next_event() => show(session, &seen?)?,
+            event = session.next() => {
+                let event = event?;
+                session.report_connection(&event);
+            }
+        }
+    }
+}
+
+fn show(session: &Session<'_>, seen: &ServiceEvent) -> Result<(), Failure> {
+    let one = |word: &str, sign: &str, member: &GroupMember| {
+        let address = String::from_utf8_lossy(&member.data);
+        let token = member.token.to_string();
+        let json =
+            json!({ "event": word, "address": address, "name": member.name, "token": token });
+        session.print_or_json(format_args!("{sign}{address}"), &json)
+    };
+    match seen {
+        ServiceEvent::Snapshot(members) => members
+            .iter()
+            .try_for_each(|member| one("present", "", member)),
+        ServiceEvent::Added(member) => one("came", "+ ", member),
+        ServiceEvent::Changed(member) => one("changed", "= ", member),
+        ServiceEvent::Removed(member) => one("went", "- ", member),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,211 @@
+//! `otterkeeper settings`: a configuration of several keys that changes atomically. Readers never see a part
+//! of an update, and an update for a certain version fails if the configuration has another one.
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+
+use bytes::Bytes;
+use otterkeeper_core::recipe::settings::{Settings, Update, Written};
+use otterkeeper_core::request::Error;
+use otterkeeper_core::service::path;
+use serde_json::{Value, json};
+
+use super::lock::place;
+use crate::cli::args::payload::{StandardInput, contents, in_json, shown};
+use crate::cli::console::failure::Failure;
+use crate::cli::console::signals::ended;
+use crate::cli::remote::listing::print_names;
+use crate::cli::remote::{Remote, Session};
+
+/// Read, change or watch a configuration with several keys.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Verb,
+}
+
+#[derive(clap::Subcommand)]
+enum Verb {
+    /// Print a configuration, or the value of one key.
+    Get {
+        #[command(flatten)]
+        remote: Remote,
+        /// The configuration: a path, or a name below /config.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/config", text))]
+        path: String,
+        /// Print only the value of this key.
+        #[arg(value_parser = key)]
+        key: Option<String>,
+    },
+    /// Print the names of all configurations below /config.
+    List {
+        #[command(flatten)]
+        remote: Remote,
+    },
+    /// Change several keys atomically, and print the new version of the configuration.
+    Set {
+        #[command(flatten)]
+        remote: Remote,
+        /// Change only if the configuration has this version, as get prints it.
+        #[arg(short = 'v', long, value_name = "VERSION")]
+        version: Option<i32>,
+        /// Remove this key. Can be given several times.
+        #[arg(long, value_name = "KEY", value_parser = key)]
+        remove: Vec<String>,
+        /// Take the value of a key from a file, byte for byte, or from standard input if it is `-`. Can be given several
+        /// times.
+        #[arg(long = "file", value_name = "KEY=FILE", value_parser = setting)]
+        files: Vec<(String, String)>,
+        /// The configuration: a path, or a name below /config.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/config", text))]
+        path: String,
+        /// New values of keys.
+        #[arg(value_name = "KEY=VALUE", value_parser = setting, required_unless_present_any = ["remove", "files"])]
+        values: Vec<(String, String)>,
+    },
+    /// Print a configuration now and after each change, until Ctrl-C.
+    Watch {
+        #[command(flatten)]
+        remote: Remote,
+        /// Exit after this many changes, the first output included.
+        #[arg(short = 'n', long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+        count: Option<u64>,
+        /// The configuration: a path, or a name below /config.
+        #[arg(value_name = "NAME", value_parser = |text: &str| place("/config", text))]
+        path: String,
+    },
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    match args.command {
+        Verb::Get { remote, path, key } => {
+            remote.run(async |session| get(session, &path, key).await)
+        }
+        Verb::List { remote } => remote.run(async |session| print_names(session, "/config").await),
+        Verb::Set {
+            remote,
+            version,
+            remove,
+            files,
+            path,
+            values,
+        } => remote.run(async |session| {
+            let mut all = BTreeMap::new();
+            all.extend(remove.into_iter().map(|key| (key, None)));
+            for (key, file) in files {
+                let data = contents(file.as_ref(), StandardInput::Data)?;
+                all.insert(key, Some(data));
+            }
+            let set = values.into_iter();
+            all.extend(set.map(|(key, value)| (key, Some(Bytes::from(value)))));
+            let values = all.into_iter().collect();
+            set_all(session, &path, Update { version, values }).await
+        }),
+        Verb::Watch {
+            remote,
+            count,
+            path,
+        } => remote.run(async |session| {
+            tokio::select! {
+                outcome = ended() => outcome,
+                outcome = watch(session, &path, count.unwrap_or(u64::MAX)) => outcome,
+            }
+        }),
+    }
+}
+
+async fn get(session: &Session<'_>, path: &str, key: Option<String>) -> Result<(), Failure> {
+    let settings = session.client.settings(path).next().await?;
+    let Some(key) = key else {
+        return show(session, &settings);
+    };
+    match settings.values.get(&key) {
+        Some(value) => session.print_or_json(String::from_utf8_lossy(value), &in_json(value)),
+        None => {
+            let what = format!("{path} has no key {key}");
+            Err(session.refuse(Error::NoNode, &what))
+        }
+    }
+}
+
+async fn set_all(session: &Session<'_>, path: &str, update: Update) -> Result<(), Failure> {
+    let wanted = update.version;
+    match session.client.update_settings(path, update).await? {
+        Written::Done { version } => session.print_or_json(
+            format_args!("version {version}"),
+            &json!({ "version": version }),
+        ),
+        Written::Outdated { version } => {
+            let wanted = wanted.unwrap_or_default();
+            let what = format!(
+                "nothing was changed, because {path} has version {version}, not {wanted}: read it again, or leave out --version"
+            );
+            Err(session.refuse(Error::BadVersion, &what))
+        }
+        Written::Unknown | Written::Failed(_) => {
+            let what = format!(
+                "the outcome of the change to {path} is unknown; read it before you repeat the command"
+            );
+            Err(session.refuse(Error::OutcomeUnknown, &what))
+        }
+    }
+}
+
+async fn watch(session: &mut Session<'_>, path: &str, count: u64) -> Result<(), Failure> {
+    let mut reader = session.client.settings(path);
+    let mut left = count;
+    loop {
+        tokio::select! {
+            biased;
+            settings = reader.next() => {
+                show(session, &settings?)?;
+                left -= 1;
+                if left == 0 {
+                    return Ok(());
+                }
+            }
+            event = session.next() => {
+                let event = event?;
+                session.report_connection(&event);
+            }
+        }
+    }
+}
+
+fn show(session: &Session<'_>, settings: &Settings) -> Result<(), Failure> {
+    let values = settings.values.iter();
+    let values: BTreeMap<&str, Value> = values
+        .map(|(key, value)| (&**key, in_json(value)))
+        .collect();
+    let json = json!({
+        "version": settings.version,
+        "zxid": settings.zxid.to_string(),
+        "values": values,
+    });
+    let mut lines = format!("version {}", settings.version);
+    for (key, value) in &settings.values {
+        lines.push_str(&format!("\n{key}={}", shown(value)));
+    }
+    session.print_or_json(lines, &json)
+}
+
+fn key(text: &str) -> Result<String, String> {
+    if text.is_empty() || text.contains('/') {
+        return Err("a key is the name of a znode and must not be empty or contain /".into());
+    }
+    let path = format!("/{text}");
+    match path::check(&path) {
+        Ok(()) => Ok(text.to_owned()),
+        Err(why) => Err(format!(
+            "a key is the name of a znode, and {path:?} is not a valid path: {why}"
+        )),
+    }
+}
+
+/// Parses `KEY=VALUE`.
+fn setting(text: &str) -> Result<(String, String), String> {
+    let (name, value) = text
+        .split_once('=')
+        .ok_or("expected KEY=VALUE, such as limit=20")?;
+    Ok((key(name)?, value.to_owned()))
+}

@@ -1,0 +1,10 @@
+//! Commands that copy data into and out of a cluster.
+
+pub(crate) mod backup;
+pub(crate) mod diff;
+pub(crate) mod export;
+pub(crate) mod export_file;
+pub(crate) mod import;
+pub(crate) mod import_zookeeper;
+pub(crate) mod mirror;
+pub(crate) mod restore;

@@ -1,0 +1,158 @@
+//! `diff`: compares two subtrees, or one with a file of `export`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use otterkeeper_core::service::{acl, path};
+use otterkeeper_server::storage::export_format::{Line, ZnodeLine};
+use serde_json::json;
+use similar::TextDiff;
+
+use super::export::lines_of;
+use super::export_file::ExportFile;
+use crate::cli::args::values::present_znode;
+use crate::cli::console::failure::Failure;
+use crate::cli::console::terminal::inline;
+use crate::cli::remote::Session;
+
+/// Compare data, ACLs and kinds of the znodes in two subtrees. The exit code is 1 if they differ.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Root of a subtree.
+    #[arg(value_parser = present_znode)]
+    path: String,
+    /// What it is compared with: the root of another subtree if it begins with a slash, and otherwise a file that export
+    /// wrote, or `-` for standard input.
+    #[arg(value_name = "PATH|FILE")]
+    other: String,
+}
+
+/// Znodes by their paths below the root.
+type Znodes = BTreeMap<String, ZnodeLine>;
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    let Args { path, other } = args;
+    let old = of_cluster(session, &path).await?;
+    let new = match other.starts_with('/') {
+        true => of_cluster(session, &present_znode(&other).map_err(Failure::Usage)?).await?,
+        false => of_file(Path::new(&other), session)?,
+    };
+    let mut differ = false;
+    let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
+    for name in names {
+        let (one, two) = (below(&path, name), below(&other, name));
+        let (what, text) = match (old.get(name), new.get(name)) {
+            (Some(_), None) => ("removed", format!("only in {path}: {one}")),
+            (None, Some(_)) => ("added", format!("only in {other}: {two}")),
+            (Some(old), Some(new)) => match difference((&one, old), (&two, new)) {
+                Some(text) => ("changed", text),
+                None => continue,
+            },
+            (None, None) => continue,
+        };
+        differ = true;
+        session.print_or_json(text, &json!({ "path": name, "what": what }))?;
+    }
+    match differ {
+        true => Err(Failure::Reported(1)),
+        false => Ok(()),
+    }
+}
+
+/// A path below a root, or a name below a file.
+fn below(root: &str, name: &str) -> String {
+    match name {
+        "" => root.to_owned(),
+        _ => format!("{}{name}", path::prefix(root)),
+    }
+}
+
+async fn of_cluster(session: &Session<'_>, root: &str) -> Result<Znodes, Failure> {
+    let mut text = Vec::new();
+    lines_of(session, root, &mut text).await?;
+    let lines = text.split(|byte| *byte == b'\n').skip(1);
+    let lines = lines.filter_map(|line| core::str::from_utf8(line).ok());
+    let znodes = lines.filter_map(|line| match Line::parse(line) {
+        Ok(Line::Znode(znode)) => Some((znode.path.clone(), *znode)),
+        _ => None,
+    });
+    Ok(znodes.collect())
+}
+
+fn of_file(file: &Path, session: &Session<'_>) -> Result<Znodes, Failure> {
+    let file = ExportFile::open(file, session.standard_input())?;
+    file.check(false)?;
+    let mut znodes = Znodes::new();
+    for line in file.lines()? {
+        if let Line::Znode(znode) = line? {
+            znodes.insert(znode.path.clone(), *znode);
+        }
+    }
+    Ok(znodes)
+}
+
+/// How two znodes differ; `None` if they do not.
+fn difference(old: (&str, &ZnodeLine), new: (&str, &ZnodeLine)) -> Option<String> {
+    let ((old_name, old), (new_name, new)) = (old, new);
+    let mut lines = Vec::new();
+    if (&old.text, &old.base64) != (&new.text, &new.base64) {
+        lines.push(match (&old.text, &new.text) {
+            (Some(old), Some(new)) => {
+                let diff = TextDiff::from_lines(old, new);
+                let text = diff.unified_diff().header(old_name, new_name).to_string();
+                text.trim_end().to_owned()
+            }
+            _ => format!("{old_name} and {new_name} have different data"),
+        });
+    }
+    if (old.kind, old.ttl_ms) != (new.kind, new.ttl_ms) {
+        lines.push(format!(
+            "{old_name} is {:?}, and {new_name} is {:?}",
+            old.kind, new.kind
+        ));
+    }
+    if old.acl != new.acl {
+        lines.push(format!(
+            "the ACL of {old_name} is {}, and that of {new_name} is {}",
+            inline(&acl::text(&old.acl)),
+            inline(&acl::text(&new.acl))
+        ));
+    }
+    (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use otterkeeper_core::request::{Acl, CreateMode, Stat};
+
+    use super::*;
+
+    #[test]
+    fn only_what_differs_is_shown() {
+        let znode = |data: &[u8], mode| {
+            ZnodeLine::new("a", Some(data), vec![Acl::open()], mode, &Stat::default())
+        };
+        let check = |old: &ZnodeLine, new: &ZnodeLine, expected: Option<&str>| {
+            let text = difference(("/x/a", old), ("/y/a", new));
+            assert_eq!(text.as_deref(), expected);
+        };
+        let (one, two) = (b"otter\nseal\n", b"otter\nwalrus\n");
+        let plain = znode(one, CreateMode::Persistent);
+        check(&plain, &plain, None);
+        check(
+            &plain,
+            &znode(two, CreateMode::Persistent),
+            Some("--- /x/a\n+++ /y/a\n@@ -1,2 +1,2 @@\n otter\n-seal\n+walrus"),
+        );
+        check(
+            &plain,
+            &znode(b"\xFF", CreateMode::Persistent),
+            Some("/x/a and /y/a have different data"),
+        );
+        check(
+            &plain,
+            &znode(one, CreateMode::Container),
+            Some("/x/a is Persistent, and /y/a is Container"),
+        );
+    }
+}

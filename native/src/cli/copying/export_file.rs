@@ -1,0 +1,196 @@
+//! A file that `export` wrote, as `import` and `diff` read it: once to check it, and again for its znodes, so that it need
+//! not fit into memory.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Seek};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
+
+use otterkeeper_core::service::path;
+use otterkeeper_server::os::text_file::text_of;
+use otterkeeper_server::storage::export_format::{
+    Checksum, End, FORMAT, FORMAT_1, Head, Kind, Line,
+};
+
+use crate::cli::args::payload::{StandardInput, refuse_commands};
+use crate::cli::console::failure::Failure;
+
+/// A file that `export` wrote.
+pub(crate) struct ExportFile {
+    name: String,
+    file: File,
+}
+
+/// What a checked file holds.
+pub(crate) struct Contents {
+    pub(crate) root: String,
+    /// The znodes to create: all but the ephemeral ones.
+    pub(crate) znodes: u64,
+    pub(crate) ephemeral: u64,
+    /// Znodes of a whole tree that lie below `/zookeeper`.
+    pub(crate) of_system: u64,
+}
+
+impl ExportFile {
+    /// Opens the file, or keeps standard input in a temporary one if its name is `-`.
+    pub(crate) fn open(file: &Path, input: StandardInput) -> Result<Self, Failure> {
+        let (name, file) = match file.as_os_str() == "-" {
+            true => {
+                refuse_commands(input)?;
+                ("standard input".to_owned(), kept_input())
+            }
+            false => (file.display().to_string(), File::open(file)),
+        };
+        match file {
+            Ok(file) => Ok(Self { name, file }),
+            Err(error) => Err(Failure::Usage(format!("{name} cannot be read: {error}"))),
+        }
+    }
+
+    /// Reads the whole file. With `unverified`, its end may be missing or not fit what stands before it.
+    pub(crate) fn check(&self, unverified: bool) -> Result<Contents, Failure> {
+        let mut lines = self.texts()?;
+        let head = match lines.next() {
+            Some(line) => line?,
+            None => return Err(Failure::Usage(format!("{} is empty", self.name))),
+        };
+        let (first, head) = (head.number, head.text);
+        let mut sum = Checksum::default();
+        sum.add(head.as_bytes());
+        let head: Head = serde_json::from_str(&head)
+            .map_err(|error| self.wrong(first, &format!("this is no file of export: {error}")))?;
+        if !(FORMAT_1..=FORMAT).contains(&head.otterkeeper_export) {
+            let why = format!(
+                "the file has format {}, and this program reads the formats up to {FORMAT}: import it with a newer one",
+                head.otterkeeper_export
+            );
+            return Err(self.wrong(first, &why));
+        }
+        let mut found = End::default();
+        let (mut end, mut of_system) = (None, 0);
+        for line in lines {
+            let NumberedText { number, text } = line?;
+            if end.is_some() {
+                return Err(self.wrong(number, "the file goes on after its last line"));
+            }
+            let parsed = Line::parse(&text).map_err(|why| self.wrong(number, &why))?;
+            let at = match &parsed {
+                Line::Znode(line) => {
+                    found.znodes += 1;
+                    found.ephemeral += u64::from(line.kind == Kind::Ephemeral);
+                    of_system += u64::from(head.root == "/" && is_of_system(&line.path));
+                    line.data().map_err(|why| self.wrong(number, &why))?;
+                    &line.path
+                }
+                Line::Quota(line) => {
+                    found.quotas += 1;
+                    &line.quota
+                }
+                Line::End(line) => {
+                    end = Some(line.clone());
+                    continue;
+                }
+            };
+            path::check(&format!("/{at}"))
+                .map_err(|why| self.wrong(number, &format!("{at:?} is not a valid path: {why}")))?;
+            sum.add(text.as_bytes());
+        }
+        if FORMAT_1 < head.otterkeeper_export && !unverified {
+            self.verify(&found, &sum, end.as_ref())?;
+        }
+        Ok(Contents {
+            root: head.root,
+            znodes: found.znodes - found.ephemeral,
+            ephemeral: found.ephemeral,
+            of_system,
+        })
+    }
+
+    fn verify(&self, found: &End, sum: &Checksum, end: Option<&End>) -> Result<(), Failure> {
+        let name = &self.name;
+        let why = match end {
+            None => format!(
+                "{name} is incomplete: it ends early, after {} znodes",
+                found.znodes
+            ),
+            Some(end) if (end.znodes, end.quotas) != (found.znodes, found.quotas) => format!(
+                "{name} is not whole: it has {} znodes and {} quotas of {} and {}",
+                found.znodes, found.quotas, end.znodes, end.quotas
+            ),
+            Some(end) if end.crc32c != sum.text() => {
+                format!("{name} was changed since it was exported: its checksum is wrong")
+            }
+            Some(_) => return Ok(()),
+        };
+        Err(Failure::Usage(format!(
+            "{why}; nothing was imported, and --unverified imports what is there"
+        )))
+    }
+
+    /// The lines after the first, of a file that was checked.
+    pub(crate) fn lines(&self) -> Result<impl Iterator<Item = Result<Line, Failure>>, Failure> {
+        let parse = |line: Result<NumberedText, Failure>| {
+            let NumberedText { number, text } = line?;
+            Line::parse(&text).map_err(|why| self.wrong(number, &why))
+        };
+        Ok(self.texts()?.skip(1).map(parse))
+    }
+
+    /// All lines that are not blank, from the beginning of the file.
+    fn texts(&self) -> Result<impl Iterator<Item = Result<NumberedText, Failure>>, Failure> {
+        let unreadable =
+            |error: io::Error| Failure::Usage(format!("{} cannot be read: {error}", self.name));
+        let mut file = &self.file;
+        file.rewind().map_err(unreadable)?;
+        let mut reader = BufReader::new(file);
+        let mut number = 0;
+        let next = move || {
+            loop {
+                let mut line = Vec::new();
+                match reader.read_until(b'\n', &mut line) {
+                    Ok(0) => return None,
+                    Ok(_) => number += 1,
+                    Err(error) => return Some(Err(unreadable(error))),
+                }
+                match text_of(&line).map(str::trim_ascii) {
+                    Ok("") => {}
+                    Ok(text) => {
+                        let text = text.to_owned();
+                        return Some(Ok(NumberedText { number, text }));
+                    }
+                    Err(why) => return Some(Err(self.wrong(number, why))),
+                }
+            }
+        };
+        Ok(core::iter::from_fn(next))
+    }
+
+    fn wrong(&self, line: u64, why: &str) -> Failure {
+        Failure::Usage(format!("{}, line {line}: {why}", self.name))
+    }
+}
+
+/// Whether a path relative to `/` lies below `/zookeeper`.
+pub(crate) fn is_of_system(path: &str) -> bool {
+    path.starts_with("zookeeper/")
+}
+
+/// A line without its end, and its number in the file.
+struct NumberedText {
+    number: u64,
+    text: String,
+}
+
+/// Standard input in a file that has no name any more, so that it ends with this process.
+fn kept_input() -> io::Result<File> {
+    let path = std::env::temp_dir().join(format!("otterkeeper-import-{}", std::process::id()));
+    let mut file = File::options()
+        .read(true)
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(&path)?;
+    std::fs::remove_file(&path)?;
+    io::copy(&mut io::stdin(), &mut file)?;
+    Ok(file)
+}

@@ -1,0 +1,256 @@
+//! `import`: creates the znodes in a file of `export`, parents first, in atomic batches. Existing znodes stop
+//! the import unless `--overwrite` is given.
+//!
+//! The import restores versions by writing the same values again, and sequence counters by creating and deleting
+//! children. Zxids, times and ephemeral znodes cannot be restored, which the final report says.
+
+mod batch;
+mod catch_up;
+
+use std::path::PathBuf;
+
+use otterkeeper_core::request::{Error, Request};
+use otterkeeper_core::service::path;
+use otterkeeper_server::storage::export_format::{Kind, Line, ZnodeLine};
+use serde_json::json;
+
+use self::batch::{Batch, LOOKUPS, Tally, Znode, existing};
+use self::catch_up::catch_up;
+use super::export_file::{Contents, ExportFile, is_of_system};
+use crate::cli::access::quota;
+use crate::cli::args::values::znode;
+use crate::cli::console::failure::Failure;
+use crate::cli::console::progress::progress;
+use crate::cli::console::signals::Signals;
+use crate::cli::remote::Session;
+
+/// Create the znodes that export saved.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Path below which the znodes are created, instead of their original path.
+    #[arg(long, value_name = "PATH", value_parser = znode)]
+    to: Option<String>,
+    /// Replace data and ACLs of existing znodes instead of stopping. Their kind stays, such as persistent or
+    /// container.
+    #[arg(long)]
+    overwrite: bool,
+    /// Import the file even if its end is missing, or if it was changed since the export.
+    #[arg(long)]
+    unverified: bool,
+    /// Check the file, and print how many znodes it would create and replace.
+    #[arg(long)]
+    dry_run: bool,
+    /// File that export wrote, or `-` for standard input.
+    file: PathBuf,
+}
+
+/// A checked file, and where its znodes go.
+struct Import {
+    file: ExportFile,
+    contents: Contents,
+    root: String,
+    overwrite: bool,
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    let file = ExportFile::open(&args.file, session.standard_input())?;
+    let contents = file.check(args.unverified)?;
+    let root = args.to.unwrap_or_else(|| contents.root.clone());
+    let mut import = Import {
+        root,
+        overwrite: args.overwrite,
+        file,
+        contents,
+    };
+    let without_system = import.leaves_system();
+    if without_system {
+        import.contents.znodes -= import.contents.of_system;
+    }
+    let present = import.present(session).await?;
+    if args.dry_run {
+        let new = import.contents.znodes - present;
+        let text = format!("{new} znodes would be created, and {present} overwritten");
+        return session.print_or_json(text, &json!({ "made": new, "overwritten": present }));
+    }
+    let mut tally = Tally {
+        ephemeral: import.contents.ephemeral,
+        of_system: match without_system {
+            true => import.contents.of_system,
+            false => 0,
+        },
+        ..Tally::default()
+    };
+    let outcome = match session.is_shell() {
+        // A signal ends the shell.
+        true => import.carry_out(session, &mut tally).await,
+        false => {
+            let mut signals = Signals::listen();
+            tokio::select! {
+                outcome = import.carry_out(session, &mut tally) => outcome,
+                _ = signals.next() => Err(signals.failure()),
+            }
+        }
+    };
+    let done = tally.made + tally.overwritten;
+    let rest = match done {
+        0 => "nothing was imported".to_owned(),
+        _ => format!(
+            "{done} of {} znodes were imported before that; repeat the command with --overwrite to continue",
+            import.contents.znodes
+        ),
+    };
+    match outcome {
+        Ok(()) => report(session, &tally),
+        Err(Failure::Refused { error, path }) => {
+            let why = match error {
+                Error::NoAuth => format!(
+                    "the ACL of {path} or of its parent does not permit this: authenticate as a super user with --auth"
+                ),
+                Error::NoNode => format!("the parent of {path} does not exist"),
+                error => session.explain(error, &path),
+            };
+            Err(session.refuse(error, &format!("{why}; {rest}")))
+        }
+        Err(failure) => {
+            eprintln!("the import has ended early: {rest}");
+            Err(failure)
+        }
+    }
+}
+
+impl Import {
+    /// Whether the znodes below `/zookeeper` of a whole tree stay out, because the tree becomes part of another one.
+    fn leaves_system(&self) -> bool {
+        self.contents.root == "/" && self.root != "/"
+    }
+
+    /// Counts the znodes that exist already. Without `--overwrite`, the first one is an error.
+    async fn present(&self, session: &Session<'_>) -> Result<u64, Failure> {
+        // The server may lag behind the leader.
+        let sync = Request::Sync {
+            path: self.root.clone(),
+        };
+        session.call(&self.root, sync).await?;
+        // Nothing can exist below a missing znode.
+        if self.root != "/" && existing(session, &[&self.root]).await?.is_empty() {
+            return Ok(0);
+        }
+        let mut znodes = self.znodes()?;
+        let mut count = 0;
+        loop {
+            let some: Result<Vec<_>, _> = znodes.by_ref().take(LOOKUPS).collect();
+            let some = some?;
+            if some.is_empty() {
+                return Ok(count);
+            }
+            // The root of the tree always exists, so overwriting it needs no flag.
+            let paths: Vec<&str> = some.iter().map(|znode| &*znode.path).collect();
+            let present = existing(session, &paths).await?;
+            let taken = |path: &&&str| **path != "/" && present.contains_key(**path);
+            if let (false, Some(path)) = (self.overwrite, paths.iter().find(taken)) {
+                let what = format!(
+                    "{path} already exists, so nothing was imported; --overwrite replaces existing znodes, --to selects another path"
+                );
+                return Err(session.refuse(Error::NodeExists, &what));
+            }
+            count += present.len() as u64;
+        }
+    }
+
+    async fn carry_out(&self, session: &mut Session<'_>, tally: &mut Tally) -> Result<(), Failure> {
+        self.create(session, tally).await?;
+        catch_up(session, self.znodes()?, self.contents.znodes, tally).await?;
+        self.set_quotas(session, tally).await
+    }
+
+    /// Creates the znodes, and replaces data and ACLs of existing ones. Each batch is one transaction.
+    async fn create(&self, session: &Session<'_>, tally: &mut Tally) -> Result<(), Failure> {
+        let bar = progress(Some(self.contents.znodes), "znodes imported");
+        let mut batch = Batch::default();
+        for znode in self.znodes()? {
+            batch.add(znode?);
+            if batch.is_full() {
+                bar.inc(batch.len());
+                batch.send(session, self.overwrite, tally).await?;
+            }
+        }
+        batch.send(session, self.overwrite, tally).await?;
+        bar.finish_and_clear();
+        Ok(())
+    }
+
+    /// Sets the quotas. Before that, they would refuse znodes that the other cluster had.
+    async fn set_quotas(
+        &self,
+        session: &mut Session<'_>,
+        tally: &mut Tally,
+    ) -> Result<(), Failure> {
+        for line in self.file.lines()? {
+            if let Line::Quota(line) = line? {
+                let path = self.place(&line.quota);
+                quota::replace(session, &path, &line.limits()).await?;
+                tally.quotas += 1;
+            }
+        }
+        Ok(())
+    }
+
+    /// The znodes of the file at their new paths, except ephemeral ones.
+    fn znodes(&self) -> Result<impl Iterator<Item = Result<Znode, Failure>>, Failure> {
+        let leaves_system = self.leaves_system();
+        let is_kept = move |line: &ZnodeLine| {
+            line.kind != Kind::Ephemeral && !(leaves_system && is_of_system(&line.path))
+        };
+        let znode = move |line: Result<Line, Failure>| match line {
+            Ok(Line::Znode(line)) if is_kept(&line) => {
+                let path = self.place(&line.path);
+                Some(Ok(Znode { path, line }))
+            }
+            Ok(_) => None,
+            Err(failure) => Some(Err(failure)),
+        };
+        Ok(self.file.lines()?.filter_map(znode))
+    }
+
+    /// The new path of what had this path below the exported root.
+    fn place(&self, below: &str) -> String {
+        match below {
+            "" => self.root.clone(),
+            below => format!("{}{below}", path::prefix(&self.root)),
+        }
+    }
+}
+
+fn report(session: &Session<'_>, tally: &Tally) -> Result<(), Failure> {
+    let json = serde_json::to_value(tally).map_err(|error| Failure::Output(error.into()))?;
+    let mut text = format!(
+        "{} znodes created, {} overwritten, {} sequence counters and the versions of {} znodes restored\n\
+         not restored: zxids and times, which are those of this import",
+        tally.made, tally.overwritten, tally.counters, tally.versions
+    );
+    if tally.quotas != 0 {
+        text.push_str(&format!("\nquotas set: {}", tally.quotas));
+    }
+    let lost = [
+        (
+            tally.ephemeral,
+            "ephemeral znodes, which belong to sessions of the other cluster",
+        ),
+        (
+            tally.of_system,
+            "znodes below /zookeeper, which belong to a whole tree",
+        ),
+        (
+            tally.counters_lost,
+            "sequence counters, which are too far ahead, or whose znode's ACL does not permit children",
+        ),
+        (
+            tally.versions_lost,
+            "znodes' versions, which are below the present ones or too far ahead, or whose znode's ACL does not permit changes",
+        ),
+    ];
+    for (number, what) in lost.into_iter().filter(|(number, _)| *number != 0) {
+        text.push_str(&format!("\nnot restored: {number} {what}"));
+    }
+    session.print_or_json(text, &json)
+}

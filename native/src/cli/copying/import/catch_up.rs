@@ -1,0 +1,165 @@
+//! Restores sequence counters and versions, by changes that leave nothing else behind. Values that are too
+//! far ahead, or that the ACL protects, are counted and left as they are.
+
+use futures_util::future::{try_join, try_join_all};
+use otterkeeper_core::request::{Acl, CreateMode, Error, Op, Request, Stat};
+use otterkeeper_core::service::path;
+use otterkeeper_server::storage::export_format::{ZnodeLine, children_created};
+
+use super::batch::{LOOKUPS, Tally, Znode, existing};
+use crate::cli::console::failure::Failure;
+use crate::cli::console::progress::progress;
+use crate::cli::data::delete::BATCH_BYTES;
+use crate::cli::remote::Session;
+
+/// Children created and deleted in one transaction to advance a counter.
+const STEP: u32 = 1_000;
+/// Limit on the children created for one counter. Ten million take ten thousand transactions.
+const MOST_MADE: u32 = 10_000_000;
+/// Limit on the writes for one version.
+const MOST_SET: i32 = 100_000;
+
+/// Restores the counters and versions of the znodes.
+pub(super) async fn catch_up(
+    session: &Session<'_>,
+    znodes: impl Iterator<Item = Result<Znode, Failure>>,
+    total: u64,
+    tally: &mut Tally,
+) -> Result<(), Failure> {
+    let bar = progress(Some(total), "counters and versions");
+    let is_behind = |znode: &Znode| {
+        let line = &znode.line;
+        0 < line.children_made || 0 < line.version || 0 < line.acl_version
+    };
+    let mut behind = znodes
+        .inspect(|_| bar.inc(1))
+        .filter(|znode| znode.as_ref().map_or(true, is_behind));
+    loop {
+        let some: Result<Vec<_>, _> = behind.by_ref().take(LOOKUPS).collect();
+        let some = some?;
+        if some.is_empty() {
+            break;
+        }
+        let paths: Vec<&str> = some.iter().map(|znode| &*znode.path).collect();
+        let stats = existing(session, &paths).await?;
+        let restored = some.iter().filter_map(|znode| {
+            let stat = stats.get(&*znode.path)?;
+            Some(try_join(
+                count(session, znode, stat),
+                age(session, znode, stat),
+            ))
+        });
+        for (counter, versions) in try_join_all(restored).await? {
+            for (moved, kept, lost) in [
+                (counter, &mut tally.counters, &mut tally.counters_lost),
+                (versions, &mut tally.versions, &mut tally.versions_lost),
+            ] {
+                match moved {
+                    Moved::No => {}
+                    Moved::Yes => *kept += 1,
+                    Moved::Lost => *lost += 1,
+                }
+            }
+        }
+    }
+    bar.finish_and_clear();
+    Ok(())
+}
+
+/// Outcome for a counter or a version.
+enum Moved {
+    /// It has reached the old value already.
+    No,
+    /// It was restored.
+    Yes,
+    /// It could not be restored.
+    Lost,
+}
+
+/// Turns the outcome of a transaction into that of a counter or a version.
+fn moved(outcome: Result<(), Failure>) -> Result<Moved, Failure> {
+    match outcome {
+        Ok(()) => Ok(Moved::Yes),
+        Err(Failure::Refused {
+            error: Error::NoAuth | Error::QuotaExceeded,
+            ..
+        }) => Ok(Moved::Lost),
+        Err(failure) => Err(failure),
+    }
+}
+
+/// Creates and deletes children until the counter has its old value.
+async fn count(session: &Session<'_>, znode: &Znode, stat: &Stat) -> Result<Moved, Failure> {
+    let missing = znode
+        .line
+        .children_made
+        .saturating_sub(children_created(stat));
+    match missing {
+        0 => Ok(Moved::No),
+        1..=MOST_MADE => moved(make_and_delete(session, &znode.path, missing).await),
+        _ => Ok(Moved::Lost),
+    }
+}
+
+async fn make_and_delete(session: &Session<'_>, at: &str, mut times: u32) -> Result<(), Failure> {
+    let child = format!("{}otterkeeper-import", path::prefix(at));
+    while times != 0 {
+        let step = times.min(STEP);
+        let pair = |_| {
+            let create = Op::Create {
+                path: child.clone(),
+                data: None,
+                acl: vec![Acl::open()],
+                mode: CreateMode::Persistent,
+                stat: false,
+            };
+            let delete = Op::Delete {
+                path: child.clone(),
+                version: -1,
+            };
+            [create, delete]
+        };
+        let ops: Vec<Op> = (0..step).flat_map(pair).collect();
+        session.multi(at, Request::Multi(ops)).await?;
+        times -= step;
+    }
+    Ok(())
+}
+
+/// Writes ACL and data again until their versions have the old values.
+async fn age(session: &Session<'_>, znode: &Znode, stat: &Stat) -> Result<Moved, Failure> {
+    let ZnodeLine {
+        version,
+        acl_version,
+        ..
+    } = *znode.line;
+    let (sets, lists) = (
+        version.saturating_sub(stat.version),
+        acl_version.saturating_sub(stat.aversion),
+    );
+    if sets == 0 && lists == 0 {
+        return Ok(Moved::No);
+    }
+    let possible = 0..=MOST_SET;
+    if !possible.contains(&sets) || !possible.contains(&lists) {
+        return Ok(Moved::Lost);
+    }
+    let path = &znode.path;
+    // The operations must fit into one request.
+    let most = i32::try_from(BATCH_BYTES / znode.weight()).unwrap_or(1);
+    let most = most.clamp(1, 500);
+    let (mut sets, mut lists) = (sets, lists);
+    while 0 < sets || 0 < lists {
+        let (of_data, of_list) = (sets.min(500), lists.min(most));
+        let mut ops = vec![znode.set_acl(); usize::try_from(of_list).unwrap_or(0)];
+        // Only the last write needs the data, because all of them are one transaction.
+        let empty = usize::try_from(of_data - 1).unwrap_or(0);
+        ops.extend((0..empty).map(|_| znode.set(None)));
+        ops.extend((0 < of_data).then(|| znode.set(znode.data())));
+        if let Moved::Lost = moved(session.multi(path, Request::Multi(ops)).await)? {
+            return Ok(Moved::Lost);
+        }
+        (sets, lists) = (sets - of_data, lists - of_list);
+    }
+    Ok(Moved::Yes)
+}

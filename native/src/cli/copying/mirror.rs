@@ -1,0 +1,71 @@
+//! `otterkeeper mirror`: follows a running ZooKeeper, and takes its place when an operator says so.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::bail;
+use otterkeeper_server::member::mirror::Source;
+use otterkeeper_server::os::address::host_port;
+use otterkeeper_server::settings::ZooCfg;
+
+use crate::cli::cluster::serve;
+use crate::cli::console::failure::MISUSED;
+use crate::cli::console::terminal::print_error;
+
+/// Copy a running ZooKeeper, follow its changes, and take its place without losing a write.
+///
+/// It joins as an observer, which has no vote. The copy is a cluster, which the servers of the peer list join; clients can only
+/// read it. `otterkeeper cluster take-over`, SIGUSR1 or --take-over starts the change: once every client port of every server was
+/// seen open and now refuses connections, and nothing is missing, the copy becomes independent and serves all clients.
+#[derive(clap::Args)]
+#[group(skip)]
+pub(crate) struct Args {
+    /// The zoo.cfg of the running ZooKeeper, which names its servers and their key stores.
+    #[arg(long, value_name = "FILE")]
+    from: PathBuf,
+    /// Take its place as soon as its ports for clients are closed.
+    #[arg(long)]
+    take_over: bool,
+    /// A client address of ZooKeeper's server ID, needed unless that answers `conf`. Give one for each port of that server.
+    #[arg(long, value_name = "ID=HOST:PORT", value_parser = server_address, value_delimiter = ',')]
+    client_address: Vec<(u64, String)>,
+    /// A ZooKeeper server that is down for good, so that the take-over does not wait for its ports to refuse connections.
+    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    dead: Vec<u64>,
+    #[command(flatten)]
+    serve: serve::Args,
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    let servers = ZooCfg::servers(&args.from)?;
+    if servers.is_empty() {
+        bail!(
+            "{} names no servers: a ZooKeeper without server.N has no leader to follow. Stop it, and use \
+             `otterkeeper import-zookeeper`",
+            args.from.display()
+        );
+    }
+    let server = match serve::server_of(args.serve.clone()) {
+        Ok(server) => server,
+        Err(error) => {
+            print_error(&format!("{error:#}; see `otterkeeper mirror --help`"));
+            return Ok(ExitCode::from(MISUSED));
+        }
+    };
+    let source = Source {
+        zoo_cfg: args.from,
+        servers,
+        client_addresses: args.client_address,
+        dead: args.dead,
+        take_over: args.take_over,
+    };
+    let follower = source.prepare(&server, args.serve.check)?;
+    serve::run_as_mirror(args.serve, follower)
+}
+
+fn server_address(text: &str) -> Result<(u64, String), String> {
+    let parts = text.split_once('=');
+    let parts = parts.and_then(|(id, address)| Some((id.parse().ok()?, address)));
+    let (id, address) = parts.ok_or("expected ID=HOST:PORT, such as 2=10.0.0.2:2181")?;
+    Ok((id, host_port(address)?))
+}

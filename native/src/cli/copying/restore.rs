@@ -1,0 +1,37 @@
+//! `otterkeeper restore`: makes the data directory of a new cluster from a backup.
+
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use otterkeeper_core::node::Inheritance;
+use otterkeeper_server::storage::new_cluster::NEXT_STEPS;
+
+use super::backup::{contents, read};
+use crate::cli::args::place::PlaceArgs;
+
+/// Make the data directory of a new cluster of one member from a backup.
+///
+/// Run it on one machine only. Clients of the old cluster are told that their sessions have expired. Their ephemeral znodes stay for one session
+/// timeout.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// The backup, or `-` for standard input.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    #[command(flatten)]
+    place: PlaceArgs,
+}
+
+pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
+    let place = args.place.place()?;
+    let (meta, machine) = read(&args.file)?;
+    let restored = contents(&meta, &machine);
+    place.found(Inheritance::new(machine, meta.last, meta.stamp))?;
+    let data = place.data.display();
+    writeln!(
+        io::stdout(),
+        "restored {restored} into {data}.\n{NEXT_STEPS}"
+    )?;
+    Ok(ExitCode::SUCCESS)
+}

@@ -1,0 +1,231 @@
+//! `create` and `put`: create a znode. On the command line, `create` keeps an ephemeral znode until it is stopped.
+
+use otterkeeper_client::ClientError;
+use otterkeeper_core::request::{
+    Acl, CreateMode, Error, MAX_TTL_MS, Op, ReadKind, Reply, Request, Response,
+};
+use otterkeeper_core::service::path;
+
+use crate::cli::access::set_acl::{AclList, list};
+use crate::cli::args::payload::{Source, StandardInput};
+use crate::cli::args::time_spans::or_milliseconds;
+use crate::cli::args::values::{new_znode, znode};
+use crate::cli::console::failure::Failure;
+use crate::cli::console::signals::stopped;
+use crate::cli::remote::Session;
+
+/// Create a znode.
+#[derive(clap::Args, Default)]
+pub(crate) struct Args {
+    /// Create missing parents too.
+    #[arg(short = 'p', long)]
+    parents: bool,
+    /// Replace the data if the znode exists.
+    #[arg(long, conflicts_with_all = ["sequential", "ephemeral", "container", "ttl"])]
+    or_set: bool,
+    /// Print the path of the new znode and nothing else.
+    #[arg(short = 'q', long)]
+    quiet: bool,
+    /// Append a sequence number, which the parent znode counts.
+    #[arg(short = 's', long)]
+    sequential: bool,
+    /// Create an ephemeral znode. It is deleted with the session, so this command keeps running until Ctrl-C;
+    /// in the shell, the session ends with the shell.
+    #[arg(short = 'e', long)]
+    ephemeral: bool,
+    /// Create a container. It is deleted once its last child is deleted.
+    #[arg(short = 'c', long, conflicts_with_all = ["sequential", "ephemeral"])]
+    container: bool,
+    /// Create a TTL znode. It is deleted once it has no children and has not been changed for this time, as 10m or in
+    /// milliseconds.
+    #[arg(short = 't', long, value_name = "TIME", conflicts_with_all = ["container", "ephemeral"], value_parser = ttl)]
+    ttl: Option<u64>,
+    #[command(flatten)]
+    source: Source,
+    #[arg(value_parser = new_znode)]
+    path: String,
+    /// Data of the znode.
+    #[arg(conflicts_with = "file")]
+    data: Option<String>,
+    /// ACL of the znode, such as `world:anyone:r,auth::cdrwa` [default: `world:anyone:cdrwa`]
+    #[arg(value_parser = list)]
+    acl: Option<AclList>,
+    /// The same ACL, for a znode whose data comes from a file.
+    #[arg(long = "acl", value_name = "ACL", value_parser = list, conflicts_with = "acl")]
+    named_acl: Option<AclList>,
+}
+
+/// Set the data of a znode, and create the znode if it does not exist.
+#[derive(clap::Args)]
+pub(crate) struct PutArgs {
+    /// Create missing parents too.
+    #[arg(short = 'p', long)]
+    parents: bool,
+    #[command(flatten)]
+    source: Source,
+    #[arg(value_parser = znode)]
+    path: String,
+    /// The new data.
+    #[arg(required_unless_present = "file", conflicts_with = "file")]
+    data: Option<String>,
+}
+
+/// Parses the time to live of a znode.
+fn ttl(text: &str) -> Result<u64, String> {
+    let ms = u64::try_from(or_milliseconds(text)?.as_millis()).unwrap_or(u64::MAX);
+    match ms {
+        1..=MAX_TTL_MS => Ok(ms),
+        _ => Err(format!("expected 1 to {MAX_TTL_MS} ms")),
+    }
+}
+
+impl Args {
+    /// The operation for a multi, in which each line is one change.
+    pub(crate) fn single(self) -> Result<Op, Failure> {
+        if self.parents || self.or_set {
+            let why = "-p and --or-set cannot be used in a multi, in which each line is one change";
+            return Err(Failure::Usage(why.into()));
+        }
+        self.op(StandardInput::Commands)
+    }
+
+    fn op(self, input: StandardInput) -> Result<Op, Failure> {
+        let mode = match (self.ephemeral, self.sequential, self.ttl) {
+            _ if self.container => CreateMode::Container,
+            (_, false, Some(ms)) => CreateMode::Ttl { ms },
+            (_, true, Some(ms)) => CreateMode::TtlSequential { ms },
+            (false, false, None) => CreateMode::Persistent,
+            (true, false, None) => CreateMode::Ephemeral,
+            (false, true, None) => CreateMode::PersistentSequential,
+            (true, true, None) => CreateMode::EphemeralSequential,
+        };
+        let acl = self.acl.or(self.named_acl);
+        Ok(Op::Create {
+            path: self.path,
+            data: self.source.read(self.data, input)?,
+            acl: acl.map_or_else(|| vec![Acl::open()], |AclList(acl)| acl),
+            mode,
+            stat: false,
+        })
+    }
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    let Args {
+        ephemeral,
+        parents,
+        or_set,
+        quiet,
+        ..
+    } = args;
+    let op = args.op(session.standard_input())?;
+    if parents {
+        create_parents(session, &op).await?;
+    }
+    let (op, reply) = match or_set {
+        true => create_or_set(session, op).await?,
+        false => {
+            let reply = session.client.call(Request::Write(op.clone())).await?;
+            (op, reply)
+        }
+    };
+    match session.changed(&op, &reply) {
+        Ok(Response::Created { path, .. }) if quiet => session.print(path)?,
+        Ok(Response::Created { path, .. }) => session.print(format_args!("Created {path}"))?,
+        Ok(_) if quiet => session.print(op.path())?,
+        Ok(_) => session.print(format_args!("Set {}", op.path()))?,
+        Err(Failure::Refused {
+            error: Error::NoNode,
+            path,
+        }) => {
+            let why = format!("{path} does not exist; create it first, or add -p");
+            return Err(session.refuse(Error::NoNode, &why));
+        }
+        Err(failure) => return Err(failure),
+    }
+    if ephemeral && !session.is_shell() {
+        eprintln!("the znode is deleted when this command ends; press Ctrl-C to end it");
+        tokio::select! {
+            () = stopped() => {}
+            ended = session.expired() => {
+                ended?;
+                return Err(ClientError::Expired.into());
+            }
+        }
+    }
+    Ok(())
+}
+
+pub(crate) async fn put(args: PutArgs, session: &mut Session<'_>) -> Result<(), Failure> {
+    let args = Args {
+        parents: args.parents,
+        or_set: true,
+        source: args.source,
+        path: args.path,
+        data: args.data,
+        ..Args::default()
+    };
+    run(args, session).await
+}
+
+/// Creates the missing parents of a new znode, with its ACL.
+async fn create_parents(session: &Session<'_>, op: &Op) -> Result<(), Failure> {
+    let mut missing = Vec::new();
+    let mut at = path::parent(op.path());
+    while at != "/" {
+        match session.look_up(ReadKind::Exists, at).await {
+            Ok(_) => break,
+            Err(Failure::Refused {
+                error: Error::NoNode,
+                ..
+            }) => missing.push(at),
+            Err(failure) => return Err(failure),
+        }
+        at = path::parent(at);
+    }
+    let Op::Create { acl, .. } = op else {
+        return Ok(());
+    };
+    for at in missing.into_iter().rev() {
+        let parent = Op::Create {
+            path: at.to_owned(),
+            data: None,
+            acl: acl.clone(),
+            mode: CreateMode::Persistent,
+            stat: false,
+        };
+        match session.call(at, Request::Write(parent)).await {
+            // Another client may have created it meanwhile.
+            Ok(_)
+            | Err(Failure::Refused {
+                error: Error::NodeExists,
+                ..
+            }) => {}
+            Err(failure) => return Err(failure),
+        }
+    }
+    Ok(())
+}
+
+/// Creates a znode, or replaces its data if it exists. Returns the operation that was made, with its reply.
+async fn create_or_set(session: &Session<'_>, create: Op) -> Result<(Op, Reply), Failure> {
+    let Op::Create { path, data, .. } = &create else {
+        unreachable!("the caller makes no other operation")
+    };
+    let set = Op::SetData {
+        path: path.clone(),
+        data: data.clone(),
+        version: -1,
+    };
+    loop {
+        let reply = session.client.call(Request::Write(create.clone())).await?;
+        if !matches!(reply.result, Err(Error::NodeExists)) {
+            return Ok((create, reply));
+        }
+        let reply = session.client.call(Request::Write(set.clone())).await?;
+        // Another client may have deleted the znode in between.
+        if !matches!(reply.result, Err(Error::NoNode)) {
+            return Ok((set, reply));
+        }
+    }
+}

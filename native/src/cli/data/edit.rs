@@ -1,0 +1,138 @@
+//! `edit`: changes the data of a znode in an editor.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::PathBuf;
+use std::process::ExitStatus;
+
+use otterkeeper_core::request::{Error, Op, ReadKind, Response};
+use otterkeeper_core::service::path;
+use tokio::process::Command;
+
+use crate::cli::args::values::znode;
+use crate::cli::console::failure::Failure;
+use crate::cli::console::signals::LeftToOthers;
+use crate::cli::console::terminal::print_error;
+use crate::cli::remote::Session;
+
+/// Edit the data of a znode, and store it if no other client has changed it meanwhile.
+///
+/// The editor is that of the variable VISUAL or EDITOR, or else vi.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[arg(value_parser = znode)]
+    path: String,
+}
+
+/// A file with the data, which goes with this value unless it is kept.
+struct Draft {
+    file: PathBuf,
+    is_kept: bool,
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    let path = args.path;
+    let Response::Data { data, stat } = session.latest(ReadKind::Data, &path).await?.0 else {
+        return Ok(());
+    };
+    let data = data.unwrap_or_default();
+    let Ok(text) = core::str::from_utf8(&data) else {
+        let why = format!(
+            "the data of {path} is no text: change it with `get --raw {path} > FILE` and `set --file FILE {path}`"
+        );
+        return Err(Failure::Usage(why));
+    };
+    let mut draft = Draft::new(&path, text)?;
+    let edited = draft.edit().await?;
+    // Editors end the last line although the data did not.
+    let edited = match text.ends_with('\n') {
+        true => &*edited,
+        false => edited.strip_suffix('\n').unwrap_or(&edited),
+    };
+    if edited == text {
+        eprintln!("{path} was not changed");
+        return Ok(());
+    }
+    let set = Op::SetData {
+        path: path.clone(),
+        data: Some(edited.to_owned().into()),
+        version: stat.version,
+    };
+    match session.change(set).await {
+        Ok(_) => session.print(format_args!("Set {path}")),
+        Err(failure) => {
+            draft.is_kept = true;
+            let file = draft.file.display();
+            if let Failure::Refused {
+                error: error @ Error::BadVersion,
+                ..
+            } = failure
+            {
+                let why = format!(
+                    "another client has changed {path} meanwhile, so nothing was stored; your text is in {file}"
+                );
+                return Err(session.refuse(error, &why));
+            }
+            eprintln!("your text is in {file}");
+            Err(failure)
+        }
+    }
+}
+
+impl Draft {
+    fn new(path: &str, text: &str) -> Result<Self, Failure> {
+        // The end of the name tells an editor what kind of text it is.
+        let name = format!("otterkeeper-{}-{}", std::process::id(), path::name(path));
+        let file = std::env::temp_dir().join(name);
+        let refuse = |error| unusable(&file, &error);
+        let mut options = File::options();
+        let mut opened = options
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&file)
+            .map_err(refuse)?;
+        opened.write_all(text.as_bytes()).map_err(refuse)?;
+        Ok(Self {
+            file,
+            is_kept: false,
+        })
+    }
+
+    /// Runs the editor, and returns the text after that.
+    async fn edit(&self) -> Result<String, Failure> {
+        let editor = ["VISUAL", "EDITOR"].into_iter().find_map(|name| {
+            let editor = std::env::var(name).ok();
+            editor.filter(|editor| !editor.trim().is_empty())
+        });
+        let editor = editor.unwrap_or_else(|| "vi".to_owned());
+        // The variable may hold options too, so that a shell reads it.
+        let mut command = Command::new("sh");
+        command
+            .arg("-c")
+            .arg(format!("{editor} \"$@\""))
+            .arg(&editor)
+            .arg(&self.file);
+        let _interrupts = LeftToOthers::begin();
+        let ended = command.status().await;
+        if !ended.as_ref().is_ok_and(ExitStatus::success) {
+            print_error(&format!("{editor:?} has failed, so nothing was stored"));
+            return Err(Failure::Reported(1));
+        }
+        fs::read_to_string(&self.file).map_err(|error| unusable(&self.file, &error))
+    }
+}
+
+impl Drop for Draft {
+    fn drop(&mut self) {
+        if !self.is_kept {
+            // Without this, only a file more lies in the directory for temporary ones.
+            let _ = fs::remove_file(&self.file);
+        }
+    }
+}
+
+fn unusable(file: &std::path::Path, error: &io::Error) -> Failure {
+    Failure::Usage(format!("{} cannot be used: {error}", file.display()))
+}

@@ -1,0 +1,105 @@
+//! `get`: prints the data of a znode.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use core::fmt::Write;
+
+use otterkeeper_core::request::{Read, ReadKind, Request, Response};
+
+use crate::cli::args::payload::is_text;
+use crate::cli::args::values::present_znode;
+use crate::cli::console::failure::Failure;
+use crate::cli::console::terminal::print_error;
+use crate::cli::remote::Session;
+
+/// Print the data of a znode.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Print the Stat of the znode too.
+    #[arg(short = 's', long)]
+    stat: bool,
+    /// Wait for the next change of the data, print it and exit. In the shell: report the next change.
+    #[arg(short = 'w', long)]
+    watch: bool,
+    /// Read the latest data, which the leader confirms, and not what the server has at this moment.
+    #[arg(long, conflicts_with = "watch")]
+    latest: bool,
+    /// Print the data in base64.
+    #[arg(short = 'b', long, conflicts_with_all = ["hex", "raw"])]
+    base64: bool,
+    /// Print the data as a hex dump.
+    #[arg(short = 'x', long, conflicts_with = "raw")]
+    hex: bool,
+    /// Print the data without a line feed after it.
+    #[arg(long, conflicts_with = "stat")]
+    raw: bool,
+    #[arg(value_parser = present_znode)]
+    path: String,
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    let read = Read {
+        kind: ReadKind::Data,
+        path: args.path.clone(),
+        watch: args.watch,
+    };
+    let request = match args.latest {
+        true => Request::Latest(read),
+        false => Request::Read(read),
+    };
+    if let Response::Data { data, stat } = session.request(&args.path, request).await? {
+        let data = data.as_deref().unwrap_or_default();
+        if args.base64 {
+            session.print(BASE64.encode(data))?;
+        } else if args.hex {
+            session.print_bytes(dump(data).as_bytes())?;
+        } else if args.raw {
+            session.print_raw(data)?;
+        } else if session.shows_text() && !is_text(data) {
+            let why = "the data is binary, and a terminal could take it for commands: use -x, -b or --raw";
+            print_error(why);
+            return Err(Failure::Reported(1));
+        } else {
+            session.print_bytes(data)?;
+            session.print("")?;
+        }
+        if args.stat {
+            session.print_stat(&stat)?;
+        }
+    }
+    session.await_watch(args.watch).await
+}
+
+/// A hex dump with sixteen bytes a line: offset, bytes and printable characters.
+fn dump(data: &[u8]) -> String {
+    let mut text = String::new();
+    for (number, line) in data.chunks(16).enumerate() {
+        let hex: Vec<String> = line.iter().map(|byte| format!("{byte:02x}")).collect();
+        let letter = |byte: &u8| match byte {
+            b' '..=b'~' => char::from(*byte),
+            _ => '.',
+        };
+        let letters: String = line.iter().map(letter).collect();
+        // Writing to a String cannot fail.
+        let _ = writeln!(
+            text,
+            "{:08x}  {:<47}  {letters}",
+            number * 16,
+            hex.join(" ")
+        );
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::dump;
+
+    #[test]
+    fn a_dump_shows_bytes_and_letters() {
+        let lines = dump(b"otters sleep in rafts\n");
+        let expected = "00000000  6f 74 74 65 72 73 20 73 6c 65 65 70 20 69 6e 20  otters sleep in \n\
+                        00000010  72 61 66 74 73 0a                                rafts.\n";
+        assert_eq!(lines, expected);
+    }
+}

@@ -1,0 +1,108 @@
+//! `ls` and `getAllChildrenNumber`: list the children of a znode, and count everything below it.
+
+use core::time::Duration;
+use std::time::UNIX_EPOCH;
+
+use otterkeeper_core::base::id::SessionId;
+use otterkeeper_core::request::{Error, Listed, ReadKind, Response};
+use serde_json::json;
+
+use crate::cli::args::values::present_znode;
+use crate::cli::console::failure::Failure;
+use crate::cli::remote::Session;
+use crate::cli::remote::advice::explain;
+use crate::cli::remote::listing::children;
+
+/// List the children of a znode, one a line.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Print the Stat of the znode too.
+    #[arg(short = 's', long)]
+    stat: bool,
+    /// Wait for the next change of the children, print it and exit. In the shell: report the next change.
+    #[arg(short = 'w', long)]
+    watch: bool,
+    /// List everything below the znode, with full paths.
+    #[arg(short = 'R', long, conflicts_with_all = ["stat", "watch"])]
+    recursive: bool,
+    /// Show for each child the size of its data, its version and the time of its last change.
+    #[arg(short = 'l', long, conflicts_with_all = ["stat", "watch", "recursive"])]
+    long: bool,
+    #[arg(value_parser = present_znode, default_value = "/")]
+    path: String,
+}
+
+/// Count the znodes below a znode, at any depth.
+#[derive(clap::Args)]
+pub(crate) struct CountArgs {
+    #[arg(value_parser = present_znode)]
+    path: String,
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    if args.recursive {
+        let (found, closed) = session.visible(&args.path).await?;
+        for path in found {
+            session.print_or_json(&path, &json!({ "path": path }))?;
+        }
+        let mut outcome = Ok(());
+        for path in closed {
+            let why = explain(Error::NoAuth, &path);
+            outcome = Err(session.refuse(Error::NoAuth, &why));
+        }
+        return outcome;
+    }
+    if args.long {
+        for child in children(session, &args.path, false, usize::MAX).await? {
+            session.print_or_json(line(&child), &in_json(&child))?;
+        }
+        return Ok(());
+    }
+    let read = session.read(ReadKind::Children, &args.path, args.watch);
+    if let Response::Children { names, stat } = read.await? {
+        for name in names {
+            session.print(name)?;
+        }
+        if args.stat {
+            session.print_stat(&stat)?;
+        }
+    }
+    session.await_watch(args.watch).await
+}
+
+/// A child with its facts in columns.
+fn line(child: &Listed) -> String {
+    let stat = &child.stat;
+    let changed = UNIX_EPOCH + Duration::from_millis(stat.mtime_ms);
+    let kind = match stat.ephemeral_owner {
+        SessionId(0) => "",
+        _ => "  (ephemeral)",
+    };
+    format!(
+        "{:>9} B  version {:<5} {}  {}{kind}",
+        stat.data_length,
+        stat.version,
+        humantime::format_rfc3339_seconds(changed),
+        child.name
+    )
+}
+
+fn in_json(child: &Listed) -> serde_json::Value {
+    let stat = &child.stat;
+    json!({
+        "name": child.name,
+        "data_length": stat.data_length,
+        "version": stat.version,
+        "mtime_ms": stat.mtime_ms,
+        "num_children": stat.num_children,
+        "ephemeral_owner": stat.ephemeral_owner.0.to_string(),
+    })
+}
+
+pub(crate) async fn run_count(args: CountArgs, session: &mut Session<'_>) -> Result<(), Failure> {
+    let read = session.read(ReadKind::Descendants, &args.path, false);
+    if let Response::Count(count) = read.await? {
+        session.print(count)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,167 @@
+//! `multi`: makes several changes in one transaction. Each change is a line such as on the command line:
+//! `create`, `set`, `delete`, `setAcl`, or `check [-v VERSION] PATH`.
+
+use std::io::{IsTerminal, Read};
+use std::path::PathBuf;
+
+use clap::{CommandFactory, Parser};
+use otterkeeper_client::culprit;
+use otterkeeper_core::base::words::split;
+use otterkeeper_core::request::{Op, Request, Response};
+use otterkeeper_server::os::text_file;
+use serde_json::json;
+
+use super::delete::{self, failed};
+use super::{create, set};
+use crate::cli::access::set_acl;
+use crate::cli::args::misused::in_a_line;
+use crate::cli::args::payload::StandardInput;
+use crate::cli::args::values::znode;
+use crate::cli::console::failure::Failure;
+use crate::cli::console::whole_file::is_standard;
+use crate::cli::remote::Session;
+use crate::cli::remote::advice::explain;
+
+/// Make several changes in one transaction: all of them or none.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// File with one change a line. Without it and without CHANGE, the changes come from standard input.
+    #[arg(short = 'f', long, value_name = "FILE", conflicts_with = "changes")]
+    file: Option<PathBuf>,
+    /// Let the servers try the changes, and make none.
+    #[arg(long)]
+    dry_run: bool,
+    /// A change in quotes, such as 'create /a x', 'set -v 3 /b y', 'delete /c', 'check -v 1 /d' or
+    /// 'setAcl /e auth::cdrwa'.
+    #[arg(value_name = "CHANGE")]
+    changes: Vec<String>,
+}
+
+/// One change of a multi.
+#[derive(Parser)]
+#[command(multicall = true, disable_help_subcommand = true)]
+enum Change {
+    Create(create::Args),
+    Set(set::Args),
+    Delete(delete::Args),
+    #[command(name = "setAcl", alias = "setacl")]
+    SetAcl(set_acl::Args),
+    /// Fail unless the znode exists and has this version.
+    Check {
+        #[arg(short = 'v', long, value_name = "VERSION", default_value_t = -1, allow_negative_numbers = true)]
+        version: i32,
+        #[arg(value_parser = znode)]
+        path: String,
+    },
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    let lines = lines(&args)?;
+    if lines.is_empty() {
+        return Err(Failure::Usage("a multi needs at least one change".into()));
+    }
+    let ops = lines.iter().map(|line| op(line));
+    let mut ops = ops.collect::<Result<Vec<_>, _>>()?;
+    if args.dry_run {
+        // The servers undo all, because the last one fails.
+        ops.push(Op::Check {
+            path: "/".into(),
+            version: i32::MAX,
+        });
+    }
+    let reply = session.client.call(Request::Multi(ops)).await?;
+    if let Ok(Response::Multi(results)) = &reply.result
+        && let Some((line, error)) = failed(&lines, results)
+    {
+        let number = lines.iter().position(|other| core::ptr::eq(other, line));
+        let number = number.map_or(0, |number| number + 1);
+        let why = op(line).map(|op| explain(error, culprit(error, &op)));
+        let why = why.unwrap_or_default();
+        let why = format!("nothing was changed, because change {number} ({line:?}) failed: {why}");
+        return Err(session.refuse_with(error, &why, &reply));
+    }
+    if args.dry_run && matches!(reply.result, Ok(Response::Multi(_))) {
+        let text = format!("all {} changes would be made", lines.len());
+        return session.print_or_json(text, &json!({ "changes": lines.len() }));
+    }
+    let Response::Multi(results) = session.answered("the multi", &reply)? else {
+        return Ok(());
+    };
+    for result in results.into_iter().flatten() {
+        match result {
+            Response::Created { path, .. } => session.print(format_args!("Created {path}"))?,
+            Response::Deleted => session.print("Deleted")?,
+            Response::Stat(stat) => session.print(format_args!(
+                "dataVersion = {}, aclVersion = {}",
+                stat.version, stat.aversion
+            ))?,
+            Response::Checked => session.print("Checked")?,
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// The lines with changes. Blank lines and those that begin with `#` are skipped.
+fn lines(args: &Args) -> Result<Vec<String>, Failure> {
+    let unreadable = |what: &str, error| Failure::Usage(format!("{what} cannot be read: {error}"));
+    let text = match &args.file {
+        _ if !args.changes.is_empty() => args.changes.join("\n"),
+        Some(file) if !is_standard(file) => {
+            text_file::read(file).map_err(|error| unreadable(&file.display().to_string(), error))?
+        }
+        _ => {
+            if std::io::stdin().is_terminal() {
+                eprintln!("type one change a line; Ctrl-D ends the list, and Ctrl-C gives up");
+            }
+            let mut bytes = Vec::new();
+            let read = std::io::stdin().read_to_end(&mut bytes);
+            let text = read.and_then(|_| text_file::decode(&bytes));
+            text.map_err(|error| unreadable("standard input", error))?
+        }
+    };
+    let lines = text.lines().map(str::trim);
+    Ok(lines
+        .filter(|line| !line.is_empty() && !line.starts_with('#'))
+        .map(str::to_owned)
+        .collect())
+}
+
+fn op(line: &str) -> Result<Op, Failure> {
+    let change = Change::try_parse_from(split(line).map_err(Failure::Usage)?);
+    let change = change.map_err(|error| {
+        let why = in_a_line(&error, &Change::command(), |_| {
+            "a multi consists of create, set, delete, setAcl and check".into()
+        });
+        Failure::Usage(format!("{line:?} cannot be used in a multi: {why}"))
+    })?;
+    Ok(match change {
+        Change::Create(args) => args.single()?,
+        Change::Set(args) => args.op(StandardInput::Commands)?,
+        Change::Delete(args) => args.single()?,
+        Change::SetAcl(args) => args.op(),
+        Change::Check { version, path } => Op::Check { path, version },
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_are_those_of_the_command_line() {
+        let create = op("create /a 'two words'").ok();
+        let Some(Op::Create { path, data, .. }) = create else {
+            panic!("{create:?}")
+        };
+        assert_eq!((&*path, data.as_deref()), ("/a", Some(&b"two words"[..])));
+        let check = Op::Check {
+            path: "/a".into(),
+            version: 3,
+        };
+        assert_eq!(op("check -v 3 /a").ok(), Some(check));
+        for wrong in ["get /a", "create a", "delete", "set /a 'x", ""] {
+            assert!(op(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! `set`: replaces the data of a znode.
+
+use otterkeeper_core::request::{Op, Response};
+
+use crate::cli::args::payload::{Source, StandardInput};
+use crate::cli::args::values::znode;
+use crate::cli::console::failure::Failure;
+use crate::cli::remote::Session;
+
+/// Replace the data of a znode.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Print the Stat of the znode afterwards.
+    #[arg(short = 's', long)]
+    stat: bool,
+    /// Replace only if the data has this version.
+    #[arg(short = 'v', long, value_name = "VERSION", default_value_t = -1, allow_negative_numbers = true)]
+    version: i32,
+    #[command(flatten)]
+    source: Source,
+    #[arg(value_parser = znode)]
+    path: String,
+    /// The new data.
+    #[arg(required_unless_present = "file", conflicts_with = "file")]
+    data: Option<String>,
+}
+
+impl Args {
+    /// The operation, also for use in a multi.
+    pub(crate) fn op(self, input: StandardInput) -> Result<Op, Failure> {
+        Ok(Op::SetData {
+            path: self.path,
+            data: self.source.read(self.data, input)?,
+            version: self.version,
+        })
+    }
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    let with_stat = args.stat;
+    match session.change(args.op(session.standard_input())?).await? {
+        Response::Stat(stat) if with_stat => session.print_stat(&stat),
+        _ => Ok(()),
+    }
+}

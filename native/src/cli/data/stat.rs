@@ -1,0 +1,38 @@
+//! `stat`: prints the Stat of a znode.
+
+use otterkeeper_core::request::{Error, ReadKind, Response};
+
+use crate::cli::args::values::present_znode;
+use crate::cli::console::failure::Failure;
+use crate::cli::remote::Session;
+
+/// Print the Stat of a znode.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Wait for the next change, print it and exit. In the shell: report the next change. The znode need not
+    /// exist yet.
+    #[arg(short = 'w', long)]
+    watch: bool,
+    #[arg(value_parser = present_znode)]
+    path: String,
+}
+
+pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Failure> {
+    let Args { watch, path } = args;
+    match session.read(ReadKind::Exists, &path, watch).await {
+        Ok(Response::Stat(stat)) => session.print_stat(&stat)?,
+        Ok(_) => {}
+        // The watch is registered even if the znode does not exist.
+        Err(
+            Failure::Refused {
+                error: Error::NoNode,
+                ..
+            }
+            | Failure::Answered {
+                error: Error::NoNode,
+            },
+        ) if watch => session.print(format_args!("{path} does not exist"))?,
+        Err(failure) => return Err(failure),
+    }
+    session.await_watch(watch).await
+}

@@ -1,0 +1,130 @@
+//! Short HTTP requests of commands that need no session.
+
+use core::time::Duration;
+
+use axum::body::{Body, to_bytes};
+use axum::http::request::Builder;
+use axum::http::{Request, StatusCode, header};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use hyper::body::Incoming;
+use otterkeeper_client::dial;
+use otterkeeper_server::net::http_client::{fetch, send};
+use serde::Deserialize;
+
+use super::protection::Access;
+
+/// Time limit for the reply of a member. A member that exceeds it counts as down.
+const LIMIT: Duration = Duration::from_secs(2);
+/// More bytes than a refusal has.
+const REFUSAL_BYTES: usize = 64 << 10;
+
+/// Sends one HTTP request on a new connection. Returns status code and body of the response.
+pub(crate) async fn exchange(
+    access: &Access,
+    server: &str,
+    method: &str,
+    path: &str,
+) -> Result<(u16, String), String> {
+    exchange_within(LIMIT, access, server, (method, path), &[]).await
+}
+
+/// As `exchange`, with another time limit and the credentials of these users, each as `USER:PASSWORD`.
+pub(crate) async fn exchange_within(
+    limit: Duration,
+    access: &Access,
+    server: &str,
+    (method, path): (&str, &str),
+    users: &[String],
+) -> Result<(u16, String), String> {
+    let request = Request::builder()
+        .method(method)
+        .uri(path)
+        .header(header::ACCEPT, "application/json")
+        .header(header::CONTENT_LENGTH, "0")
+        .header(header::CONNECTION, "close");
+    let request = authorize(request, access, users.iter().map(String::as_str))?;
+    let tls = access.tls();
+    let connect = dial(server, tls.as_ref());
+    let reply = fetch(connect, server, request, Body::empty(), limit).await;
+    let (code, body) = reply.map_err(|error| error.to_string())?;
+    Ok((code.as_u16(), String::from_utf8_lossy(&body).into_owned()))
+}
+
+/// Adds the credentials of these users, and the administrator's token if there is one.
+fn authorize<'a>(
+    request: Builder,
+    access: &Access,
+    users: impl Iterator<Item = &'a str>,
+) -> Result<Builder, String> {
+    let users = users.map(|user| format!("Basic {}", BASE64.encode(user)));
+    let add = |request: Builder, proof: String| request.header(header::AUTHORIZATION, proof);
+    Ok(users.chain(access.token()?).fold(request, add))
+}
+
+/// Why a server gives no long answer.
+pub(crate) enum NoStream {
+    /// There is no connection, or no answer that this program understands.
+    Lost(String),
+    /// The server says why.
+    Refused { error: String, message: String },
+}
+
+/// The words of a server that refuses a request.
+#[derive(Deserialize)]
+struct Refusal {
+    error: String,
+    message: String,
+}
+
+/// Sends a POST whose answer may be long. Users are given as `USER:PASSWORD`.
+pub(crate) async fn stream(
+    access: &Access,
+    server: &str,
+    path: &str,
+    users: impl Iterator<Item = &str>,
+) -> Result<Incoming, NoStream> {
+    stream_of(access, server, Request::post(path), users).await
+}
+
+/// As `stream`, for any request.
+pub(crate) async fn stream_of(
+    access: &Access,
+    server: &str,
+    request: Builder,
+    users: impl Iterator<Item = &str>,
+) -> Result<Incoming, NoStream> {
+    let lost = |error: &dyn core::fmt::Display| NoStream::Lost(error.to_string());
+    let stream = dial(server, access.tls().as_ref()).await;
+    let stream = stream.map_err(|error| lost(&error))?;
+    let request = request.header(header::HOST, server);
+    let request = authorize(request, access, users).map_err(NoStream::Lost)?;
+    let request = request.body(Body::empty()).map_err(|error| lost(&error))?;
+    let response = send(stream, request).await;
+    let response = response.map_err(|error| lost(&error))?;
+    let code = response.status();
+    if code.is_success() {
+        return Ok(response.into_body());
+    }
+    let text = to_bytes(Body::new(response.into_body()), REFUSAL_BYTES).await;
+    let text = text.unwrap_or_default();
+    match serde_json::from_slice(&text) {
+        Ok(Refusal { error, message }) => Err(NoStream::Refused { error, message }),
+        Err(_) => Err(NoStream::Lost(plain_refusal(code, &text))),
+    }
+}
+
+/// What an answer without JSON means. Only a route that is missing points to an older version.
+fn plain_refusal(code: StatusCode, body: &[u8]) -> String {
+    let text = String::from_utf8_lossy(body);
+    match (code, text.lines().next()) {
+        (StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED, _) => {
+            format!("it answers {code}: it may be of an older version, so use its own otterkeeper")
+        }
+        // A proxy may answer with a page.
+        (_, Some(line)) if !line.is_empty() && !line.starts_with('<') => {
+            format!("it answers: {line}")
+        }
+        _ => format!("it answers {code}"),
+    }
+}

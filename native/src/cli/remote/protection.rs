@@ -1,0 +1,94 @@
+//! How commands reach protected servers: TLS, and the token of an administrator.
+
+use std::path::PathBuf;
+
+use otterkeeper_client::Tls;
+use otterkeeper_server::security::Secret;
+use otterkeeper_server::settings::Settings;
+
+const HEADING: &str = "Protected servers";
+
+/// Options of all commands that talk to servers. On the machine of a server they have the same variables as its
+/// settings.
+#[derive(clap::Args, Clone, Default, Debug)]
+pub(crate) struct Access {
+    /// Connect with TLS to servers that this system trusts.
+    #[arg(long, help_heading = HEADING)]
+    tls: bool,
+    /// Connect with TLS to servers that the authorities in this PEM file vouch for.
+    #[arg(long, env = "OTTERKEEPER_TLS_CA", value_name = "FILE", help_heading = HEADING)]
+    tls_ca: Option<PathBuf>,
+    /// Connect with TLS, and show the certificate in this PEM file.
+    #[arg(
+        long,
+        env = "OTTERKEEPER_TLS_CERT",
+        value_name = "FILE",
+        requires = "tls_key",
+        help_heading = HEADING
+    )]
+    tls_cert: Option<PathBuf>,
+    /// Private key of --tls-cert.
+    #[arg(
+        long,
+        env = "OTTERKEEPER_TLS_KEY",
+        value_name = "FILE",
+        requires = "tls_cert",
+        help_heading = HEADING
+    )]
+    tls_key: Option<PathBuf>,
+    /// Token of an administrator, as the servers have it: the text, or @FILE for a file that holds it.
+    #[arg(
+        long,
+        env = "OTTERKEEPER_ADMIN_TOKEN",
+        hide_env_values = true,
+        value_name = "@FILE",
+        help_heading = HEADING
+    )]
+    admin_token: Option<String>,
+}
+
+impl Access {
+    /// Fills in what the flags leave open from the settings of a server on this machine.
+    pub(crate) fn or_those_of(self, settings: &Settings) -> Self {
+        let file = |name| settings.given(name).map(PathBuf::from);
+        let token = settings.given("admin-token").map(str::to_owned);
+        let (tls_cert, tls_key) = match self.tls_cert {
+            Some(own) => (Some(own), self.tls_key),
+            None => (file("tls-cert"), file("tls-key")),
+        };
+        Self {
+            tls: self.tls,
+            tls_ca: self.tls_ca.or(file("member-ca")).or(file("tls-ca")),
+            tls_cert,
+            tls_key,
+            admin_token: self.admin_token.or(token),
+        }
+    }
+
+    /// How to connect with TLS; `None` for connections without.
+    pub(crate) fn tls(&self) -> Option<Tls> {
+        let wants = self.tls || self.tls_ca.is_some() || self.tls_cert.is_some();
+        let mut tls = wants.then(Tls::new)?;
+        if let Some(file) = &self.tls_ca {
+            tls = tls.authorities(file);
+        }
+        if let (Some(chain), Some(key)) = (&self.tls_cert, &self.tls_key) {
+            tls = tls.certificate(chain, key);
+        }
+        Some(tls)
+    }
+
+    /// The value of `Authorization` that makes the sender of a request an administrator.
+    ///
+    /// # Errors
+    /// If the file of the token cannot be read, or a header cannot carry the token.
+    pub(crate) fn token(&self) -> Result<Option<String>, String> {
+        let Some(token) = &self.admin_token else {
+            return Ok(None);
+        };
+        let header = Secret::read(token).and_then(|token| Ok(format!("Bearer {}", token.token()?)));
+        header
+            .map(Some)
+            .map_err(|why| format!("--admin-token {why}"))
+    }
+}

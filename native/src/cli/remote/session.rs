@@ -1,0 +1,368 @@
+//! The session of a command: its requests and its events.
+
+mod output;
+
+use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
+use otterkeeper_core::base::id::Index;
+use otterkeeper_core::request::{Error, Op, Read, ReadKind, Reply, Request, Response};
+use otterkeeper_core::service::path;
+
+pub(crate) use self::output::name;
+use super::Remote;
+use super::advice::explain_for;
+use super::protection::Access;
+use crate::cli::args::payload::StandardInput;
+use crate::cli::console::failure::Failure;
+use crate::cli::console::terminal::for_stderr;
+
+/// An open session and the format of its output.
+pub(crate) struct Session<'a> {
+    pub(crate) client: Client,
+    events: Events,
+    /// Whether the loss of the connection has been reported.
+    is_lost: bool,
+    remote: &'a Remote,
+    /// Number of replies printed as JSON so far.
+    number: u64,
+    /// Whether the session belongs to a shell, so that further commands follow.
+    is_shell: bool,
+    /// Whether the client was closed, so that no more events come.
+    events_closed: bool,
+    /// Users that were added after the start, each as `USER:PASSWORD`.
+    added: Vec<String>,
+}
+
+impl<'a> Session<'a> {
+    pub(super) fn new(client: Client, remote: &'a Remote) -> Self {
+        Self {
+            events: client.events(),
+            is_lost: false,
+            client,
+            remote,
+            number: 0,
+            is_shell: false,
+            events_closed: false,
+            added: Vec::new(),
+        }
+    }
+
+    /// Marks the session as a shell's. Commands then return without waiting for watches.
+    pub(crate) const fn mark_as_shell(&mut self) {
+        self.is_shell = true;
+    }
+
+    /// Whether the session belongs to a shell.
+    pub(crate) const fn is_shell(&self) -> bool {
+        self.is_shell
+    }
+
+    /// Notes credentials that the shell has added to this session.
+    pub(crate) fn add_digest(&mut self, proof: String) {
+        self.added.push(proof);
+    }
+
+    /// The users of this session, each as `USER:PASSWORD`.
+    pub(crate) fn digests(&self) -> impl Iterator<Item = &str> {
+        let digests = self
+            .remote
+            .auth
+            .iter()
+            .filter(|auth| auth.scheme == "digest");
+        digests
+            .map(|auth| &*auth.proof)
+            .chain(self.added.iter().map(String::as_str))
+    }
+
+    /// How this session's servers are reached.
+    pub(crate) const fn access(&self) -> &Access {
+        &self.remote.servers.access
+    }
+
+    /// What standard input holds while a command of this session runs.
+    pub(crate) const fn standard_input(&self) -> StandardInput {
+        match self.is_shell {
+            true => StandardInput::Commands,
+            false => StandardInput::Data,
+        }
+    }
+
+    /// Stops waiting for events until the next `reconnect`.
+    pub(crate) const fn stop_events(&mut self) {
+        self.events_closed = true;
+    }
+
+    /// Prints an error, and ignores its exit code.
+    pub(crate) fn report(&self, failure: &Failure) {
+        match failure {
+            Failure::Refused { error, path } => {
+                self.remote
+                    .print_refusal(*error, &self.explain(*error, path));
+            }
+            failure => drop(self.remote.report(failure)),
+        }
+    }
+
+    /// The text of the server's error about the znode at `path`, with its cause or with advice.
+    pub(crate) fn explain(&self, error: Error, path: &str) -> String {
+        explain_for(&self.client, error, path)
+    }
+
+    /// Prints a refusal while the client still knows its cause. Other failures are passed on.
+    pub(super) fn with_cause(&self, failure: Failure) -> Failure {
+        match failure {
+            Failure::Refused { error, path } => self.refuse(error, &self.explain(error, &path)),
+            failure => failure,
+        }
+    }
+
+    /// Closes the session. A shell can open another one by `reconnect`.
+    pub(crate) async fn close(&self) {
+        self.client.clone().close().await;
+    }
+
+    /// Opens another session, on the given servers or on those of the command line.
+    pub(crate) async fn reconnect(&mut self, servers: &[String]) -> Result<(), Failure> {
+        let servers = match servers {
+            [] => &self.remote.servers.server,
+            servers => servers,
+        };
+        let client = self.remote.connect(servers).await?;
+        self.close().await;
+        self.events = client.events();
+        self.client = client;
+        (self.is_lost, self.events_closed) = (false, false);
+        self.added.clear();
+        eprintln!("connected to {}", self.client.server());
+        Ok(())
+    }
+
+    /// Sends a request and returns the reply without printing.
+    pub(crate) async fn call(&self, path: &str, request: Request) -> Result<Response, Failure> {
+        let reply = self.client.call(request).await?;
+        reply.result.map_err(|error| Failure::Refused {
+            error,
+            path: path.to_owned(),
+        })
+    }
+
+    /// Reads a znode without printing.
+    pub(crate) async fn look_up(&self, kind: ReadKind, path: &str) -> Result<Response, Failure> {
+        let read = Read {
+            kind,
+            path: path.to_owned(),
+            watch: false,
+        };
+        self.call(path, Request::Read(read)).await
+    }
+
+    /// Reads a znode linearizably without printing, or from a server without a leader as it is there. Returns the zxid
+    /// of the reply too.
+    pub(crate) async fn latest(
+        &self,
+        kind: ReadKind,
+        path: &str,
+    ) -> Result<(Response, Index), Failure> {
+        let read = Read {
+            kind,
+            path: path.to_owned(),
+            watch: false,
+        };
+        let request = match self.remote.reads_old.get() {
+            true => Request::Read(read),
+            false => Request::Latest(read),
+        };
+        let Reply { zxid, result } = self.client.call(request).await?;
+        let refused = |error| Failure::Refused {
+            error,
+            path: path.to_owned(),
+        };
+        Ok((result.map_err(refused)?, zxid))
+    }
+
+    /// Sends a multi without printing, and fails if one of its operations does.
+    pub(crate) async fn multi(&self, path: &str, request: Request) -> Result<(), Failure> {
+        all_made(path, self.call(path, request).await?)
+    }
+
+    /// As `multi`, but prints the reply if the output is JSON.
+    pub(crate) async fn change_all(&mut self, path: &str, request: Request) -> Result<(), Failure> {
+        all_made(path, self.request(path, request).await?)
+    }
+
+    /// Paths of a znode and everything below it, parents before children, siblings in order. Znodes that are
+    /// deleted meanwhile are skipped.
+    pub(crate) async fn subtree(&mut self, root: &str) -> Result<Vec<String>, Failure> {
+        let (found, closed) = self.visible(root).await?;
+        match closed.into_iter().next() {
+            None => Ok(found),
+            Some(path) => Err(Failure::Refused {
+                error: Error::NoAuth,
+                path,
+            }),
+        }
+    }
+
+    /// As `subtree`, but also returns the paths whose children this client may not list.
+    pub(crate) async fn visible(
+        &mut self,
+        root: &str,
+    ) -> Result<(Vec<String>, Vec<String>), Failure> {
+        let (mut found, mut closed) = (Vec::new(), Vec::new());
+        let mut ahead = vec![root.to_owned()];
+        while let Some(at) = ahead.pop() {
+            let names = match self.look_up(ReadKind::Children, &at).await {
+                Ok(Response::Children { names, .. }) => names,
+                Ok(_) => Vec::new(),
+                Err(Failure::Refused {
+                    error: Error::NoNode,
+                    ..
+                }) if at != root => continue,
+                Err(Failure::Refused {
+                    error: Error::NoAuth,
+                    ..
+                }) if at != root => {
+                    closed.push(at.clone());
+                    Vec::new()
+                }
+                Err(failure) => return Err(failure),
+            };
+            let prefix = path::prefix(&at).into_owned();
+            found.push(at);
+            ahead.extend(names.iter().rev().map(|name| format!("{prefix}{name}")));
+        }
+        Ok((found, closed))
+    }
+
+    /// Waits for the watch that a request has registered. A shell goes on without waiting.
+    pub(crate) async fn await_watch(&mut self, watch: bool) -> Result<(), Failure> {
+        match watch && !self.is_shell {
+            true => self.await_event().await,
+            false => Ok(()),
+        }
+    }
+
+    /// Waits for a watch event and prints it.
+    async fn await_event(&mut self) -> Result<(), Failure> {
+        loop {
+            match self.next().await? {
+                SessionEvent::Watch(event) => return self.print_event(&event),
+                SessionEvent::Expired { .. } => return Err(ClientError::Expired.into()),
+                event => self.report_connection(&event),
+            }
+        }
+    }
+
+    /// Sends a request, and prints the reply if the output is JSON.
+    pub(crate) async fn request(
+        &mut self,
+        path: &str,
+        request: Request,
+    ) -> Result<Response, Failure> {
+        let reply = self.client.call(request).await?;
+        self.answered(path, &reply)
+    }
+
+    /// As `request`, when the reply is there already.
+    pub(crate) fn answered(&mut self, path: &str, reply: &Reply) -> Result<Response, Failure> {
+        self.print_reply(reply)?;
+        let result = reply.result.clone();
+        result.map_err(|error| self.refusal(error, path))
+    }
+
+    /// A server's error, which is printed already if the output is JSON.
+    fn refusal(&self, error: Error, path: &str) -> Failure {
+        match self.remote.is_json() {
+            true => Failure::Answered { error },
+            false => Failure::Refused {
+                error,
+                path: path.to_owned(),
+            },
+        }
+    }
+
+    /// Sends a write, and prints the reply if the output is JSON. An error names the path that caused it,
+    /// which may be the parent's.
+    pub(crate) async fn change(&mut self, op: Op) -> Result<Response, Failure> {
+        let reply = self.client.call(Request::Write(op.clone())).await?;
+        self.changed(&op, &reply)
+    }
+
+    /// As `change`, when the reply is there already.
+    pub(crate) fn changed(&mut self, op: &Op, reply: &Reply) -> Result<Response, Failure> {
+        self.print_reply(reply)?;
+        let result = reply.result.clone();
+        result.map_err(|error| self.refusal(error, culprit(error, op)))
+    }
+
+    /// Reads a znode, and prints the reply if the output is JSON.
+    pub(crate) async fn read(
+        &mut self,
+        kind: ReadKind,
+        path: &str,
+        watch: bool,
+    ) -> Result<Response, Failure> {
+        self.request(
+            path,
+            Request::Read(Read {
+                kind,
+                path: path.to_owned(),
+                watch,
+            }),
+        )
+        .await
+    }
+
+    /// Waits for the next event of the session or of a watch.
+    pub(crate) async fn next(&mut self) -> Result<SessionEvent, Failure> {
+        if self.events_closed {
+            return core::future::pending().await;
+        }
+        let closed = ClientError::Lost("the client is closed");
+        self.events
+            .next_event()
+            .await
+            .ok_or(Failure::Client(closed))
+    }
+
+    /// Waits until the session expires, and reports changes of the connection.
+    pub(crate) async fn expired(&mut self) -> Result<(), Failure> {
+        loop {
+            match self.next().await? {
+                SessionEvent::Expired { .. } => return Ok(()),
+                event => self.report_connection(&event),
+            }
+        }
+    }
+
+    /// Reports changes of the connection on standard error.
+    pub(crate) fn report_connection(&mut self, event: &SessionEvent) {
+        match event {
+            SessionEvent::Disconnected { reason }
+                if !core::mem::replace(&mut self.is_lost, true) =>
+            {
+                let cause = self.client.disconnect_cause();
+                let why = for_stderr(cause.as_deref().unwrap_or(why(*reason)));
+                eprintln!("the connection was lost: {why}; connecting again");
+            }
+            SessionEvent::Connected { .. } if core::mem::take(&mut self.is_lost) => {
+                eprintln!("connected to {}", self.client.server());
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Fails if one of the operations of a multi did.
+fn all_made(path: &str, response: Response) -> Result<(), Failure> {
+    let Response::Multi(results) = response else {
+        return Ok(());
+    };
+    let is_reason = |error: &Error| !matches!(error, Error::Ok | Error::RuntimeInconsistency);
+    match results.into_iter().filter_map(Result::err).find(is_reason) {
+        None => Ok(()),
+        Some(error) => Err(Failure::Refused {
+            error,
+            path: path.to_owned(),
+        }),
+    }
+}

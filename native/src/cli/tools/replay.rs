@@ -1,0 +1,176 @@
+//! `otterkeeper replay`: runs a recorded trace again and compares digests. It also runs scripts, which the
+//! playground exports and failing seeds are reduced to, and can export such a run in other formats.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::{Context, anyhow};
+use clap::ValueEnum;
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::scenario::export::{Export, Kind, rust_test};
+use otterkeeper_core::scenario::{Record, play};
+use otterkeeper_core::sim::Sim;
+use otterkeeper_core::trace::{Divergence, replay};
+use otterkeeper_core::wire::format::TRACE;
+use otterkeeper_core::wire::trace::{decode_trace, encode_trace};
+use serde_json::{Map, Value, json};
+
+use crate::cli::console::terminal::print_error;
+use crate::cli::console::whole_file::{self, is_standard, refuse_terminal};
+
+/// Number of events between two checks whether an export is complete.
+const SLICE: u64 = 4_096;
+
+/// Run a trace or a script again and compare digests.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Run only the steps of this member.
+    #[arg(long, value_name = "ID", conflicts_with = "export")]
+    node: Option<u64>,
+    /// Export the run of a script in this format, to standard output unless --output is given.
+    #[arg(long, value_name = "FORM")]
+    export: Option<Form>,
+    /// File for the export.
+    #[arg(long, value_name = "FILE", requires = "export")]
+    output: Option<PathBuf>,
+    file: PathBuf,
+}
+
+/// Formats of an export.
+#[derive(Clone, Copy, ValueEnum)]
+enum Form {
+    /// A script with every event and the digest.
+    Scenario,
+    /// A Rust test for this project.
+    Rust,
+    /// A timeline for Perfetto and Chrome, as JSON.
+    Perfetto,
+    /// A log with vector clocks, for ShiViz.
+    Shiviz,
+    /// A picture of all messages, as SVG.
+    Svg,
+    /// A trace of all nodes, for this command.
+    Trace,
+}
+
+pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
+    let (file, bytes) = whole_file::read(&args.file)?;
+    if let Some(script) = script(&bytes) {
+        return again(&args, &file, script);
+    }
+    if args.export.is_some() {
+        return Err(anyhow!(
+            "{file} is a trace, but only a script can be exported"
+        ));
+    }
+    let trace = decode_trace(&bytes).map_err(|error| {
+        anyhow!(
+            "{file} is neither a script nor a trace that can be read: {}",
+            TRACE.describe(error)
+        )
+    })?;
+    match replay(&trace, args.node.map(NodeId::of_server)) {
+        Ok(replayed) => {
+            let digest = |(id, digest): (&NodeId, &u64)| (id.to_string(), hex(*digest));
+            let nodes: Map<String, Value> = replayed.nodes.iter().map(digest).collect();
+            let (calls, digests) = (replayed.calls, replayed.digests);
+            println!(
+                "{}",
+                json!({ "calls": calls, "digests_equal": digests, "nodes": nodes })
+            );
+            Ok(ExitCode::SUCCESS)
+        }
+        Err(divergence) => {
+            let (step, text) = match divergence {
+                Divergence::Boot { step, why } => (step, format!("a node did not start: {why}")),
+                Divergence::NotBooted { step } => {
+                    (step, "a node has a step before its start".to_owned())
+                }
+                Divergence::Digest {
+                    step,
+                    recorded,
+                    found,
+                } => (
+                    step,
+                    format!(
+                        "the recorded digest is {recorded:016x}, but this run has {found:016x}"
+                    ),
+                ),
+            };
+            print_error(&format!("{file}: at step {step}, {text}"));
+            println!("{}", json!({ "step": step, "error": text }));
+            Ok(ExitCode::FAILURE)
+        }
+    }
+}
+
+/// The text of a script, or `None` for other files.
+fn script(bytes: &[u8]) -> Option<&str> {
+    let text = core::str::from_utf8(bytes).ok()?;
+    let is_first = |line: &str| line.trim().starts_with("nodes ");
+    text.lines().any(is_first).then_some(text)
+}
+
+/// Runs a script.
+fn again(args: &Args, file: &str, script: &str) -> anyhow::Result<ExitCode> {
+    let sim = match play(script) {
+        Ok(sim) => sim,
+        Err(wrong) => {
+            print_error(&format!("{file}: {wrong}"));
+            println!("{}", json!({ "error": wrong }));
+            return Ok(ExitCode::FAILURE);
+        }
+    };
+    let Some(form) = args.export else {
+        let violated = sim.violations().iter().map(|one| one.invariant.name());
+        let breached = sim.breaches().iter().map(|one| one.guarantee.name());
+        let broken: Vec<Value> = violated.chain(breached).map(Value::from).collect();
+        let (events, digest) = (sim.events(), hex(sim.digest()));
+        println!(
+            "{}",
+            json!({ "events": events, "digest": digest, "broken": broken })
+        );
+        return Ok(ExitCode::SUCCESS);
+    };
+    let output = args.output.as_ref().filter(|path| !is_standard(path));
+    if output.is_none() && matches!(form, Form::Trace) {
+        refuse_terminal()?;
+    }
+    let bytes = written(form, &sim)?;
+    match output {
+        Some(path) => std::fs::write(path, bytes)
+            .with_context(|| format!("cannot write to {}", path.display()))?,
+        None => std::io::Write::write_all(&mut std::io::stdout().lock(), &bytes)?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn written(form: Form, sim: &Sim) -> anyhow::Result<Vec<u8>> {
+    let mut record = Record::of(sim);
+    let kind = match form {
+        Form::Scenario => return Ok(record.script().into_bytes()),
+        Form::Rust => return Ok(rust_test(&record).into_bytes()),
+        Form::Trace => {
+            record.config.record = true;
+            Kind::ShiViz
+        }
+        Form::Perfetto => Kind::Perfetto,
+        Form::Shiviz => Kind::ShiViz,
+        Form::Svg => Kind::Lanes,
+    };
+    let mut export = Export::new(kind, record);
+    while !export.advance(SLICE) {}
+    if export.sim().digest() != sim.digest() {
+        return Err(anyhow!(
+            "the run differs when it is repeated; this is a bug of the simulator, please report it"
+        ));
+    }
+    Ok(match form {
+        Form::Trace => encode_trace(&export.sim().trace()),
+        _ => export.finish().into_bytes(),
+    })
+}
+
+fn hex(digest: u64) -> Value {
+    format!("{digest:016x}").into()
+}
