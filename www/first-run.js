@@ -1,4 +1,4 @@
-// Written by the test in web/src/first_look.rs.
+// Written by the test in web/model/src/first_look.rs.
 export const flights = [
   [3, 1, 0, 13636, "vote pre", "M0-10.5 9.8 6.5H-9.8Z"],
   [3, 2, 0, 8391, "vote pre", "M0-10.5 9.8 6.5H-9.8Z"],

@@ -36,7 +36,7 @@ start().catch((error) => {
   if (said) said.textContent = String(error);
   throw error;
 });
-// After a trap the page's module cannot run, so this script shows the message (web/src/broken.rs).
+// After a trap the page's module cannot run, so this script shows the message (web/src/browser/panic_screen.rs).
 const broken = document.getElementById("broken");
 const look = (error) => { if (error instanceof WebAssembly.RuntimeError) broken.hidden = false; };
 addEventListener("error", (event) => look(event.error));

@@ -17,7 +17,7 @@ use otterkeeper_tests::process::temp_folder;
 
 use super::{path, text, unpack};
 
-#[path = "../../web/core_hash.rs"]
+#[path = "../../web/model/core_hash.rs"]
 mod core_hash;
 
 /// The name of each release's core.

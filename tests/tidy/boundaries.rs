@@ -31,7 +31,7 @@ const BOUNDARIES: &[Boundary] = &[
     },
     Boundary {
         folder: "native/src",
-        paths: &["otterkeeper_web"],
+        paths: &["otterkeeper_web", "otterkeeper_web_model"],
         except: &[],
         why: "the server knows nothing of the page",
     },
@@ -42,16 +42,28 @@ const BOUNDARIES: &[Boundary] = &[
         why: "the page knows nothing of the server",
     },
     Boundary {
+        folder: "web/model/src",
+        paths: &["otterkeeper"],
+        except: &[],
+        why: "the page knows nothing of the server",
+    },
+    Boundary {
         folder: "native/src",
+        paths: &["postcard"],
+        except: &[],
+        why: BYTES,
+    },
+    Boundary {
+        folder: "web/src",
         paths: &["postcard"],
         except: &[],
         why: BYTES,
     },
     // A link is the page's own form of a run; nothing but the page reads it.
     Boundary {
-        folder: "web/src",
+        folder: "web/model/src",
         paths: &["postcard"],
-        except: &["web/src/shared_run.rs"],
+        except: &["web/model/src/shared_run.rs"],
         why: BYTES,
     },
     Boundary {
@@ -152,6 +164,7 @@ const CROSSING: Trial = Trial {
         ("core/src/lib.rs", ""),
         ("native/src/cli.rs", ""),
         ("web/src/main.rs", ""),
+        ("web/model/src/lib.rs", ""),
     ],
 };
 

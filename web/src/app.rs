@@ -1,42 +1,41 @@
 //! The root component: the layout of the page, and which part is drawn when.
 
 use gloo_timers::callback::Interval;
+use otterkeeper_web_model::i18n::Lang;
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::{Model, NODES, SEED, Ui};
+use otterkeeper_web_model::view_state::{Selection, Tab};
 use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
 use yew::prelude::*;
 
-use crate::i18n::Lang;
+use crate::browser::{address, export, frame, keys, local_storage, panic_screen, share, test_api};
+use crate::live::{self, dev};
 use crate::model_handle::{ModelHandle, PanelProps, Part};
-use crate::state::{Model, Ui};
-use crate::view::classroom::{self, classroom};
-use crate::view::clients::Clients;
-use crate::view::dock::Dock;
+use crate::view::controls::dock::Dock;
+use crate::view::controls::header::Header;
+use crate::view::controls::help::Help;
+use crate::view::controls::play_bar::Time;
 use crate::view::front::front;
-use crate::view::header::Header;
-use crate::view::help::Help;
-use crate::view::history::History;
-use crate::view::icon::{self, icon};
-use crate::view::inspect::Inspect;
 use crate::view::lesson::Lesson;
+use crate::view::lesson::classroom::{self, classroom};
+use crate::view::lesson::sheets;
 use crate::view::live::Cluster;
-use crate::view::logs::Logs;
-use crate::view::menu::menu;
-use crate::view::network::Network;
-use crate::view::runs::Runs;
-use crate::view::sheets;
-use crate::view::spacetime::SpaceTime;
+use crate::view::panels::clients::Clients;
+use crate::view::panels::history::History;
+use crate::view::panels::inspect::Inspect;
+use crate::view::panels::logs::Logs;
+use crate::view::panels::network::Network;
+use crate::view::panels::runs::Runs;
+use crate::view::panels::spacetime::SpaceTime;
+use crate::view::panels::story::{Story, spoken};
+use crate::view::panels::verdicts::Verdicts;
+use crate::view::panels::znodes::Znodes;
 use crate::view::stage::Stage;
-use crate::view::story::{Story, spoken};
-use crate::view::tabs::{TabName, tabs};
-use crate::view::time::Time;
-use crate::view::verdicts::Verdicts;
-use crate::view::znodes::Znodes;
-use crate::view_state::{Selection, Tab};
-use crate::{address, broken, dev, export, frame, hooks, kept, keys, live, sentence, share};
+use crate::view::stage::menu::menu;
+use crate::view::widgets::icon::{self, icon};
+use crate::view::widgets::tabs::{TabName, tabs};
 
-/// The first cluster that a visitor sees.
-pub(crate) const NODES: u8 = 5;
-pub(crate) const SEED: u64 = 42;
 /// The time between two sentences of the live region, in ms.
 const SPEECH_MS: u32 = 2_000;
 /// The greatest width of the narrow layout, as in the style sheet.
@@ -68,9 +67,9 @@ impl Component for App {
         let link = ctx.link();
         let lang = preferred_language();
         let mut model = Model::new(NODES, SEED, lang);
-        model.playing = !matches("(prefers-reduced-motion: reduce)");
-        model.narrow = is_narrow();
-        kept::restore(&mut model);
+        model.playback.playing = !matches("(prefers-reduced-motion: reduce)");
+        model.ui.narrow = is_narrow();
+        local_storage::restore(&mut model);
         let redraw = link.callback(|()| Msg::Acted);
         let save = Callback::from(|file| export::download(&file));
         let handle = ModelHandle::new(model, redraw, save);
@@ -79,12 +78,12 @@ impl Component for App {
             dev::start(&handle);
         }
         share::open_address(&handle);
-        broken::prepare(&handle.read());
+        panic_screen::prepare(&handle.read());
         frame::start(handle.clone(), link.callback(Msg::Turn));
         listen("resize", link.callback(|_| Msg::Resized));
         listen("hashchange", link.callback(|_| Msg::Hash));
         keys::listen(&handle);
-        hooks::expose(&handle);
+        test_api::expose(&handle);
         export::listen(&handle);
         let speech = link.callback(|()| Msg::Speech);
         Self {
@@ -104,8 +103,8 @@ impl Component for App {
             }
             Msg::Acted => {
                 dev::send_orders(&self.handle);
-                kept::keep(&self.handle);
-                broken::prepare(&self.handle.read());
+                local_storage::keep(&self.handle);
+                panic_screen::prepare(&self.handle.read());
                 self.drawn.fill(version);
                 true
             }
@@ -115,12 +114,13 @@ impl Component for App {
             }
             Msg::Resized => {
                 let narrow = is_narrow();
-                let changed = core::mem::replace(&mut self.handle.write().narrow, narrow) != narrow;
+                let changed =
+                    core::mem::replace(&mut self.handle.write().ui.narrow, narrow) != narrow;
                 if changed {
                     // A wide screen shows the contents of some tabs all the time and has no tab for them.
-                    let tab = self.handle.read().tab;
+                    let tab = self.handle.read().ui.tab;
                     if !narrow && tab.is_narrow() {
-                        self.handle.write().tab = Tab::Inspect;
+                        self.handle.write().ui.tab = Tab::Inspect;
                     }
                 }
                 changed
@@ -138,18 +138,18 @@ impl Component for App {
     }
 
     fn view(&self, _ctx: &Context<Self>) -> Html {
-        let narrow = self.handle.read().narrow;
+        let narrow = self.handle.read().ui.narrow;
         let of = |part: Part| PanelProps {
             handle: self.handle.clone(),
             version: self.drawn[part as usize],
             narrow,
         };
         let model = self.handle.read();
-        let tab = model.tab;
-        if let Some(sheet) = &model.sheet {
+        let tab = model.ui.tab;
+        if let Some(sheet) = &model.ui.sheet {
             return sheets::sheet(&model, sheet);
         }
-        if model.embedded {
+        if model.ui.embedded {
             return self.embedded(&model, of);
         }
         if model.shows_live() {
@@ -160,7 +160,7 @@ impl Component for App {
         // A link or a message has no menu: what is known of it stands in a corner of the stage.
         let is_covered = !model.shows_panels() || narrow && tab != Tab::Inspect;
         let has_card = matches!(
-            model.selection,
+            model.focus.selection,
             Some(Selection::Message(_) | Selection::Link(..))
         );
         let near = (is_covered && has_card).then(|| html! {
@@ -172,7 +172,8 @@ impl Component for App {
         }
         let floating = html! { <>{ for near }{ menu(&self.handle, &model) }</> };
         let is_real = model.shown_dev().is_some();
-        let is_front = is_real || !model.more && !model.learning && model.recorded.is_none();
+        let is_front =
+            is_real || !model.ui.more && !model.course.learning && model.recorded.is_none();
         let times = (!is_front || model.diagram.open && !is_real).then(|| {
             html! {
                 <div class="times"><SpaceTime ..of(Part::Diagram) /><Time ..of(Part::Time) /></div>
@@ -198,7 +199,7 @@ impl Component for App {
 impl App {
     /// The stage among the panels. `floating` is what opens over it.
     fn workbench(&self, model: &Model, of: impl Fn(Part) -> PanelProps, floating: Html) -> Html {
-        let tab = model.tab;
+        let tab = model.ui.tab;
         let right = if tab.is_narrow() {
             model.right_tab()
         } else {
@@ -212,14 +213,14 @@ impl App {
             _ => html! { <Inspect ..of(Part::Right) /> },
         };
         html! {
-            <main key="work" class="work" data-tab={tab.name()} data-mode={if model.learning { "learn" } else { "sandbox" }} data-more={model.shows_panels().then_some("")} data-all={model.more.then_some("")} data-fast={(model.playing && frame::is_fast(model)).then_some("")}>
+            <main key="work" class="work" data-tab={tab.name()} data-mode={if model.course.learning { "learn" } else { "sandbox" }} data-more={model.shows_panels().then_some("")} data-all={model.ui.more.then_some("")} data-fast={(model.playback.playing && frame::is_fast(model)).then_some("")}>
                 <div class="left">
-                    { if model.learning { html! { <Lesson ..of(Part::Story) /> } } else { html! {} } }
+                    { if model.course.learning { html! { <Lesson ..of(Part::Story) /> } } else { html! {} } }
                     <Story ..of(Part::Story) /><Network ..of(Part::Frame) />
                 </div>
                 <div class="centre"><Stage ..of(Part::Stage) /><Dock ..of(Part::Story) />{ floating }</div>
                 <Logs ..of(Part::Logs) />
-                { self.tabs(model, model.narrow) }
+                { self.tabs(model, model.ui.narrow) }
                 <div class="slot">{ right }</div>
             </main>
         }
@@ -227,7 +228,7 @@ impl App {
 
     /// The layout inside another page: the stage and the play bar.
     fn embedded(&self, model: &Model, of: impl Fn(Part) -> PanelProps) -> Html {
-        let whole = match &model.lesson {
+        let whole = match &model.course.lesson {
             Some(progress) if progress.lesson.rule => format!("#/rule/{}", progress.lesson.name),
             Some(progress) => format!("#/learn/{}/{}", progress.lesson.name, progress.step + 1),
             None => match address::fragment().strip_prefix("#/embed/run?") {
@@ -251,9 +252,9 @@ impl App {
     }
 
     fn tabs(&self, model: &Model, narrow: bool) -> Html {
-        let on_wide = (!narrow && model.tab.is_narrow()).then(|| model.right_tab());
-        let chosen = on_wide.unwrap_or(model.tab);
-        let shown = |tab: &Tab| model.learning || *tab != Tab::Lesson;
+        let on_wide = (!narrow && model.ui.tab.is_narrow()).then(|| model.right_tab());
+        let chosen = on_wide.unwrap_or(model.ui.tab);
+        let shown = |tab: &Tab| model.course.learning || *tab != Tab::Lesson;
         let all: Vec<Tab> = Tab::ALL.into_iter().filter(shown).collect();
         let names = all.iter().map(|tab| TabName {
             id: tab.key(),

@@ -1,19 +1,21 @@
 //! Talks to the server that gives this page: follows its cluster, and carries out what the visitor asks of it. The page of
 //! a static site has none.
 
-mod client;
 mod clients;
+pub(crate) mod dev;
+mod reply;
+mod session;
 
 use otterkeeper_api::clients::{Sessions, Watches};
 use otterkeeper_core::request::Request;
+use otterkeeper_web_model::live::{Ask, Listing, Live, Purpose, Reported, Side, Znodes};
+use otterkeeper_web_model::state::Ui;
 use wasm_bindgen::JsValue;
 use wasm_bindgen::closure::Closure;
 
-use self::client::ask;
-use crate::aside;
+use self::session::ask;
+use crate::browser::js;
 use crate::model_handle::ModelHandle;
-use crate::state::Ui;
-use crate::state::live::{Ask, Listing, Live, Purpose, Reported, Side, Znodes, json};
 
 /// How often the members add a value to their figures, in ms.
 const SAMPLE_MS: u64 = 10_000;
@@ -26,11 +28,11 @@ pub(crate) fn is_served() -> bool {
 
 /// Follows the cluster for as long as the page is open.
 pub(crate) fn start(handle: &ModelHandle) {
-    handle.write().live = Some(Live::new());
+    handle.write().live = Some(Live::default());
     let (handle, held) = (handle.clone(), handle.clone());
     let token = Closure::<dyn Fn() -> String>::new(move || token(&held)).into_js_value();
     let heard = Closure::<dyn Fn(JsValue)>::new(move |state: JsValue| hear(&handle, state));
-    aside::follow("api/v1/cluster", &token, &heard.into_js_value());
+    js::follow("api/v1/cluster", &token, &heard.into_js_value());
 }
 
 fn token(handle: &ModelHandle) -> String {
@@ -46,14 +48,14 @@ fn fetch(
     done: impl FnOnce(&ModelHandle, JsValue) + 'static,
 ) {
     let held = handle.clone();
-    let done = aside::once(move |answer| done(&held, answer));
-    aside::ask(method, path, &token(handle), body, &done);
+    let done = js::once(move |answer| done(&held, answer));
+    js::ask(method, path, &token(handle), body, &done);
 }
 
 fn hear(handle: &ModelHandle, state: JsValue) {
     let (mut asks, mut clients, mut has_sample) = (Vec::new(), None, false);
     if let Some(live) = &mut handle.write().live {
-        let cluster = json::read(state);
+        let cluster = reply::read(state);
         live.is_lost = cluster.is_err();
         if let Ok(cluster) = cluster {
             let mut cluster = Reported::new(cluster);
@@ -137,7 +139,7 @@ fn figures(handle: &ModelHandle) {
         let route = format!("api/v1/figures?member={id}");
         fetch(handle, ("GET", &route, ""), move |handle, answer| {
             change(handle, |live| {
-                drop(live.figures.0.insert(id, json::read(answer)))
+                drop(live.figures.0.insert(id, reply::read(answer)))
             });
         });
     }
@@ -171,8 +173,8 @@ pub(crate) fn look_after(handle: &ModelHandle, end: &str) {
                 return;
             }
             live.told.push(match side {
-                Side::Watches => json::read::<Watches>(answer).map(Listing::from),
-                _ => json::read::<Sessions>(answer).map(Listing::from),
+                Side::Watches => reply::read::<Watches>(answer).map(Listing::from),
+                _ => reply::read::<Sessions>(answer).map(Listing::from),
             });
         });
     });
@@ -235,8 +237,7 @@ pub(crate) fn save_recording(handle: &ModelHandle) {
 fn carry_out(handle: &ModelHandle, request: (&str, &str, &str)) {
     change(handle, |live| live.outcome = None);
     fetch(handle, request, |handle, answer| {
-        let refusal = json::refusal(&answer).map(|why| (why, true));
-        let outcome = refusal.unwrap_or_else(|| ("live-done".to_owned(), false));
+        let outcome = reply::refusal(&answer).map_or(Ok(()), Err);
         change(handle, |live| live.outcome = Some(outcome));
     });
 }

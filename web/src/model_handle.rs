@@ -4,10 +4,9 @@
 use core::cell::{Cell, Ref, RefCell, RefMut};
 use std::rc::Rc;
 
+use otterkeeper_web_model::export_format::Download;
+use otterkeeper_web_model::state::{Action, Model};
 use yew::{Callback, Properties};
-
-use crate::export_format::Download;
-use crate::state::{Action, Model};
 
 /// The model, shared by all components.
 #[derive(Clone)]
@@ -48,7 +47,7 @@ impl ModelHandle {
     pub(crate) fn is_shown(&self) -> bool {
         let model = self.read();
         let idle = !model.is_at_work() && model.is_judged();
-        model.playing || self.shown.get() == model.version && idle
+        model.playback.playing || self.shown.get() == model.version && idle
     }
 
     /// Lets `ms` of wall time pass.

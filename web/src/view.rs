@@ -1,35 +1,9 @@
 //! The components. They draw the model, send it actions, and keep no state of their own, except what is being typed.
 
-pub(crate) mod branches;
-pub(crate) mod classroom;
-pub(crate) mod clients;
-pub(crate) mod compare;
-pub(crate) mod damage;
-pub(crate) mod dock;
-pub(crate) mod export;
-pub(crate) mod field;
-pub(crate) mod filter;
-pub(crate) mod find;
+pub(crate) mod controls;
 pub(crate) mod front;
-mod hands;
-pub(crate) mod header;
-pub(crate) mod help;
-pub(crate) mod history;
-pub(crate) mod icon;
-pub(crate) mod inspect;
 pub(crate) mod lesson;
-mod lesson_bar;
 pub(crate) mod live;
-pub(crate) mod logs;
-pub(crate) mod menu;
-pub(crate) mod network;
-pub(crate) mod runs;
-pub(crate) mod sheets;
-pub(crate) mod spacetime;
+pub(crate) mod panels;
 pub(crate) mod stage;
-pub(crate) mod story;
-pub(crate) mod tabs;
-pub(crate) mod time;
-pub(crate) mod values;
-pub(crate) mod verdicts;
-pub(crate) mod znodes;
+pub(crate) mod widgets;

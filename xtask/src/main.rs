@@ -7,7 +7,7 @@ compile_error!(
     "Otterkeeper is built on Linux and macOS; on Windows, use the Windows Subsystem for Linux (WSL)"
 );
 
-#[path = "../../web/core_hash.rs"]
+#[path = "../../web/model/core_hash.rs"]
 mod core_hash;
 mod dist;
 mod files;
@@ -21,7 +21,7 @@ mod screen;
 mod server;
 mod step;
 mod test;
-#[path = "../../web/texts.rs"]
+#[path = "../../web/model/texts.rs"]
 mod texts;
 mod toolchain;
 mod trained;

@@ -116,7 +116,7 @@ fn rebuild(
 ) -> Result<()> {
     // The recipe is an input too.
     inputs.push(crate::root().join(file!()));
-    inputs.push(crate::root().join("web/texts.rs"));
+    inputs.push(crate::root().join("web/model/texts.rs"));
     let stamp = || fingerprint(&[&inputs[..], &files(folder).unwrap_or_default()].concat());
     let stamp_file = folder.with_extension("stamp");
     if fs::read_to_string(&stamp_file).is_ok_and(|old| old == stamp()) {

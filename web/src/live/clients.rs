@@ -1,10 +1,10 @@
 //! Finds the clients of the chosen znode, which only the HTTP API knows: its watchers, and the address of its owner.
 
 use otterkeeper_api::clients::{Sessions, Watches};
+use otterkeeper_web_model::live::{Watchers, lineage};
 
-use super::{change, fetch};
+use super::{change, fetch, reply};
 use crate::model_handle::ModelHandle;
-use crate::state::live::{Watchers, json, lineage};
 
 pub(super) fn look(handle: &ModelHandle, path: &str, owner: u64) {
     watches(handle, Watchers::of(path), 0);
@@ -13,7 +13,7 @@ pub(super) fn look(handle: &ModelHandle, path: &str, owner: u64) {
     };
     let route = format!("api/v1/sessions?limit=1&after={before}");
     fetch(handle, ("GET", &route, ""), move |handle, answer| {
-        let page: Sessions = json::read(answer).unwrap_or_default();
+        let page: Sessions = reply::read(answer).unwrap_or_default();
         let session = page.sessions.into_iter().find(|one| one.id.0 == owner);
         let address = session.map(|one| one.address.unwrap_or_default());
         change(handle, |live| {
@@ -30,7 +30,7 @@ fn watches(handle: &ModelHandle, mut watchers: Watchers, depth: usize) {
     let route = format!("api/v1/watches?limit=1000&path={escaped}");
     fetch(handle, ("GET", &route, ""), move |handle, answer| {
         let own = handle.read().live.as_ref().map(|live| live.znodes.session);
-        let page = json::read::<Watches>(answer);
+        let page = reply::read::<Watches>(answer);
         watchers.refusal = page.as_ref().err().cloned();
         let page = page.unwrap_or_default();
         watchers.take(&level, page.watches, page.more, own.unwrap_or_default());

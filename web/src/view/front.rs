@@ -4,18 +4,18 @@
 mod chart;
 mod elections;
 
+use otterkeeper_web_model::state::{Model, Travel};
 use yew::prelude::*;
 
 use self::chart::Chart;
 use self::elections::Elections;
 use crate::model_handle::{ModelHandle, PanelProps, Part};
-use crate::state::{Model, Travel};
-use crate::view::clients::Console;
-use crate::view::dock::{Dock, undo};
-use crate::view::icon::{self, icon};
-use crate::view::logs::Logs;
+use crate::view::controls::dock::{Dock, undo};
+use crate::view::panels::clients::Console;
+use crate::view::panels::logs::Logs;
+use crate::view::panels::verdicts::Verdicts;
 use crate::view::stage::Stage;
-use crate::view::verdicts::Verdicts;
+use crate::view::widgets::icon::{self, icon};
 
 /// `floating` is what opens over the stage.
 pub(crate) fn front(model: &Model, of: impl Fn(Part) -> PanelProps, floating: Html) -> Html {
@@ -46,7 +46,7 @@ pub(crate) fn front(model: &Model, of: impl Fn(Part) -> PanelProps, floating: Ht
 }
 
 fn time(handle: &ModelHandle, model: &Model) -> Html {
-    let (name, path) = if model.playing {
+    let (name, path) = if model.playback.playing {
         ("pause", icon::PAUSE)
     } else {
         ("play", icon::PLAY)
@@ -56,7 +56,7 @@ fn time(handle: &ModelHandle, model: &Model) -> Html {
         <>
             <output class="clock" id="clock" data-testid="clock" aria-live="off"></output>
             { undo(handle, model) }
-            <button class="btn icon" data-testid="play" aria-label={name.clone()} title={name} aria-pressed={model.playing.to_string()} onclick={handle.on(Travel::TogglePlay)}>{ icon(path) }</button>
+            <button class="btn icon" data-testid="play" aria-label={name.clone()} title={name} aria-pressed={model.playback.playing.to_string()} onclick={handle.on(Travel::TogglePlay)}>{ icon(path) }</button>
         </>
     }
 }

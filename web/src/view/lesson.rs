@@ -1,17 +1,22 @@
 //! The bar of the lesson under way, or else the list of lessons.
 
+mod bar;
+pub(crate) mod classroom;
+mod damage;
+pub(crate) mod sheets;
+
+use otterkeeper_web_model::clusters::{key_of, lessons};
+use otterkeeper_web_model::state::{Learn, Model};
 use yew::prelude::*;
 
-use crate::clusters::{key_of, lessons};
+use self::bar::lesson_bar;
 use crate::model_handle::PanelProps;
-use crate::state::{Learn, Model};
-use crate::view::icon::{self, icon};
-use crate::view::lesson_bar::lesson_bar;
+use crate::view::widgets::icon::{self, icon};
 
 #[component]
 pub(crate) fn Lesson(props: &PanelProps) -> Html {
     let model = props.handle.read();
-    let inside = match &model.lesson {
+    let inside = match &model.course.lesson {
         Some(progress) => lesson_bar(props, &model, progress),
         None => list(props, &model),
     };
@@ -33,6 +38,7 @@ fn list(props: &PanelProps, model: &Model) -> Html {
         let place = list.len();
         let start = props.handle.on(Learn::Begin(name.clone()));
         let done = model
+            .course
             .finished
             .get(&key)
             .copied()
@@ -51,7 +57,7 @@ fn list(props: &PanelProps, model: &Model) -> Html {
     }
     let lessons = html! { <><h2>{ words.get("lesson-choose") }</h2><ol class="choices">{ taught }</ol><p class="sub"><a href="#/teach" data-testid="teach">{ words.get("teach") }</a></p></> };
     let rules = html! { <><h2>{ words.get("rules") }</h2><p class="sub">{ words.get("rules-hint") }</p><ol class="choices">{ broken }</ol></> };
-    match model.rules_first {
+    match model.course.rules_first {
         true => html! { <>{ rules }{ lessons }</> },
         false => html! { <>{ lessons }{ rules }</> },
     }

@@ -10,16 +10,16 @@ mod znodes;
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::raft::note::Role;
 use otterkeeper_core::sim::{Event, SimEventKind};
+use otterkeeper_web_model::live::{Change, Live, Side};
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
 use crate::live;
 use crate::model_handle::{ModelHandle, PanelProps};
-use crate::sentence;
-use crate::state::Model;
-use crate::state::live::{Change, Live, Side};
+use crate::view::panels::verdicts::majority;
 use crate::view::stage::RaftStage;
-use crate::view::tabs::{TabName, tabs};
-use crate::view::verdicts::majority;
+use crate::view::widgets::tabs::{TabName, tabs};
 
 /// How many changes are listed.
 const CHANGES: usize = 60;

@@ -4,25 +4,27 @@
 mod bubble;
 mod guests;
 mod links;
+pub(crate) mod menu;
 mod notices;
 mod otter;
+mod pointer;
 mod raft;
 mod text;
 mod tree;
 
 use otterkeeper_core::sim::FlightId;
+use otterkeeper_web_model::layout::geometry::Point;
+use otterkeeper_web_model::state::{Learn, Model, Ui};
+use otterkeeper_web_model::view_state::Selection;
 use web_sys::Element;
 use yew::prelude::*;
 
 pub(crate) use self::otter::form;
 use self::otter::{Otter, OtterProps};
-use crate::dom;
-use crate::geometry::Point;
+use self::pointer::Grip;
+use crate::browser::dom;
 use crate::model_handle::{ModelHandle, PanelProps};
-use crate::state::{Learn, Model, Ui};
-use crate::view::compare::ghosts;
-use crate::view::hands::{self, Grip};
-use crate::view_state::Selection;
+use crate::view::panels::runs::compare::ghosts;
 
 #[component]
 pub(crate) fn Stage(props: &PanelProps) -> Html {
@@ -33,7 +35,7 @@ pub(crate) fn Stage(props: &PanelProps) -> Html {
         false => html! { <RaftStage ..props.clone() /> },
     };
     html! {
-        <div id="stage-frame" class={classes!("stage-frame", model.scissors.then_some("scissors"))}>
+        <div id="stage-frame" class={classes!("stage-frame", model.stage.scissors.then_some("scissors"))}>
             <div class="over">{ said.unwrap_or_else(|| headline(handle, &model)) }</div>
             { picture }
             <div class="notices" role="status">{ notices::notice(handle, &model) }</div>
@@ -48,11 +50,11 @@ pub(crate) fn RaftStage(props: &PanelProps) -> Html {
     let grip = use_mut_ref(Grip::default);
     let (handle, model) = (&props.handle, props.handle.read());
     let layout = model.layout();
-    let listeners = (!model.is_real()).then(|| hands::listeners(handle, &layout, &grip));
+    let listeners = (!model.is_real()).then(|| pointer::listeners(handle, &layout, &grip));
     let [down, moved, up] = listeners.map_or([None, None, None], |all| all.map(Some));
-    let shrinkage = model.shrinkage(layout.size);
+    let shrinkage = model.stage.shrinkage(layout.size);
     let otters = layout.nodes.iter().map(|(id, spot)| {
-        html! { <Otter key={id.0} ..OtterProps::of(handle, &model, *id, *spot, model.is_small(&layout)) /> }
+        html! { <Otter key={id.0} ..OtterProps::of(handle, &model, *id, *spot, model.stage.is_small(&layout)) /> }
     });
     html! {
         <svg class="stage" id="stage" viewBox={view_box(layout.size)} style={least_text(shrinkage)} role="group" aria-label={model.words.get("stage")}
@@ -93,7 +95,7 @@ fn messages(handle: &ModelHandle, model: &Model) -> Html {
             handle.act(Ui::Select(Some(Selection::Message(FlightId(id)))));
         }
     });
-    let muted = model.heartbeats_hidden.then_some("muted");
+    let muted = model.ui.heartbeats_hidden.then_some("muted");
     html! {
         <>
             <g id="messages" class={muted} tabindex="0" role="group" aria-label={model.words.get("stage-messages")} aria-keyshortcuts="F" onclick={pick}></g>
@@ -104,12 +106,12 @@ fn messages(handle: &ModelHandle, model: &Model) -> Html {
 
 /// What has just happened. The name of the node has the colour of its term.
 fn headline(handle: &ModelHandle, model: &Model) -> Html {
-    if model.lesson.is_some() || model.embedded {
+    if model.course.lesson.is_some() || model.ui.embedded {
         return html! {};
     }
     if model.shows_tree() {
         // Otherwise a typed command would seem to vanish.
-        let paused = (!model.playing).then(|| model.words.get("news-paused"));
+        let paused = (!model.playback.playing).then(|| model.words.get("news-paused"));
         return html! { { for paused.map(|text| html! { <p class="hint paused" data-testid="paused">{ text }</p> }) } };
     }
     let (words, headline) = (&model.words, model.headline());

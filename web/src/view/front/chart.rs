@@ -1,11 +1,11 @@
 //! The writes of the demo clients on real nodes. They write only once the visitor has asked for it.
 
+use otterkeeper_web_model::i18n::{Word, Words};
+use otterkeeper_web_model::state::{Chronicle, Client, Deed, Demo};
 use yew::prelude::*;
 
-use crate::address;
-use crate::i18n::{Word, Words};
+use crate::browser::address;
 use crate::model_handle::PanelProps;
-use crate::state::{Chronicle, Client, Deed, Demo};
 
 /// The time that one bar stands for, in ms.
 const BAR_MS: u64 = 500;

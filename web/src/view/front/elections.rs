@@ -1,11 +1,11 @@
 //! The story in short: one line for each election.
 
+use otterkeeper_web_model::i18n::Words;
+use otterkeeper_web_model::state::{Deed, Election, Ui};
+use otterkeeper_web_model::view_state::Tab;
 use yew::prelude::*;
 
-use crate::i18n::Words;
 use crate::model_handle::PanelProps;
-use crate::state::{Deed, Election, Ui};
-use crate::view_state::Tab;
 
 /// How many elections have room.
 const SHOWN: usize = 3;

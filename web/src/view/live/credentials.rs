@@ -1,9 +1,9 @@
 //! The form that allows changes. Until it is sent the page only reads, so that no stray click does harm.
 
+use otterkeeper_web_model::i18n::Words;
 use yew::prelude::*;
 
-use crate::dom;
-use crate::i18n::Words;
+use crate::browser::dom;
 use crate::live;
 use crate::model_handle::ModelHandle;
 

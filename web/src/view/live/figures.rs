@@ -2,12 +2,12 @@
 
 use std::rc::Rc;
 
+use otterkeeper_web_model::live::{Chart, Figure, Live};
+use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
 use super::{bytes, clock};
-use crate::dom;
-use crate::state::Model;
-use crate::state::live::{Chart, Figure, Live};
+use crate::browser::dom;
 
 /// What is plotted: the key of its name, and its values.
 const FIGURES: [(&str, Figure); 9] = [
@@ -39,7 +39,7 @@ pub(super) fn side(model: &Model, live: &Live) -> Html {
     let missing = live.figures.missing().map(|(id, why)| {
         let text = words.with(
             "figure-missing",
-            &[("node", id.into()), ("why", words.get(&why).into())],
+            &[("node", id.into()), ("why", why.text(words).into())],
         );
         html! { <p class="quote bad">{ text }</p> }
     });

@@ -5,20 +5,20 @@ use core::ops::RangeInclusive;
 use otterkeeper_api::names::MemberRole;
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::raft::note::Role;
+use otterkeeper_web_model::derived::values::value;
+use otterkeeper_web_model::i18n::Words;
+use otterkeeper_web_model::live::{Live, Member, Operation, Report, Settings};
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::{Model, Timeline, Ui};
+use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
 use super::credentials::credentials;
 use super::{button, bytes};
-use crate::dom;
-use crate::i18n::Words;
+use crate::browser::dom;
 use crate::live;
 use crate::model_handle::PanelProps;
-use crate::sentence;
-use crate::state::live::{Live, Member, Operation, Report, Settings};
-use crate::state::{Model, Timeline, Ui};
-use crate::values::value;
 use crate::view::stage::form;
-use crate::view_state::Selection;
 
 /// The most nodes that the playground shows.
 const MOST_NODES: usize = 9;
@@ -55,7 +55,7 @@ pub(super) fn table(props: &PanelProps, model: &Model, live: &Live) -> Html {
         let cells = cells.into_iter().enumerate();
         let cells = cells.map(|(key, text)| html! { <td {key} class="num">{ text }</td> });
         let cells: Vec<Html> = cells.collect();
-        let chosen = model.target() == Some(id);
+        let chosen = model.focus.target() == Some(id);
         let select = props.handle.on(Ui::Select(Some(Selection::Node(id))));
         html! {
             <tr key={id.0} class={classes!(class, chosen.then_some("sel"))} data-testid={format!("live-member-{id}")}>
@@ -116,7 +116,7 @@ fn cells(model: &Model, live: &Live, report: &Report) -> Vec<String> {
 
 pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     let words = &model.words;
-    let chosen = model.target().and_then(|id| live.cluster.get(id));
+    let chosen = model.focus.target().and_then(|id| live.cluster.get(id));
     html! {
         <>
             { match chosen {
@@ -125,7 +125,7 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
             } }
             <h3>{ words.get("live-operate") }</h3>
             { match &live.outcome {
-                Some((text, bad)) => html! { <p class={classes!("quote", bad.then_some("bad"))} role="status" data-testid="live-outcome">{ words.find(text).unwrap_or_else(|| text.clone()) }</p> },
+                Some(outcome) => html! { <p class={classes!("quote", outcome.is_err().then_some("bad"))} role="status" data-testid="live-outcome">{ outcome.as_ref().map_or_else(|why| why.text(words), |()| words.get("live-done")) }</p> },
                 None => html! {},
             } }
             { if live.is_unlocked { operations(props, words, live, chosen) } else { credentials(&props.handle, words, html! {}) } }

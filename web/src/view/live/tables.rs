@@ -1,14 +1,14 @@
 //! The sessions of the real cluster, and which client watches what.
 
+use otterkeeper_web_model::live::{Live, Side};
+use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
 use super::button;
 use super::credentials::credentials;
 use crate::live;
 use crate::model_handle::PanelProps;
-use crate::state::Model;
-use crate::state::live::{Live, Side};
-use crate::view::field::Field;
+use crate::view::widgets::field::Field;
 
 pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     let words = &model.words;
@@ -58,7 +58,7 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
         <>
             <span class="field find"><Field name="live-filter" kind="search" label={words.get(key)} value={live.filter.clone()} enter={filter} /></span>
             { if missing.is_empty() { html! {} } else { html! { <p class="quote bad">{ words.with("live-missing", &[("members", missing.join(", ").into())]) }</p> } } }
-            { refused.map(|why| html! { <p class="quote bad">{ words.get(why) }</p> }).unwrap_or_default() }
+            { refused.map(|why| html! { <p class="quote bad">{ why.text(words) }</p> }).unwrap_or_default() }
             { if is_refused { credentials(&props.handle, words, html! {}) } else { html! {} } }
             <div class="wide" tabindex="0" role="region" aria-label={words.get(live.side.key())}>
                 <table class="grid" data-testid="live-rows"><thead><tr>{ for heads }<th scope="col">{ words.get("live-at") }</th></tr></thead><tbody>{ rows }</tbody></table>

@@ -7,16 +7,16 @@ mod tree;
 mod value;
 
 use otterkeeper_core::request::Error;
+use otterkeeper_web_model::command::error_name;
+use otterkeeper_web_model::i18n::{Word, Words};
+use otterkeeper_web_model::live::{Ask, BROWSER, Dialog, Live, Znodes};
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::Element;
 use yew::prelude::*;
 
-use crate::command::error_name;
-use crate::i18n::{Word, Words};
 use crate::live;
 use crate::model_handle::{ModelHandle, PanelProps};
-use crate::state::live::{Ask, BROWSER, Dialog, Live, Znodes};
-use crate::view::icon::icon;
+use crate::view::widgets::icon::icon;
 
 /// What every part of the browser draws from.
 #[derive(Clone, Copy)]

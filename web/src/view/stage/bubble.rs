@@ -1,11 +1,11 @@
 //! The speech bubble of a leader that has been replaced and cannot know it.
 
+use otterkeeper_web_model::layout::geometry::at;
+use otterkeeper_web_model::layout::{BUBBLE, Layout};
+use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
 use super::text::{plate, text, wrapped};
-use crate::geometry::at;
-use crate::layout::{BUBBLE, Layout};
-use crate::state::Model;
 
 pub(super) fn bubble(model: &Model, layout: &Layout) -> Option<Html> {
     let old = model.old_leader()?;

@@ -1,15 +1,15 @@
 //! The clients on the shores of the Raft stage: a card with the last call for those that have room, a diamond for the others.
 
+use otterkeeper_web_model::i18n::{Word, Words};
+use otterkeeper_web_model::layout::geometry::{Point, at, line};
+use otterkeeper_web_model::layout::{Aspect, Layout};
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::{Client, Guest, Model, Outcome, Ui};
+use otterkeeper_web_model::view_state::Tab;
 use yew::prelude::*;
 
 use super::text::{clipped, plate, text};
-use crate::geometry::{Point, at, line};
-use crate::i18n::{Word, Words};
-use crate::layout::{Aspect, Layout};
 use crate::model_handle::ModelHandle;
-use crate::sentence;
-use crate::state::{Client, Guest, Model, Outcome, Ui};
-use crate::view_state::Tab;
 
 pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Html {
     let (words, seating) = (&model.words, model.seating(layout));
@@ -30,7 +30,7 @@ pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Ht
         }
         let inside = match (has_card, layout.aspect) {
             (false, _) => diamond(&name),
-            (true, Aspect::Tall | Aspect::Short) => chip(words, &name, call, model.is_small(layout)),
+            (true, Aspect::Tall | Aspect::Short) => chip(words, &name, call, model.stage.is_small(layout)),
             (true, _) => card(model, *guest, &name, call),
         };
         let class = classes!("guest", guest.is_gone.then_some("is-gone"));
@@ -64,7 +64,7 @@ fn select(handle: &ModelHandle, model: &Model, guest: Guest) -> Option<Callback<
         handle.act(Client::Select(guest.id));
         handle.act(Ui::Tab(Tab::Clients));
     });
-    (model.more && model.shown_dev().is_none() && guest.id.0 < 1_000).then_some(select)
+    (model.ui.more && model.shown_dev().is_none() && guest.id.0 < 1_000).then_some(select)
 }
 
 /// The letter of a client on a violet square.

@@ -2,15 +2,15 @@
 
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::raft::note::Role;
+use otterkeeper_web_model::i18n::Lang;
+use otterkeeper_web_model::layout::Layout;
+use otterkeeper_web_model::layout::geometry::{Point, between, line};
+use otterkeeper_web_model::state::{Model, Ui, is_up};
+use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
 use super::otter::hue;
-use crate::geometry::{Point, between, line};
-use crate::i18n::Lang;
-use crate::layout::Layout;
 use crate::model_handle::ModelHandle;
-use crate::state::{Model, Ui, is_up};
-use crate::view_state::Selection;
 
 #[derive(Clone, PartialEq, Properties)]
 struct LinkProps {
@@ -53,7 +53,7 @@ pub(super) fn links(handle: &ModelHandle, model: &Model, layout: &Layout) -> Vec
                 "link",
                 is_drawn.then(|| format!("lead {}", hue(sender))),
                 sinks.then_some("sinks"),
-                (model.selection == Some(Selection::Link(from, to))).then_some("sel")
+                (model.focus.selection == Some(Selection::Link(from, to))).then_some("sel")
             ),
             lang: model.words.lang,
         };

@@ -1,19 +1,20 @@
 //! What the page has to say over the stage, other than the headline.
 
+use otterkeeper_web_model::i18n::Word;
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::{Model, Notice, Recorded, Ui};
 use yew::prelude::*;
 
-use crate::i18n::Word;
+use crate::browser::{dom, share};
 use crate::model_handle::ModelHandle;
-use crate::state::{Model, Notice, Recorded, Ui};
-use crate::view::field::Field;
-use crate::view::icon::{self, icon};
-use crate::{dom, sentence, share};
+use crate::view::widgets::field::Field;
+use crate::view::widgets::icon::{self, icon};
 
 /// The line that takes the place of the headline, if there is one.
 pub(super) fn above(handle: &ModelHandle, model: &Model) -> Option<Html> {
     if let Some(dev) = model.shown_dev() {
         let lost = dev.is_lost.then(|| model.words.get("dev-lost"));
-        let why = lost.or_else(|| dev.refusal.clone())?;
+        let why = lost.or_else(|| Some(dev.refusal.as_ref()?.text(&model.words)))?;
         return Some(
             html! { <p class="hint bad" role="alert" data-testid="dev-trouble" data-lost={dev.is_lost.to_string()}>{ why }</p> },
         );
@@ -43,15 +44,16 @@ fn note_field(handle: &ModelHandle, model: &Model) -> Html {
             share::share(&held);
         }
     });
-    html! { <Field name="note-field" class="note-field" label={words.get("note-field")} value={model.note.clone().unwrap_or_default()} onkeydown={enter} /> }
+    html! { <Field name="note-field" class="note-field" label={words.get("note-field")} value={model.origin.note.clone().unwrap_or_default()} onkeydown={enter} /> }
 }
 
 /// The note that came with the link.
 fn note(handle: &ModelHandle, model: &Model) -> Option<Html> {
     let note = model
+        .origin
         .note
         .as_ref()
-        .filter(|_| model.notice != Some(Notice::Copied))?;
+        .filter(|_| model.ui.notice != Some(Notice::Copied))?;
     Some(html! {
         <p class="hint" data-testid="note"><span>{ note }</span>
             <button class="close" aria-label={model.words.get("close")} onclick={handle.on(Ui::Note(None))}>{ icon(icon::CROSS) }</button>
@@ -61,7 +63,7 @@ fn note(handle: &ModelHandle, model: &Model) -> Option<Html> {
 
 pub(super) fn notice(handle: &ModelHandle, model: &Model) -> Html {
     let words = &model.words;
-    let Some(notice) = &model.notice else {
+    let Some(notice) = &model.ui.notice else {
         return html! {};
     };
     let hash = |hash: &u64| format!("{hash:016x}");
@@ -84,7 +86,7 @@ pub(super) fn notice(handle: &ModelHandle, model: &Model) -> Html {
                 true,
             )
         }
-        Notice::BadLink(key) => (words.get(key), true),
+        Notice::BadLink(error) => (words.get(error.key()), true),
         Notice::Replaying(part) => (
             words.with(
                 "notice-replaying",
@@ -108,7 +110,7 @@ pub(super) fn notice(handle: &ModelHandle, model: &Model) -> Html {
         notice,
         Notice::BadLink(_) | Notice::Differs { core: false, .. }
     );
-    let page = match model.matching_page.clone().filter(|_| foreign) {
+    let page = match model.origin.matching_page.clone().filter(|_| foreign) {
         Some(href) => {
             html! { <>{ " " }<a {href} data-testid="elder">{ words.get("link-matching-page") }</a></> }
         }

@@ -4,17 +4,17 @@
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::cluster_view::MemberView;
 use otterkeeper_core::raft::note::Role;
+use otterkeeper_web_model::derived::values::{VALUES, value};
+use otterkeeper_web_model::i18n::{Lang, Words};
+use otterkeeper_web_model::layout::geometry::{Point, at};
+use otterkeeper_web_model::message::shape::{self, Shape};
+use otterkeeper_web_model::state::{Intervene, Model, Ui};
+use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
 use super::text::{clipped, plate, text};
-use crate::dom;
-use crate::geometry::{Point, at};
-use crate::i18n::{Lang, Words};
+use crate::browser::dom;
 use crate::model_handle::ModelHandle;
-use crate::shape::{self, Shape};
-use crate::state::{Intervene, Model, Ui};
-use crate::values::{VALUES, value};
-use crate::view_state::Selection;
 
 const TIMER: &str = "M37.500-41.600A56 56 0 1 1-37.500-41.600";
 
@@ -105,15 +105,16 @@ impl OtterProps {
             ballots,
             disk: busy.map(|disk| disk.frozen),
             waiting,
-            is_selected: model.is_selected(id),
+            is_selected: model.focus.is_selected(id),
             is_marked: model
+                .course
                 .lesson
                 .as_ref()
                 .is_some_and(|it| it.moment == Some(id)),
-            is_dragged: model.moved.of(id.0) != (0.0, 0.0),
+            is_dragged: model.stage.moved.of(id.0) != (0.0, 0.0),
             is_small,
             has_timer: !is_real && member.is_some_and(|it| it.role != Role::Leader),
-            can_restart: member.is_none() && !is_watched && !model.embedded,
+            can_restart: member.is_none() && !is_watched && !model.ui.embedded,
             said,
             lang: model.words.lang,
         }

@@ -2,12 +2,12 @@
 
 use core::fmt::Write;
 
+use otterkeeper_web_model::layout::geometry::{Point, at};
+use otterkeeper_web_model::layout::{Aspect, Channel, Island, Layout};
+use otterkeeper_web_model::state::{Model, votes};
 use yew::prelude::*;
 
 use super::text::{plate, text};
-use crate::geometry::{Point, at};
-use crate::layout::{Aspect, Channel, Island, Layout};
-use crate::state::{Model, votes};
 
 /// How much shorter each log is than its neighbours, so that no two rafts look machine-made.
 const UNEVEN: [f64; 7] = [4.0, 11.0, 0.0, 8.0, 2.0, 13.0, 6.0];
@@ -134,7 +134,7 @@ fn channel(channel: &Channel) -> Html {
 
 /// Whether an island has a majority. Only nodes that run and may vote count.
 fn label(model: &Model, island: &Island, layout: &Layout) -> Html {
-    let (aspect, shrinkage) = (layout.aspect, model.shrinkage(layout.size));
+    let (aspect, shrinkage) = (layout.aspect, model.stage.shrinkage(layout.size));
     let (cluster, words) = (model.cluster(), &model.words);
     let all = cluster.members().len();
     let up = island

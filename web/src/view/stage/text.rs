@@ -1,8 +1,7 @@
 //! Text in a picture, which neither wraps nor shrinks by itself.
 
+use otterkeeper_web_model::layout::geometry::Point;
 use yew::prelude::*;
-
-use crate::geometry::Point;
 
 /// The columns that a character takes. Hangul and the scripts after it in Unicode are twice as wide.
 fn width(letter: char) -> usize {

@@ -6,6 +6,10 @@ mod tags;
 
 use otterkeeper_core::request::CreateMode;
 use otterkeeper_core::service::tree::Znode;
+use otterkeeper_web_model::layout::geometry::{Point, at};
+use otterkeeper_web_model::layout::tree::{Box, TreeLayout};
+use otterkeeper_web_model::state::{Model, Ui};
+use otterkeeper_web_model::{command, sentence};
 use yew::prelude::*;
 
 use self::tags::Tags;
@@ -13,11 +17,7 @@ use super::otter::{form, head, hue};
 use super::raft::{Logs, waves};
 use super::text::{clipped, plate, text};
 use super::{least_text, messages, view_box};
-use crate::geometry::{Point, at};
-use crate::layout::tree::{Box, TreeLayout};
 use crate::model_handle::{ModelHandle, PanelProps};
-use crate::state::{Model, Ui};
-use crate::{command, sentence};
 
 #[component]
 pub(super) fn TreeStage(props: &PanelProps) -> Html {
@@ -75,7 +75,7 @@ pub(super) fn TreeStage(props: &PanelProps) -> Html {
         )
     });
     html! {
-        <svg class="stage" id="stage" data-testid="tree-stage" viewBox={view_box(layout.size)} style={least_text(model.shrinkage(layout.size))} role="group" aria-label={model.words.get("tree-stage")}>
+        <svg class="stage" id="stage" data-testid="tree-stage" viewBox={view_box(layout.size)} style={least_text(model.stage.shrinkage(layout.size))} role="group" aria-label={model.words.get("tree-stage")}>
             { waves(layout.size) }{ plate("shoal", layout.shallows.0, layout.shallows.1, 44) }
             <path class="bough" d={layout.boxes.iter().map(|one| bough(&layout, one)).collect::<String>()} />
             <g>{ threads }</g>{ small_raft(handle, &model, &layout) }<g>{ for boxes }</g>{ for empty }<g>{ marks }</g><g>{ tags.shown }</g>

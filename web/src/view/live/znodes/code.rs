@@ -1,11 +1,11 @@
 //! The editor itself: a transparent text field above the same text with line numbers, colours and marks.
 
+use otterkeeper_web_model::live::{HEX_LINE, Notation, View, changed_lines, tokens};
 use yew::prelude::*;
 
-use crate::dom;
+use crate::browser::dom;
 use crate::live;
 use crate::model_handle::ModelHandle;
-use crate::state::live::{HEX_LINE, Notation, View, changed_lines, tokens};
 
 /// A longer text gets no colours, which would make typing slow.
 const COLOURED: usize = 32 << 10;

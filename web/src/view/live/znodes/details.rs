@@ -4,11 +4,11 @@ use otterkeeper_api::clients::Watch;
 use otterkeeper_core::base::id::Index;
 use otterkeeper_core::request::{Acl, Error, Identity, SessionStatus, Stat};
 use otterkeeper_core::service::{acl, path};
+use otterkeeper_web_model::live::{Dialog, Znodes};
 use yew::prelude::*;
 
 use super::Page;
-use crate::state::live::{Dialog, Znodes};
-use crate::view::icon::{self, icon};
+use crate::view::widgets::icon::{self, icon};
 
 const PROMPT: &str = "M3.5 4.5 7 8l-3.5 3.5M9 11.5h3.5";
 /// How many watchers are listed.
@@ -150,7 +150,7 @@ fn watchers(page: Page) -> Html {
         html! { <div class="zb-client"><span class="zb-watcher">{ icon(icon::BELL) }</span><div><code>{ format!("{:#x} {}", watch.session.0, watch.address) }</code><small>{ kind }</small></div></div> }
     };
     let note = match &known.refusal {
-        Some(why) => words.get(why),
+        Some(why) => why.text(words),
         None if known.is_partial => words.get("browser-watchers-partial"),
         None if WATCHERS < all.len() => page.count("browser-watchers-more", all.len() - WATCHERS),
         None if all.is_empty() => words.get("browser-watchers-none"),

@@ -1,17 +1,17 @@
 //! The browser's dialogs. Each says what it will do, and stays open if the server refuses.
 
 use otterkeeper_core::request::{Acl, CreateMode};
+use otterkeeper_web_model::i18n::Word;
+use otterkeeper_web_model::live::{Dialog, Doomed, Znodes};
 use wasm_bindgen::JsValue;
 use yew::prelude::*;
 
 use super::details::PERMISSIONS;
 use super::{Page, call};
-use crate::dom;
-use crate::i18n::Word;
+use crate::browser::dom;
 use crate::live;
-use crate::state::live::{Dialog, Doomed, Znodes};
-use crate::view::icon::{self, icon};
 use crate::view::live::credentials::credentials;
+use crate::view::widgets::icon::{self, icon};
 
 pub(super) fn open(page: Page) -> Html {
     let Page { words, znodes, .. } = page;

@@ -2,16 +2,16 @@
 
 use otterkeeper_core::request::Error;
 use otterkeeper_core::service::path;
+use otterkeeper_web_model::live::{Dialog, Node, Row, Tree, address};
 use wasm_bindgen::JsValue;
 use web_sys::Element;
 use yew::prelude::*;
 
 use super::{Page, call};
-use crate::dom;
+use crate::browser::dom;
 use crate::live;
 use crate::model_handle::ModelHandle;
-use crate::state::live::{Dialog, Node, Row, Tree, address};
-use crate::view::icon::{self, icon};
+use crate::view::widgets::icon::{self, icon};
 
 const LENS: &str = "M7 2.5a4.5 4.5 0 1 0 .01 0ZM10.5 10.5 14 14";
 const BARRED: &str = "M8 2.5a5.5 5.5 0 1 0 .01 0ZM4.2 4.2l7.6 7.6";

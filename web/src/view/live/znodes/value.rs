@@ -2,14 +2,15 @@
 
 use otterkeeper_core::request::{CreateMode, Error};
 use otterkeeper_core::service::path;
+use otterkeeper_web_model::live::{BROWSER, Editor, Notation, View, Znodes, address, lineage};
 use wasm_bindgen::JsValue;
 use yew::prelude::*;
 
 use super::Page;
 use super::code::Code;
-use crate::state::live::{BROWSER, Editor, Notation, View, Znodes, address, lineage};
-use crate::view::icon::{self, icon};
-use crate::{aside, dom, export, live};
+use crate::browser::{dom, export, js};
+use crate::live;
+use crate::view::widgets::icon::{self, icon};
 
 const LINK: &str = "M6.5 9.5l3-3M7 4.5l1-1a3 3 0 0 1 4.5 4.5l-1 1M9 11.5l-1 1A3 3 0 0 1 3.5 8l1-1";
 const DOWNLOAD: &str = "M8 2.5V10M5 7l3 3 3-3M3.5 13.5h9";
@@ -41,7 +42,7 @@ fn title(page: Page) -> Html {
             };
             live::change(&held, |live| live.znodes.outcome = Some(Ok(key)));
         };
-        aside::copy(&copied, &aside::once(done));
+        js::copy(&copied, &js::once(done));
     });
     let above = lineage(path::parent(path)).into_iter().skip(1);
     let above =

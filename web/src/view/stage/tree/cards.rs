@@ -4,14 +4,14 @@ use otterkeeper_core::base::time::Span;
 use otterkeeper_core::cluster_view::RecipeView;
 use otterkeeper_core::recipe::{RecipeKind, RecipeStatus};
 use otterkeeper_core::sim::{ClientId, Store};
+use otterkeeper_web_model::i18n::Words;
+use otterkeeper_web_model::layout::geometry::{Point, at};
+use otterkeeper_web_model::layout::tree::TreeLayout;
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::{Client, Guest, Model, Outcome};
 use yew::prelude::*;
 
-use crate::geometry::{Point, at};
-use crate::i18n::Words;
-use crate::layout::tree::TreeLayout;
 use crate::model_handle::ModelHandle;
-use crate::sentence;
-use crate::state::{Client, Guest, Model, Outcome};
 use crate::view::stage::guests::{badge, verdict};
 use crate::view::stage::text::{clipped, plate, text};
 

@@ -1,9 +1,9 @@
 //! The labels on the threads of the ZooKeeper stage. A label that would cover something is left out.
 
+use otterkeeper_web_model::layout::geometry::{Point, at, between, overlap};
+use otterkeeper_web_model::layout::tree::TreeLayout;
 use yew::prelude::*;
 
-use crate::geometry::{Point, at, between, overlap};
-use crate::layout::tree::TreeLayout;
 use crate::view::stage::text::{columns_of, plate, text};
 
 pub(super) struct Tags {

@@ -1,0 +1,160 @@
+//! The clusters that a run can start from: ordinary ones, those of the lessons, and any other by its
+//! settings.
+
+use std::rc::Rc;
+
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::scenario::{self, Lesson};
+use otterkeeper_core::sim::{SimConfig, Workload, tell};
+
+use crate::screens::{self, Screen};
+
+/// The lessons in the order in which they are taught, followed by those about planted bugs.
+const SOURCES: [&str; 19] = [
+    include_str!("../../../www/lessons/01-roles.scenario"),
+    include_str!("../../../www/lessons/02-majority.scenario"),
+    include_str!("../../../www/lessons/03-catching-up.scenario"),
+    include_str!("../../../www/lessons/04-votes.scenario"),
+    include_str!("../../../www/lessons/05-old-leader.scenario"),
+    include_str!("../../../www/lessons/06-split-vote.scenario"),
+    include_str!("../../../www/lessons/07-zookeeper.scenario"),
+    include_str!("../../../www/lessons/08-queue.scenario"),
+    include_str!("../../../www/lessons/09-configuration.scenario"),
+    include_str!("../../../www/lessons/10-membership.scenario"),
+    include_str!("../../../www/lessons/11-lock.scenario"),
+    include_str!("../../../www/lessons/12-cap.scenario"),
+    include_str!("../../../www/rules/1-forget-vote.scenario"),
+    include_str!("../../../www/rules/2-no-log-check.scenario"),
+    include_str!("../../../www/rules/3-old-term.scenario"),
+    include_str!("../../../www/rules/4-own-fsync.scenario"),
+    include_str!("../../../www/rules/5-equal-timeouts.scenario"),
+    include_str!("../../../www/rules/6-no-pre-vote.scenario"),
+    include_str!("../../../www/rules/7-deposed-reads.scenario"),
+];
+
+/// How much of its audit log a simulated node keeps: some two hundred changes. Each checkpoint has a log of
+/// its own.
+const EXPLAIN_BYTES: u64 = 32 << 10;
+
+/// A cluster without faults, whose workload rests.
+pub fn plain(nodes: u8) -> SimConfig {
+    let mut config = SimConfig::new(nodes);
+    config.node.explain_bytes = EXPLAIN_BYTES;
+    config.workload = Some(Workload {
+        ops_per_second: 0,
+        ..Workload::default()
+    });
+    config
+}
+
+/// All lessons, those about planted bugs last.
+pub fn lessons() -> Vec<Rc<Lesson>> {
+    // A test makes sure that every lesson can be parsed.
+    let read = SOURCES.iter().filter_map(|text| Lesson::parse(text).ok());
+    read.map(Rc::new).collect()
+}
+
+/// The screens of each step of a lesson.
+pub fn screens_of(lesson: &Lesson) -> Vec<Vec<Screen>> {
+    let place = lessons().iter().position(|one| one.name == lesson.name);
+    place.map_or_else(Vec::new, |place| screens::parse(SOURCES[place]))
+}
+
+/// The prefix of the keys of a lesson's texts.
+pub fn key_of(lesson: &Lesson) -> String {
+    let kind = if lesson.rule { "rule" } else { "lesson" };
+    format!("{kind}-{}", lesson.name)
+}
+
+/// The name of a scene of a lesson in links: `roles` is the first scene, `cap.2` the third.
+pub(crate) fn scene_name(lesson: &Lesson, scene: usize) -> String {
+    match scene {
+        0 => lesson.name.clone(),
+        _ => format!("{}.{scene}", lesson.name),
+    }
+}
+
+/// Stands for the blanks in the settings of a cluster.
+const BLANK: char = '_';
+/// The limits of settings that come from outside, so that no file can keep the page busy.
+const CLIENTS: u32 = 50;
+const RATE: u32 = 1_000;
+const LONGEST: Span = Span::from_ms(600_000);
+
+/// The name in links of a cluster that is not an ordinary one: that of a lesson's scene, or else its
+/// settings.
+pub(crate) fn name_of(config: &SimConfig, seed: u64) -> String {
+    let of_lesson = lessons().into_iter().find_map(|lesson| {
+        let mut scenes = (0..lesson.scenes.len()).map(|scene| scene_name(&lesson, scene));
+        scenes.find(|name| {
+            named(name).is_some_and(|(mut other, of)| {
+                other.workload = other.workload.or(config.workload);
+                (&other, of) == (config, seed)
+            })
+        })
+    });
+    let settings = || tell::settings(config, seed).replace(' ', &BLANK.to_string());
+    of_lesson.unwrap_or_else(settings)
+}
+
+/// The configuration and the seed of a cluster with a name.
+pub fn named(name: &str) -> Option<(SimConfig, u64)> {
+    if name.starts_with("nodes") {
+        let words: Vec<&str> = name.split(BLANK).collect();
+        return scenario::set_up(&words)
+            .ok()
+            .filter(|(config, _)| is_sane(config));
+    }
+    let (lesson, scene) = name.split_once('.').unwrap_or((name, "0"));
+    let lesson = lessons().into_iter().find(|one| one.name == lesson)?;
+    let scene = lesson.scenes.get(scene.parse::<usize>().ok()?)?;
+    let words: Vec<&str> = scene.nodes.split_whitespace().collect();
+    scenario::set_up(&words).ok()
+}
+
+fn is_sane(config: &SimConfig) -> bool {
+    let node = &config.node;
+    let busy = |workload: Workload| CLIENTS < workload.clients || RATE < workload.ops_per_second;
+    let spans = [
+        node.election_min,
+        node.election_spread,
+        config.link.delay_max,
+        config.disk.max,
+        node.disk_stall_limit,
+        node.container_check,
+        node.heartbeat,
+        node.session_min,
+    ];
+    let short = spans.iter().all(|span| *span <= LONGEST);
+    // With a zero here, events would follow each other at one moment without end.
+    let steps = [
+        node.election_min,
+        node.heartbeat,
+        config.link.delay_max,
+        node.container_check,
+    ];
+    let moves = steps.iter().all(|span| 0 < span.0);
+    short && moves && !config.workload.is_some_and(busy)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_sessions_are_taken_and_standstill_is_refused() {
+        for (setting, is_taken) in [
+            ("sessions_4s..86400s", true),
+            ("sessions_86400s..86400s", false),
+            ("heartbeat_0ms", false),
+        ] {
+            let name = format!("nodes_3_{setting}");
+            assert_eq!(named(&name).is_some(), is_taken, "{name}");
+        }
+    }
+
+    #[test]
+    fn every_lesson_can_be_read() {
+        assert_eq!(lessons().len(), SOURCES.len());
+    }
+}

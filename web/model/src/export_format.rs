@@ -1,0 +1,91 @@
+//! The formats in which a run, or the picture of it, can be saved, and the files that come of it.
+
+use otterkeeper_core::scenario::export::Kind;
+
+/// A format.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Format {
+    /// The page's own: the only one that opens as fast as a link.
+    Trace,
+    Scenario,
+    Rust,
+    Perfetto,
+    ShiViz,
+    Lanes,
+    Svg,
+}
+
+impl Format {
+    pub const ALL: [Self; 7] = [
+        Self::Trace,
+        Self::Scenario,
+        Self::Rust,
+        Self::Perfetto,
+        Self::ShiViz,
+        Self::Lanes,
+        Self::Svg,
+    ];
+
+    /// The name in tests and in the console.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Trace => "trace",
+            Self::Scenario => "scenario",
+            Self::Rust => "rust",
+            Self::Perfetto => "perfetto",
+            Self::ShiViz => "shiviz",
+            Self::Lanes => "lanes",
+            Self::Svg => "svg",
+        }
+    }
+
+    /// The extension of its files.
+    const fn extension(self) -> &'static str {
+        match self {
+            Self::Trace => "trace",
+            Self::Scenario => "scenario",
+            Self::Rust => "rs",
+            Self::Perfetto => "json",
+            Self::ShiViz => "log",
+            Self::Lanes | Self::Svg => "svg",
+        }
+    }
+
+    const fn mime(self) -> &'static str {
+        match self {
+            Self::Trace => "application/octet-stream",
+            Self::Perfetto => "application/json",
+            Self::Lanes | Self::Svg => "image/svg+xml",
+            Self::Scenario | Self::Rust | Self::ShiViz => "text/plain",
+        }
+    }
+
+    /// The core's export for formats that need the run to be executed again.
+    pub const fn kind(self) -> Option<Kind> {
+        match self {
+            Self::Perfetto => Some(Kind::Perfetto),
+            Self::ShiViz => Some(Kind::ShiViz),
+            Self::Lanes => Some(Kind::Lanes),
+            Self::Trace | Self::Scenario | Self::Rust | Self::Svg => None,
+        }
+    }
+}
+
+/// A file for the browser to save.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Download {
+    /// The file's name without its extension.
+    pub name: String,
+    pub format: Format,
+    pub bytes: Vec<u8>,
+}
+
+impl Download {
+    pub fn file_name(&self) -> String {
+        format!("{}.{}", self.name, self.format.extension())
+    }
+
+    pub const fn mime(&self) -> &'static str {
+        self.format.mime()
+    }
+}

@@ -1,0 +1,61 @@
+//! Points and lines on the stage, in the units of its view box.
+
+/// A position on the stage.
+#[derive(Clone, Copy, PartialEq, Default, Debug)]
+pub struct Point {
+    pub x: f64,
+    pub y: f64,
+}
+
+pub const fn at(x: f64, y: f64) -> Point {
+    Point { x, y }
+}
+
+impl Point {
+    pub fn plus(self, x: f64, y: f64) -> Self {
+        at(self.x + x, self.y + y)
+    }
+
+    pub fn distance(self, other: Self) -> f64 {
+        (other.x - self.x).hypot(other.y - self.y)
+    }
+
+    /// The point at this distance in the direction of another.
+    pub fn towards(self, other: Self, distance: f64) -> Self {
+        between(self, other, distance / self.distance(other).max(1.0))
+    }
+
+    /// As a pair in an SVG path.
+    pub fn pair(self) -> String {
+        format!("{:.1} {:.1}", self.x, self.y)
+    }
+
+    /// As an SVG transform.
+    pub fn translate(self) -> String {
+        format!("translate({})", self.pair())
+    }
+}
+
+/// The SVG path of a straight line.
+pub fn line(a: Point, b: Point) -> String {
+    format!("M{}L{}", a.pair(), b.pair())
+}
+
+/// The point `part` of the way from `a` to `b`.
+pub fn between(a: Point, b: Point, part: f64) -> Point {
+    Point {
+        x: a.x + (b.x - a.x) * part,
+        y: a.y + (b.y - a.y) * part,
+    }
+}
+
+/// Whether two rectangles overlap. Each is given by its middle and its size.
+pub fn overlap((a, first): (Point, Point), (b, second): (Point, Point)) -> bool {
+    2.0 * (a.x - b.x).abs() < first.x + second.x && 2.0 * (a.y - b.y).abs() < first.y + second.y
+}
+
+/// Whether the line from `a` to `b` crosses the line from `c` to `d`.
+pub fn cross(a: Point, b: Point, c: Point, d: Point) -> bool {
+    let side = |p: Point, q: Point, r: Point| (q.x - p.x) * (r.y - p.y) - (q.y - p.y) * (r.x - p.x);
+    side(a, b, c) * side(a, b, d) < 0.0 && side(c, d, a) * side(c, d, b) < 0.0
+}

@@ -1,0 +1,266 @@
+//! Where things stand on the ZooKeeper stage: the tree hangs from a small raft, and the clients wait beyond it. A wide frame
+//! has the tree spread out above a row of clients, a tall one an outline beside a column.
+
+use otterkeeper_core::service::tree::Tree;
+
+use super::Aspect;
+use crate::layout::geometry::{Point, at};
+
+/// How many levels are drawn.
+const DEPTH: usize = 4;
+/// The digits that the server appends to the name of a sequential znode.
+const DIGITS: usize = 10;
+
+/// A znode on the stage, or a count of those that have no room.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Box {
+    /// Empty for a count.
+    pub path: String,
+    pub name: String,
+    pub middle: Point,
+    /// The middle of its parent, which may be the raft.
+    pub parent: Point,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct TreeLayout {
+    pub is_tall: bool,
+    pub size: Point,
+    pub raft: Point,
+    /// The middle and the size of the shallows around the tree.
+    pub shallows: (Point, Point),
+    pub box_size: Point,
+    pub boxes: Vec<Box>,
+    pub card_size: Point,
+    /// The middles of the cards.
+    pub cards: Vec<Point>,
+}
+
+impl TreeLayout {
+    /// The `deleted` znodes keep their places, unless that leaves a living one without room.
+    pub fn new(tree: Option<&Tree>, deleted: &[&str], cards: usize, aspect: Aspect) -> Self {
+        let is_tall = aspect == Aspect::Tall;
+        let mut walk = Walk {
+            is_tall,
+            deleted,
+            boxes: Vec::new(),
+            leaves: 0,
+        };
+        if let Some(tree) = tree {
+            walk.children(tree, "/", 0);
+        }
+        if !deleted.is_empty() && walk.boxes.iter().any(|one| one.path.is_empty()) {
+            return Self::new(tree, &[], cards, aspect);
+        }
+        let (mut boxes, leaves) = (walk.boxes, walk.leaves as f64);
+        let lowest = boxes.iter().map(|one| one.middle.y).fold(110.0, f64::max);
+        let count = cards as f64;
+        let (size, card_size, shift) = match is_tall {
+            true => {
+                let height = (lowest + 80.0).max(count * 84.0 + 24.0).max(480.0);
+                (at(390.0, height), at(164.0, 66.0), -164.0)
+            }
+            false => {
+                let width = (leaves * 152.0 + 80.0).max(count * 252.0 + 20.0);
+                let least = aspect.pick([1_280.0, 640.0, 0.0, 0.0]);
+                let size = at(width.max(least), (lowest + 250.0).max(500.0));
+                (size, at(228.0, 86.0), -76.0 * (leaves - 1.0))
+            }
+        };
+        let top = -size.y / 2.0 + 50.0;
+        let raft = at(if is_tall { -100.0 } else { 0.0 }, top);
+        for one in &mut boxes {
+            one.middle = one.middle.plus(shift, top);
+            one.parent = match one.parent == Point::default() {
+                true => raft,
+                false => one.parent.plus(shift, top),
+            };
+        }
+        let apart = (size.x / count.max(1.0)).min(320.0);
+        let card = |place: usize| match is_tall {
+            true => at(106.0, top + 4.0 + place as f64 * 84.0),
+            false => at(
+                (place as f64 - (count - 1.0) / 2.0) * apart,
+                size.y / 2.0 - 60.0,
+            ),
+        };
+        let width = if is_tall {
+            186.0
+        } else {
+            (leaves * 152.0 + 40.0).max(540.0)
+        };
+        Self {
+            is_tall,
+            size,
+            raft,
+            shallows: (raft.plus(0.0, lowest / 2.0), at(width, lowest + 92.0)),
+            box_size: if is_tall {
+                at(124.0, 42.0)
+            } else {
+                at(136.0, 50.0)
+            },
+            boxes,
+            card_size,
+            cards: (0..cards).map(card).collect(),
+        }
+    }
+
+    /// The middle of a znode, or of its closest ancestor on the stage.
+    pub fn znode(&self, path: &str) -> Point {
+        let is_above = |one: &&Box| {
+            let rest = path
+                .strip_prefix(&one.path)
+                .filter(|_| !one.path.is_empty());
+            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        };
+        let found = self.boxes.iter().filter(is_above);
+        let closest = found.max_by_key(|one| one.path.len());
+        closest.map_or(self.raft, |one| one.middle)
+    }
+}
+
+/// Places znodes relative to the raft and to the first leaf.
+struct Walk<'a> {
+    is_tall: bool,
+    deleted: &'a [&'a str],
+    boxes: Vec<Box>,
+    leaves: usize,
+}
+
+impl Walk<'_> {
+    /// Places what is below a znode, and returns the indexes of its children's boxes.
+    fn children(&mut self, tree: &Tree, path: &str, depth: usize) -> Vec<usize> {
+        // Sorting all of a large directory several times a second would take too long.
+        const SORTED: usize = 200;
+        let children = tree.children(path).filter(|it| it.path() != "/zookeeper");
+        let mut children: Vec<&str> = children.take(SORTED).map(|it| it.path()).collect();
+        let unsorted = match (children.len(), tree.get(path)) {
+            (SORTED, Some(znode)) => {
+                let all = usize::try_from(znode.stat().num_children).unwrap_or_default();
+                all.saturating_sub(SORTED + usize::from(depth == 0))
+            }
+            _ => 0,
+        };
+        let is_child = |child: &&&str| split(child).0 == path.trim_end_matches('/');
+        children.extend(self.deleted.iter().filter(is_child));
+        children.sort_by_key(|child| (sequence(split(child).1).map(|it| it.1), *child));
+        let mut placed = Vec::new();
+        for (place, child) in children.iter().enumerate() {
+            let used = if self.is_tall {
+                self.boxes.len()
+            } else {
+                self.leaves
+            };
+            let left = children.len() - place + unsorted;
+            let is_count = depth == DEPTH || 1 < left && (4 <= place || 7 <= used);
+            let (path, name) = match is_count {
+                true => (String::new(), format!("+{left}")),
+                false => ((*child).to_owned(), short(split(child).1, depth)),
+            };
+            placed.push(self.place(tree, path, name, depth));
+            if is_count {
+                break;
+            }
+        }
+        placed
+    }
+
+    fn place(&mut self, tree: &Tree, path: String, name: String, depth: usize) -> usize {
+        let (index, level) = (self.boxes.len(), depth as f64);
+        let (middle, parent) = Default::default();
+        self.boxes.push(Box {
+            path: path.clone(),
+            name,
+            middle,
+            parent,
+        });
+        let below = match path.is_empty() {
+            true => Vec::new(),
+            false => self.children(tree, &path, depth + 1),
+        };
+        let x = |child: Option<&usize>| child.map(|child| self.boxes[*child].middle.x);
+        let middle = match x(below.first()).zip(x(below.last())) {
+            _ if self.is_tall => at(58.0 + level * 16.0, 70.0 + index as f64 * 50.0),
+            Some((first, last)) => at(f64::midpoint(first, last), 100.0 + level * 82.0),
+            None => at(self.leaves as f64 * 152.0, 100.0 + level * 82.0),
+        };
+        self.leaves += usize::from(below.is_empty());
+        self.boxes[index].middle = middle;
+        for child in below {
+            self.boxes[child].parent = middle;
+        }
+        index
+    }
+}
+
+/// The parent of a path, which is empty for the root, and its name.
+fn split(path: &str) -> (&str, &str) {
+    path.rsplit_once('/').unwrap_or_default()
+}
+
+/// What comes before the number of a sequential znode, and that number.
+fn sequence(name: &str) -> Option<(&str, u64)> {
+    let (prefix, digits) = name.split_at_checked(name.len().checked_sub(DIGITS)?)?;
+    let is_number = digits.bytes().all(|digit| digit.is_ascii_digit());
+    Some((prefix, digits.parse().ok().filter(|_| is_number)?))
+}
+
+/// A name without the random prefix and the zeros that recipes give their znodes.
+pub fn short(name: &str, depth: usize) -> String {
+    let slash = if depth == 0 { "/" } else { "" };
+    let Some((prefix, number)) = sequence(name) else {
+        let is_random = 16 <= name.len() && name.bytes().all(|digit| digit.is_ascii_hexdigit());
+        return match is_random {
+            true => format!("{slash}{}\u{2026}", &name[..4]),
+            false => format!("{slash}{name}"),
+        };
+    };
+    let mut words = prefix.split(|letter: char| !letter.is_alphanumeric());
+    let word = words.rfind(|word| word.len() < 16 && word.starts_with(char::is_alphabetic));
+    format!("{slash}{}-{number}", word.unwrap_or("n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::i18n::Lang;
+    use crate::state::{Client, Model, Travel};
+    use otterkeeper_core::base::time::Span;
+
+    #[test]
+    fn names_lose_their_random_prefix_and_their_zeros() {
+        let lock = "fcb819a48a22685390ea487b91722c81__lock__0000000001";
+        assert_eq!(short(lock, 1), "lock-1");
+        assert_eq!(short("app-0000000120", 0), "/app-120");
+        assert_eq!(short("entry-100-0000000002", 2), "entry-2");
+        assert_eq!(short(&lock[..32], 1), "fcb8\u{2026}");
+        assert_eq!(short("0000000007", 2), "n-7");
+        assert_eq!(short("x\u{c218}\u{b2ec}\u{c218}\u{b2ec}", 1).len(), 13);
+    }
+
+    #[test]
+    fn znodes_do_not_overlap_and_those_without_room_are_counted() {
+        let mut model = Model::new(3, 1, Lang::En);
+        model.update(Travel::To(Span::from_ms(1_000)));
+        let deep = ["/a", "/a/b", "/a/b/c", "/a/b/c/d", "/a/b/c/d/e", "/q"];
+        let lines = deep.map(|path| format!("create {path} x")).into_iter();
+        for line in lines.chain((0..12).map(|_| "create -s /q/job- x".to_owned())) {
+            model.update(Client::Command(line));
+        }
+        model.update(Travel::To(Span::from_ms(3_000)));
+        for (aspect, jobs) in [(Aspect::Wide, 4), (Aspect::Tall, 1)] {
+            let layout = TreeLayout::new(model.newest_tree(), &[], 3, aspect);
+            let names: Vec<&str> = layout.boxes.iter().map(|one| &*one.name).collect();
+            assert_eq!(names[..7], ["/a", "b", "c", "d", "+1", "/q", "job-0"]);
+            assert_eq!(names[6 + jobs..], [format!("+{}", 12 - jobs)]);
+            for (place, one) in layout.boxes.iter().enumerate() {
+                for other in &layout.boxes[..place] {
+                    let (x, y) = (one.middle.x - other.middle.x, one.middle.y - other.middle.y);
+                    assert!(layout.box_size.x < x.abs() || layout.box_size.y < y.abs());
+                }
+            }
+            assert_eq!(layout.znode("/a/b/c/d/e"), layout.boxes[3].middle);
+            assert_eq!(layout.znode("/ab"), layout.raft);
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! Requests and replies of the HTTP API.
+
+use serde::Serialize;
+
+use crate::i18n::Words;
+
+/// A reply, or why there is none.
+pub type Reply<T> = Result<T, ApiError>;
+
+/// Why a request has failed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ApiError {
+    /// The request needs an administrator's credentials.
+    AdminsOnly,
+    /// Any other failure, in the words of the server or the browser.
+    Other(String),
+}
+
+impl ApiError {
+    /// What the page says about it.
+    pub fn text(&self, words: &Words) -> String {
+        match self {
+            Self::AdminsOnly => words.get("live-admins-only"),
+            Self::Other(message) => message.clone(),
+        }
+    }
+}
+
+/// The body of a request.
+pub(crate) fn body(request: &impl Serialize) -> String {
+    serde_json::to_string(request).unwrap_or_default()
+}

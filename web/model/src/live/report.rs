@@ -1,0 +1,338 @@
+//! The real cluster as its members report it. Nothing here is guessed: what no member says stays unknown.
+
+use otterkeeper_api::names::{self, MemberRole, Reason, Stream};
+use otterkeeper_api::{Decimal, cluster as api};
+use otterkeeper_core::base::id::{Index, LogId, NodeId, Term};
+use otterkeeper_core::base::time::Time;
+use otterkeeper_core::cluster_view::{ClusterView, MemberView, ServiceView};
+use otterkeeper_core::node::{Note, PeerState};
+use otterkeeper_core::raft::note::{Note as RaftNote, Role, RoleReason};
+use otterkeeper_core::raft::view::PeerView;
+use otterkeeper_core::sim::{LinkProfile, LinkState};
+
+/// What one server has gathered of all members.
+#[derive(Default)]
+pub struct Reported {
+    /// The member that has gathered it.
+    pub by: u64,
+    pub at_ms: u64,
+    pub settings: Settings,
+    pub members: Vec<Member>,
+}
+
+/// The timeouts of the cluster, in ms.
+#[derive(Clone, Copy, Default)]
+pub struct Settings {
+    /// Shortest and longest.
+    pub election: (u64, u64),
+    pub heartbeat: u64,
+    /// Shortest and longest.
+    pub session: (u64, u64),
+}
+
+/// A member, and what it says of itself if it answers.
+pub struct Member {
+    pub id: NodeId,
+    /// Its role in the configuration.
+    pub standing: MemberRole,
+    pub address: String,
+    /// Why it does not answer.
+    pub why: String,
+    /// The age of its report, or the time since its last answer.
+    pub age_ms: u64,
+    pub report: Option<Report>,
+}
+
+pub struct Report {
+    pub view: MemberView,
+    pub service: ServiceView,
+    pub version: String,
+    pub data_bytes: u64,
+    pub memory_bytes: Option<u64>,
+    pub disk_nearly_full: bool,
+    pub only_deletes: bool,
+    /// Reads, writes and syncs since the start of its process.
+    totals: [u64; 3],
+    /// The same in a second, since the report before.
+    pub rates: Option<[u64; 3]>,
+    pub links: Vec<Link>,
+    pub changes: Vec<Change>,
+}
+
+/// A member's connections to another one.
+pub struct Link {
+    pub to: NodeId,
+    pub up: bool,
+    pub round_trip_us: Option<u64>,
+    /// Bytes that were sent and received since the start.
+    bytes: [u64; 2],
+    /// The same in a second.
+    pub rates: Option<[u64; 2]>,
+    /// What a leader knows of the other member.
+    peer: Option<PeerView>,
+}
+
+/// A change of a member's role, term or leader.
+#[derive(Clone, PartialEq)]
+pub struct Change {
+    pub at_ms: u64,
+    pub member: NodeId,
+    pub term: Term,
+    pub role: Role,
+    pub leader: Option<u64>,
+    /// The reason, in the words of the core.
+    pub note: Option<Note>,
+}
+
+impl Reported {
+    pub fn new(cluster: api::Cluster) -> Self {
+        let settings = cluster.settings.unwrap_or_default();
+        Self {
+            by: cluster.id,
+            at_ms: cluster.at_ms,
+            settings: Settings {
+                election: settings.election_timeout_ms.into(),
+                heartbeat: settings.heartbeat_ms,
+                session: settings.session_timeout_ms.into(),
+            },
+            members: cluster.members.into_iter().map(Member::new).collect(),
+        }
+    }
+
+    /// Computes what happens in a second from the report before.
+    pub fn follow(&mut self, before: &Self) {
+        let per_second = |now: u64, then: u64, ms: u64| {
+            let more = now.checked_sub(then)?;
+            (more * 1_000).checked_div(ms)
+        };
+        for member in &mut self.members {
+            let old = before.members.iter().find(|old| old.id == member.id);
+            let made = |at_ms: u64, age_ms: u64| at_ms.saturating_sub(age_ms);
+            let Some((old, past)) = old.and_then(|old| Some((old, old.report.as_ref()?))) else {
+                continue;
+            };
+            let ms = made(self.at_ms, member.age_ms).saturating_sub(made(before.at_ms, old.age_ms));
+            let Some(report) = &mut member.report else {
+                continue;
+            };
+            let rate = |place: usize| per_second(report.totals[place], past.totals[place], ms);
+            report.rates = match (rate(0), rate(1), rate(2)) {
+                (Some(reads), Some(writes), Some(syncs)) => Some([reads, writes, syncs]),
+                // The process is another one, or the report is the same.
+                _ => past.rates.filter(|_| ms == 0),
+            };
+            for link in &mut report.links {
+                let past = past.links.iter().find(|past| past.to == link.to);
+                let rate = |place: usize| per_second(link.bytes[place], past?.bytes[place], ms);
+                link.rates = match (rate(0), rate(1)) {
+                    (Some(sent), Some(received)) => Some([sent, received]),
+                    _ => past.and_then(|past| past.rates).filter(|_| ms == 0),
+                };
+            }
+        }
+    }
+
+    pub fn get(&self, id: NodeId) -> Option<&Member> {
+        self.members.iter().find(|member| member.id == id)
+    }
+
+    pub fn report(&self, id: NodeId) -> Option<&Report> {
+        self.get(id)?.report.as_ref()
+    }
+
+    /// The members that vote.
+    pub fn voters(&self) -> Vec<NodeId> {
+        let voters = self.members.iter().filter(|member| member.votes());
+        voters.map(|member| member.id).collect()
+    }
+
+    /// The changes of all members, the newest first.
+    pub fn changes(&self) -> Vec<&Change> {
+        let reports = self.members.iter().filter_map(|one| one.report.as_ref());
+        let mut changes: Vec<&Change> = reports.flat_map(|report| &report.changes).collect();
+        changes.sort_by_key(|change| core::cmp::Reverse(change.at_ms));
+        changes
+    }
+}
+
+impl Member {
+    fn new(member: api::ClusterMember) -> Self {
+        let (id, votes) = (NodeId(member.id), member.role != MemberRole::Learner);
+        Self {
+            id,
+            standing: member.role,
+            address: member.address,
+            why: member.why.unwrap_or_default(),
+            age_ms: member.age_ms.unwrap_or_default(),
+            report: member.report.map(|report| Report::new(id, votes, report)),
+        }
+    }
+
+    const fn votes(&self) -> bool {
+        !matches!(self.standing, MemberRole::Learner | MemberRole::Demoted)
+    }
+}
+
+impl Report {
+    fn new(id: NodeId, votes: bool, report: api::Report) -> Self {
+        let count = Option::<u64>::unwrap_or_default;
+        // The page draws no timers of real members. Those that may not vote have none.
+        let due = if votes { Time(0) } else { Time::NEVER };
+        let digest = u64::from_str_radix(&report.digest.unwrap_or_default(), 16);
+        let changes = report.changes.unwrap_or_default();
+        Self {
+            view: MemberView {
+                id,
+                role: role(report.role.unwrap_or_default()),
+                halted: report.halted == Some(true),
+                term: Term(count(report.term)),
+                voted_for: report.voted_for.map(NodeId),
+                leader: report.leader.map(NodeId),
+                commit: index(report.committed),
+                applied: index(report.applied),
+                durable: index(report.durable),
+                first: index(report.first),
+                last: LogId {
+                    index: index(report.last),
+                    term: Term(count(report.last_term)),
+                },
+                log_bytes: count(report.log_bytes),
+                snapshot: report.snapshot.map(|last| Index(last.0)),
+                election_timer: (Time(0), due),
+                heard: None,
+            },
+            service: ServiceView {
+                connections: count(report.connections),
+                pending_commands: count(report.pending),
+                sessions: count(report.sessions),
+                znodes: count(report.znodes),
+                watches: count(report.watches),
+                digest: digest.unwrap_or_default(),
+            },
+            version: report.version.unwrap_or_default(),
+            data_bytes: count(report.data_bytes),
+            memory_bytes: report.memory_bytes,
+            disk_nearly_full: report.disk_nearly_full == Some(true),
+            only_deletes: report.only_deletes == Some(true),
+            totals: [report.reads, report.writes, report.syncs].map(count),
+            rates: None,
+            links: report.links.iter().map(Link::new).collect(),
+            changes: changes.iter().map(|one| Change::new(id, one)).collect(),
+        }
+    }
+}
+
+impl Link {
+    fn new(link: &api::Link) -> Self {
+        let to = NodeId(link.to);
+        let peer = link.stream.map(|stream| PeerView {
+            id: to,
+            state: match stream {
+                Stream::Replicate => PeerState::Replicate,
+                Stream::Snapshot => PeerState::Snapshot,
+                Stream::Probe | Stream::Unknown => PeerState::Probe,
+            },
+            matched: index(link.matched),
+            next: index(link.next),
+            inflight: link.inflight.unwrap_or_default(),
+            inflight_bytes: 0,
+            answered: Time(0),
+            promised: None,
+            left: None,
+            caught_up: true,
+        });
+        Self {
+            to,
+            up: link.up == Some(true),
+            round_trip_us: link.round_trip_us,
+            bytes: [link.sent_bytes, link.received_bytes].map(Option::unwrap_or_default),
+            rates: None,
+            peer,
+        }
+    }
+}
+
+impl Change {
+    fn new(member: NodeId, change: &api::RoleChange) -> Self {
+        let (role, term) = (role(change.role), Term(change.term));
+        let why = change.why.and_then(reason);
+        Self {
+            at_ms: change.at_ms,
+            member,
+            term,
+            role,
+            leader: change.leader,
+            note: why.map(|why| Note::Raft(RaftNote::Role { role, term, why })),
+        }
+    }
+}
+
+fn index(number: Option<Decimal>) -> Index {
+    Index(number.unwrap_or_default().0)
+}
+
+const fn role(name: names::Role) -> Role {
+    match name {
+        names::Role::Leader => Role::Leader,
+        names::Role::Candidate => Role::Candidate,
+        names::Role::PreCandidate => Role::PreCandidate,
+        names::Role::Follower | names::Role::Unknown => Role::Follower,
+    }
+}
+
+const fn reason(name: Reason) -> Option<RoleReason> {
+    use RoleReason as Why;
+    Some(match name {
+        Reason::ElectionTimeout => Why::ElectionTimeout,
+        Reason::Asked => Why::Asked,
+        Reason::PreVoteWon => Why::PreVoteWon,
+        Reason::Won => Why::Won,
+        Reason::Lost => Why::Lost,
+        Reason::HigherTerm => Why::HigherTerm,
+        Reason::LeaderFound => Why::LeaderFound,
+        Reason::Voted => Why::Voted,
+        Reason::NoQuorum => Why::NoQuorum,
+        Reason::DiskStalled => Why::DiskStalled,
+        Reason::Removed => Why::Removed,
+        Reason::LeadershipTransferred => Why::LeadershipTransferred,
+        Reason::Unknown => return None,
+    })
+}
+
+impl ClusterView for Reported {
+    fn start(&self) -> Time {
+        Time(0)
+    }
+
+    fn now(&self) -> Time {
+        Time(self.at_ms * 1_000)
+    }
+
+    fn members(&self) -> Vec<NodeId> {
+        self.members.iter().map(|member| member.id).collect()
+    }
+
+    fn member(&self, id: NodeId) -> Option<MemberView> {
+        self.report(id).map(|report| report.view)
+    }
+
+    fn service(&self, id: NodeId) -> Option<ServiceView> {
+        self.report(id).map(|report| report.service)
+    }
+
+    fn peers(&self, id: NodeId) -> Vec<PeerView> {
+        let links = self.report(id).map(|report| &report.links);
+        let links = links.into_iter().flatten();
+        links.filter_map(|link| link.peer).collect()
+    }
+
+    fn link(&self, from: NodeId, to: NodeId) -> Option<LinkState> {
+        let links = &self.report(from)?.links;
+        let link = links.iter().find(|link| link.to == to)?;
+        Some(LinkState {
+            up: link.up,
+            clogged: false,
+            profile: LinkProfile::new(0, 0),
+        })
+    }
+}

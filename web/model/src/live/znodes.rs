@@ -1,0 +1,381 @@
+//! The znode browser: the tree, the search, the chosen znode and the open dialog. Persistent watches keep them current.
+
+pub(super) mod ask;
+mod chosen;
+pub(super) mod deletion;
+pub(super) mod dialog;
+pub(super) mod editor;
+pub(super) mod highlight;
+pub(super) mod link;
+mod quota;
+mod search;
+pub(super) mod tree;
+pub(super) mod value;
+pub(super) mod watchers;
+
+use std::collections::BTreeSet;
+
+use litemap::LiteMap;
+use otterkeeper_core::request::{Error, Op, Request, Response, WatchEvent, WatchKind, WatchMode};
+use otterkeeper_core::service::path;
+
+use self::ask::{Ask, Purpose};
+use self::chosen::Chosen;
+use self::deletion::Doomed;
+use self::dialog::Dialog;
+use self::editor::{Editor, Value};
+use self::search::Search;
+use self::tree::{Row, Tree};
+use self::watchers::Watchers;
+
+/// Reports between two requests for the watchers, where that is cheap.
+const WATCHERS_PAUSE: u32 = 10;
+
+#[derive(Default)]
+pub struct Znodes {
+    /// The page's address while it shows the browser.
+    pub address: Option<String>,
+    pub tree: Tree,
+    pub search: Search,
+    pub chosen: Chosen,
+    pub dialog: Option<Dialog>,
+    /// How the last action went: the key of a text, or the server's refusal.
+    pub outcome: Option<Result<&'static str, Error>>,
+    /// Whether a change is under way. A second click must not send it twice.
+    pub is_busy: bool,
+    pub watchers: Watchers,
+    /// The page's own session.
+    pub session: u64,
+    /// Reports until the watchers are requested; `None` if they are not due.
+    watchers_due: Option<u32>,
+    /// Unsaved drafts of other znodes.
+    drafts: LiteMap<String, Editor>,
+    /// The paths that the page watches.
+    watched: BTreeSet<String>,
+    /// Znodes that have changed. Many changes of one are read together.
+    stale: BTreeSet<String>,
+}
+
+impl Znodes {
+    /// Shows the znode that an address names, or leaves the browser if it names none.
+    pub fn visit(&mut self, address: &str) -> Vec<Ask> {
+        let address = address.split('?').next().unwrap_or_default();
+        (self.address, self.dialog, self.outcome) = (None, None, None);
+        let Some(path) = link::path(address) else {
+            return Vec::new();
+        };
+        self.address = Some(address.to_owned());
+        if path != self.chosen.path {
+            let new = Chosen {
+                editor: self.drafts.remove(&path),
+                path,
+                ..Chosen::default()
+            };
+            let left = core::mem::replace(&mut self.chosen, new);
+            if let Some(draft) = left.editor.filter(Editor::is_changed) {
+                self.drafts.insert(left.path, draft);
+            }
+        }
+        if !self.is_valid() {
+            self.chosen.error = Some(Error::BadArguments);
+            return self.tree.reveal("/");
+        }
+        self.renew_watchers();
+        [self.tree.reveal(&self.chosen.path), self.chosen.read()].concat()
+    }
+
+    fn is_valid(&self) -> bool {
+        path::is_valid(&self.chosen.path)
+    }
+
+    pub fn rows(&self) -> Vec<Row> {
+        match self.search.query.is_empty() {
+            true if self.is_valid() => self.tree.rows(&self.chosen.path),
+            true => self.tree.rows("/"),
+            false => self.search.rows(),
+        }
+    }
+
+    pub fn has_draft(&self, path: &str) -> bool {
+        self.drafts.contains_key(path) || path == self.chosen.path && self.chosen.draft().is_some()
+    }
+
+    pub fn edit(&mut self, change: impl FnOnce(&mut Editor)) {
+        self.outcome = None;
+        self.chosen.editor.as_mut().map(change);
+    }
+
+    /// Saves the draft, if the znode still has the version that the draft started from.
+    pub fn save(&mut self) -> Option<Ask> {
+        let editor = self.chosen.editor().filter(|editor| editor.is_changed())?;
+        let data = editor.draft.clone().filter(|_| !self.is_busy)?;
+        // A znode that was deleted and created again can have the same version, so the server would not notice.
+        if editor.stored.stat.czxid != editor.base.stat.czxid {
+            self.outcome = Some(Err(Error::BadVersion));
+            return None;
+        }
+        let path = self.chosen.path.clone();
+        let set = Op::SetData {
+            path: path.clone(),
+            data: Some(data.clone()),
+            version: editor.base.stat.version,
+        };
+        self.is_busy = true;
+        Some((Purpose::Save(path, data), Request::Write(set)))
+    }
+
+    pub fn open(&mut self, dialog: Option<Dialog>) {
+        (self.dialog, self.outcome) = (dialog, None);
+    }
+
+    /// Opens the dialog that deletes the chosen znode, and counts what is below it.
+    pub fn doom(&mut self) -> Ask {
+        let (doomed, ask) = Doomed::start(&self.chosen.path);
+        self.open(Some(Dialog::Delete(doomed)));
+        ask
+    }
+
+    /// Carries out the open dialog.
+    pub fn confirm(&mut self) -> Vec<Ask> {
+        let dialog = self.dialog.as_ref().filter(|_| !self.is_busy);
+        let requests = dialog.and_then(|dialog| dialog.requests(&self.chosen));
+        let requests = requests.into_iter().flatten();
+        let mut asks: Vec<Ask> = requests.map(|one| (Purpose::Nothing, one)).collect();
+        if let Some((purpose, _)) = asks.last_mut() {
+            (*purpose, self.is_busy) = (Purpose::Change, true);
+        }
+        asks
+    }
+
+    /// Takes an answer, and gives what has to be asked next.
+    pub fn answered(&mut self, of: Purpose, result: Result<Response, Error>) -> Vec<Ask> {
+        match of {
+            Purpose::List(path, after) => self.tree.answered(&path, &after, result),
+            Purpose::Search(number, path) => return self.search.answered(number, &path, result),
+            Purpose::Detail(path, detail) if path == self.chosen.path => {
+                if result == Err(Error::OutcomeUnknown) {
+                    self.stale.insert(path);
+                    return Vec::new();
+                }
+                return Vec::from_iter(self.chosen.answered(&detail, result));
+            }
+            Purpose::Doomed(path) => {
+                if let Some(Dialog::Delete(doomed)) = &mut self.dialog {
+                    return doomed.answered(&path, result);
+                }
+            }
+            Purpose::Save(path, data) => {
+                let editor = match path == self.chosen.path {
+                    true => self.chosen.editor.as_mut(),
+                    false => self.drafts.get_mut(&path),
+                };
+                if let (Some(editor), Ok(Response::Stat(stat))) = (editor, &result) {
+                    let (data, stat) = (Some(data), *stat);
+                    editor.saved(Value { data, stat });
+                }
+                self.drafts.retain(|_, draft| draft.is_changed());
+                (self.outcome, self.is_busy) = (Some(result.map(|_| "browser-saved")), false);
+                return self.chosen.read();
+            }
+            Purpose::Change => return self.changed_by_dialog(result),
+            Purpose::Login => return self.reread(),
+            Purpose::Detail(..) | Purpose::Nothing => {}
+        }
+        Vec::new()
+    }
+
+    fn changed_by_dialog(&mut self, result: Result<Response, Error>) -> Vec<Ask> {
+        self.is_busy = false;
+        // A first quota is made of new znodes too.
+        let is_new = matches!(self.dialog, Some(Dialog::Create { .. }));
+        let (path, done) = match result.and_then(first_result) {
+            Err(error) => {
+                self.outcome = Some(Err(error));
+                return self.chosen.read();
+            }
+            Ok(Response::Created { path, .. }) if is_new => (path, "browser-created"),
+            Ok(Response::Deleted) => (path::parent(&self.chosen.path).into(), "browser-deleted"),
+            Ok(_) => (self.chosen.path.clone(), "browser-saved"),
+        };
+        // A visitor who has left the dialog stays where they are.
+        let asks = match self.dialog {
+            Some(_) => self.visit(&link::address(&path)),
+            None => self.chosen.read(),
+        };
+        self.outcome = Some(Ok(done));
+        asks
+    }
+
+    pub fn changed(&mut self, event: &WatchEvent) {
+        let paths = [&event.path, path::parent(&event.path)];
+        self.stale.extend(paths.map(str::to_owned));
+    }
+
+    /// Reads everything again: the page has a new identity, or may have missed changes.
+    pub fn reread(&mut self) -> Vec<Ask> {
+        self.stale.extend(self.watched.iter().cloned());
+        self.renew_watchers();
+        self.search.start(self.search.query.clone())
+    }
+
+    /// The session has expired, and its watches with it.
+    pub fn expired(&mut self) -> Vec<Ask> {
+        let asks = self.reread();
+        self.watched.clear();
+        asks
+    }
+
+    /// Brings the watches in line with what is shown. They must precede the reads, so that no change falls in between.
+    pub fn watch(&mut self) -> Vec<Ask> {
+        let chosen = self.is_valid().then_some(&self.chosen.path);
+        let wanted: BTreeSet<String> = self.tree.opened().chain(chosen).cloned().collect();
+        let add = |path: &String| Request::AddWatch {
+            path: path.clone(),
+            mode: WatchMode::Persistent,
+            since: None,
+        };
+        let remove = |path: &String| Request::RemoveWatches {
+            path: path.clone(),
+            kind: WatchKind::Persistent,
+        };
+        let added = wanted.difference(&self.watched).map(add);
+        let all = added.chain(self.watched.difference(&wanted).map(remove));
+        let asks = all.map(|request| (Purpose::Nothing, request)).collect();
+        self.watched = wanted;
+        asks
+    }
+
+    /// Reads again what has changed, and another part of the tree. Called with each report of the cluster.
+    pub fn refresh(&mut self) -> Vec<Ask> {
+        let stale = core::mem::take(&mut self.stale);
+        let lists = stale.iter().filter_map(|path| self.tree.reread(path));
+        let mut asks: Vec<Ask> = lists.collect();
+        if stale.contains(&self.chosen.path) {
+            asks.extend(self.chosen.read());
+        }
+        asks.extend(self.tree.look_again());
+        asks
+    }
+
+    pub const fn renew_watchers(&mut self) {
+        self.watchers_due = Some(0);
+    }
+
+    /// Whether to request the watchers and the owner's address now. Called with each report of the cluster.
+    pub fn wants_clients(&mut self) -> bool {
+        let is_read = self.chosen.editor.is_some() || self.chosen.error.is_some();
+        let Some(due) = self.watchers_due.filter(|_| is_read && self.is_valid()) else {
+            return false;
+        };
+        self.watchers_due = due.checked_sub(1);
+        due == 0
+    }
+
+    pub fn take_watchers(&mut self, watchers: Watchers) {
+        if watchers.path == self.chosen.path {
+            let again = watchers.is_whole.then_some(WATCHERS_PAUSE);
+            (self.watchers_due, self.watchers) = (self.watchers_due.or(again), watchers);
+        }
+    }
+}
+
+/// A transaction's reply is a success even if it failed: the error is among its results.
+fn first_result(response: Response) -> Result<Response, Error> {
+    let Response::Multi(results) = response else {
+        return Ok(response);
+    };
+    let mut telling = results.into_iter().filter(|one| *one != Err(Error::Ok));
+    telling.next().unwrap_or(Err(Error::RuntimeInconsistency))
+}
+
+#[cfg(test)]
+mod tests {
+    use otterkeeper_core::base::id::Index;
+    use otterkeeper_core::request::EventKind;
+
+    use super::ask::Detail;
+    use super::editor::value;
+    use super::*;
+
+    fn answer(znodes: &mut Znodes, value: Result<Value, Error>) {
+        let of = Purpose::Detail(znodes.chosen.path.clone(), Detail::Data);
+        znodes.answered(
+            of,
+            value.map(|Value { data, stat }| Response::Data { data, stat }),
+        );
+    }
+
+    /// The browser with a draft over version 1 of `/a`.
+    fn editing() -> Znodes {
+        let mut znodes = Znodes::default();
+        znodes.visit("#/znodes/a");
+        answer(&mut znodes, Ok(value("one", 1)));
+        assert_eq!(znodes.save(), None, "nothing has changed");
+        znodes.edit(|editor| editor.edit("mine"));
+        znodes
+    }
+
+    #[test]
+    fn a_draft_survives_leaving_and_is_saved_over_the_version_that_it_started_from() {
+        let mut znodes = editing();
+        znodes.visit("#/znodes/b");
+        znodes.visit("#/znodes/a");
+        answer(&mut znodes, Ok(value("theirs", 2)));
+        let Some((of, Request::Write(Op::SetData { version: 1, .. }))) = znodes.save() else {
+            panic!("not over version 1");
+        };
+        assert_eq!(znodes.save(), None, "a save is under way");
+        znodes.answered(of, Err(Error::BadVersion));
+        assert_eq!(&*znodes.chosen.editor().unwrap().text, "mine");
+    }
+
+    #[test]
+    fn no_draft_is_saved_over_a_denied_or_recreated_znode() {
+        let mut znodes = editing();
+        answer(&mut znodes, Err(Error::NoAuth));
+        assert!(znodes.chosen.editor().is_none() && znodes.save().is_none());
+        let mut again = value("other", 1);
+        (again.stat.czxid, again.stat.mzxid) = (Index(8), Index(9));
+        answer(&mut znodes, Ok(again));
+        assert_eq!(znodes.save(), None);
+        assert_eq!(znodes.outcome, Some(Err(Error::BadVersion)));
+    }
+
+    #[test]
+    fn a_failed_transaction_is_reported() {
+        let mut znodes = editing();
+        let results = [Error::Ok, Error::NotEmpty, Error::RuntimeInconsistency];
+        znodes.answered(
+            Purpose::Change,
+            Ok(Response::Multi(results.map(Err).into())),
+        );
+        assert_eq!(znodes.outcome, Some(Err(Error::NotEmpty)));
+    }
+
+    #[test]
+    fn changes_are_read_once() {
+        let mut znodes = editing();
+        let event = WatchEvent {
+            kind: EventKind::NodeDataChanged,
+            path: "/a".to_owned(),
+            zxid: Index(9),
+        };
+        (0..5).for_each(|_| znodes.changed(&event));
+        let mut reads = || {
+            let is_data = |(of, _): &Ask| matches!(of, Purpose::Detail(_, Detail::Data));
+            znodes.refresh().into_iter().filter(is_data).count()
+        };
+        assert_eq!([reads(), reads()], [1, 0]);
+    }
+
+    #[test]
+    fn watches_follow_what_is_shown_and_return_after_an_expiry() {
+        let mut znodes = editing();
+        assert_eq!([znodes.watch().len(), znodes.watch().len()], [2, 0]);
+        znodes.visit("#/znodes/b");
+        let asks = znodes.watch();
+        assert!(matches!(&asks[..], [_, (_, Request::RemoveWatches { path, .. })] if path == "/a"));
+        znodes.expired();
+        assert_eq!(znodes.watch().len(), 2);
+    }
+}

@@ -1,0 +1,79 @@
+//! Requests of the znode browser, each with what its answer is for.
+
+use bytes::Bytes;
+use otterkeeper_core::request::{Read, ReadKind, Request};
+use otterkeeper_core::service::path;
+
+use super::quota::Part;
+
+/// What a request is for.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Purpose {
+    /// Children of this path, after this name.
+    List(String, String),
+    /// Children of this path, for the search with this number.
+    Search(u64, String),
+    /// A detail of the chosen znode, which had this path.
+    Detail(String, Detail),
+    /// Children of a znode that is to be deleted.
+    Doomed(String),
+    /// New data for this znode.
+    Save(String, Bytes),
+    /// A change from a dialog.
+    Change,
+    /// The proof of a user.
+    Login,
+    Nothing,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Detail {
+    Data,
+    Acl,
+    /// The znode's kind and last change, or the state of its owner.
+    Explain,
+    Quota(Part),
+}
+
+/// A request to the server, and what it is for.
+pub type Ask = (Purpose, Request);
+
+pub(super) fn read(kind: ReadKind, path: &str) -> Request {
+    let (path, watch) = (path.to_owned(), false);
+    Request::Read(Read { kind, path, watch })
+}
+
+pub(super) fn join(parent: &str, name: &str) -> String {
+    path::prefix(parent).into_owned() + name
+}
+
+/// The paths from the root down to this one.
+pub fn lineage(mut path: &str) -> Vec<&str> {
+    let mut paths = vec![path];
+    while path != "/" {
+        path = path::parent(path);
+        paths.push(path);
+    }
+    paths.reverse();
+    paths
+}
+
+/// The answer to a `List`. Names that end with a slash have children.
+#[cfg(test)]
+pub(super) fn page(names: &[&str], more: bool) -> otterkeeper_core::request::Response {
+    use otterkeeper_core::request::{Listed, Response, Stat};
+
+    let listed = |name: &&str| Listed {
+        name: name.trim_end_matches('/').to_owned(),
+        stat: Stat {
+            num_children: name.ends_with('/').into(),
+            ..Stat::default()
+        },
+        data: None,
+    };
+    Response::Page {
+        znodes: names.iter().map(listed).collect(),
+        stat: Stat::default(),
+        more,
+    }
+}

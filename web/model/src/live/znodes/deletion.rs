@@ -1,0 +1,103 @@
+//! All that a recursive delete would remove, counted before the visitor confirms it.
+
+use otterkeeper_core::request::{Error, Op, ReadKind, Request, Response};
+
+use super::ask::{Ask, Purpose, join, read};
+
+/// The most znodes that the page deletes together, as in zkCli.
+const DELETED: usize = 1_000;
+
+pub struct Doomed {
+    /// All that was found, parents before their children.
+    pub paths: Vec<String>,
+    /// The znodes that have not listed their children yet.
+    waiting: Vec<String>,
+    /// Whether some children could not be listed.
+    pub is_unsure: bool,
+}
+
+impl Doomed {
+    pub(super) fn start(path: &str) -> (Self, Ask) {
+        let doomed = Self {
+            paths: vec![path.to_owned()],
+            waiting: vec![path.to_owned()],
+            is_unsure: false,
+        };
+        (doomed, children_of(path))
+    }
+
+    pub const fn is_ready(&self) -> bool {
+        self.waiting.is_empty() && !self.is_too_much()
+    }
+
+    pub const fn is_too_much(&self) -> bool {
+        DELETED < self.paths.len()
+    }
+
+    pub(super) fn answered(&mut self, path: &str, result: Result<Response, Error>) -> Vec<Ask> {
+        // An answer may belong to a count that was cancelled.
+        let Some(place) = self.waiting.iter().position(|one| one == path) else {
+            return Vec::new();
+        };
+        self.waiting.swap_remove(place);
+        let Ok(Response::Children { names, .. }) = result else {
+            self.is_unsure = true;
+            return Vec::new();
+        };
+        let found: Vec<String> = names.iter().map(|name| join(path, name)).collect();
+        self.paths.extend_from_slice(&found);
+        if self.is_too_much() {
+            return Vec::new();
+        }
+        self.waiting.extend_from_slice(&found);
+        found.iter().map(|path| children_of(path)).collect()
+    }
+
+    /// Deletes what was counted: all of it or nothing.
+    pub(super) fn request(&self) -> Option<Request> {
+        let paths = self.paths.iter().rev().cloned();
+        let deletes = paths.map(|path| Op::Delete { path, version: -1 });
+        self.is_ready().then(|| Request::Multi(deletes.collect()))
+    }
+}
+
+fn children_of(path: &str) -> Ask {
+    let purpose = Purpose::Doomed(path.to_owned());
+    (purpose, read(ReadKind::Children, path))
+}
+
+#[cfg(test)]
+mod tests {
+    use otterkeeper_core::request::Stat;
+
+    use super::*;
+
+    fn children(names: &[&str]) -> Result<Response, Error> {
+        let names = names.iter().map(|name| (*name).to_owned()).collect();
+        let stat = Stat::default();
+        Ok(Response::Children { names, stat })
+    }
+
+    #[test]
+    fn a_subtree_is_deleted_from_its_leaves_up_once_it_is_counted() {
+        let (mut doomed, _) = Doomed::start("/a");
+        assert_eq!(doomed.answered("/other", children(&["x"])), []);
+        assert_eq!(doomed.answered("/a", children(&["b", "c"])).len(), 2);
+        doomed.answered("/a/b", children(&[]));
+        assert_eq!((doomed.request(), doomed.is_unsure), (None, false));
+        doomed.answered("/a/c", Err(Error::NoAuth));
+        let Some(Request::Multi(ops)) = doomed.request() else {
+            panic!("nothing is deleted");
+        };
+        let paths: Vec<&str> = ops.iter().map(Op::path).collect();
+        assert_eq!(paths, ["/a/c", "/a/b", "/a"]);
+        assert!(doomed.is_unsure);
+    }
+
+    #[test]
+    fn too_many_are_not_deleted() {
+        let (mut doomed, _) = Doomed::start("/a");
+        assert_eq!(doomed.answered("/a", children(&["x"; DELETED])), []);
+        assert_eq!(doomed.request(), None);
+    }
+}

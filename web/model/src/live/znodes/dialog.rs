@@ -1,0 +1,118 @@
+//! The dialogs of the znode browser: what is typed into each, and the requests that confirm it.
+
+use otterkeeper_core::request::{Acl, CreateMode, Op, Request};
+use otterkeeper_core::service::path;
+
+use super::chosen::Chosen;
+use super::deletion::Doomed;
+use crate::command;
+
+pub enum Dialog {
+    SignIn,
+    Create {
+        path: String,
+        mode: CreateMode,
+    },
+    Delete(Doomed),
+    /// Entries as `scheme:id` with their permissions, and the version of the list that they came from.
+    Acl {
+        entries: Vec<(String, u32)>,
+        version: i32,
+    },
+    /// Hard limits for znodes and for bytes; empty for none.
+    Quota([String; 2]),
+}
+
+impl Dialog {
+    pub fn create(chosen: &Chosen) -> Self {
+        let path = path::prefix(&chosen.path).into_owned();
+        let mode = CreateMode::Persistent;
+        Self::Create { path, mode }
+    }
+
+    /// `None` if the list is unknown or its password hashes are masked: saving it would lock those users out.
+    pub fn acl(chosen: &Chosen) -> Option<Self> {
+        let (list, stat) = chosen.acl.as_ref()?;
+        let is_masked = |one: &Acl| one.scheme == "digest" && one.id.ends_with(":x");
+        let entry = |one: &Acl| (format!("{}:{}", one.scheme, one.id), one.perms);
+        (!list.iter().any(is_masked)).then(|| Self::Acl {
+            entries: list.iter().map(entry).collect(),
+            version: stat.aversion,
+        })
+    }
+
+    pub fn quota(chosen: &Chosen) -> Self {
+        let (count, bytes) = chosen.quota.limits().hard;
+        let text = |limit: Option<i64>| limit.map(|most| most.to_string()).unwrap_or_default();
+        Self::Quota([count, bytes].map(text))
+    }
+
+    /// The requests that carry it out, of which only the last one must succeed; `None` while the input is incomplete.
+    pub(super) fn requests(&self, chosen: &Chosen) -> Option<Vec<Request>> {
+        let op = match self {
+            Self::SignIn => return None,
+            Self::Delete(doomed) => return Some(vec![doomed.request()?]),
+            Self::Quota(typed) => {
+                let limit = |text: &String| match text.trim() {
+                    "" => Some(None),
+                    text => text.parse().ok().filter(|most| 0 <= *most).map(Some),
+                };
+                let [count, bytes] = typed.each_ref().map(limit);
+                return Some(chosen.quota.set(&chosen.path, count?, bytes?));
+            }
+            Self::Create { path, mode } => command::create(path.clone(), "", *mode),
+            Self::Acl { entries, version } => {
+                let entry = |(who, perms): &(String, u32)| {
+                    let (scheme, id) = who.split_once(':').unwrap_or((who, ""));
+                    let (perms, scheme, id) = (*perms, scheme.to_owned(), id.to_owned());
+                    Acl { perms, scheme, id }
+                };
+                Op::SetAcl {
+                    path: chosen.path.clone(),
+                    acl: entries.iter().map(entry).collect(),
+                    version: *version,
+                }
+            }
+        };
+        Some(vec![Request::Write(op)])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use otterkeeper_core::request::Stat;
+    use otterkeeper_core::service::acl;
+
+    use super::*;
+
+    fn chosen(acl: Vec<Acl>) -> Chosen {
+        let stat = Stat {
+            aversion: 4,
+            ..Stat::default()
+        };
+        Chosen {
+            path: "/a".to_owned(),
+            acl: Some((acl, stat)),
+            ..Chosen::default()
+        }
+    }
+
+    #[test]
+    fn an_acl_is_saved_as_it_was_read_and_never_with_masked_hashes() {
+        let acl = acl::parse("digest:ann:hash=:cdrwa,ip:::1:r").unwrap();
+        assert!(Dialog::acl(&chosen(acl::masked(&acl))).is_none());
+        let one = chosen(acl.clone());
+        let (path, version) = (one.path.clone(), 4);
+        let set = Request::Write(Op::SetAcl { path, acl, version });
+        assert_eq!(Dialog::acl(&one).unwrap().requests(&one), Some(vec![set]));
+    }
+
+    #[test]
+    fn a_mistyped_limit_does_not_lift_the_quota() {
+        let requests = |count: &str| {
+            Dialog::Quota([count.to_owned(), String::new()]).requests(&chosen(Vec::new()))
+        };
+        assert!(requests("10").is_some() && requests("").is_some());
+        assert_eq!([requests("10k"), requests("-1")], [None, None]);
+    }
+}

@@ -1,0 +1,485 @@
+//! What happens in a cluster, as sentences in the visitor's language. The event list, the live region and the
+//! inspector share them. They say only what the core reports.
+
+mod client;
+mod finding;
+mod intervention;
+pub mod markup;
+mod message;
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::node::{CloseReason, Note, PeerState, SnapshotStage};
+use otterkeeper_core::raft::note::{
+    Note as RaftNote, Role, RoleReason, TransferEnd, TransferStage, VoteRefusal,
+};
+use otterkeeper_core::sim::{ClientId, End, Event, Guarantee, Invariant, LossReason, SimEventKind};
+
+pub use self::client::client_sentence;
+pub use self::finding::{finding, halt, misfit};
+pub use self::intervention::intervention_text;
+pub use self::message::{end, flight, kind, says};
+use crate::i18n::Words;
+
+/// The source of an event.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Actor {
+    Node(NodeId),
+    Client(ClientId),
+    Visitor,
+    Check,
+}
+
+/// The source of an event.
+pub fn actor(what: &SimEventKind) -> Actor {
+    match what {
+        SimEventKind::Note { node, .. }
+        | SimEventKind::Synced { node, .. }
+        | SimEventKind::Booted { node }
+        | SimEventKind::Halted { node, .. }
+        | SimEventKind::Died { node, .. } => Actor::Node(*node),
+        SimEventKind::Client { client, .. } => Actor::Client(*client),
+        SimEventKind::Intervened(_) => Actor::Visitor,
+        SimEventKind::Violated(_) => Actor::Check,
+        SimEventKind::Lost { from, .. } | SimEventKind::Delivered { from, .. } => match from {
+            End::Node(node) => Actor::Node(*node),
+            End::Client(client) => Actor::Client(*client),
+        },
+    }
+}
+
+/// An event as a sentence.
+pub fn sentence(words: &Words, event: &Event) -> String {
+    match &event.what {
+        SimEventKind::Note { node, note } => noted(words, node.0, note),
+        SimEventKind::Delivered { .. } | SimEventKind::Synced { .. } => String::new(),
+        SimEventKind::Lost {
+            from,
+            to,
+            cargo,
+            why,
+            ..
+        } => {
+            let key = match why {
+                LossReason::Chance => "lost-chance",
+                LossReason::Cut => "lost-cut",
+                LossReason::Down => "lost-down",
+                LossReason::Dropped => "lost-dropped",
+                LossReason::NotAdmitted => "lost-not-admitted",
+            };
+            let what = kind(words, cargo);
+            words.with(
+                key,
+                &[
+                    ("what", what.into()),
+                    ("from", end(words, *from).into()),
+                    ("to", end(words, *to).into()),
+                ],
+            )
+        }
+        SimEventKind::Booted { node } => words.with("booted", &[("node", node.0.into())]),
+        SimEventKind::Died { node, lost: 0 } => words.with("died", &[("node", node.0.into())]),
+        SimEventKind::Died { node, lost } => words.with(
+            "died-lost",
+            &[
+                ("node", node.0.into()),
+                ("lost", crate::i18n::Word::Count(u64::from(*lost))),
+            ],
+        ),
+        SimEventKind::Halted { node, why } => words.with(
+            "halted",
+            &[("node", node.0.into()), ("why", halt(words, why).into())],
+        ),
+        SimEventKind::Client { client, event } => client_sentence(words, *client, event),
+        SimEventKind::Intervened(one) => intervention_text(words, one),
+        SimEventKind::Violated(violation) => {
+            let name = invariant(words, violation.invariant);
+            words.with(
+                "violated",
+                &[
+                    ("name", name.into()),
+                    ("text", finding(words, &violation.seen).into()),
+                ],
+            )
+        }
+    }
+}
+
+/// The name of a client: a letter, as long as there are letters.
+pub fn client_name(client: ClientId) -> String {
+    match client.0 {
+        id @ 1..=26 => char::from(b'a' + (id - 1) as u8).to_string(),
+        // Scripts call these clients `a` to `z`. They have capital letters, because the page's own clients
+        // have small ones.
+        id @ 97..=122 => char::from(b'A' + (id - 97) as u8).to_string(),
+        id @ 1_000.. => format!("w{}", id - 999),
+        id => format!("c{id}"),
+    }
+}
+
+/// The short name of a guarantee.
+pub fn guarantee(words: &Words, guarantee: Guarantee) -> String {
+    use Guarantee as G;
+    words.get(match guarantee {
+        G::Invariant(one) => return invariant(words, one),
+        G::OneHolder => "invariant-one-holder",
+        G::StalledMemberLetsGo => "invariant-stalled-member-lets-go",
+        G::SilentSessionEnds => "invariant-silent-session-ends",
+        G::MajorityCommits => "invariant-majority-commits",
+        G::WrongClockNeverLeads => "invariant-wrong-clock-never-leads",
+        G::NoSessionOutlivesHistory => "invariant-no-session-outlives-history",
+        G::NoEventTwice => "invariant-no-event-twice",
+        G::FeatureLevelSupported => "invariant-feature-level-supported",
+        G::ShortLogStopsStart => "invariant-short-log-stops-start",
+        G::MemoryWithinLimits => "invariant-memory-within-limits",
+        G::LoadHarmsNoOne => "invariant-load-harms-no-one",
+        G::FollowerCatchesUp => "invariant-follower-catches-up",
+        G::AutoJoinIsSafe => "invariant-auto-join-is-safe",
+        _ => return guarantee.name().to_owned(),
+    })
+}
+
+/// What a guarantee promises, as a sentence.
+pub fn promise(words: &Words, guarantee: Guarantee) -> String {
+    use Guarantee as G;
+    words.get(match guarantee {
+        G::Invariant(one) => return promise_of(words, one),
+        G::OneHolder => "promise-one-holder",
+        G::StalledMemberLetsGo => "promise-stalled-member-lets-go",
+        G::SilentSessionEnds => "promise-silent-session-ends",
+        G::MajorityCommits => "promise-majority-commits",
+        G::WrongClockNeverLeads => "promise-wrong-clock-never-leads",
+        G::NoSessionOutlivesHistory => "promise-no-session-outlives-history",
+        G::NoEventTwice => "promise-no-event-twice",
+        G::FeatureLevelSupported => "promise-feature-level-supported",
+        G::ShortLogStopsStart => "promise-short-log-stops-start",
+        G::MemoryWithinLimits => "promise-memory-within-limits",
+        G::LoadHarmsNoOne => "promise-load-harms-no-one",
+        G::FollowerCatchesUp => "promise-follower-catches-up",
+        G::AutoJoinIsSafe => "promise-auto-join-is-safe",
+        _ => return guarantee.name().to_owned(),
+    })
+}
+
+fn invariant(words: &Words, invariant: Invariant) -> String {
+    use Invariant as I;
+    words.get(match invariant {
+        I::ElectionSafety => "invariant-election-safety",
+        I::LeaderAppendOnly => "invariant-leader-append-only",
+        I::LogMatching => "invariant-log-matching",
+        I::LeaderCompleteness => "invariant-leader-completeness",
+        I::StateMachineSafety => "invariant-state-machine-safety",
+        I::DurableBeforeSent => "invariant-durable-before-sent",
+        I::StalledLeaderStepsDown => "invariant-stalled-leader-steps-down",
+        I::LatestConfiguration => "invariant-latest-configuration",
+        I::OneChange => "invariant-one-change",
+        I::NoHalt => "invariant-no-halt",
+        I::Answers => "invariant-answers-in-order",
+        I::MonotonicClients => "invariant-monotonic-clients",
+        I::NoStaleReads => "invariant-no-stale-reads",
+        I::NoLostWrite => "invariant-no-lost-write",
+        I::ExactlyOnce => "invariant-exactly-once",
+        I::AllOrNothing => "invariant-all-or-nothing",
+        I::SequenceNumbers => "invariant-sequence-numbers",
+        I::Ephemerals => "invariant-ephemerals",
+        I::NoEarlyExpiry => "invariant-no-early-expiry",
+        I::WatchesOnce => "invariant-watches-once",
+        I::WatchBeforeNewData => "invariant-watch-before-new-data",
+        I::PersistentWatches => "invariant-persistent-watches",
+        I::Permissions => "invariant-permissions",
+        I::ExpirableZnodes => "invariant-expirable-znodes",
+        I::Linearizable => "invariant-linearizable",
+    })
+}
+
+fn promise_of(words: &Words, invariant: Invariant) -> String {
+    use Invariant as I;
+    words.get(match invariant {
+        I::ElectionSafety => "promise-election-safety",
+        I::LeaderAppendOnly => "promise-leader-append-only",
+        I::LogMatching => "promise-log-matching",
+        I::LeaderCompleteness => "promise-leader-completeness",
+        I::StateMachineSafety => "promise-state-machine-safety",
+        I::DurableBeforeSent => "promise-durable-before-sent",
+        I::StalledLeaderStepsDown => "promise-stalled-leader-steps-down",
+        I::LatestConfiguration => "promise-latest-configuration",
+        I::OneChange => "promise-one-change",
+        I::NoHalt => "promise-no-halt",
+        I::Answers => "promise-answers-in-order",
+        I::MonotonicClients => "promise-monotonic-clients",
+        I::NoStaleReads => "promise-no-stale-reads",
+        I::NoLostWrite => "promise-no-lost-write",
+        I::ExactlyOnce => "promise-exactly-once",
+        I::AllOrNothing => "promise-all-or-nothing",
+        I::SequenceNumbers => "promise-sequence-numbers",
+        I::Ephemerals => "promise-ephemerals",
+        I::NoEarlyExpiry => "promise-no-early-expiry",
+        I::WatchesOnce => "promise-watches-once",
+        I::WatchBeforeNewData => "promise-watch-before-new-data",
+        I::PersistentWatches => "promise-persistent-watches",
+        I::Permissions => "promise-permissions",
+        I::ExpirableZnodes => "promise-expirable-znodes",
+        I::Linearizable => "promise-linearizable",
+    })
+}
+
+/// The name of a role.
+pub fn role(words: &Words, role: Role) -> String {
+    words.get(match role {
+        Role::Follower => "role-follower",
+        Role::PreCandidate => "role-pre-candidate",
+        Role::Candidate => "role-candidate",
+        Role::Leader => "role-leader",
+    })
+}
+
+/// The reason for which a connection was closed; `None` if it broke.
+pub fn close_reason(words: &Words, reason: Option<CloseReason>) -> String {
+    words.get(match reason {
+        None => "close-reason-broken",
+        Some(CloseReason::Closed) => "close-reason-closed",
+        Some(CloseReason::Expired) => "close-reason-expired",
+        Some(CloseReason::Moved) => "close-reason-moved",
+        Some(CloseReason::Behind) => "close-reason-behind",
+        Some(CloseReason::Leaderless) => "close-reason-leaderless",
+        Some(CloseReason::SnapshotInstalled) => "close-reason-snapshot",
+        Some(CloseReason::AuthFailed) => "close-reason-auth-failed",
+        Some(CloseReason::ReadOnlyOver) => "close-reason-read-only-over",
+        Some(CloseReason::Refused) => "close-reason-refused",
+    })
+}
+
+/// Thousandths in per cent.
+pub fn percent(per_mille: u32) -> String {
+    match per_mille % 10 {
+        0 => format!("{}", per_mille / 10),
+        tenth => format!("{}.{tenth}", per_mille / 10),
+    }
+}
+
+fn noted(words: &Words, node: u64, note: &Note) -> String {
+    let simple = |key: &str| words.with(key, &[("node", node.into())]);
+    match note {
+        Note::Raft(note) => raft_note(words, node, note),
+        Note::SessionExpiring { session } => words.with(
+            "session-expiring",
+            &[("node", node.into()), ("session", session.0.into())],
+        ),
+        Note::SessionOpened { session } => words.with(
+            "session-opened",
+            &[("node", node.into()), ("session", session.0.into())],
+        ),
+        Note::SessionClosed { session, expired } => {
+            let key = if *expired {
+                "session-expired"
+            } else {
+                "session-closed"
+            };
+            words.with(key, &[("node", node.into()), ("session", session.0.into())])
+        }
+        Note::StallForgiven { us } => words.with(
+            "stall-forgiven",
+            &[("node", node.into()), ("ms", (us / 1_000).into())],
+        ),
+        Note::Snapshot { last, stage } => {
+            let key = match stage {
+                SnapshotStage::Taken => "snapshot-taken",
+                SnapshotStage::InForce => "snapshot-in-force",
+                SnapshotStage::Offered => "snapshot-offered",
+                SnapshotStage::Installed => "snapshot-installed",
+            };
+            words.with(key, &[("node", node.into()), ("index", last.0.into())])
+        }
+        Note::Applied { .. } | Note::ReadServed { .. } => simple("nothing"),
+    }
+}
+
+fn raft_note(words: &Words, node: u64, note: &RaftNote) -> String {
+    match note {
+        RaftNote::Role { role, term, why } => {
+            let next = term.next().0.into();
+            words.with(
+                role_key(*role, *why),
+                &[
+                    ("node", node.into()),
+                    ("term", term.0.into()),
+                    ("next", next),
+                ],
+            )
+        }
+        RaftNote::Voted {
+            candidate,
+            term,
+            pre,
+            refused,
+        } => {
+            let common = [
+                ("node", node.into()),
+                ("candidate", candidate.0.into()),
+                ("term", term.0.into()),
+            ];
+            match refused {
+                None if *pre => words.with("pre-voted", &common),
+                None => words.with("voted", &common),
+                Some(refusal) => {
+                    let why = refusal_text(words, refusal);
+                    let key = if *pre {
+                        "pre-vote-refused"
+                    } else {
+                        "vote-refused"
+                    };
+                    let [node, candidate, term] = common;
+                    words.with(key, &[node, candidate, term, ("why", why.into())])
+                }
+            }
+        }
+        RaftNote::Truncated { from, to, leader } if from == to => words.with(
+            "truncated-one",
+            &[
+                ("node", node.into()),
+                ("index", from.0.into()),
+                ("leader", leader.0.into()),
+            ],
+        ),
+        RaftNote::Truncated { from, to, leader } => words.with(
+            "truncated",
+            &[
+                ("node", node.into()),
+                ("from", from.0.into()),
+                ("to", to.0.into()),
+                ("leader", leader.0.into()),
+            ],
+        ),
+        RaftNote::Committed { index } => words.with(
+            "committed",
+            &[("node", node.into()), ("index", index.0.into())],
+        ),
+        RaftNote::Refused { leader, prev, hint } => words.with(
+            "append-refused",
+            &[
+                ("node", node.into()),
+                ("leader", leader.0.into()),
+                ("prev", prev.index.0.into()),
+                ("hint", hint.index.0.into()),
+            ],
+        ),
+        RaftNote::Stream { peer, state, why } => {
+            let key = match (state, why) {
+                (PeerState::Replicate, _) => "streams",
+                (PeerState::Snapshot, _) => "streams-snapshot",
+                (PeerState::Probe, _) => "streams-no-more",
+            };
+            words.with(key, &[("node", node.into()), ("peer", peer.0.into())])
+        }
+        RaftNote::Rewound { peer, next } => words.with(
+            "rewound",
+            &[
+                ("node", node.into()),
+                ("peer", peer.0.into()),
+                ("next", next.0.into()),
+            ],
+        ),
+        RaftNote::ClockBehind { by } => words.with(
+            "clock-behind",
+            &[
+                ("node", node.into()),
+                ("seconds", (by.as_ms() / 1_000).into()),
+            ],
+        ),
+        RaftNote::ReadConfirmed { index, .. } => words.with(
+            "read-confirmed",
+            &[("node", node.into()), ("index", index.0.into())],
+        ),
+        RaftNote::ReadsLost { count } => words.with(
+            "reads-lost",
+            &[("node", node.into()), ("count", (*count).into())],
+        ),
+        RaftNote::Configured { index, joint } => {
+            let key = if *joint {
+                "configured-joint"
+            } else {
+                "configured"
+            };
+            words.with(key, &[("node", node.into()), ("index", index.0.into())])
+        }
+        RaftNote::Transfer { to, stage } => {
+            let key = match stage {
+                TransferStage::Begun => "transfer-begun",
+                TransferStage::Requested => "transfer-sent",
+                TransferStage::Ended(TransferEnd::Done) => "transfer-done",
+                TransferStage::Ended(TransferEnd::TimedOut) => "transfer-timed-out",
+                TransferStage::Ended(TransferEnd::Cancelled) => "transfer-cancelled",
+                TransferStage::Ended(TransferEnd::Overtaken(_)) => "transfer-overtaken",
+            };
+            words.with(key, &[("node", node.into()), ("to", to.0.into())])
+        }
+    }
+}
+
+/// The key of the sentence for a node that takes a role.
+const fn role_key(role: Role, why: RoleReason) -> &'static str {
+    match (role, why) {
+        (Role::Leader, _) => "leads",
+        (Role::PreCandidate, RoleReason::Asked) => "pre-candidate-asked",
+        (Role::PreCandidate, _) => "pre-candidate",
+        (Role::Candidate, RoleReason::Asked) => "candidate-asked",
+        (Role::Candidate, _) => "candidate",
+        (Role::Follower, RoleReason::HigherTerm) => "follower-higher-term",
+        (Role::Follower, RoleReason::LeaderFound) => "follower-leader-found",
+        (Role::Follower, RoleReason::NoQuorum) => "follower-no-quorum",
+        (Role::Follower, RoleReason::LeadershipTransferred) => "follower-transferred",
+        (Role::Follower, RoleReason::DiskStalled) => "follower-disk-stalled",
+        (Role::Follower, RoleReason::Lost) => "follower-lost",
+        (Role::Follower, _) => "follower",
+    }
+}
+
+/// Why a node refuses its vote.
+fn refusal_text(words: &Words, refusal: &VoteRefusal) -> String {
+    match refusal {
+        VoteRefusal::OldTerm { own } => words.with("refusal-old-term", &[("own", own.0.into())]),
+        VoteRefusal::VotedFor { other } => {
+            words.with("refusal-voted", &[("other", other.0.into())])
+        }
+        VoteRefusal::LogBehind { own, theirs } => words.with(
+            "refusal-log",
+            &[
+                ("own", own.index.0.into()),
+                ("ownterm", own.term.0.into()),
+                ("theirs", theirs.index.0.into()),
+                ("theirterm", theirs.term.0.into()),
+            ],
+        ),
+        VoteRefusal::LeaderAlive { leader } => {
+            words.with("refusal-leader", &[("leader", leader.0.into())])
+        }
+        VoteRefusal::Promised { to: Some(leader) } => {
+            words.with("refusal-promised", &[("leader", leader.0.into())])
+        }
+        VoteRefusal::Promised { to: None } => words.get("refusal-restarted"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::i18n::Lang;
+    use otterkeeper_core::base::id::Index;
+
+    #[test]
+    fn a_change_of_members_is_said() {
+        for lang in [Lang::En, Lang::Ko] {
+            let words = Words::new(lang);
+            let said = |joint| {
+                let index = Index(77);
+                noted(
+                    &words,
+                    3,
+                    &Note::Raft(RaftNote::Configured { index, joint }),
+                )
+            };
+            assert!(said(false).contains("77"), "{}", said(false));
+            assert!(said(true).contains("77"), "{}", said(true));
+            assert_ne!(said(false), said(true));
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! What happens at clients, as sentences.
+
+use otterkeeper_core::recipe::group::{GroupEvent, MemberEvent};
+use otterkeeper_core::recipe::queue::{ConsumerEvent, ProducerEvent};
+use otterkeeper_core::recipe::service::DirectoryEvent;
+use otterkeeper_core::recipe::settings::{SettingsEvent, Written};
+use otterkeeper_core::recipe::{RecipeEvent, barrier, counter, election, lock};
+use otterkeeper_core::request::Response;
+use otterkeeper_core::sim::{ClientEvent, ClientId};
+
+use super::{client_name, close_reason};
+use crate::command;
+use crate::i18n::Words;
+
+/// What happened at a client, as a sentence.
+pub fn client_sentence(words: &Words, client: ClientId, event: &ClientEvent) -> String {
+    let name = client_name(client);
+    let said = |key: &str| words.with(key, &[("client", name.as_str().into())]);
+    match event {
+        ClientEvent::Connecting { node } => words.with(
+            "client-connecting",
+            &[("client", name.into()), ("node", node.0.into())],
+        ),
+        ClientEvent::Attached { node, session } => words.with(
+            "client-attached",
+            &[
+                ("client", name.into()),
+                ("node", node.0.into()),
+                ("session", session.0.into()),
+            ],
+        ),
+        ClientEvent::Disconnected { reason } => words.with(
+            "client-disconnected",
+            &[
+                ("client", name.into()),
+                ("why", close_reason(words, *reason).into()),
+            ],
+        ),
+        ClientEvent::Expired { session } => words.with(
+            "client-expired",
+            &[("client", name.into()), ("session", session.0.into())],
+        ),
+        ClientEvent::Called { request, .. } | ClientEvent::CalledAgain { request, .. } => words
+            .with(
+                match event {
+                    ClientEvent::Called { .. } => "did-ask",
+                    _ => "client-again",
+                },
+                &[
+                    ("client", name.into()),
+                    ("what", command::typed(request).into()),
+                ],
+            ),
+        ClientEvent::Returned { reply, .. } => match &reply.result {
+            Ok(Response::Created { path, .. }) => words.with(
+                "client-created",
+                &[
+                    ("client", name.into()),
+                    ("path", path.as_str().into()),
+                    ("zxid", reply.zxid.0.into()),
+                ],
+            ),
+            Ok(_) => words.with(
+                "client-returned",
+                &[("client", name.into()), ("zxid", reply.zxid.0.into())],
+            ),
+            Err(error) => words.with(
+                "client-failed",
+                &[
+                    ("client", name.into()),
+                    ("error", command::error_name(*error).into()),
+                ],
+            ),
+        },
+        ClientEvent::Unknown { .. } => said("client-unknown"),
+        ClientEvent::Watch(event) => words.with(
+            "client-watch",
+            &[
+                ("client", name.into()),
+                ("event", command::event_name(event.kind).into()),
+                ("path", event.path.as_str().into()),
+            ],
+        ),
+        ClientEvent::Recipe(event) => recipe_sentence(words, name, event),
+        ClientEvent::Stored {
+            path,
+            value,
+            token,
+            refused,
+        } => {
+            let key = match refused {
+                None => "client-stored",
+                Some(_) => "client-store-refused",
+            };
+            let seen = refused.map_or(0, |seen| seen.0);
+            let arguments = [
+                ("client", name.into()),
+                ("path", path.as_str().into()),
+                ("value", value.as_str().into()),
+                ("token", token.0.into()),
+                ("seen", seen.into()),
+            ];
+            words.with(key, &arguments)
+        }
+    }
+}
+
+/// A recipe event, as a sentence.
+fn recipe_sentence(words: &Words, client: String, event: &RecipeEvent) -> String {
+    let (path, key, number) = match event {
+        RecipeEvent::Lock { path, told } => match told {
+            lock::LockEvent::Acquired { token } => (path, "lock-acquired", token.0.cast_signed()),
+            lock::LockEvent::Suspended => (path, "lock-doubtful", 0),
+            lock::LockEvent::Resumed => (path, "lock-confirmed", 0),
+            lock::LockEvent::Lost => (path, "lock-lost", 0),
+            lock::LockEvent::Released => (path, "lock-released", 0),
+            lock::LockEvent::Failed(_) => (path, "recipe-failed", 0),
+        },
+        RecipeEvent::Election { path, told } => match told {
+            election::ElectionEvent::Elected { token } => {
+                (path, "election-won", token.0.cast_signed())
+            }
+            election::ElectionEvent::Suspended => (path, "election-paused", 0),
+            election::ElectionEvent::Resumed => (path, "election-resumed", 0),
+            election::ElectionEvent::Deposed => (path, "election-deposed", 0),
+            election::ElectionEvent::Withdrawn => (path, "election-withdrawn", 0),
+            election::ElectionEvent::Failed(_) => (path, "recipe-failed", 0),
+        },
+        RecipeEvent::Put { path, told } => match told {
+            ProducerEvent::Stored { .. } => (path, "queue-stored", 0),
+            ProducerEvent::Failed(_) => (path, "recipe-failed", 0),
+        },
+        RecipeEvent::Take { path, told } => match told {
+            ConsumerEvent::Taken { token, .. } => (path, "queue-taken", token.0.cast_signed()),
+            ConsumerEvent::Suspended => (path, "queue-doubtful", 0),
+            ConsumerEvent::Resumed => (path, "queue-confirmed", 0),
+            ConsumerEvent::Lost => (path, "queue-lost", 0),
+            ConsumerEvent::Finished => (path, "queue-finished", 0),
+            ConsumerEvent::GivenBack => (path, "queue-given-back", 0),
+            ConsumerEvent::Failed(_) => (path, "recipe-failed", 0),
+        },
+        RecipeEvent::Member { path, told } => match told {
+            MemberEvent::Joined { token } => (path, "member-joined", token.0.cast_signed()),
+            MemberEvent::Suspended => (path, "member-doubtful", 0),
+            MemberEvent::Resumed => (path, "member-confirmed", 0),
+            MemberEvent::Lost => (path, "member-lost", 0),
+            MemberEvent::Left => (path, "member-left", 0),
+            MemberEvent::Failed(_) => (path, "recipe-failed", 0),
+        },
+        RecipeEvent::Roll { path, told } => match told {
+            GroupEvent::Present(seats) => (path, "roll-present", seats.len() as i64),
+            GroupEvent::Failed(_) => (path, "recipe-failed", 0),
+        },
+        RecipeEvent::Barrier { path, told } => match told {
+            barrier::DoubleBarrierEvent::Entered => (path, "barrier-entered", 0),
+            barrier::DoubleBarrierEvent::Lost => (path, "barrier-lost", 0),
+            barrier::DoubleBarrierEvent::Left => (path, "barrier-left", 0),
+            barrier::DoubleBarrierEvent::Failed(_) => (path, "recipe-failed", 0),
+        },
+        RecipeEvent::Counter { path, told } => match told {
+            counter::CounterEvent::Added { value } => (path, "counter-added", *value),
+            counter::CounterEvent::Unknown => (path, "counter-unknown", 0),
+            counter::CounterEvent::Overflow | counter::CounterEvent::NoNumber => {
+                (path, "counter-refused", 0)
+            }
+            counter::CounterEvent::Failed(_) => (path, "recipe-failed", 0),
+        },
+        RecipeEvent::Read { path, told } => match told {
+            SettingsEvent::Now(settings) => (path, "settings-now", settings.version.into()),
+            SettingsEvent::Failed(_) => (path, "recipe-failed", 0),
+        },
+        RecipeEvent::Changed { path, told } => match told {
+            Written::Done { version } => (path, "settings-changed", i64::from(*version)),
+            Written::Outdated { version } => (path, "settings-outdated", i64::from(*version)),
+            Written::Unknown => (path, "settings-unknown", 0),
+            Written::Failed(_) => (path, "recipe-failed", 0),
+        },
+        RecipeEvent::Directory { path, told } => match told {
+            DirectoryEvent::All(seats) => (path, "roll-present", seats.len() as i64),
+            DirectoryEvent::Came(seat) => (path, "service-came", seat.token.0.cast_signed()),
+            DirectoryEvent::Changed(seat) => (path, "service-changed", seat.token.0.cast_signed()),
+            DirectoryEvent::Went(seat) => (path, "service-went", seat.token.0.cast_signed()),
+            DirectoryEvent::Failed(_) => (path, "recipe-failed", 0),
+        },
+    };
+    words.with(
+        key,
+        &[
+            ("client", client.into()),
+            ("path", path.as_str().into()),
+            ("token", number.to_string().into()),
+        ],
+    )
+}

@@ -1,0 +1,186 @@
+//! Interventions as sentences.
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::recipe::RecipeCommand;
+use otterkeeper_core::sim::{ClientId, Intervention};
+
+use super::{client_name, percent};
+use crate::command;
+use crate::i18n::Words;
+
+/// What an intervention does, as a sentence.
+pub fn intervention_text(words: &Words, intervention: &Intervention) -> String {
+    let node = |key: &str, id: &NodeId| words.with(key, &[("node", id.0.into())]);
+    let link = |key: &str, from: &NodeId, to: &NodeId| {
+        words.with(key, &[("from", from.0.into()), ("to", to.0.into())])
+    };
+    let client = |key: &str, id: &ClientId| words.with(key, &[("client", client_name(*id).into())]);
+    let number = |key: &str, number: u64| words.with(key, &[("n", number.into())]);
+    match intervention {
+        Intervention::Kill(id) | Intervention::Crash { node: id, .. } => node("did-kill", id),
+        Intervention::Restart(id) => node("did-restart", id),
+        Intervention::Pause(id) => node("did-pause", id),
+        Intervention::Resume(id) => node("did-resume", id),
+        Intervention::Isolate(id) => node("did-isolate", id),
+        Intervention::Rejoin(id) => node("did-rejoin", id),
+        Intervention::Cut { from, to } => link("did-cut", from, to),
+        Intervention::Heal { from, to } => link("did-heal", from, to),
+        Intervention::HealAll => words.get("did-heal-all"),
+        Intervention::Clog { from, to } => link("did-clog", from, to),
+        Intervention::Unclog { from, to } => link("did-unclog", from, to),
+        Intervention::ClockRate {
+            node: id,
+            per_mille,
+        } => {
+            let (node, rate) = (id.0.into(), percent(*per_mille).into());
+            words.with("did-clock-rate", &[("node", node), ("percent", rate)])
+        }
+        Intervention::ClockJump { node: id, by } => words.with(
+            "did-clock-jump",
+            &[("node", id.0.into()), ("ms", by.as_ms().into())],
+        ),
+        Intervention::Loss {
+            link: Some((from, to)),
+            ..
+        }
+        | Intervention::Delay {
+            link: Some((from, to)),
+            ..
+        }
+        | Intervention::Duplicate {
+            link: Some((from, to)),
+            ..
+        }
+        | Intervention::Reorder {
+            link: Some((from, to)),
+            ..
+        } => {
+            let mut of_all = intervention.clone();
+            if let Intervention::Loss { link, .. }
+            | Intervention::Delay { link, .. }
+            | Intervention::Duplicate { link, .. }
+            | Intervention::Reorder { link, .. } = &mut of_all
+            {
+                *link = None;
+            }
+            let said = intervention_text(words, &of_all);
+            format!("{said} {}", link("did-on-link", from, to))
+        }
+        Intervention::Loss { per_mille, .. } => {
+            words.with("did-loss", &[("percent", percent(*per_mille).into())])
+        }
+        Intervention::Delay { min, max, .. } => words.with(
+            "did-delay",
+            &[("min", min.as_ms().into()), ("max", max.as_ms().into())],
+        ),
+        Intervention::Duplicate { per_mille, .. } => {
+            words.with("did-duplicate", &[("percent", percent(*per_mille).into())])
+        }
+        Intervention::Reorder { per_mille, .. } => {
+            words.with("did-reorder", &[("percent", percent(*per_mille).into())])
+        }
+        Intervention::DropFlight(_) => words.get("did-drop"),
+        Intervention::DelayFlight { by, .. } => number("did-delay-message", by.as_ms()),
+        Intervention::DuplicateFlight(_) => words.get("did-duplicate-message"),
+        Intervention::DeliverFlight(_) => words.get("did-deliver"),
+        Intervention::FreezeDisk(id) => node("did-freeze", id),
+        Intervention::ThawDisk(id) => node("did-thaw", id),
+        Intervention::SlowDisk { node: id, .. } => node("did-slow", id),
+        Intervention::Campaign(id) => node("did-campaign", id),
+        Intervention::TakeSnapshot(id) => node("did-snapshot", id),
+        Intervention::Transfer { from, to: None } => node("did-transfer", from),
+        Intervention::Transfer { from, to: Some(to) } => link("did-transfer-to", from, to),
+        Intervention::Members { node: id, .. } => node("did-members", id),
+        Intervention::Wipe(id) => node("did-wipe", id),
+        Intervention::CopyDisk(id) => node("did-copy-disk", id),
+        Intervention::PutBackDisk(id) => node("did-put-back-disk", id),
+        Intervention::CancelTransfer(id) => node("did-cancel-transfer", id),
+        Intervention::OpenClient { client: id, node } => words.with(
+            "did-open",
+            &[("client", client_name(*id).into()), ("node", node.0.into())],
+        ),
+        Intervention::OpenClientWith {
+            client: id,
+            servers,
+            read_only,
+            repeat,
+            ..
+        } => {
+            let known = if *repeat { 1 } else { servers.len() };
+            let servers = servers.iter().take(known).map(ToString::to_string);
+            let servers: Vec<String> = servers.collect();
+            let key = match (read_only, repeat) {
+                (true, _) => "did-open-read-only",
+                (false, true) => "did-open-repeat",
+                (false, false) => "did-open",
+            };
+            let arguments = [
+                ("client", client_name(*id).into()),
+                ("node", servers.join(", ").into()),
+            ];
+            words.with(key, &arguments)
+        }
+        Intervention::Store {
+            client: id,
+            path,
+            value,
+            ..
+        } => words.with(
+            "did-store",
+            &[
+                ("client", client_name(*id).into()),
+                ("path", path.as_str().into()),
+                ("value", value.as_str().into()),
+            ],
+        ),
+        Intervention::Client {
+            client: id,
+            request,
+        } => words.with(
+            "did-ask",
+            &[
+                ("client", client_name(*id).into()),
+                ("what", command::typed(request).into()),
+            ],
+        ),
+        Intervention::CloseClient(id) => client("did-close", id),
+        Intervention::KillClient(id) => client("did-kill-client", id),
+        Intervention::DropClient(id) => client("did-drop-client", id),
+        Intervention::PauseClient(id) => client("did-pause-client", id),
+        Intervention::ResumeClient(id) => client("did-resume-client", id),
+        Intervention::Recipe { client: id, wish } => words.with(
+            recipe_key(wish),
+            &[
+                ("client", client_name(*id).into()),
+                ("path", wish.path().into()),
+            ],
+        ),
+        Intervention::Workload { ops_per_second } => {
+            number("did-workload", u64::from(*ops_per_second))
+        }
+        Intervention::Faults(_) => words.get("did-faults"),
+    }
+}
+
+/// The key of the sentence for a command to a recipe.
+const fn recipe_key(command: &RecipeCommand) -> &'static str {
+    match command {
+        RecipeCommand::Lock { .. } => "did-lock",
+        RecipeCommand::Unlock { .. } => "did-unlock",
+        RecipeCommand::Stand { .. } => "did-stand",
+        RecipeCommand::Withdraw { .. } => "did-withdraw",
+        RecipeCommand::Put { .. } => "did-put",
+        RecipeCommand::Take { .. } => "did-take",
+        RecipeCommand::Finish { .. } => "did-finish",
+        RecipeCommand::GiveBack { .. } => "did-give-back",
+        RecipeCommand::Join { .. } => "did-join",
+        RecipeCommand::Leave { .. } => "did-leave",
+        RecipeCommand::Call { .. } => "did-call",
+        RecipeCommand::Enter { .. } => "did-enter",
+        RecipeCommand::Exit { .. } => "did-exit",
+        RecipeCommand::Add { .. } => "did-add",
+        RecipeCommand::Read { .. } => "did-read-settings",
+        RecipeCommand::Change { .. } => "did-change-settings",
+        RecipeCommand::Look { .. } => "did-look-up",
+    }
+}

@@ -1,0 +1,467 @@
+//! The page's model: a run, its present moment, what is selected and how fast it plays. Plain Rust without
+//! markup: components draw the model and send it actions.
+
+mod action;
+mod clients;
+mod dev;
+mod intervene;
+mod job;
+mod lesson;
+mod observed;
+mod origin;
+mod playback;
+#[cfg(test)]
+mod tests;
+mod timeline;
+mod ui;
+
+use core::cell::RefCell;
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::cluster_view::{ClusterView, leader};
+use otterkeeper_core::scenario::Record;
+use otterkeeper_core::sim::{Breach, Guarantee, Sim};
+
+pub use self::action::{
+    Action, Client, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui, Work,
+};
+use self::clients::console::Console;
+pub use self::clients::copies::Copies;
+pub use self::clients::gone::GoneClient;
+pub use self::clients::guests::{Guest, Outcome};
+pub use self::clients::judge::Judged;
+pub use self::dev::{Demo, Dev};
+pub use self::intervene::delays;
+pub use self::job::{Job, Jobs};
+use self::lesson::Course;
+pub use self::lesson::{CLIENT_NAMES, LessonProgress, NODE_NAMES, Phase};
+use self::observed::deleted::Deleted;
+use self::observed::log_mirror::LogMirror;
+pub use self::observed::log_mirror::LostEntry;
+use self::observed::majority;
+pub use self::observed::majority::{is_up, together, votes};
+use self::observed::news::Chronicled;
+pub use self::observed::news::{Chronicle, Deed, Election, Move};
+use self::origin::Origin;
+use self::playback::Playback;
+pub use self::playback::bookmark::Bookmark;
+use self::playback::travel::UndoHistory;
+pub use self::playback::until::Until;
+use self::timeline::branches::Comparison;
+pub use self::timeline::message_trace::MessageTrace;
+use self::timeline::recorded;
+pub use self::timeline::recorded::Recorded;
+pub use self::timeline::run::{Branch, Fork, Run};
+pub use self::timeline::weight::{is_heartbeat, is_in_journal, weight};
+use self::ui::UiState;
+use self::ui::diagram::DiagramState;
+pub use self::ui::panels::{HeldTree, Panels};
+use self::ui::select::Focus;
+use self::ui::stage::StageState;
+use crate::i18n::{Lang, Words};
+use crate::layout::Moved;
+use crate::live::Live;
+use crate::shared_run::{OpenError, SharedRun};
+use crate::view_state::Selection;
+
+/// The first cluster that a visitor sees.
+pub const NODES: u8 = 5;
+pub const SEED: u64 = 42;
+/// The slowest and the fastest speed, as powers of two of real time.
+pub const SPEEDS: core::ops::RangeInclusive<i32> = -9..=6;
+/// The limit of events in one frame, which keeps a frame short at any speed.
+const FRAME_EVENTS: u64 = 1_500;
+
+/// A document for print.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Sheet {
+    /// All lessons, with goals, durations and solutions.
+    Teachers,
+    /// The summary of one lesson.
+    Lesson(String),
+}
+
+/// A message above the stage.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Notice {
+    /// A shared run was executed and has the digest that its link says.
+    Reproduced(u64),
+    /// A shared run was executed and has another digest. `core` is whether this core made the link.
+    Differs { theirs: u64, ours: u64, core: bool },
+    /// A link or file was refused.
+    BadLink(OpenError),
+    /// A shared run is being executed: thousandths done.
+    Replaying(u32),
+    /// The link is on the clipboard.
+    Copied,
+    /// Another run has begun, and the one before is a step back in the browser's history.
+    NewRun,
+    /// The run is too long for a link and was saved as a file.
+    Filed,
+    /// The browser refused access to the clipboard: the link itself.
+    Link(String),
+    /// `RunUntil` reached its limit.
+    NotReached,
+    /// What an invariant promises.
+    Promise(Guarantee),
+    /// An export is being written: hundredths done.
+    Working(u32),
+}
+
+/// All that the page knows, by subject.
+pub struct Model {
+    pub run: Run,
+    pub words: Words,
+    pub playback: Playback,
+    pub ui: UiState,
+    pub stage: StageState,
+    pub focus: Focus,
+    pub course: Course,
+    pub console: Console,
+    pub origin: Origin,
+    pub mirror: LogMirror,
+    pub undo: UndoHistory,
+    chronicled: RefCell<Chronicled>,
+    deleted: Deleted,
+    pub jobs: Jobs,
+    pub comparison: Comparison,
+    /// The shared run that is being executed.
+    pub replay: Option<SharedRun>,
+    /// What there is to say of the recording that is shown instead of a run.
+    pub recorded: Option<Recorded>,
+    pub panels: Panels,
+    /// Loss per mille, longest delay in ms and operations per second, as last set for all links.
+    pub sliders: (u32, u32, u32),
+    pub judged: Judged,
+    pub bookmarks: Vec<Bookmark>,
+    pub diagram: DiagramState,
+    /// The real cluster, if a server gives this page.
+    pub live: Option<Live>,
+    /// The nodes of `otterkeeper dev`, if that serves this page.
+    pub dev: Option<Dev>,
+    /// Counts the changes of what the page shows.
+    pub version: u64,
+}
+
+impl Model {
+    /// A cluster in the middle of its first election.
+    pub fn new(nodes: u8, seed: u64, lang: Lang) -> Self {
+        let mut model = Self {
+            run: Run::new(nodes, seed),
+            words: Words::new(lang),
+            playback: Playback::default(),
+            ui: UiState::default(),
+            stage: StageState::default(),
+            focus: Focus::default(),
+            course: Course::default(),
+            console: Console::default(),
+            origin: Origin::first(nodes, seed),
+            mirror: LogMirror::default(),
+            undo: UndoHistory::default(),
+            chronicled: RefCell::default(),
+            deleted: Deleted::default(),
+            jobs: Jobs::default(),
+            comparison: Comparison::default(),
+            replay: None,
+            recorded: None,
+            panels: Panels::default(),
+            sliders: (0, 15, 0),
+            judged: Judged::default(),
+            bookmarks: Vec::new(),
+            diagram: DiagramState::default(),
+            live: None,
+            dev: None,
+            version: 0,
+        };
+        model.panels.renew();
+        model.run_to_first_election();
+        model
+    }
+
+    /// Goes back to the sandbox that every visit begins with.
+    pub fn return_to_first_run(&mut self) {
+        self.update_lesson(Learn::Leave);
+        if !self.origin.is_first_run || !self.run.interventions().is_empty() {
+            self.reset(Run::new(self.origin.first_run.0, self.origin.first_run.1));
+            self.run_to_first_election();
+            self.origin.is_first_run = true;
+        }
+    }
+
+    fn sim(&self) -> &Sim {
+        &self.run.sim
+    }
+
+    /// The broken guarantees that only the simulator can see.
+    pub fn breaches(&self) -> &[Breach] {
+        self.sim().breaches()
+    }
+
+    /// The cluster at the present moment: all that components may see of it.
+    pub fn cluster(&self) -> &dyn ClusterView {
+        match (&self.live, self.shown_dev()) {
+            (Some(live), _) if live.shown => &live.cluster,
+            (_, Some(dev)) => dev,
+            _ => self.run.cluster(),
+        }
+    }
+
+    /// Whether the page shows the real cluster, and not the playground.
+    pub fn shows_live(&self) -> bool {
+        self.live.as_ref().is_some_and(|live| live.shown)
+    }
+
+    /// Whether the page shows real nodes, in any of its places.
+    pub fn is_real(&self) -> bool {
+        self.shows_live() || self.shown_dev().is_some()
+    }
+
+    /// The digest of the cluster's whole state.
+    pub fn digest(&self) -> u64 {
+        self.sim().digest()
+    }
+
+    /// How many events have happened up to the present moment.
+    pub fn events(&self) -> u64 {
+        self.run.events()
+    }
+
+    /// The run up to the present moment.
+    pub fn record(&self) -> Record {
+        Record::of(self.sim())
+    }
+
+    /// Whether a shared run is being executed, or a job is under way.
+    pub fn is_at_work(&self) -> bool {
+        self.replay.is_some() || self.jobs.now.is_some()
+    }
+
+    /// Lets `ms` of wall time pass.
+    pub fn frame(&mut self, ms: f64) {
+        if self.is_real() {
+            return;
+        }
+        if self.replay.is_some() {
+            self.replay_on();
+            return;
+        }
+        self.work(ms);
+        if self.playback.playing {
+            self.play(ms);
+            self.deleted.age(ms);
+            self.after_change();
+        }
+        self.judge_when_due(ms);
+    }
+
+    fn play(&mut self, ms: f64) {
+        let us = ms.clamp(0.0, 100.0) * 1_000.0;
+        if self.playback.auto_speed || self.course.lesson.is_some() {
+            self.play_events(us);
+        } else {
+            let target = self.playback.after(self.run.now(), us);
+            self.run.advance(target, FRAME_EVENTS);
+        }
+    }
+
+    /// Plays event by event, because each can change the speed, and a lesson acts and stops at the very moment for which it
+    /// waits. `left` is the wall time in microseconds.
+    fn play_events(&mut self, mut left: f64) {
+        for _ in 0..FRAME_EVENTS {
+            let is_directed = self.direct();
+            if !self.playback.playing || 0.0 >= left {
+                break;
+            }
+            if is_directed && self.is_reached(&[]) {
+                continue;
+            }
+            let from = self.run.now();
+            let target = self.playback.after(from, left);
+            let start = self.run.start();
+            let next = self.run.next_event();
+            if next.is_none_or(|next| start + target < next) {
+                self.run.advance(target, 1);
+                self.follow_events(left);
+                break;
+            }
+            let known = self.run.journal().len();
+            self.run.step();
+            let took = (self.run.now().0 - from.0) as f64 / f64::from(self.playback.speed).exp2();
+            left -= took;
+            self.follow_events(took);
+            let journal = self.run.journal();
+            let new = journal[known.min(journal.len())..].to_vec();
+            if is_directed {
+                self.is_reached(&new);
+            }
+            self.check_lesson();
+            if self.playback.stops_at_two_leaders && self.is_climax() {
+                self.playback.hold();
+            }
+        }
+    }
+
+    /// Carries out an action of the visitor.
+    pub fn update(&mut self, action: impl Into<Action>) {
+        let action = action.into();
+        if self.replay.is_some() && !is_allowed_in_replay(&action)
+            || self.run.recording.is_some() && !recorded::is_allowed(&action)
+        {
+            return;
+        }
+        let is_deed = matches!(
+            action,
+            Action::Intervene(_) | Action::Client(Client::Write(_) | Client::Command(_))
+        );
+        if matches!(action, Action::Learn(_)) {
+            self.deleted = Deleted::default();
+        }
+        let done = self.run.interventions().len();
+        if !matches!(action, Action::Ui(_)) && core::mem::take(&mut self.playback.is_held) {
+            // The page stopped time by itself, so it also lets it go on.
+            self.playback.playing = is_deed;
+        }
+        match action {
+            Action::Ui(action) => self.update_ui(action),
+            action if self.shown_dev().is_some() => self.order(action),
+            Action::Lanes(action) => self.update_lanes(action),
+            Action::Panel(action) => self.update_panel(action),
+            Action::Travel(action) => self.update_travel(action),
+            Action::Timeline(action) => self.update_timeline(action),
+            Action::Intervene(action) => self.intervene(action),
+            Action::Client(action) => self.update_client(action),
+            Action::Learn(action) => self.update_lesson(action),
+            Action::Work(action) => self.update_job(action),
+        }
+        if let Some(press @ [_, _, ..]) = self.run.interventions().get(done..).filter(|_| is_deed) {
+            self.undo.presses.push(press.to_vec());
+        }
+        self.after_change();
+    }
+
+    fn update_ui(&mut self, action: Ui) {
+        match action {
+            Ui::Tab(tab) => self.ui.open(tab),
+            Ui::ToggleMore => self.ui.more = !self.ui.more,
+            Ui::Menu(node) if self.shows_live() || self.recorded.is_some() => {
+                self.select(node.map(Selection::Node));
+            }
+            Ui::Simulate { tree } => {
+                self.stage.is_tree = tree;
+                self.live.iter_mut().for_each(|live| live.shown = false);
+                self.dev.iter_mut().for_each(|dev| dev.shown = false);
+            }
+            Ui::Menu(node) => {
+                self.select(node.map(Selection::Node).or(self.focus.selection));
+                self.focus.menu = node;
+            }
+            Ui::TogglePromises => self.ui.promises = !self.ui.promises,
+            Ui::SelectAlso(node) => self.select_also(node),
+            Ui::SelectNodes(nodes) => {
+                let mut nodes = nodes.into_iter();
+                self.select(nodes.next().map(Selection::Node));
+                self.focus.others = nodes.collect();
+            }
+            Ui::Move(node, to) => self.stage.moved.set(node, to),
+            Ui::Select(selection) => self.select(selection),
+            Ui::SelectMessage { forward } => {
+                // The messages have to stay while a visitor goes from one to the next.
+                self.playback.playing = false;
+                let next = self.next_message(forward);
+                self.select(next.map(Selection::Message));
+            }
+            Ui::ScrollLog(by) => self.ui.log_back = self.ui.log_back.saturating_add_signed(by),
+            Ui::Language(lang) => self.words = Words::new(lang),
+            Ui::Help(on) => self.ui.help = on,
+            Ui::ExportMenu(on) => self.ui.export_menu = on,
+            Ui::ToggleShortcuts => self.ui.shortcuts_off = !self.ui.shortcuts_off,
+            Ui::ToggleScissors => self.stage.scissors = !self.stage.scissors,
+            Ui::ToggleHeartbeats => self.ui.heartbeats_hidden = !self.ui.heartbeats_hidden,
+            Ui::ToggleDetails => self.ui.details = !self.ui.details,
+            Ui::Explain(guarantee) => self.ui.notice = Some(Notice::Promise(guarantee)),
+            Ui::CloseNotice => self.ui.notice = None,
+            Ui::Note(note) => self.origin.note = note,
+            Ui::Refresh => {}
+        }
+    }
+
+    /// Brings all that follows from the run up to its present moment.
+    fn after_change(&mut self) {
+        self.mirror.update(&self.run);
+        self.note_deleted();
+        self.update_ghost();
+        self.recall_message();
+        self.check_lesson();
+        self.changed();
+    }
+
+    /// Has the page drawn again.
+    fn changed(&mut self) {
+        self.version += 1;
+    }
+
+    /// Whether the panels at the side are open. Some lessons need them.
+    pub fn shows_panels(&self) -> bool {
+        let looks = |progress: &LessonProgress| progress.lesson.look.is_some();
+        self.ui.more || self.course.lesson.as_ref().is_some_and(looks)
+    }
+
+    /// The groups of nodes that the stage draws as islands. Servers do not know enough about each other's links for that.
+    pub fn islands(&self) -> Vec<Vec<NodeId>> {
+        match self.shows_live() {
+            true => vec![self.cluster().members()],
+            false => majority::islands(self.cluster()),
+        }
+    }
+
+    /// Whether the stage shows the tree and its clients, and not the raft.
+    pub fn shows_tree(&self) -> bool {
+        let is_simulated = !self.is_real() && self.recorded.is_none();
+        is_simulated
+            && self
+                .course
+                .lesson
+                .as_ref()
+                .map_or(self.stage.is_tree, |progress| {
+                    progress.lesson.look.as_deref() == Some("clients")
+                })
+    }
+
+    /// The running leader of the highest term.
+    pub fn leader(&self) -> Option<NodeId> {
+        leader(self.cluster())
+    }
+
+    /// Replaces the run, and forgets all that belongs to the old one.
+    fn reset(&mut self, run: Run) {
+        self.run = run;
+        self.origin.reset();
+        self.playback.reset();
+        self.console.reset();
+        self.focus.set(None);
+        self.mirror.clear();
+        self.panels.renew();
+        self.bookmarks.clear();
+        self.undo = UndoHistory::default();
+        self.jobs = Jobs::default();
+        self.comparison = Comparison::default();
+        self.chronicled = RefCell::default();
+        self.deleted = Deleted::default();
+        self.judged = Judged::default();
+        self.sliders = (0, 15, 0);
+        self.stage.moved = Moved::default();
+        self.course.lesson = None;
+        self.diagram.left_edge = None;
+        self.ui.notice = None;
+        (self.replay, self.recorded) = (None, None);
+    }
+}
+
+/// Whether an action leaves the run alone that is being executed.
+const fn is_allowed_in_replay(action: &Action) -> bool {
+    matches!(
+        action,
+        Action::Ui(Ui::Language(_) | Ui::Help(_) | Ui::ExportMenu(_) | Ui::Refresh)
+            | Action::Timeline(Timeline::New { .. })
+    )
+}

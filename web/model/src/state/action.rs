@@ -1,0 +1,280 @@
+//! What a visitor can do, by subject. Each subject is an enum of its own, and the model handles it in one
+//! match without a wildcard: a variant that is not handled does not compile.
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::scenario::Wanted;
+use otterkeeper_core::sim::{ClientId, FlightId, Guarantee};
+
+use super::Until;
+use crate::export_format::Format;
+use crate::i18n::Lang;
+use crate::view_state::{Selection, Tab};
+
+/// One act of a visitor.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Action {
+    Ui(Ui),
+    Lanes(Lanes),
+    Panel(Panel),
+    Travel(Travel),
+    Timeline(Timeline),
+    Intervene(Intervene),
+    Client(Client),
+    Learn(Learn),
+    Work(Work),
+}
+
+macro_rules! subjects {
+    ($($subject:ident)*) => {
+        $(impl From<$subject> for Action {
+            fn from(action: $subject) -> Self {
+                Self::$subject(action)
+            }
+        })*
+    };
+}
+
+subjects! { Ui Lanes Panel Travel Timeline Intervene Client Learn Work }
+
+/// The page around the cluster: tabs, dialogs, the selection.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Ui {
+    Tab(Tab),
+    /// Shows all panels, or only stage, story, log and time.
+    ToggleMore,
+    /// Shows the simulation: its raft, or its tree and clients.
+    Simulate {
+        tree: bool,
+    },
+    /// Opens the menu of a node, or closes it.
+    Menu(Option<NodeId>),
+    /// Lists all promises, or only the broken ones.
+    TogglePromises,
+    Select(Option<Selection>),
+    /// Adds a node to the selected ones, or takes it away.
+    SelectAlso(NodeId),
+    SelectNodes(Vec<NodeId>),
+    /// Moves a node on the stage by these parts of its size.
+    Move(NodeId, (f64, f64)),
+    /// Selects the message under way that arrives next, or the one before.
+    SelectMessage {
+        forward: bool,
+    },
+    /// Scrolls the log table by so many entries into the past.
+    ScrollLog(i64),
+    Language(Lang),
+    Help(bool),
+    /// Opens or closes the menu of export formats.
+    ExportMenu(bool),
+    /// Turns shortcuts of a single character on or off.
+    ToggleShortcuts,
+    /// Turns the tool on or off that cuts links by a stroke.
+    ToggleScissors,
+    /// Shows or hides heartbeats.
+    ToggleHeartbeats,
+    /// Shows or hides the small steps of the story.
+    ToggleDetails,
+    /// Shows what an invariant promises.
+    Explain(Guarantee),
+    CloseNotice,
+    /// Sets the note that goes with the next link, or closes the one that came with this one.
+    Note(Option<String>),
+    /// Draws the page after the model was changed by other means than an action.
+    Refresh,
+}
+
+/// The space-time diagram.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Lanes {
+    /// Opens or closes the diagram.
+    Toggle,
+    /// Sets the height in pixels.
+    Height(u32),
+    /// Doubles the time that is shown so many times, or halves it.
+    Zoom(i32),
+    /// Moves the window by so many thousandths of its width.
+    Pan(i64),
+    /// Shows only causes and effects of the selection, or everything.
+    ToggleLens,
+    /// Highlights messages that fit these words.
+    Find(String),
+    /// Shows or hides the lane of a node; 0 stands for the clients.
+    ToggleLane(u64),
+}
+
+/// What the panels on the right show.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Panel {
+    /// Seconds of the call history that are shown.
+    Window(u32),
+    /// Shows or hides the calls of a client.
+    ToggleCaller(ClientId),
+    /// Shows or hides a kind of calls.
+    ToggleKind(usize),
+    /// Shows or hides a value in the table of all nodes.
+    ToggleValue(usize),
+    /// Shows a value below each node on the stage, counted from 1; 0 shows none.
+    ValueOnStage(usize),
+    /// Shows the Stat of a znode.
+    Znode(String),
+    /// Shows only paths that contain this text.
+    FindPath(String),
+    /// Shows the tree from this row on.
+    TreeFrom(usize),
+    /// Keeps the tree as it is, or lets it follow the run again.
+    ToggleHold,
+    /// Asks for a confirmation to delete a znode with its children, or withdraws the question.
+    AskDelete(Option<String>),
+    /// Shows the present tree at this znode, or at the closest parent that is left.
+    Reveal(String),
+}
+
+/// Moments of the run.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Travel {
+    Play(bool),
+    TogglePlay,
+    /// Sets the speed to a power of two of real time.
+    Speed(i32),
+    /// Lets the speed follow the events, or keeps it as it is.
+    ToggleAutoSpeed,
+    StepForward,
+    StepBack,
+    /// Goes to the next or the previous important event.
+    Turn {
+        forward: bool,
+    },
+    Start,
+    Newest,
+    To(Span),
+    ToEvent(u64),
+    /// Goes to a time at which a message was under way, and selects the message.
+    ToFlight(FlightId, Span),
+    ToBookmark(usize),
+    /// Marks this moment, or removes its mark.
+    ToggleBookmark,
+    /// Chooses what `RunUntil` waits for.
+    Until(Until),
+    RunUntil,
+    Undo,
+    Redo,
+}
+
+/// Runs and their branches.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Timeline {
+    /// Starts another run.
+    New {
+        nodes: u8,
+        seed: u64,
+    },
+    /// Starts a run of a cluster with these settings, as links have them, and carries out a line of a script once there is a
+    /// leader.
+    Rehearse {
+        settings: String,
+        script: String,
+    },
+    Switch(usize),
+    Name(usize, String),
+    Delete(usize),
+    /// Compares the present branch with another one, or stops comparing.
+    Compare(Option<usize>),
+    /// Shows or hides the cluster as it would be without the last intervention.
+    Ghost(bool),
+}
+
+/// What is done to the cluster. Without a number, the selected node is meant.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Intervene {
+    Kill,
+    Restart,
+    KillOrRestart,
+    PauseOrResume,
+    IsolateOrRejoin,
+    Campaign,
+    FreezeOrThawDisk,
+    TakeSnapshot,
+    /// The node loses its disk.
+    Wipe,
+    /// All nodes become voters, each with the replica that it is now.
+    AddAgain,
+    /// The leader transfers its leadership to the node.
+    TransferLeadership,
+    CutOrHeal(NodeId, NodeId),
+    Cut(Vec<(NodeId, NodeId)>),
+    HealAll,
+    /// Separates a minority, with the leader in it, from the other nodes.
+    Split,
+    /// The same with a client that writes on each side, and time stops when there are two leaders.
+    SplitNetwork,
+    KillLeader,
+    /// Heals all links. If none is broken, restarts and wakes all nodes.
+    Recover,
+    IsolateLeader,
+    /// Sets the chance of loss on all links, per mille.
+    Loss(u32),
+    /// Sets the longest delay on all links, in ms.
+    Delay(u32),
+    /// Sets the operations per second of the workload.
+    Load(u32),
+    DropMessage,
+    DelayMessage,
+    DuplicateMessage,
+    DeliverMessage,
+    /// Script lines, separated by semicolons.
+    Script(String),
+}
+
+/// Clients and their command line.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Client {
+    /// Writes this value, or else the next word: through the leader, or on each side of a partition.
+    Write(Option<String>),
+    /// Starts or stops the demo clients of real nodes.
+    Count(bool),
+    Command(String),
+    /// Shows the tree of a node and sends commands to it.
+    At(NodeId),
+    Select(ClientId),
+    /// Chooses whether the next client repeats a call whose reply was lost.
+    ToggleRepeat,
+    Disconnect(ClientId),
+    Kill(ClientId),
+    PauseOrResume(ClientId),
+}
+
+/// Lessons.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Learn {
+    /// Lists the lessons, with those about planted bugs first or last. The lesson under way ends; its run stays.
+    List {
+        rules: bool,
+    },
+    /// Starts a lesson at its first step.
+    Begin(String),
+    Step(usize),
+    /// Goes to the next screen, or to the one before.
+    Next,
+    Back,
+    /// Starts the latest task again.
+    Again,
+    /// Notes which node the visitor expects to lead.
+    Guess(NodeId),
+    /// Carries out the present task for the visitor.
+    Show,
+    /// Ends the lesson and keeps its run.
+    Leave,
+}
+
+/// Work that takes longer than a frame.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Work {
+    Export(Format),
+    /// Searches for a run.
+    Find(Wanted),
+    /// Searches for the fewest interventions that break the promise of the lesson.
+    Shrink,
+    PlayShortest,
+    Cancel,
+}

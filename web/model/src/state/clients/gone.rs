@@ -1,0 +1,51 @@
+//! Clients that were killed: their sessions live on until they expire.
+
+use otterkeeper_core::base::id::{NodeId, SessionId};
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::sim::{ClientEvent, ClientId, SimEventKind};
+
+use crate::state::Model;
+
+/// A client without a process, whose session has not ended yet.
+pub struct GoneClient {
+    pub id: ClientId,
+    pub node: NodeId,
+    pub session: SessionId,
+    /// What is left of its session, as the leader counts it.
+    pub left: Span,
+}
+
+impl Model {
+    pub fn gone_clients(&self) -> Vec<GoneClient> {
+        let cluster = self.cluster();
+        let Some(leader) = self.leader() else {
+            return Vec::new();
+        };
+        let has_client = |session| cluster.clients().any(|client| client.session == session);
+        let orphans = cluster.sessions(leader);
+        let orphans = orphans.filter(|session| !has_client(session.id));
+        let gone = orphans.filter_map(|session| {
+            let due = session.deadline?;
+            Some(GoneClient {
+                id: self.client_of(session.id)?,
+                node: session.node,
+                session: session.id,
+                left: due.since(cluster.clock(leader)),
+            })
+        });
+        gone.collect()
+    }
+
+    /// The client that a session was opened for, if it is one of the visitor's or of a lesson.
+    fn client_of(&self, wanted: SessionId) -> Option<ClientId> {
+        let journal = self.run.journal().iter().rev();
+        let mut clients = journal.filter_map(|event| match event.what {
+            SimEventKind::Client {
+                client,
+                event: ClientEvent::Attached { session, .. },
+            } if session == wanted => Some(client),
+            _ => None,
+        });
+        clients.next()
+    }
+}

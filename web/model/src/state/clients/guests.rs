@@ -1,0 +1,230 @@
+//! The clients as the stages show them: where each belongs, and what became of its last call.
+
+use otterkeeper_core::base::id::{NodeId, SessionId};
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::request::{Op, Request, Response};
+use otterkeeper_core::service::tree::Tree;
+use otterkeeper_core::sim::{CallEnd, ClientId, ClientView, Intervention};
+
+use super::console::{OTTER, WORKLOAD};
+use crate::command;
+use crate::layout::Layout;
+use crate::layout::geometry::Point;
+use crate::layout::tree::TreeLayout;
+use crate::state::Model;
+
+/// How many clients the ZooKeeper stage shows.
+const CARDS: usize = 6;
+
+/// A client on the Raft stage.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Guest {
+    pub id: ClientId,
+    /// The node that it talks to, or talked to last.
+    pub home: NodeId,
+    pub is_attached: bool,
+    /// Whether it was killed, and only its session is left.
+    pub is_gone: bool,
+}
+
+/// Where the clients stand on the Raft stage.
+#[derive(Default)]
+pub struct Seating {
+    /// The clients that have room, and whether that is enough for a card.
+    pub seated: Vec<(Guest, Point, bool)>,
+    /// How many have no room on each shore.
+    pub more: [usize; 2],
+}
+
+/// What became of a call.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Outcome {
+    Waiting,
+    Accepted,
+    /// A read returned this.
+    Read(String),
+    /// The name of the error.
+    Refused(&'static str),
+    /// The connection ended before the reply.
+    Unknown,
+}
+
+impl Model {
+    pub fn guests(&self) -> Vec<Guest> {
+        if let Some(dev) = self.shown_dev() {
+            return dev.guests();
+        }
+        let guest = |client: ClientView| {
+            let is_named = client.id.0 < WORKLOAD;
+            let last = || self.last_home(client.id).filter(|_| is_named);
+            Some(Guest {
+                id: client.id,
+                home: client.node.or_else(last)?,
+                is_attached: client.attached,
+                is_gone: false,
+            })
+        };
+        let gone = self.gone_clients().into_iter().map(|client| Guest {
+            id: client.id,
+            home: client.node,
+            is_attached: false,
+            is_gone: true,
+        });
+        let clients = self.cluster().clients().filter_map(guest);
+        let mut guests: Vec<Guest> = clients.chain(gone).collect();
+        guests.sort_by_key(|guest| guest.id);
+        guests.dedup_by_key(|guest| guest.id);
+        guests
+    }
+
+    /// The node of a client's last call, or else the one that it was opened at.
+    fn last_home(&self, id: ClientId) -> Option<NodeId> {
+        let mut done = self.run.interventions().iter().rev();
+        let opened = done.find_map(|one| match &one.intervention {
+            Intervention::OpenClient { client, node } if *client == id => Some(*node),
+            Intervention::OpenClientWith {
+                client, servers, ..
+            } if *client == id => servers.first().copied(),
+            _ => None,
+        });
+        let call = self.cluster().calls(id).last();
+        call.map(|call| call.node).or(opened)
+    }
+
+    /// Gives each client a place on the shore that is closer to its node.
+    pub fn seating(&self, layout: &Layout) -> Seating {
+        let (mut seating, mut cards, mut seats) = (Seating::default(), [0; 2], [0; 2]);
+        for guest in self.guests() {
+            let shore = layout.shore(guest.home);
+            let card = layout.card(shore, cards[shore]);
+            if let Some(spot) = card.filter(|_| guest.id.0 < WORKLOAD) {
+                cards[shore] += 1;
+                seating.seated.push((guest, spot, true));
+            } else if let Some(spot) = layout.seat(shore, seats[shore]) {
+                seats[shore] += 1;
+                seating.seated.push((guest, spot, false));
+            } else {
+                seating.more[shore] += 1;
+            }
+        }
+        seating
+    }
+
+    /// A client's last call in short, and what became of it.
+    pub fn last_call(&self, id: ClientId) -> Option<(String, Outcome)> {
+        if let Some(dev) = self.shown_dev() {
+            return dev.last_call(id);
+        }
+        let cluster = self.cluster();
+        let is_own = |request: &Request| !matches!(request, Request::Ping | Request::Connect(_));
+        let sent = cluster.calls(id).filter(|it| is_own(&it.request)).last();
+        let is_pending = cluster.clients().any(|it| it.id == id && 0 < it.pending);
+        // A client without a connection holds its calls back, so they are not in its history yet.
+        if is_pending && sent.is_none_or(|call| call.end.is_some()) {
+            let mut done = self.run.interventions().iter().rev();
+            return done.find_map(|one| match &one.intervention {
+                Intervention::Client { client, request } if *client == id => {
+                    Some((in_short(request), Outcome::Waiting))
+                }
+                _ => None,
+            });
+        }
+        let call = sent?;
+        let outcome = match &call.end {
+            None => Outcome::Waiting,
+            Some(CallEnd::Unknown { .. }) => Outcome::Unknown,
+            Some(CallEnd::Returned { reply, .. }) => match &reply.result {
+                Err(error) => Outcome::Refused(command::error_name(*error)),
+                Ok(Response::Data { data, .. }) => Outcome::Read(command::show(data.as_deref())),
+                Ok(_) => Outcome::Accepted,
+            },
+        };
+        Some((in_short(&call.request), outcome))
+    }
+
+    /// The places on the ZooKeeper stage, and the clients that have cards there. The stores have the cards after theirs.
+    pub fn tree_layout(&self) -> (TreeLayout, Vec<Guest>) {
+        let mut guests = self.guests();
+        guests.retain(|guest| guest.id.0 < WORKLOAD);
+        guests.truncate(CARDS);
+        let cards = guests.len() + self.cluster().stores().take(2).count();
+        let layout = TreeLayout::new(
+            self.newest_tree(),
+            &self.deleted.paths(),
+            cards,
+            self.stage.aspect,
+        );
+        (layout, guests)
+    }
+
+    /// The session that a client has, or had when it was killed.
+    pub fn session_of(&self, id: ClientId) -> Option<SessionId> {
+        let view = self.cluster().clients().find(|client| client.id == id);
+        let gone = || {
+            self.gone_clients()
+                .into_iter()
+                .find(|client| client.id == id)
+        };
+        let session = view.map(|it| it.session).or_else(|| Some(gone()?.session));
+        session.filter(|session| session.0 != 0)
+    }
+
+    /// What is left of a client's session by the leader's clock, with its timeout, and whether the session has ended.
+    pub fn session_left(&self, id: ClientId) -> (Option<(Span, Span)>, bool) {
+        let cluster = self.cluster();
+        let Some((session, leader)) = self.session_of(id).zip(self.leader()) else {
+            return (None, false);
+        };
+        let Some(found) = cluster.sessions(leader).find(|it| it.id == session) else {
+            // A new leader may not have applied the session's beginning yet.
+            let applied = |id| cluster.member(id).map(|member| member.applied);
+            return (
+                None,
+                applied(leader) == self.newest_node().and_then(applied),
+            );
+        };
+        let left = found.deadline.map(|due| due.since(cluster.clock(leader)));
+        (
+            left.map(|left| (left.min(found.timeout), found.timeout)),
+            false,
+        )
+    }
+
+    /// The paths that a client watches.
+    pub fn watched_by(&self, id: ClientId) -> Vec<String> {
+        let watches = self.cluster().watches(id);
+        watches.map(|(path, _)| path.to_owned()).collect()
+    }
+
+    /// The value that an otter holds: what its node has applied for the demo's znode.
+    pub fn held_by(&self, id: NodeId) -> Option<String> {
+        if let Some(dev) = self.shown_dev() {
+            return dev.node(id)?.value.clone();
+        }
+        let znode = self.cluster().tree(id)?.get(OTTER)?;
+        Some(String::from_utf8_lossy(znode.data()?).into_owned())
+    }
+
+    /// The tree of the node that has applied the most.
+    pub fn newest_tree(&self) -> Option<&Tree> {
+        self.cluster().tree(self.newest_node()?)
+    }
+
+    fn newest_node(&self) -> Option<NodeId> {
+        let cluster = self.cluster();
+        let members = cluster.members().into_iter();
+        let members = members.filter_map(|id| cluster.member(id));
+        Some(members.max_by_key(|member| member.applied)?.id)
+    }
+}
+
+fn in_short(request: &Request) -> String {
+    match request {
+        Request::Write(Op::Create { path, data, .. } | Op::SetData { path, data, .. })
+            if path == OTTER =>
+        {
+            format!("set {}", command::show(data.as_deref()))
+        }
+        _ => command::typed(request),
+    }
+}

@@ -1,0 +1,240 @@
+//! What a visitor does to the cluster: actions become interventions.
+
+mod rehearsal;
+mod script_lines;
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::scenario;
+use otterkeeper_core::sim::{FlightId, Intervention};
+
+use self::rehearsal::rehearse;
+use super::{Intervene, Model, votes};
+use crate::layout::Moved;
+use crate::view_state::Selection;
+
+/// By how much a message is delayed.
+const DELAY: Span = Span::from_ms(50);
+
+impl Model {
+    pub(super) fn intervene(&mut self, action: Intervene) {
+        self.focus.menu = None;
+        let (first, others) = (
+            self.focus.selection,
+            core::mem::take(&mut self.focus.others),
+        );
+        let is_of_node = matches!(
+            action,
+            Intervene::Kill
+                | Intervene::Restart
+                | Intervene::KillOrRestart
+                | Intervene::PauseOrResume
+                | Intervene::IsolateOrRejoin
+                | Intervene::Campaign
+                | Intervene::FreezeOrThawDisk
+                | Intervene::TakeSnapshot
+                | Intervene::Wipe
+        );
+        for node in others.iter().filter(|_| is_of_node) {
+            self.focus.selection = Some(Selection::Node(*node));
+            let interventions = self.interventions(action.clone());
+            self.act(interventions);
+        }
+        (self.focus.selection, self.focus.others) = (first, others);
+        let interventions = self.interventions(action);
+        self.act(interventions);
+        if let Some(Selection::Message(id)) = self.focus.selection
+            && self.sim().flight(id).is_none()
+        {
+            self.focus.selection = None;
+        }
+    }
+
+    /// Carries out interventions at this moment. What was undone before cannot be redone after that.
+    pub(super) fn act(&mut self, interventions: Vec<Intervention>) {
+        if !interventions.is_empty() {
+            self.undo.undone.clear();
+        }
+        for intervention in interventions {
+            self.run.act(intervention);
+        }
+    }
+
+    /// What an action means for the cluster as it is now.
+    fn interventions(&mut self, action: Intervene) -> Vec<Intervention> {
+        let (target, leader) = (self.focus.target(), self.leader());
+        let one = |one: Option<Intervention>| one.into_iter().collect();
+        let up = |id: &NodeId| self.sim().node(*id).is_some();
+        match action {
+            Intervene::Kill => one(target.filter(up).map(Intervention::Kill)),
+            Intervene::Restart => one(target.filter(|id| !up(id)).map(Intervention::Restart)),
+            Intervene::KillOrRestart => one(target.map(|id| match up(&id) {
+                true => Intervention::Kill(id),
+                false => Intervention::Restart(id),
+            })),
+            Intervene::PauseOrResume => one(target.map(|id| match self.sim().is_paused(id) {
+                true => Intervention::Resume(id),
+                false => Intervention::Pause(id),
+            })),
+            Intervene::IsolateOrRejoin => one(target.map(|id| match self.sim().is_isolated(id) {
+                true => Intervention::Rejoin(id),
+                false => Intervention::Isolate(id),
+            })),
+            Intervene::Campaign => one(target.map(Intervention::Campaign)),
+            Intervene::FreezeOrThawDisk => one(target.map(|id| match self.is_frozen(id) {
+                true => Intervention::ThawDisk(id),
+                false => Intervention::FreezeDisk(id),
+            })),
+            Intervene::TakeSnapshot => one(target.map(Intervention::TakeSnapshot)),
+            Intervene::Wipe => one(target.map(Intervention::Wipe)),
+            Intervene::AddAgain => one(leader.map(|node| Intervention::Members {
+                node,
+                voters: self.sim().nodes().collect(),
+                learners: Vec::new(),
+            })),
+            Intervene::TransferLeadership => one(leader
+                .filter(|from| target.is_some_and(|to| to != *from))
+                .map(|from| Intervention::Transfer { from, to: target })),
+            Intervene::CutOrHeal(from, to) => match self.sim().link(from, to).up {
+                true => vec![Intervention::Cut { from, to }],
+                false => self.heal(from, to),
+            },
+            Intervene::Cut(links) => self.cut(links),
+            Intervene::HealAll => vec![Intervention::HealAll],
+            Intervene::Split => self.cut(between(&self.sides(leader))),
+            Intervene::SplitNetwork => {
+                let sides = self.sides(leader);
+                let clients = self.open_clients(&sides);
+                (self.playback.stops_at_two_leaders, self.stage.moved) = (true, Moved::default());
+                self.console.split_writer = clients.first().copied();
+                let mut split = self.cut(between(&sides));
+                if let [writer, _] = clients[..] {
+                    // The old leader steps down too soon for a visitor to get a write into its log.
+                    split.extend(self.first_writes(&clients));
+                    let (wait, hurried) = rehearse(self.sim(), &split, &sides[0], writer);
+                    split.extend(hurried);
+                    self.run.advance(Span(self.run.now().0 + wait.0), u64::MAX);
+                }
+                split
+            }
+            Intervene::KillLeader => one(leader.map(Intervention::Kill)),
+            Intervene::Recover => self.repairs(),
+            Intervene::IsolateLeader => one(leader.map(Intervention::Isolate)),
+            Intervene::Loss(per_mille) => {
+                self.sliders.0 = per_mille;
+                let link = None;
+                vec![Intervention::Loss { link, per_mille }]
+            }
+            Intervene::Delay(ms) => {
+                self.sliders.1 = ms;
+                let (link, (min, max)) = (None, delays(ms));
+                vec![Intervention::Delay { link, min, max }]
+            }
+            Intervene::Load(ops_per_second) => {
+                self.sliders.2 = ops_per_second;
+                vec![Intervention::Workload { ops_per_second }]
+            }
+            Intervene::DropMessage => self.to_message(Intervention::DropFlight),
+            Intervene::DelayMessage => {
+                self.to_message(|flight| Intervention::DelayFlight { flight, by: DELAY })
+            }
+            Intervene::DuplicateMessage => self.to_message(Intervention::DuplicateFlight),
+            Intervene::DeliverMessage => self.to_message(Intervention::DeliverFlight),
+            Intervene::Script(lines) => {
+                // Each line is understood in the state that the lines before it leave.
+                self.undo.undone.clear();
+                lines.split(';').for_each(|line| self.run_script_line(line));
+                Vec::new()
+            }
+        }
+    }
+
+    /// Carries out one line of a script. A line that makes no sense at this moment does nothing.
+    pub(super) fn run_script_line(&mut self, line: &str) {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        for intervention in scenario::interventions(self.sim(), &words).unwrap_or_default() {
+            self.run.act(intervention);
+        }
+    }
+
+    fn is_frozen(&self, id: NodeId) -> bool {
+        self.sim().disk(id).is_some_and(|disk| disk.frozen)
+    }
+
+    fn to_message(&self, intervention: fn(FlightId) -> Intervention) -> Vec<Intervention> {
+        let message = self.message().map(|flight| intervention(flight.id));
+        message.into_iter().collect()
+    }
+
+    /// Cuts those of the directions that are up.
+    fn cut(&self, links: Vec<(NodeId, NodeId)>) -> Vec<Intervention> {
+        let links = links.into_iter();
+        let up = links.filter(|(from, to)| self.sim().link(*from, *to).up);
+        up.map(|(from, to)| Intervention::Cut { from, to })
+            .collect()
+    }
+
+    /// A majority and a minority. The leader is in the minority, where it has to step down, and so are nodes that are down.
+    fn sides(&self, leader: Option<NodeId>) -> [Vec<NodeId>; 2] {
+        let mut minority: Vec<NodeId> = self.sim().nodes().collect();
+        let timeout = |id: &NodeId| {
+            let timer = self.cluster().member(*id).map(|it| it.election_timer);
+            timer.map(|(armed, due)| due.since(armed))
+        };
+        let is_voter = |id: &NodeId| Some(*id) != leader && votes(self.sim(), *id);
+        let first = self.sim().nodes().filter(is_voter).min_by_key(timeout);
+        // The majority gets the shortest timeout and the longest ones, so that it rarely splits its vote.
+        minority.sort_by_key(|id| {
+            (
+                Some(*id) != leader,
+                is_voter(id),
+                Some(*id) == first,
+                timeout(id),
+            )
+        });
+        let majority = minority.split_off(((minority.len() - 1) / 2).max(1));
+        [majority, minority]
+    }
+
+    /// What `Intervene::Recover` does now. Links come first, so that a lesson can heal them and leave a node dead.
+    pub fn repairs(&self) -> Vec<Intervention> {
+        let cluster = self.cluster();
+        let ids = cluster.members();
+        let is_broken = |(from, to): (NodeId, NodeId)| {
+            let link = cluster.link(from, to).filter(|_| from != to);
+            link.is_some_and(|link| !link.up || link.clogged)
+        };
+        let mut links = ids.iter().flat_map(|a| ids.iter().map(|b| (*a, *b)));
+        if links.any(is_broken) {
+            return vec![Intervention::HealAll];
+        }
+        let repair = |id: &NodeId| match cluster.member(*id) {
+            None => Some(Intervention::Restart(*id)),
+            Some(_) => cluster.is_paused(*id).then_some(Intervention::Resume(*id)),
+        };
+        ids.iter().filter_map(repair).collect()
+    }
+
+    /// What brings one direction back: the end of its own cut, and of the isolation of its ends.
+    fn heal(&self, from: NodeId, to: NodeId) -> Vec<Intervention> {
+        let isolated = [from, to]
+            .into_iter()
+            .filter(|id| self.sim().is_isolated(*id));
+        let heal = [Intervention::Heal { from, to }].into_iter();
+        heal.chain(isolated.map(Intervention::Rejoin)).collect()
+    }
+}
+
+/// Both directions of all links between two sides.
+fn between([these, those]: &[Vec<NodeId>; 2]) -> Vec<(NodeId, NodeId)> {
+    let pairs = these.iter().flat_map(|a| those.iter().map(|b| (*a, *b)));
+    let mut links: Vec<_> = pairs.flat_map(|(a, b)| [(a, b), (b, a)]).collect();
+    links.sort_unstable();
+    links
+}
+
+/// The shortest and the longest delay for the longest delay of the slider, in ms.
+pub fn delays(ms: u32) -> (Span, Span) {
+    let max = u64::from(ms.max(1));
+    (Span::from_ms((max / 3).max(1)), Span::from_ms(max))
+}

@@ -1,0 +1,55 @@
+//! Times a split so that it shows two leaders. The old one steps down after the longest election timeout, so whether the
+//! majority has a leader and a confirmed write by then is a matter of chance. The split is tried on copies of the cluster.
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::raft::note::Role;
+use otterkeeper_core::sim::{ClientId, Intervention, Sim};
+
+/// How many moments are tried, and how far apart they are. Together they span two heartbeats.
+const MOMENTS: u64 = 8;
+const STEP: Span = Span::from_ms(13);
+/// How many new timeouts are tried.
+const DRAWS: usize = 16;
+/// For how many events a trial is followed.
+const EVENTS: u64 = 1_000;
+
+/// How long to wait before `split`, and what to add to it, for `writer` to get its reply while the old leader still leads.
+/// If all timeouts of the `majority` are too long, one of its nodes is made to time out, which has it draw a new one. If
+/// nothing helps, the split stays as it is.
+pub(crate) fn rehearse(
+    sim: &Sim,
+    split: &[Intervention],
+    majority: &[NodeId],
+    writer: ClientId,
+) -> (Span, Vec<Intervention>) {
+    let draws = (0..DRAWS).map(|draw| {
+        let campaign = Intervention::Campaign(majority[draw % majority.len()]);
+        vec![campaign; draw.div_ceil(majority.len())]
+    });
+    let mut plans = draws.flat_map(|hurried| {
+        (0..MOMENTS).map(move |moment| (Span(moment * STEP.0), hurried.clone()))
+    });
+    let works = |(wait, hurried): &(Span, Vec<Intervention>)| {
+        let mut trial = sim.clone();
+        trial.run_until(sim.now() + *wait, EVENTS);
+        let old = trial.nodes().find(|id| leads(&trial, *id));
+        for intervention in split.iter().chain(hurried) {
+            trial.apply(intervention);
+        }
+        for _ in 0..EVENTS {
+            if !trial.step_event() || !old.is_some_and(|id| leads(&trial, id)) {
+                break;
+            }
+            if trial.clients().any(|it| it.id == writer && it.pending == 0) {
+                return true;
+            }
+        }
+        false
+    };
+    plans.find(works).unwrap_or_default()
+}
+
+fn leads(sim: &Sim, id: NodeId) -> bool {
+    sim.node(id).is_some_and(|it| it.role() == Role::Leader)
+}

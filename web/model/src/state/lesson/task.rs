@@ -1,0 +1,254 @@
+//! Carries out the deeds of a step: in view when the visitor presses the button, at once when a link opens a later
+//! step, and together with a visitor who does some of them by hand.
+
+use core::mem::discriminant;
+use std::rc::Rc;
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::request::Request;
+use otterkeeper_core::scenario::{self, Order, PATIENCE, Progress};
+use otterkeeper_core::sim::{Event, Intervention};
+
+use super::names::target;
+use super::{LessonProgress, Phase, conditions};
+use crate::state::Model;
+
+/// The limit of events that a step may wait for while it is carried out at once.
+const ORDER_EVENTS: u64 = 200_000;
+/// How long time runs on after the last deed of a step whose checks do not hold yet.
+const GRACE: Span = Span::from_ms(5_000);
+
+/// How far the deeds of a step have come.
+#[derive(Default)]
+pub(super) struct Deeds {
+    /// For each deed that is done, the event at which it was.
+    pub(super) done: Vec<u64>,
+    /// How many deeds are to be done before time stops.
+    goal: usize,
+    /// What the next deed waits for.
+    wait: Option<Wait>,
+    /// Until when the step's checks may take after the last deed.
+    deadline: Option<Span>,
+    /// Whether a deed or the checks were waited for in vain.
+    pub(super) gave_up: bool,
+    /// How many interventions of the run are accounted for.
+    known: usize,
+    /// What the next `do` line meant at the last check, and who led then.
+    expected: Vec<Intervention>,
+    leader: Option<NodeId>,
+}
+
+enum Wait {
+    Time(Span),
+    /// A condition, and the time at which waiting ends.
+    Condition(Progress, Span),
+}
+
+impl Deeds {
+    pub(super) fn are_under_way(&self) -> bool {
+        self.done.len() < self.goal
+    }
+
+    /// Forgets what was done after an event, and stops.
+    pub(super) fn rewind(&mut self, event: u64) {
+        self.done.retain(|at| *at <= event);
+        (self.goal, self.wait, self.gave_up) = (0, None, false);
+        self.deadline = None;
+        self.expected.clear();
+    }
+
+    /// Whether an intervention of the visitor does what a line asks for. Any follower and any write will do.
+    fn accepts(&self, line: &str, wanted: &Intervention, made: &Intervention) -> bool {
+        let is_write = |one: &Intervention| {
+            matches!(
+                one,
+                Intervention::Client {
+                    request: Request::Write(_),
+                    ..
+                }
+            )
+        };
+        let is_of_follower = line.ends_with("follower")
+            && discriminant(wanted) == discriminant(made)
+            && target(made) != self.leader;
+        wanted == made || is_of_follower || is_write(wanted) && is_write(made)
+    }
+}
+
+impl LessonProgress {
+    /// The next line that intervenes, with its place among the deeds.
+    fn next_line(&self) -> Option<(usize, String)> {
+        let deeds = self.current().deeds.iter().enumerate();
+        let mut left = deeds.skip(self.deeds.done.len());
+        left.find_map(|(place, order)| match order {
+            Order::Do(line) => Some((place, line.clone())),
+            _ => None,
+        })
+    }
+}
+
+impl Model {
+    /// Starts what is left of the present screen's task.
+    pub(super) fn start_task(&mut self) {
+        if let Some(progress) = &mut self.course.lesson {
+            progress.deeds.goal = progress.screen().deeds.end;
+            self.playback.playing |= progress.phase() == Phase::Running;
+        }
+    }
+
+    /// Lets time run on for a while if the deeds were not enough for the step's checks.
+    pub(super) fn await_checks(&mut self) {
+        let now = self.run.now();
+        let Some(LessonProgress { deeds, .. }) = self
+            .course
+            .lesson
+            .as_mut()
+            .filter(|one| one.awaits_checks())
+        else {
+            return;
+        };
+        match deeds.deadline {
+            None => (deeds.deadline, self.playback.playing) = (Some(Span(now.0 + GRACE.0)), true),
+            Some(deadline) => deeds.gave_up |= deadline <= now,
+        }
+    }
+
+    /// What a script line would do at this moment.
+    pub(super) fn meant(&self, line: &str) -> Vec<Intervention> {
+        let words: Vec<&str> = line.split(' ').collect();
+        scenario::interventions(self.sim(), &words).unwrap_or_default()
+    }
+
+    /// Ticks off the next line if the visitor has just done it by hand, so that the button does not do it again. If only
+    /// waiting is left of the task, time starts to run.
+    pub(super) fn follow_visitor(&mut self) {
+        // The exercises on rules depend on exact moments, which their visitors choose.
+        let Some(progress) = self.course.lesson.as_mut().filter(|one| !one.lesson.rule) else {
+            return;
+        };
+        let all = self.run.interventions();
+        let new = all.get(progress.deeds.known..).unwrap_or_default();
+        progress.deeds.known = all.len();
+        let Some((place, line)) = progress.next_line() else {
+            return;
+        };
+        let deeds = &progress.deeds;
+        let is_made = |wanted: &Intervention| {
+            let mut made = new.iter();
+            made.any(|made| deeds.accepts(&line, wanted, &made.intervention))
+        };
+        if !deeds.expected.is_empty() && deeds.expected.iter().all(is_made) {
+            progress.deeds.done.resize(place + 1, self.run.events());
+            progress.deeds.wait = None;
+            progress.turn_to_deed(place);
+            let end = progress.screen().deeds.end;
+            if progress.next_line().is_none_or(|(next, _)| end <= next) {
+                self.start_task();
+            }
+        }
+        let next = self
+            .course
+            .lesson
+            .as_ref()
+            .and_then(LessonProgress::next_line);
+        let expected = next.map(|(_, line)| self.meant(&line));
+        let leader = self.leader();
+        if let Some(LessonProgress { deeds, .. }) = &mut self.course.lesson {
+            (deeds.expected, deeds.leader) = (expected.unwrap_or_default(), leader);
+        }
+    }
+
+    /// Carries out the deeds that are due. False if none is left; otherwise time must pass event by event, with
+    /// `is_reached` in between.
+    pub(crate) fn direct(&mut self) -> bool {
+        loop {
+            let now = self.run.now();
+            let Some(progress) = self.course.lesson.as_mut().filter(|one| one.is_showing()) else {
+                return false;
+            };
+            if progress.deeds.wait.is_some() {
+                return true;
+            }
+            match progress.current().deeds[progress.deeds.done.len()].clone() {
+                Order::Run(time) => progress.deeds.wait = Some(Wait::Time(Span(now.0 + time.0))),
+                Order::Until(condition) => {
+                    let mut condition = conditions([condition.as_str()]);
+                    let journal = self.run.journal();
+                    let new = journal.partition_point(|event| event.number <= progress.since);
+                    journal[new..]
+                        .iter()
+                        .for_each(|event| condition.observe(event));
+                    let limit = Span(now.0 + PATIENCE.0);
+                    progress.deeds.wait = Some(Wait::Condition(condition, limit));
+                }
+                Order::Do(line) => {
+                    self.run_script_line(&line);
+                    self.end_deed();
+                }
+            }
+        }
+    }
+
+    /// Whether the present deed need not wait any longer. If so, it is done.
+    pub(crate) fn is_reached(&mut self, new: &[Rc<Event>]) -> bool {
+        let now = self.run.now();
+        let Some(LessonProgress { deeds, .. }) = &mut self.course.lesson else {
+            return true;
+        };
+        let reached = match &mut deeds.wait {
+            None => return true,
+            Some(Wait::Time(until)) => *until <= now,
+            Some(Wait::Condition(condition, limit)) => {
+                new.iter().for_each(|event| condition.observe(event));
+                deeds.gave_up |= *limit <= now;
+                *limit <= now || condition.is_done(&self.run.sim)
+            }
+        };
+        if reached {
+            self.end_deed();
+        }
+        reached
+    }
+
+    /// Notes that the next deed is done. After the last one of a task, time stops for the reader.
+    fn end_deed(&mut self) {
+        let Some(LessonProgress { deeds, .. }) = &mut self.course.lesson else {
+            return;
+        };
+        deeds.done.push(self.run.events());
+        (deeds.wait, deeds.known) = (None, self.run.interventions().len());
+        if !deeds.are_under_way() {
+            self.playback.playing = self.course.plays_on;
+        }
+    }
+
+    /// Carries out orders without showing the moments between them.
+    pub(super) fn do_at_once(&mut self, orders: &[Order]) {
+        let since = self.run.journal().len();
+        for order in orders {
+            match order {
+                Order::Do(line) => self.run_script_line(line),
+                Order::Run(time) => {
+                    let until = Span(self.run.now().0 + time.0);
+                    self.run.advance(until, ORDER_EVENTS);
+                }
+                Order::Until(condition) => {
+                    let mut condition = conditions([condition.as_str()]);
+                    let limit = Span(self.run.now().0 + PATIENCE.0);
+                    let mut read = since;
+                    for _ in 0..ORDER_EVENTS {
+                        let journal = self.run.journal();
+                        let new = journal[read.min(journal.len())..].iter();
+                        new.for_each(|event| condition.observe(event));
+                        read = journal.len();
+                        let late = limit < self.run.now();
+                        if late || condition.is_done(&self.run.sim) || !self.run.step() {
+                            break;
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

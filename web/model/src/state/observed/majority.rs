@@ -1,0 +1,95 @@
+//! Which nodes reach each other.
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::base::time::Time;
+use otterkeeper_core::cluster_view::{ClusterView, MemberView};
+use otterkeeper_core::raft::note::Role;
+
+/// Whether one direction of a link is up, as far as the cluster's source knows.
+pub fn is_up(cluster: &dyn ClusterView, from: NodeId, to: NodeId) -> bool {
+    cluster.link(from, to).is_none_or(|link| link.up)
+}
+
+/// The groups of nodes between which no message passes in either direction, the largest first.
+pub(crate) fn islands(cluster: &dyn ClusterView) -> Vec<Vec<NodeId>> {
+    let mut islands: Vec<Vec<NodeId>> = Vec::new();
+    for id in cluster.members() {
+        let touches = |other: &NodeId| is_up(cluster, id, *other) || is_up(cluster, *other, id);
+        let joined = islands.extract_if(.., |island| island.iter().any(touches));
+        let mut island: Vec<NodeId> = joined.flatten().chain([id]).collect();
+        island.sort_unstable();
+        islands.push(island);
+    }
+    islands.sort_by_key(|island| (usize::MAX - island.len(), island[0]));
+    islands
+}
+
+/// Whether a node runs and may vote.
+pub fn votes(cluster: &dyn ClusterView, id: NodeId) -> bool {
+    // A follower without an election timer has lost its disk, and may not vote until it is added again.
+    let may_vote = |member: MemberView| {
+        !member.halted && (member.role == Role::Leader || member.election_timer.1 != Time::NEVER)
+    };
+    cluster.member(id).is_some_and(may_vote) && !cluster.is_paused(id)
+}
+
+/// The most voters that one of them reaches in both directions, itself included. Without a majority among them there can be
+/// no leader.
+pub fn together(cluster: &dyn ClusterView) -> Vec<NodeId> {
+    let mut voters = cluster.members();
+    voters.retain(|id| votes(cluster, *id));
+    let passes = |from, to| {
+        cluster
+            .link(from, to)
+            .is_none_or(|link| link.up && !link.clogged)
+    };
+    let around = |id: &NodeId| {
+        let reaches = |other: &NodeId| other == id || (passes(*id, *other) && passes(*other, *id));
+        voters.iter().copied().filter(reaches).collect::<Vec<_>>()
+    };
+    voters
+        .iter()
+        .map(around)
+        .max_by_key(Vec::len)
+        .unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::i18n::Lang;
+    use crate::state::{Intervene, Model};
+
+    #[test]
+    fn only_voters_that_reach_each_other_are_a_majority() {
+        let mut model = Model::new(5, 1, Lang::En);
+        let mut count = |line: &str| {
+            model.update(Intervene::Script(line.into()));
+            (0..20).for_each(|_| {
+                model.frame(100.0);
+            });
+            together(model.cluster()).len()
+        };
+        assert_eq!(count("run 1ms"), 5);
+        assert_eq!(count("isolate 1"), 4);
+        assert_eq!(count("split 1,2 3,4,5"), 3);
+        assert_eq!(count("heal"), 5);
+        assert_eq!(count("kill 2"), 4);
+    }
+
+    #[test]
+    fn only_a_cut_in_both_directions_of_all_links_makes_islands() {
+        let after = |lines: &str| {
+            let mut model = Model::new(5, 1, Lang::En);
+            model.update(Intervene::Script(lines.into()));
+            let islands = islands(model.cluster()).into_iter();
+            let names = islands.map(|island| island.iter().map(NodeId::to_string).collect());
+            names.collect::<Vec<String>>().join("|")
+        };
+        assert_eq!(after("kill 2"), "12345");
+        assert_eq!(after("split 1,4 2,3,5"), "235|14");
+        assert_eq!(after("split 1,4 2,3,5;isolate 3"), "14|25|3");
+        assert_eq!(after("split 1,2 4,5"), "12345", "3 is a bridge");
+        assert_eq!(after("cut 1->2;cut 1->3;cut 1->4;cut 1->5"), "12345");
+    }
+}

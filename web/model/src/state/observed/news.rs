@@ -1,0 +1,449 @@
+//! What has just happened, in one sentence, and the elections so far. No sentence claims more than the cluster shows.
+
+use otterkeeper_core::base::id::{NodeId, Term};
+use otterkeeper_core::node::Note;
+use otterkeeper_core::raft::note::{Note as RaftNote, Role};
+use otterkeeper_core::sim::{Event, Intervention, SimEventKind};
+
+use crate::i18n::Word;
+use crate::state::{Model, Outcome, together};
+
+/// Something that was done to the cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Deed {
+    Killed(NodeId),
+    Froze(NodeId),
+    Cut,
+    Healed,
+}
+
+/// An election that was won.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Election {
+    pub term: Term,
+    pub winner: NodeId,
+    /// What was done to the leader before, or to the network, and when in ms.
+    pub after: Option<(Deed, u64)>,
+    /// In ms.
+    pub at: u64,
+}
+
+/// The deeds and elections of a run, or of real nodes since the page was opened.
+#[derive(Clone, Default, Debug)]
+pub struct Chronicle {
+    pub elections: Vec<Election>,
+    /// The last deed.
+    last: Option<Deed>,
+    /// The last deed that broke something, and when in ms.
+    pub fault: Option<(Deed, u64)>,
+    /// What may cause the next election.
+    cause: Option<(Deed, u64)>,
+    /// Whether the network has been cut at all.
+    was_cut: bool,
+}
+
+impl Chronicle {
+    pub fn done(&mut self, deed: Deed, at: u64) {
+        let leader = self.elections.last().map(|election| election.winner);
+        match deed {
+            Deed::Killed(id) | Deed::Froze(id) if Some(id) != leader => {}
+            Deed::Healed => self.cause = None,
+            _ => self.cause = Some((deed, at)),
+        }
+        self.was_cut |= deed == Deed::Cut;
+        self.last = Some(deed);
+        if deed != Deed::Healed {
+            self.fault = Some((deed, at));
+        }
+    }
+
+    pub(crate) fn elected(&mut self, term: Term, winner: NodeId, at: u64) {
+        let after = self.cause.take();
+        self.elections.push(Election {
+            term,
+            winner,
+            after,
+            at,
+        });
+    }
+
+    fn read(&mut self, event: &Event, at: u64) {
+        match &event.what {
+            SimEventKind::Note {
+                node,
+                note:
+                    Note::Raft(RaftNote::Role {
+                        role: Role::Leader,
+                        term,
+                        ..
+                    }),
+            } => self.elected(*term, *node, at),
+            SimEventKind::Intervened(intervention) => match intervention {
+                Intervention::Kill(id) => self.done(Deed::Killed(*id), at),
+                Intervention::Pause(id) => self.done(Deed::Froze(*id), at),
+                Intervention::Cut { .. } | Intervention::Isolate(_) => self.done(Deed::Cut, at),
+                Intervention::HealAll
+                | Intervention::Heal { .. }
+                | Intervention::Rejoin(_)
+                | Intervention::Resume(_)
+                | Intervention::Restart(_) => self.done(Deed::Healed, at),
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+}
+
+/// The chronicle of a branch up to an event. The journal is long, and several parts of the page ask at every drawing.
+#[derive(Default)]
+pub(crate) struct Chronicled {
+    branch: usize,
+    event: u64,
+    chronicle: Chronicle,
+}
+
+/// One of the four actions.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Move {
+    Kill,
+    Split,
+    Heal,
+    Write,
+}
+
+pub struct Headline {
+    pub text: String,
+    /// The node that the text names.
+    pub node: Option<NodeId>,
+    pub detail: String,
+    /// The best next move.
+    pub next: Option<Move>,
+    /// Whether the visitor has seen enough to start the lessons.
+    pub invites: bool,
+}
+
+impl Model {
+    pub fn chronicle(&self) -> Chronicle {
+        if let Some(dev) = self.shown_dev() {
+            return dev.chronicle.clone();
+        }
+        let mut known = self.chronicled.borrow_mut();
+        if known.branch != self.run.branch || self.events() < known.event {
+            *known = Chronicled::default();
+        }
+        let journal = self.run.journal();
+        for event in &journal[journal.partition_point(|event| event.number <= known.event)..] {
+            let at = self.run.since_start(event.time).as_ms();
+            known.chronicle.read(event, at);
+            known.event = event.number;
+        }
+        known.branch = self.run.branch;
+        known.chronicle.clone()
+    }
+
+    /// A leader whose term is over, if it does not know that yet.
+    pub fn old_leader(&self) -> Option<NodeId> {
+        let (cluster, leader) = (self.cluster(), self.leader());
+        let leads = |id: &NodeId| {
+            cluster
+                .member(*id)
+                .is_some_and(|it| it.role == Role::Leader)
+        };
+        let mut ids = cluster.members().into_iter();
+        ids.find(|id| Some(*id) != leader && leads(id))
+    }
+
+    /// Whether there are two leaders, and the picture will not get better: the new one has confirmed a write, or the old
+    /// one is about to step down.
+    pub(crate) fn is_climax(&self) -> bool {
+        let cluster = self.cluster();
+        // A visitor who has healed the network already does not want time to stop.
+        let old = self.old_leader().filter(|_| 1 < self.islands().len());
+        let Some(old) = old.and_then(|id| cluster.member(id)) else {
+            return false;
+        };
+        let until_next = self.run.next_event().map(|next| next.since(cluster.now()));
+        let is_due = old.election_timer.1 <= cluster.clock(old.id) + until_next.unwrap_or_default();
+        // The first quorum check after a split may still count replies from before it.
+        let steps_down = is_due && {
+            let mut next = self.sim().clone();
+            next.step_event();
+            next.node(old.id).is_none_or(|it| it.role() != Role::Leader)
+        };
+        let call = self.console.split_writer.and_then(|id| self.last_call(id));
+        steps_down || call.is_some_and(|(_, outcome)| outcome == Outcome::Accepted)
+    }
+
+    pub fn headline(&self) -> Headline {
+        let (cluster, chronicle) = (self.cluster(), self.chronicle());
+        let (reach, all) = (together(cluster), cluster.members().len());
+        let (leader, old) = (self.leader(), self.old_leader());
+        let is_split = 1 < self.islands().len();
+        let has_written = || {
+            self.guests()
+                .iter()
+                .any(|it| self.last_call(it.id).is_some())
+        };
+        let in_split = match is_split && !has_written() {
+            true => Move::Write,
+            false => Move::Heal,
+        };
+        let (key, node, detail, next) = match leader {
+            _ if all == 0 => ("news-connecting", None, "", None),
+            _ if 2 * reach.len() <= all => {
+                ("news-no-majority", None, "news-too-few", Some(Move::Heal))
+            }
+            None => match chronicle.cause {
+                Some((Deed::Killed(id), _)) => ("news-down", Some(id), "news-voting", None),
+                _ => ("news-no-leader", None, "news-voting", None),
+            },
+            Some(id) if cluster.is_paused(id) => ("news-frozen", leader, "news-waiting", None),
+            Some(id) if !reach.contains(&id) => {
+                let next = is_split.then_some(in_split);
+                ("news-cut-off", leader, "news-waiting", next)
+            }
+            Some(_) if old.is_some() => ("news-two-leaders", leader, "news-old", Some(in_split)),
+            Some(_) if is_split => ("news-majority", leader, "news-minority", Some(in_split)),
+            Some(id) => return self.calm_headline(id, &chronicle),
+        };
+        let numbers = [
+            ("node", node.map_or(0, |id| id.0).into()),
+            ("old", old.map_or(0, |id| id.0).into()),
+            ("up", (reach.len() as u64).into()),
+            ("all", (all as u64).into()),
+            ("need", (all as u64 / 2 + 1).into()),
+        ];
+        let stands_still = !self.playback.playing && self.shown_dev().is_none() && next.is_none();
+        let detail = if stands_still { "news-paused" } else { detail };
+        Headline {
+            text: self.words.with(key, &numbers),
+            node,
+            detail: self.words.with(detail, &numbers),
+            next,
+            invites: false,
+        }
+    }
+
+    /// The headline while the raft is whole and has one leader.
+    fn calm_headline(&self, leader: NodeId, chronicle: &Chronicle) -> Headline {
+        let cluster = self.cluster();
+        let is_broken = together(cluster).len() < cluster.members().len();
+        let election = chronicle.elections.last().filter(|it| it.winner == leader);
+        let took = election.and_then(|election| match election.after? {
+            (deed @ Deed::Killed(_), at) if chronicle.last == Some(deed) => {
+                Some(election.at.saturating_sub(at))
+            }
+            _ => None,
+        });
+        let dev = self.shown_dev();
+        let key = match chronicle.last {
+            // The page only samples real nodes, so it cannot time their election.
+            _ if took.is_some() && dev.is_some() => "news-took-over",
+            _ if took.is_some() => "news-took-over-in",
+            None => "news-first",
+            Some(Deed::Healed) if !is_broken => "news-whole",
+            Some(_) => "news-leads",
+        };
+        let next = match chronicle.last {
+            None => Move::Kill,
+            Some(_) if is_broken && together(cluster).len() <= cluster.members().len() / 2 + 1 => {
+                Move::Heal
+            }
+            Some(_) if !chronicle.was_cut => Move::Split,
+            Some(_) if is_broken => Move::Heal,
+            Some(_) => Move::Write,
+        };
+        let demo = dev.and_then(|dev| dev.demo.as_ref());
+        let measured = demo.and_then(|demo| demo.lost.zip(demo.gap_ms));
+        let kept = self.held_by(leader).filter(|value| {
+            let written = format!("set {value}");
+            let mut calls = self
+                .guests()
+                .into_iter()
+                .filter_map(|it| self.last_call(it.id));
+            calls.any(|(call, outcome)| call == written && outcome == Outcome::Accepted)
+        });
+        let detail = match (chronicle.last, measured) {
+            (None, _) if dev.is_some() => "news-real",
+            (None, _) => "news-simulated",
+            (_, Some((0, _))) => "news-none-lost",
+            (_, Some(_)) => "news-lost",
+            _ if kept.is_some() && dev.is_none() => "news-kept",
+            _ if next == Move::Split => "news-try-split",
+            _ if is_broken => "news-try-heal",
+            _ => "news-try-write",
+        };
+        let (lost, gap) = measured.unwrap_or_default();
+        let words = [
+            ("node", leader.0.into()),
+            ("all", (cluster.members().len() as u64).into()),
+            ("ms", took.unwrap_or_default().into()),
+            ("gap", gap.into()),
+            ("lost", Word::Count(lost)),
+            ("value", kept.unwrap_or_default().into()),
+        ];
+        Headline {
+            text: self.words.with(key, &words),
+            node: Some(leader),
+            detail: self.words.with(detail, &words),
+            next: Some(next),
+            invites: key == "news-whole" && dev.is_none(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::i18n::Lang;
+    use crate::state::{Client, Intervene, Travel};
+    use otterkeeper_core::base::time::Span;
+
+    /// Plays until the headline begins or ends with these words.
+    fn watch(model: &mut Model, words: &str) -> Headline {
+        for _ in 0..2_000 {
+            let headline = model.headline();
+            if headline.text.contains(words) {
+                return headline;
+            }
+            model.frame(16.0);
+        }
+        panic!("{words:?} never came: {}", model.headline().text);
+    }
+
+    fn outcomes(model: &mut Model) -> Vec<(String, Outcome)> {
+        (0..600).for_each(|_| model.frame(16.0));
+        let guests = model.guests().into_iter();
+        guests.filter_map(|it| model.last_call(it.id)).collect()
+    }
+
+    #[test]
+    fn the_four_actions_tell_the_story_of_a_partition() {
+        let mut model = Model::new(5, 42, Lang::En);
+        assert_eq!(watch(&mut model, "pull the plug").next, Some(Move::Kill));
+        model.update(Client::Write(None));
+        assert!(matches!(outcomes(&mut model)[..], [(_, Outcome::Accepted)]));
+        let first = model.leader();
+        model.update(Intervene::KillLeader);
+        assert_eq!(watch(&mut model, "is down").node, first);
+        let headline = watch(&mut model, "took over");
+        assert!(headline.detail.contains("kelp"), "{}", headline.detail);
+        assert_eq!(headline.next, Some(Move::Split));
+
+        let second = model.leader();
+        model.update(Intervene::SplitNetwork);
+        let islands = model.islands();
+        let minority = [first, second].map(|id| id.is_some_and(|id| islands[1].contains(&id)));
+        assert_eq!(minority, [true; 2], "the majority needs all that run");
+        (0..2_000).for_each(|_| model.frame(16.0));
+        assert_eq!(watch(&mut model, "Two leaders").next, Some(Move::Heal));
+        assert_eq!(
+            (model.playback.playing, model.old_leader()),
+            (false, second)
+        );
+        let old = model.cluster().member(second.unwrap()).unwrap();
+        assert!(old.commit < old.last.index, "its write is stuck");
+        model.update(Client::Write(Some("mine".into())));
+        let calls = outcomes(&mut model);
+        let [.., majority, minority] = &calls[..] else {
+            panic!("{calls:?}");
+        };
+        assert_eq!(*majority, ("set mine".to_owned(), Outcome::Accepted));
+        assert_ne!(minority.1, Outcome::Accepted);
+        assert_eq!(model.held_by(second.unwrap()).unwrap(), "kelp");
+
+        model.update(Intervene::Recover);
+        model.update(Intervene::Recover);
+        assert!(watch(&mut model, "whole again").invites);
+        let elections = model.chronicle().elections;
+        let causes = elections.iter().map(|it| it.after.map(|(deed, _)| deed));
+        let expected = [None, first.map(Deed::Killed), Some(Deed::Cut)];
+        assert_eq!(causes.collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn a_split_stops_at_two_leaders_for_every_seed() {
+        for seed in 0..60 {
+            let mut model = Model::new([5, 3, 5, 4, 7, 9][seed as usize % 6], seed, Lang::En);
+            model.update(Travel::To(Span::from_ms(1_500 + seed * 7)));
+            model.update(Intervene::SplitNetwork);
+            model.update(Travel::Play(true));
+            (0..2_000).for_each(|_| model.frame(16.0));
+            assert!(
+                !model.playback.playing && model.old_leader().is_some(),
+                "{seed}"
+            );
+            let calls = outcomes(&mut model).into_iter().map(|(_, outcome)| outcome);
+            let expected = [Outcome::Accepted, Outcome::Waiting];
+            assert_eq!(calls.collect::<Vec<_>>(), expected, "{seed}");
+        }
+    }
+
+    #[test]
+    fn a_split_right_after_a_takeover_stops_at_the_confirmed_write() {
+        for seed in 0..20 {
+            let mut model = Model::new(5, seed, Lang::En);
+            watch(&mut model, "pull the plug");
+            model.update(Client::Write(None));
+            outcomes(&mut model);
+            model.update(Intervene::KillLeader);
+            watch(&mut model, "took over");
+            model.update(Intervene::SplitNetwork);
+            (0..2_000).for_each(|_| model.frame(16.0));
+            let leader = model.leader().filter(|_| model.old_leader().is_some());
+            let write = model.newest_write(leader.as_slice());
+            let write = write.map(|it| (it.value, it.count, it.is_committed));
+            assert_eq!(write, Some(("crab".to_owned(), 3, true)), "{seed}");
+        }
+    }
+
+    #[test]
+    fn the_chronicle_follows_rewinds_and_branches() {
+        let mut model = Model::new(5, 42, Lang::En);
+        let mut elections_at = |ms, kills| {
+            if kills {
+                model.update(Intervene::KillLeader);
+            }
+            model.update(Travel::To(Span::from_ms(ms)));
+            model.chronicle().elections.len()
+        };
+        assert_eq!(elections_at(1_000, false), 1);
+        assert_eq!(elections_at(3_000, true), 2);
+        assert_eq!(elections_at(900, false), 1);
+        assert_eq!(elections_at(3_000, false), 2);
+        model.update(Travel::Undo);
+        model.update(Travel::To(Span::from_ms(9_000)));
+        assert_eq!(model.chronicle().elections.len(), 1);
+    }
+
+    #[test]
+    fn one_undo_takes_back_a_whole_split_and_one_redo_repeats_it() {
+        let mut model = Model::new(5, 42, Lang::En);
+        model.update(Travel::To(Span::from_ms(1_000)));
+        let before = model.digest();
+        model.update(Intervene::SplitNetwork);
+        let islands = model.islands();
+        for _ in 0..2 {
+            model.update(Travel::Undo);
+            assert_eq!(
+                (model.digest(), model.run.interventions().len()),
+                (before, 0)
+            );
+            model.update(Travel::Redo);
+            assert_eq!(
+                (model.islands(), model.guests().len()),
+                (islands.clone(), 2)
+            );
+        }
+    }
+
+    #[test]
+    fn no_write_is_said_to_survive_that_was_not_made() {
+        let mut model = Model::new(3, 7, Lang::En);
+        watch(&mut model, "pull the plug");
+        model.update(Intervene::KillLeader);
+        assert!(!watch(&mut model, "took over").detail.contains("write"));
+        model.update(Intervene::KillLeader);
+        assert_eq!(watch(&mut model, "No majority").next, Some(Move::Heal));
+    }
+}

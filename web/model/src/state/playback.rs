@@ -1,0 +1,71 @@
+//! Moving through a run: playing, pausing and seeking.
+
+pub(super) mod bookmark;
+mod pace;
+mod replay;
+pub(super) mod travel;
+pub(super) mod until;
+
+use otterkeeper_core::base::time::Span;
+
+use super::{SPEEDS, Until};
+
+/// 1/16 of real time: an election takes about four seconds.
+const SPEED: i32 = -4;
+
+/// Whether and how fast time passes.
+pub struct Playback {
+    pub playing: bool,
+    /// The speed as a power of two of real time.
+    pub speed: i32,
+    /// Whether the speed follows the events.
+    pub auto_speed: bool,
+    /// For how long nothing has happened, in microseconds of wall time.
+    calm_us: f64,
+    /// The part of a microsecond that the last frame left over, in virtual time.
+    rest: f64,
+    pub until: Until,
+    /// Whether time stops while there are two leaders, and whether it has stopped there.
+    pub(super) stops_at_two_leaders: bool,
+    pub(super) is_held: bool,
+}
+
+impl Default for Playback {
+    fn default() -> Self {
+        Self {
+            playing: true,
+            speed: SPEED,
+            auto_speed: true,
+            calm_us: 0.0,
+            rest: 0.0,
+            until: Until::Leader,
+            stops_at_two_leaders: false,
+            is_held: false,
+        }
+    }
+}
+
+impl Playback {
+    /// The time that is reached from `now` in `us` of wall time at the current speed.
+    pub(super) fn after(&mut self, now: Span, us: f64) -> Span {
+        let us = us * f64::from(self.speed).exp2() + self.rest;
+        self.rest = us.fract();
+        Span(now.0 + us as u64)
+    }
+
+    /// Sets a fixed speed, which no longer follows the events.
+    fn set_speed(&mut self, speed: i32) {
+        self.auto_speed = false;
+        self.speed = speed.clamp(*SPEEDS.start(), *SPEEDS.end());
+    }
+
+    /// Stops time at the moment with two leaders, until the visitor acts.
+    pub(super) const fn hold(&mut self) {
+        (self.stops_at_two_leaders, self.is_held, self.playing) = (false, true, false);
+    }
+
+    /// Forgets what belongs to the old run.
+    pub(super) const fn reset(&mut self) {
+        (self.stops_at_two_leaders, self.is_held, self.rest) = (false, false, 0.0);
+    }
+}

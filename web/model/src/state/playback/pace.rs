@@ -1,0 +1,112 @@
+//! The speed that follows the events: slow while there is something to see, quick while time only has to pass.
+
+use otterkeeper_core::base::id::{NodeId, SessionId};
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::node::Note;
+use otterkeeper_core::raft::note::{Note as RaftNote, Role};
+use otterkeeper_core::sim::{Cargo, End, Flight, SimEventKind};
+
+use crate::message::shape;
+use crate::state::{Model, is_heartbeat, together};
+
+/// Speeds as powers of two of real time: while votes are under way, while entries or calls of clients are, while election
+/// timers run out, while nothing happens, and while a session has to end.
+const VOTES: i32 = -7;
+const CALLS: i32 = -5;
+const TIMERS: i32 = -4;
+const NOTHING: i32 = 1;
+const SESSION: i32 = 3;
+/// How long nothing must happen, in microseconds of wall time, until the speed is doubled.
+const CALM_US: f64 = 350_000.0;
+/// Elections without a winner, after which each further one is played twice as fast.
+const ROUNDS: usize = 2;
+/// How often a leader must have been silent for its followers to count as waiting.
+const BEATS: u64 = 2;
+
+impl Model {
+    /// Sets the speed for the next event, if it is to follow the events. `us` of wall time have passed since the last call.
+    pub(crate) fn follow_events(&mut self, us: f64) {
+        if !self.playback.auto_speed {
+            return;
+        }
+        let busy = self.busy();
+        self.playback.calm_us = match busy {
+            None => self.playback.calm_us + us,
+            Some(_) => 0.0,
+        };
+        self.playback.speed = self.within_lesson(match busy {
+            Some(speed) => speed,
+            None if self.awaits_session() => SESSION,
+            None => (TIMERS + (self.playback.calm_us / CALM_US) as i32).min(NOTHING),
+        });
+    }
+
+    /// The speed at which the present events can be seen; `None` if there is nothing to see.
+    fn busy(&self) -> Option<i32> {
+        let cluster = self.cluster();
+        let (members, voters) = (cluster.members().len(), together(cluster));
+        let can_elect = members < 2 * voters.len();
+        // Nodes that reach no majority ask for votes again and again, and clients of theirs wait.
+        let is_shown = |flight: &&Flight| match flight.from {
+            End::Node(id) => !can_elect || voters.contains(&id),
+            End::Client(_) => true,
+        };
+        let is_loaded = 0 < self.sliders.2;
+        let of_flight = |flight: &Flight| match &flight.cargo {
+            cargo if is_heartbeat(cargo) => None,
+            Cargo::Peer(_) if shape::of(&flight.cargo).class.starts_with("vote") => {
+                // Only a lesson has the visitor follow each vote.
+                let haste = i32::from(self.course.lesson.is_none());
+                can_elect.then(|| VOTES + haste + self.lost_rounds())
+            }
+            _ if is_loaded => Some(TIMERS),
+            _ => Some(CALLS),
+        };
+        let flights = cluster.flights().filter(is_shown);
+        let seen = flights.filter_map(of_flight).min();
+        let waits = || can_elect && voters.iter().any(|id| self.misses_its_leader(*id));
+        seen.or_else(|| waits().then(|| TIMERS + self.lost_rounds()))
+    }
+
+    /// Whether this node has not heard from a leader for some heartbeats.
+    fn misses_its_leader(&self, id: NodeId) -> bool {
+        let cluster = self.cluster();
+        let Some(member) = cluster.member(id) else {
+            return false;
+        };
+        let silent = cluster.clock(id).since(member.election_timer.0);
+        let beat = self.sim().config().node.heartbeat;
+        member.role != Role::Leader && Span(beat.0 * BEATS) < silent
+    }
+
+    /// How many candidates there were since the last leader, beyond those that are worth a slow look.
+    fn lost_rounds(&self) -> i32 {
+        let roles = self
+            .run
+            .journal()
+            .iter()
+            .rev()
+            .filter_map(|event| match event.what {
+                SimEventKind::Note {
+                    note: Note::Raft(RaftNote::Role { role, .. }),
+                    ..
+                } => Some(role),
+                _ => None,
+            });
+        let since = roles.take_while(|role| *role != Role::Leader);
+        let candidates = since.filter(|role| *role == Role::Candidate).count();
+        candidates.saturating_sub(ROUNDS).min(5) as i32
+    }
+
+    /// Whether a session lives whose client is gone, stands still or reaches no node.
+    fn awaits_session(&self) -> bool {
+        let cluster = self.cluster();
+        let is_silent = |session: SessionId| {
+            let client = cluster.clients().find(|client| client.session == session);
+            client.is_none_or(|client| client.paused || !client.attached)
+        };
+        let leader = self.leader();
+        let sessions = leader.into_iter().flat_map(|id| cluster.sessions(id));
+        sessions.map(|session| session.id).any(is_silent)
+    }
+}

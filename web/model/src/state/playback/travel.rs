@@ -1,0 +1,280 @@
+//! Through time: playing, seeking, running until something happens, undoing.
+
+use otterkeeper_core::base::id::{Index, NodeId, Term};
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::raft::note::Role;
+use otterkeeper_core::sim::{ClientEvent, Event, Flight, Sim, SimEventKind, TimedIntervention};
+
+use crate::message::kind::kind_key;
+use crate::state::weight;
+use crate::state::{Model, Notice, Run, Travel, Until};
+use crate::view_state::Selection;
+
+/// The limits of one order that executes what lies ahead: events, and virtual time.
+const ORDER_EVENTS: u64 = 400_000;
+const ORDER_SPAN: Span = Span::from_ms(120_000);
+/// The limit of events until the first election.
+const FIRST_EVENTS: u64 = 10_000;
+/// How many of the newest events are searched for watches that fired.
+const WATCH_EVENTS: usize = 2_000;
+
+/// What undo and redo need to know of earlier actions.
+#[derive(Default)]
+pub struct UndoHistory {
+    /// The interventions of each action that had several. They are undone together.
+    pub(crate) presses: Vec<Vec<TimedIntervention>>,
+    /// The interventions of each action that was undone, the last one last.
+    pub(crate) undone: Vec<Vec<TimedIntervention>>,
+}
+
+impl UndoHistory {
+    /// Whether something was undone that can be done again.
+    pub fn can_redo(&self) -> bool {
+        !self.undone.is_empty()
+    }
+}
+
+impl Model {
+    pub(crate) fn update_travel(&mut self, action: Travel) {
+        match action {
+            Travel::Play(on) => self.playback.playing = on,
+            Travel::TogglePlay => self.playback.playing = !self.playback.playing,
+            Travel::Speed(speed) => self.playback.set_speed(speed),
+            Travel::ToggleAutoSpeed => self.playback.auto_speed = !self.playback.auto_speed,
+            Travel::StepForward => {
+                self.playback.playing = false;
+                self.run.step();
+            }
+            Travel::StepBack => {
+                self.playback.playing = false;
+                let event = self.events().saturating_sub(1);
+                self.travel(|run| run.go_to_event(event));
+            }
+            Travel::Turn { forward } => self.turn(forward),
+            Travel::Start => self.travel(|run| {
+                run.go_to(Span(0), 0);
+            }),
+            Travel::Newest => {
+                let end = self.run.current().end;
+                self.travel(|run| {
+                    run.go_to(end, u64::MAX);
+                });
+            }
+            Travel::To(at) => {
+                self.playback.playing = false;
+                self.go_to(at);
+            }
+            Travel::ToEvent(event) => {
+                self.playback.playing = false;
+                self.travel(|run| run.go_to_event(event));
+            }
+            Travel::ToFlight(id, at) => {
+                self.playback.playing = false;
+                self.go_to(at);
+                if self.cluster().flight(id).is_some() {
+                    self.select(Some(Selection::Message(id)));
+                }
+            }
+            Travel::ToBookmark(place) => self.go_to_bookmark(place),
+            Travel::ToggleBookmark => self.toggle_bookmark(),
+            Travel::Until(until) => self.playback.until = until,
+            Travel::RunUntil => {
+                if !self.wait_for(self.playback.until) {
+                    self.ui.notice = Some(Notice::NotReached);
+                }
+            }
+            Travel::Undo => self.undo(),
+            Travel::Redo => self.redo(),
+        }
+    }
+
+    /// Changes the moment, and forgets all that belongs to the old one.
+    pub(crate) fn travel(&mut self, go: impl FnOnce(&mut Run)) {
+        go(&mut self.run);
+        self.diagram.left_edge = None;
+        self.mirror.clear();
+        self.deleted = crate::state::observed::deleted::Deleted::default();
+        self.focus.message = None;
+        if let Some(Selection::Message(id)) = self.focus.selection
+            && self.cluster().flight(id).is_none()
+            && self.trace_of(id).is_none()
+        {
+            self.focus.selection = None;
+        }
+    }
+
+    /// Goes to a time. What lies ahead of the branch's end is executed up to a limit; false if that came
+    /// first.
+    pub(crate) fn go_to(&mut self, at: Span) -> bool {
+        let far = Span(self.run.current().end.0.saturating_add(ORDER_SPAN.0));
+        let mut arrived = false;
+        self.travel(|run| arrived = run.go_to(at.min(far), ORDER_EVENTS));
+        arrived
+    }
+
+    /// For tests: goes to a time as `Travel::To` does. False if it is too far ahead.
+    pub fn seek(&mut self, at: Span) -> bool {
+        let arrived = self.go_to(at);
+        self.after_change();
+        arrived
+    }
+
+    /// Runs until something happens. False if it does not within the limits.
+    pub fn run_until(&mut self, until: Until) -> bool {
+        let reached = self.wait_for(until);
+        self.after_change();
+        reached
+    }
+
+    fn wait_for(&mut self, until: Until) -> bool {
+        self.playback.playing = false;
+        let end = Span(self.run.now().0 + ORDER_SPAN.0);
+        let mut budget = ORDER_EVENTS;
+        // The states before and after are compared, so that the answer does not depend on how this moment was
+        // reached.
+        let before = (
+            leaders(self.sim()),
+            commit(self.sim()),
+            self.watches_fired(),
+            self.sim().violations().len() + self.sim().breaches().len(),
+        );
+        let last = self.sim().flights().map(|flight| flight.id).max();
+        let mut sent = None;
+        let mut reached = false;
+        while !reached && budget > 0 && self.run.now() < end && self.run.step() {
+            budget -= 1;
+            let sim = &self.run.sim;
+            reached = match until {
+                Until::Leader => leaders(sim).iter().any(|leader| !before.0.contains(leader)),
+                Until::Commit => commit(sim) > before.1,
+                Until::StepDown => {
+                    let now = leaders(sim);
+                    before.0.iter().any(|leader| !now.contains(leader))
+                }
+                Until::Watch => self.watches_fired() > before.2,
+                Until::Violation => sim.violations().len() + sim.breaches().len() > before.3,
+                Until::Sent(kind) => {
+                    let fits = |flight: &&Flight| {
+                        last < Some(flight.id) && kind_key(&flight.cargo) == kind
+                    };
+                    sent = sim.flights().find(fits).map(|flight| flight.id);
+                    sent.is_some()
+                }
+            };
+        }
+        if sent.is_some() {
+            self.select(sent.map(Selection::Message));
+        }
+        reached
+    }
+
+    /// Runs to the moment in which the first node asks for votes, so that the page opens with something to
+    /// see.
+    pub(crate) fn run_to_first_election(&mut self) {
+        self.run_to_first(|sim| {
+            let mut views = sim.nodes().filter_map(|id| sim.node(id));
+            views.any(|view| view.role() == Role::PreCandidate)
+        });
+    }
+
+    /// Runs to the first moment that is wanted.
+    pub(crate) fn run_to_first(&mut self, is_wanted: impl Fn(&Sim) -> bool) {
+        for _ in 0..FIRST_EVENTS {
+            if is_wanted(self.sim()) || !self.run.step() {
+                break;
+            }
+        }
+        self.mirror.update(&self.run);
+    }
+
+    /// Goes to the next or the previous important event. If none is known ahead, runs until one happens.
+    fn turn(&mut self, forward: bool) {
+        self.playback.playing = false;
+        let now = self.events();
+        let mut turns = self.run.current().journal.iter();
+        let found = match forward {
+            true => turns.find(|event| event.number > now && is_turn(event)),
+            false => turns.rfind(|event| event.number < now && is_turn(event)),
+        };
+        if let Some(event) = found.map(|event| event.number) {
+            self.travel(|run| run.go_to_event(event));
+            return;
+        }
+        let until = Span(self.run.now().0 + ORDER_SPAN.0);
+        let budget = if forward { ORDER_EVENTS } else { 0 };
+        for _ in 0..budget {
+            let before = self.run.journal().len();
+            if self.run.now() > until || !self.run.step() {
+                break;
+            }
+            let journal = self.run.journal();
+            let mut new = journal[before.min(journal.len())..].iter();
+            if new.any(|event| is_turn(event)) {
+                break;
+            }
+        }
+    }
+
+    /// Takes back all that the visitor's last action did.
+    fn undo(&mut self) {
+        let done = self.run.interventions();
+        let press = self
+            .undo
+            .presses
+            .iter()
+            .rfind(|press| done.ends_with(press));
+        let count = press.map_or(1, Vec::len);
+        if let Some(first) = done.len().checked_sub(count) {
+            self.undo.undone.push(done[first..].to_vec());
+            self.playback.playing = false;
+            self.travel(|run| run.undo(first));
+        }
+    }
+
+    /// Repeats what was undone, with the same time between its parts.
+    fn redo(&mut self) {
+        let press = self.undo.undone.pop().unwrap_or_default();
+        let (first, now) = (self.run.interventions().len(), self.run.now());
+        for one in &press {
+            let later = one.time.since(press[0].time);
+            if later != Span(0) && self.run.now().0 < now.0 + later.0 {
+                self.run.advance(Span(now.0 + later.0), ORDER_EVENTS);
+            }
+            self.run.act(one.intervention.clone());
+        }
+        if 1 < press.len() {
+            self.undo
+                .presses
+                .push(self.run.interventions()[first..].to_vec());
+        }
+    }
+
+    fn watches_fired(&self) -> usize {
+        let fired = |event: &&std::rc::Rc<Event>| {
+            matches!(
+                event.what,
+                SimEventKind::Client {
+                    event: ClientEvent::Watch(_),
+                    ..
+                }
+            )
+        };
+        let newest = self.run.journal().iter().rev().take(WATCH_EVENTS);
+        newest.filter(fired).count()
+    }
+}
+
+fn is_turn(event: &Event) -> bool {
+    weight(&event.what) > 1
+}
+
+fn leaders(sim: &Sim) -> Vec<(NodeId, Term)> {
+    let views = sim.nodes().filter_map(|id| sim.node(id));
+    let leaders = views.filter(|view| view.role() == Role::Leader);
+    leaders.map(|view| (view.id(), view.term())).collect()
+}
+
+fn commit(sim: &Sim) -> Option<Index> {
+    let views = sim.nodes().filter_map(|id| sim.node(id));
+    views.map(|view| view.commit()).max()
+}

@@ -1,0 +1,139 @@
+//! The selected message after its end. The page does not keep messages: it executes the end of the selected
+//! one again, from the checkpoint before it.
+
+use otterkeeper_core::sim::{Event, Flight, FlightId, SimEventKind};
+
+use super::run::step;
+use crate::state::{MessageTrace, Model, Run};
+use crate::view_state::Selection;
+
+impl Model {
+    /// Remembers the selected message, or finds it again.
+    pub(crate) fn recall_message(&mut self) {
+        let Some(Selection::Message(id)) = self.focus.selection else {
+            self.focus.message = None;
+            return;
+        };
+        if let Some(flight) = self.cluster().flight(id) {
+            self.focus.message = Some(flight.clone());
+        } else if self
+            .focus
+            .message
+            .as_ref()
+            .is_none_or(|known| known.id != id)
+        {
+            let trace = self.trace_of(id).copied();
+            self.focus.message = trace.and_then(|trace| self.run.end_of(&trace));
+        }
+    }
+
+    /// The trace of a message that has ended, as long as the branch remembers it.
+    pub fn trace_of(&self, id: FlightId) -> Option<&MessageTrace> {
+        self.run.traces().iter().rfind(|trace| trace.flight == id)
+    }
+}
+
+impl Run {
+    /// The message of a trace, at its end.
+    fn end_of(&self, trace: &MessageTrace) -> Option<Flight> {
+        if let Some(recording) = &self.recording {
+            return recording.message(trace.flight);
+        }
+        let branch = self.current();
+        let before = |event: u64| event < trace.event;
+        let checkpoint = branch.checkpoints.iter().rfind(|one| before(one.event))?;
+        let mut sim = (*checkpoint.sim).clone();
+        let mut done = checkpoint.done;
+        while sim.events() <= trace.event {
+            if !step(&mut sim, &branch.interventions, &mut done) {
+                return None;
+            }
+            let mut events = sim.take_log().into_iter();
+            let found = events.find_map(|event| ended(event, trace.flight));
+            if found.is_some() {
+                return found;
+            }
+        }
+        None
+    }
+}
+
+/// The message with this number, if the event ended it.
+fn ended(event: Event, id: FlightId) -> Option<Flight> {
+    match event.what {
+        SimEventKind::Delivered {
+            flight,
+            from,
+            to,
+            sent,
+            cargo,
+        }
+        | SimEventKind::Lost {
+            flight,
+            from,
+            to,
+            sent,
+            cargo,
+            ..
+        } if flight == id => Some(Flight {
+            id,
+            from,
+            to,
+            sent,
+            arrives: event.time,
+            cargo,
+        }),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::i18n::Lang;
+    use crate::state::{Intervene, Travel, Ui};
+    use otterkeeper_core::base::time::Span;
+
+    #[test]
+    fn a_message_that_has_ended_is_the_one_that_was_under_way() {
+        let mut model = Model::new(5, 42, Lang::En);
+        model.seek(Span::from_ms(900));
+        model.update(Intervene::Loss(100));
+        model.update(Intervene::Load(50));
+        model.seek(Span::from_ms(1_500));
+        // The visitor drops one message.
+        model.update(Ui::SelectMessage { forward: true });
+        let dropped = model.message().map(|flight| flight.id).expect("some");
+        model.update(Intervene::DropMessage);
+        model.seek(Span::from_ms(2_500));
+        let now = model.sim().digest();
+        let traces: Vec<MessageTrace> = model.run.traces().to_vec();
+        let by_hand = traces.iter().position(|trace| trace.flight == dropped);
+        let (mut seen, mut lost) = (0, 0);
+        for place in (0..traces.len()).step_by(31).chain(by_hand) {
+            let trace = traces[place];
+            model.update(Ui::Select(Some(Selection::Message(trace.flight))));
+            let past = model.focus.message.clone().expect("it is found again");
+            assert_eq!((past.sent, past.arrives), (trace.sent, trace.ended));
+            assert_eq!(model.sim().digest(), now, "nothing has moved");
+            lost += usize::from(trace.lost);
+            // A message that is lost at once is never under way.
+            let middle = (trace.sent.0 + trace.ended.0) / 2 - model.sim().config().start.0;
+            model.update(Travel::ToFlight(trace.flight, Span(middle)));
+            if let Some(flight) = model.message() {
+                assert_eq!((flight.from, flight.to), (past.from, past.to));
+                assert_eq!((flight.sent, &flight.cargo), (past.sent, &past.cargo));
+                seen += 1;
+            }
+            model.seek(Span::from_ms(2_500));
+        }
+        assert!(20 < seen && 0 < lost, "{seen} seen, {lost} lost");
+        // Before it was sent there is no such message.
+        model.update(Ui::Select(Some(Selection::Message(dropped))));
+        model.seek(Span::from_ms(1_000));
+        assert_eq!(
+            (model.focus.selection, model.focus.message.is_some()),
+            (None, false)
+        );
+    }
+}

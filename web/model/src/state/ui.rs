@@ -1,0 +1,63 @@
+//! What is open, selected and in view. None of it affects the run.
+
+pub(super) mod diagram;
+pub(super) mod panels;
+pub(super) mod select;
+pub(super) mod stage;
+mod view_state;
+
+use super::{Notice, Sheet};
+use crate::view_state::Tab;
+
+/// The layout of the page, and which of its parts are open.
+pub struct UiState {
+    pub tab: Tab,
+    /// Whether a wide page shows all panels, and not only stage, story, log and time.
+    pub more: bool,
+    /// Whether the page has its narrow layout.
+    pub narrow: bool,
+    /// Whether the page is embedded in another one and shows only the stage and the play bar.
+    pub embedded: bool,
+    /// The document that is shown instead of the cluster.
+    pub sheet: Option<Sheet>,
+    pub notice: Option<Notice>,
+    pub help: bool,
+    pub export_menu: bool,
+    /// Whether shortcuts of a single character are off.
+    pub shortcuts_off: bool,
+    /// Whether all invariants are listed.
+    pub promises: bool,
+    /// Whether the story shows small steps too.
+    pub details: bool,
+    pub heartbeats_hidden: bool,
+    /// How many columns the log table is scrolled back from the newest entry.
+    pub log_back: u64,
+}
+
+impl Default for UiState {
+    fn default() -> Self {
+        Self {
+            tab: Tab::Inspect,
+            more: false,
+            narrow: false,
+            embedded: false,
+            sheet: None,
+            notice: None,
+            help: false,
+            export_menu: false,
+            shortcuts_off: false,
+            promises: false,
+            details: false,
+            heartbeats_hidden: false,
+            log_back: 0,
+        }
+    }
+}
+
+impl UiState {
+    /// Shows a tab, and the panels at the side if that is where it is.
+    pub(super) fn open(&mut self, tab: Tab) {
+        self.tab = tab;
+        self.more |= !tab.is_narrow() || tab == Tab::Network;
+    }
+}

@@ -1,0 +1,98 @@
+//! What the page shows of a run: the tab, the selection, and what a link says of them.
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::sim::{ClientId, FlightId};
+
+/// A selected part of the stage.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Selection {
+    Node(NodeId),
+    Message(FlightId),
+    /// One direction of a link: from, to.
+    Link(NodeId, NodeId),
+}
+
+/// The tabs of the right side, and on a narrow screen those of the sheet.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Tab {
+    Lesson,
+    Story,
+    Inspect,
+    Znodes,
+    Clients,
+    History,
+    Logs,
+    Runs,
+    Network,
+}
+
+impl Tab {
+    pub const ALL: [Self; 9] = [
+        Self::Lesson,
+        Self::Story,
+        Self::Inspect,
+        Self::Znodes,
+        Self::Clients,
+        Self::History,
+        Self::Logs,
+        Self::Runs,
+        Self::Network,
+    ];
+
+    /// As it stands in the markup.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Lesson => "lesson",
+            Self::Story => "story",
+            Self::Inspect => "inspect",
+            Self::Znodes => "znodes",
+            Self::Clients => "clients",
+            Self::History => "history",
+            Self::Logs => "logs",
+            Self::Runs => "runs",
+            Self::Network => "network",
+        }
+    }
+
+    /// The key of its name, which is also the id of its button.
+    pub const fn key(self) -> &'static str {
+        match self {
+            Self::Lesson => "tab-lesson",
+            Self::Story => "tab-story",
+            Self::Inspect => "tab-inspect",
+            Self::Znodes => "tab-znodes",
+            Self::Clients => "tab-clients",
+            Self::History => "tab-history",
+            Self::Logs => "tab-logs",
+            Self::Runs => "tab-runs",
+            Self::Network => "tab-network",
+        }
+    }
+
+    /// The tab of a name.
+    pub fn called(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|tab| tab.name() == name)
+    }
+
+    /// Whether it is a tab on a narrow screen only; a wide one shows it all the time.
+    pub const fn is_narrow(self) -> bool {
+        matches!(
+            self,
+            Self::Lesson | Self::Story | Self::Logs | Self::Network
+        )
+    }
+}
+
+/// What is shown of a run. `None` leaves the page as it is.
+#[derive(Clone, Default, PartialEq, Eq, Debug)]
+pub struct ViewState {
+    pub tab: Option<Tab>,
+    pub selection: Option<Selection>,
+    /// The node whose tree is shown.
+    pub at: Option<NodeId>,
+    pub client: Option<ClientId>,
+    /// Whether the space-time diagram is open.
+    pub diagram: Option<bool>,
+    /// The visitor's name for the branch.
+    pub branch: Option<String>,
+}

@@ -1,0 +1,100 @@
+//! The addresses of runs, lessons and steps, and the notes that they carry.
+
+use js_sys::{decode_uri_component, encode_uri_component};
+use otterkeeper_web_model::state::Model;
+
+/// The limit of characters in a link that is handed out. Many places cut longer links off.
+pub(crate) const LINK: usize = 6_000;
+/// How many characters of a note are shown.
+const NOTE: usize = 400;
+
+/// The address of the real cluster, and that of the playground beside it.
+pub(crate) const CLUSTER: &str = "#/cluster";
+pub(crate) const PLAYGROUND: &str = "#/playground";
+/// The address of the stage with the nodes of `otterkeeper dev`.
+pub(crate) const REAL: &str = "#/real";
+/// The address of the sandbox with the ZooKeeper stage.
+pub(crate) const TREE: &str = "#/tree";
+
+/// The fragment of the page's address.
+pub(crate) fn fragment() -> String {
+    let window = web_sys::window();
+    let hash = window.and_then(|window| window.location().hash().ok());
+    hash.unwrap_or_default()
+}
+
+/// The address of what is shown; empty for the run that every visit begins with.
+pub(crate) fn place(model: &Model) -> String {
+    if model.shows_live() {
+        let browser = model
+            .live
+            .as_ref()
+            .and_then(|live| live.znodes.address.clone());
+        return browser.unwrap_or_else(|| CLUSTER.to_owned());
+    }
+    if model.shown_dev().is_some() {
+        return REAL.to_owned();
+    }
+    match &model.course.lesson {
+        Some(progress) => {
+            let kind = if progress.lesson.rule {
+                "rule"
+            } else {
+                "learn"
+            };
+            format!("#/{kind}/{}/{}", progress.lesson.name, progress.step + 1)
+        }
+        None if model.course.learning && model.course.rules_first => "#/rule".to_owned(),
+        None if model.course.learning => "#/learn".to_owned(),
+        // A recording is in a file, and no address leads there.
+        None if model.recorded.is_some()
+            || model.run.interventions().is_empty() && model.origin.is_first_run =>
+        {
+            let place = match model.live {
+                _ if model.shows_tree() => TREE,
+                Some(_) if model.dev.is_none() => PLAYGROUND,
+                _ => "",
+            };
+            place.to_owned()
+        }
+        None => model.shared_run().fragment(),
+    }
+}
+
+/// What distinguishes the address of one run or step from those of others.
+pub(crate) fn head(place: &str) -> String {
+    match place.strip_prefix("#/run?") {
+        None => place
+            .split('?')
+            .next()
+            .unwrap_or_default()
+            .trim_end_matches('/')
+            .to_owned(),
+        Some(query) => {
+            let named = |pair: &&str| {
+                ["n=", "seed=", "l="]
+                    .iter()
+                    .any(|name| pair.starts_with(name))
+            };
+            query.split('&').filter(named).collect()
+        }
+    }
+}
+
+/// The note of an address, and the address with a note.
+pub(crate) fn note_of(place: &str) -> Option<String> {
+    let (_, query) = place.split_once('?')?;
+    let note = query
+        .split('&')
+        .find_map(|pair| pair.strip_prefix("note="))?;
+    let note = decode_uri_component(note).ok()?.as_string()?;
+    Some(note.chars().take(NOTE).collect())
+}
+
+pub(crate) fn with_note(place: &str, note: &str) -> String {
+    let mark = if place.contains('?') { '&' } else { '?' };
+    match note.is_empty() {
+        true => place.to_owned(),
+        false => format!("{place}{mark}note={}", encode_uri_component(note)),
+    }
+}

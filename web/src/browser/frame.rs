@@ -1,0 +1,416 @@
+//! The frame loop. It lets time pass and moves what changes in each frame, outside of the virtual DOM:
+//! messages, timers and the clock. Elements of messages are used again.
+
+use core::cell::RefCell;
+use std::rc::Rc;
+
+use litemap::LiteMap;
+use otterkeeper_core::base::time::{Span, Time};
+use otterkeeper_core::request::Request;
+use otterkeeper_core::sim::{Cargo, End, FlightId, SimEventKind};
+use otterkeeper_web_model::i18n::seconds;
+use otterkeeper_web_model::layout::Aspect;
+use otterkeeper_web_model::layout::geometry::{Point, at, between};
+use otterkeeper_web_model::message::shape;
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::{Model, Ui, is_heartbeat, is_up};
+use otterkeeper_web_model::view_state::Selection;
+use wasm_bindgen::closure::Closure;
+use wasm_bindgen::{JsCast, JsValue};
+use web_sys::Element;
+use yew::Callback;
+
+use crate::browser::dom::element;
+use crate::model_handle::{ModelHandle, Part, Turns};
+
+const SVG: &str = "http://www.w3.org/2000/svg";
+/// The limit of messages that are drawn one by one. Beyond it, messages of one link and kind are drawn as
+/// one.
+const DRAWN: usize = 80;
+/// How long a lost message leaves a mark, in ms of wall time.
+const BURST_MS: f64 = 2_000.0;
+/// The lowest speed that counts as fast, as a power of two of real time.
+const FAST: i32 = -1;
+/// The lowest load that counts as fast, in operations per second of wall time.
+const BUSY: f64 = 6.0;
+
+/// The closure that the browser calls for each frame.
+type Next = Rc<RefCell<Option<Closure<dyn FnMut(f64)>>>>;
+
+/// Starts the loop. `draw` is called when a part of the page has to be drawn again.
+pub(crate) fn start(handle: ModelHandle, draw: Callback<Part>) {
+    let mut painter = Painter::default();
+    let mut turns = Turns::default();
+    let mut last = None;
+    // The closure requests the next frame through this cell, and so keeps itself alive.
+    let next = Next::default();
+    let again = next.clone();
+    *next.borrow_mut() = Some(Closure::new(move |now: f64| {
+        let ms = last.map_or(0.0, |last| now - last);
+        last = Some(now);
+        // Measured first, while the layout of the last frame is still valid.
+        measure(&handle);
+        handle.frame(ms);
+        painter.paint(&mut handle.write(), now);
+        let (version, rare) = (handle.read().version, rare(&handle.read()));
+        let part = turns.next(version, now, rare);
+        if let Some(part) = part {
+            draw.emit(part);
+        }
+        request(&again);
+    }));
+    request(&next);
+}
+
+/// Whether the run is too fast to follow single values.
+pub(crate) fn is_fast(model: &Model) -> bool {
+    FAST <= model.playback.speed
+        || BUSY <= f64::from(model.sliders.2) * f64::from(model.playback.speed).exp2()
+}
+
+/// The parts that are drawn rarely. In a fast run their values change with each drawing, and they cost most.
+fn rare(model: &Model) -> &'static [Part] {
+    match is_fast(model) {
+        true => &[Part::Logs, Part::Right],
+        false => &[],
+    }
+}
+
+fn request(closure: &Next) {
+    if let (Some(window), Some(closure)) = (web_sys::window(), &*closure.borrow()) {
+        let _ = window.request_animation_frame(closure.as_ref().unchecked_ref());
+    }
+}
+
+/// Tells the model how much room the stage has, if the page has one.
+fn measure(handle: &ModelHandle) {
+    let size = |id| element(id).map(|it| at(it.client_width().into(), it.client_height().into()));
+    let Some(frame) = size("stage-frame") else {
+        return;
+    };
+    let is_narrow = handle.read().ui.narrow;
+    let aspect = Aspect::of(frame.x, frame.y);
+    let room = is_narrow.then(|| size("stage")).flatten();
+    if (aspect, room) != (handle.read().stage.aspect, handle.read().stage.room) {
+        handle.write().stage.aspect = aspect;
+        handle.write().stage.room = room;
+        handle.act(Ui::Refresh);
+    }
+}
+
+/// Gives the two ends of a message's way on the stage, unless the stage does not show it.
+type Ways = Box<dyn Fn(End, End, &Cargo) -> Option<(Point, Point)>>;
+
+fn ways(model: &Model) -> Ways {
+    if model.shows_tree() {
+        let (layout, guests) = model.tree_layout();
+        return Box::new(move |from, to, cargo| {
+            let card = |id| Some(layout.cards[guests.iter().position(|it| it.id == id)?]);
+            match (from, to, cargo) {
+                (_, End::Client(id), Cargo::Watch { event, .. }) => {
+                    Some((layout.znode(&event.path), card(id)?))
+                }
+                (
+                    End::Client(id),
+                    _,
+                    Cargo::Request {
+                        request: Request::Write(op),
+                        ..
+                    },
+                ) => Some((card(id)?, layout.znode(op.path()))),
+                _ => None,
+            }
+        });
+    }
+    let layout = model.layout();
+    let seated = model.seating(&layout).seated;
+    Box::new(move |from, to, _| {
+        let thread = |client, node| {
+            let (_, seat, has_card) = seated.iter().find(|(it, ..)| it.id == client)?;
+            let (node, edge) = (
+                layout.node(node),
+                layout.aspect.pick([100.0, 0.0, 20.0, 20.0]),
+            );
+            Some((
+                seat.towards(node, f64::from(*has_card) * edge),
+                node.towards(*seat, 50.0),
+            ))
+        };
+        match (from, to) {
+            (End::Node(from), End::Node(to)) => Some(layout.link(from, to)),
+            (End::Client(client), End::Node(node)) => thread(client, node),
+            (End::Node(node), End::Client(client)) => thread(client, node).map(|(a, b)| (b, a)),
+            (End::Client(_), End::Client(_)) => None,
+        }
+    })
+}
+
+#[derive(Default)]
+struct Painter {
+    layer: Option<Element>,
+    /// The elements in use, by the messages that they show.
+    shown: LiteMap<FlightId, Slot>,
+    free: Vec<Slot>,
+    bursts: Vec<(Element, f64)>,
+    clock: i64,
+    painted: (u64, u64),
+}
+
+struct Slot {
+    group: Element,
+    path: Element,
+    text: Element,
+    class: String,
+    shape: shape::Shape,
+    seen: u64,
+}
+
+impl Painter {
+    fn paint(&mut self, model: &mut Model, now: f64) {
+        let layer = element("messages");
+        if self.layer != layer {
+            self.shown.clear();
+            self.free.clear();
+            self.bursts.clear();
+            (self.layer, self.painted) = (layer, Default::default());
+        }
+        let lost = model.run.take_lost();
+        let picture = (model.version, model.run.now().0);
+        self.fade(now);
+        if picture == self.painted && lost.is_empty() {
+            return;
+        }
+        self.painted = picture;
+        let way = ways(model);
+        self.messages(model, &way);
+        for event in lost {
+            if let SimEventKind::Lost {
+                from,
+                to,
+                at_per_mille,
+                ref cargo,
+                ..
+            } = event.what
+                && let Some((a, b)) = way(from, to, cargo)
+            {
+                // On a cut link the simulator drops a message at its sender, and the stage has it sink at the link's end.
+                let part = match (from, to) {
+                    (End::Node(from), End::Node(to)) if !is_up(model.cluster(), from, to) => 1.0,
+                    _ => f64::from(at_per_mille) / 1_000.0,
+                };
+                self.burst(between(a, b, part), now);
+            }
+        }
+        timers(model);
+        self.clock(model);
+    }
+
+    fn messages(&mut self, model: &Model, way: &Ways) {
+        let Some(layer) = self.layer.clone() else {
+            return;
+        };
+        let cluster = model.cluster();
+        let now = cluster.now();
+        let turn = model.version.wrapping_mul(31).wrapping_add(now.0);
+        let crowded = cluster.flights().count() > DRAWN;
+        let mut bundles: LiteMap<(End, End, &'static str), usize> = LiteMap::new();
+        if crowded {
+            for flight in cluster.flights() {
+                *bundles
+                    .entry((flight.from, flight.to, shape::of(&flight.cargo).class))
+                    .or_default() += 1;
+            }
+        }
+        for flight in cluster.flights() {
+            if model.ui.heartbeats_hidden && is_heartbeat(&flight.cargo) {
+                continue;
+            }
+            let Some((a, b)) = way(flight.from, flight.to, &flight.cargo) else {
+                continue;
+            };
+            let mut shape = shape::of(&flight.cargo);
+            if crowded {
+                // The first message stands for all of one link and kind.
+                match bundles.remove(&(flight.from, flight.to, shape.class)) {
+                    None => continue,
+                    Some(1) => {}
+                    Some(many) => shape.mark = many.to_string(),
+                }
+            }
+            let span = flight.arrives.since(flight.sent).0.max(1);
+            let part = (now.since(flight.sent).0 as f64 / span as f64).min(1.0);
+            let at = between(a, b, part);
+            let free = &mut self.free;
+            let slot = self
+                .shown
+                .entry(flight.id)
+                .or_insert_with(|| free.pop().unwrap_or_else(|| Slot::new(&layer)));
+            let selected = model.focus.selection == Some(Selection::Message(flight.id));
+            if slot.seen == 0 {
+                let label = sentence::flight(&model.words, flight);
+                slot.name(flight.id, &label);
+            }
+            slot.show(shape, selected, turn);
+            let _ = slot
+                .group
+                .set_attribute("transform", &format!("translate({:.1} {:.1})", at.x, at.y));
+        }
+        let gone: Vec<FlightId> = self
+            .shown
+            .iter()
+            .filter(|(_, slot)| slot.seen != turn)
+            .map(|(id, _)| *id)
+            .collect();
+        for id in gone {
+            if let Some(mut slot) = self.shown.remove(&id) {
+                slot.hide();
+                self.free.push(slot);
+            }
+        }
+    }
+
+    fn burst(&mut self, at: Point, now: f64) {
+        let Some(layer) = element("bursts") else {
+            return;
+        };
+        if self.bursts.len() > 40 {
+            return;
+        }
+        let Some(mark) = create("path") else { return };
+        let _ = mark.set_attribute("class", "burst");
+        let _ = mark.set_attribute("d", "M-6-6-3-3M6-6 3-3M-6 6-3 3M6 6 3 3M-2-2 2 2M2-2-2 2");
+        let _ = mark.set_attribute("transform", &format!("translate({:.1} {:.1})", at.x, at.y));
+        let _ = layer.append_child(&mark);
+        self.bursts.push((mark, now));
+    }
+
+    fn fade(&mut self, now: f64) {
+        self.bursts.retain(|(mark, born)| {
+            let young = now - born < BURST_MS;
+            if !young {
+                mark.remove();
+            }
+            young
+        });
+    }
+
+    fn clock(&mut self, model: &Model) {
+        let us = model.run.now().0;
+        if let Some(clock) = element("clock") {
+            let _ = clock.set_attribute("data-us", &us.to_string());
+            let tenths = (us / 100) as i64;
+            if self.clock != tenths || !clock.has_child_nodes() {
+                self.clock = tenths;
+                clock.set_text_content(Some(&seconds(us)));
+            }
+        }
+        let end = model.run.current().end.0.max(us).max(1);
+        if let Some(head) = element("head") {
+            let _ = head.set_attribute(
+                "style",
+                &format!("left:{:.3}%", us as f64 * 100.0 / end as f64),
+            );
+        }
+        if let Some(run) = element("rail-run") {
+            let _ = run.set_attribute(
+                "d",
+                &format!("M2 17H{:.1}", 2.0 + 996.0 * us as f64 / end as f64),
+            );
+        }
+    }
+}
+
+impl Slot {
+    fn new(layer: &Element) -> Self {
+        let [group, aura, path, text] = ["g", "circle", "path", "text"]
+            .map(|name| create(name).unwrap_or_else(|| layer.clone()));
+        let _ = aura.set_attribute("class", "aura");
+        let _ = aura.set_attribute("r", "15");
+        let _ = text.set_attribute("y", "1");
+        for part in [&aura, &path, &text] {
+            let _ = group.append_child(part);
+        }
+        let _ = group.set_attribute("role", "button");
+        let _ = group.set_attribute("tabindex", "-1");
+        let _ = layer.append_child(&group);
+        Self {
+            group,
+            path,
+            text,
+            class: String::new(),
+            shape: shape::Shape::default(),
+            seen: 0,
+        }
+    }
+
+    fn name(&self, id: FlightId, label: &str) {
+        let _ = self.group.set_attribute("data-flight", &id.0.to_string());
+        let _ = self.group.set_attribute("aria-label", label);
+    }
+
+    fn show(&mut self, shape: shape::Shape, selected: bool, turn: u64) {
+        let class = format!("msg {}{}", shape.class, if selected { " sel" } else { "" });
+        if self.class != class {
+            let _ = self.group.set_attribute("class", &class);
+            self.class = class;
+        }
+        if self.shape != shape {
+            let _ = self.path.set_attribute("d", shape.path);
+            self.text.set_text_content(Some(&shape.mark));
+            self.shape = shape;
+        }
+        self.seen = turn;
+    }
+
+    fn hide(&mut self) {
+        let _ = self.group.set_attribute("class", "gone");
+        self.class.clear();
+        self.seen = 0;
+    }
+}
+
+/// The rings show what is left of each election timeout, all on one scale, so that the shortest runs out first.
+fn timers(model: &Model) {
+    let cluster = model.cluster();
+    let members = cluster.members().into_iter();
+    let timers = members.filter_map(|id| Some(cluster.member(id)?.election_timer));
+    let timers = timers.filter(|(_, due)| *due != Time::NEVER);
+    let longest = timers.map(|(armed, due)| due.since(armed)).max();
+    let longest = longest.unwrap_or_default();
+    for id in cluster.members() {
+        let now = cluster.clock(id);
+        let Some(arc) = element(&format!("timer-{id}")) else {
+            continue;
+        };
+        let left = cluster
+            .member(id)
+            .map(|member| left_of(now, member.election_timer.1, longest));
+        // The arc shows what is left of the timer.
+        let dash = format!("{:.2} 100", left.unwrap_or_default());
+        let visibility = match left.is_some_and(|left| left > 0.0) {
+            true => "visible",
+            false => "hidden",
+        };
+        // Setting an attribute invalidates the style even if the value is the same.
+        if arc.get_attribute("visibility").as_deref() != Some(visibility) {
+            let _ = arc.set_attribute("visibility", visibility);
+        }
+        let _ = arc.set_attribute("stroke-dasharray", &dash);
+    }
+}
+
+/// What is left of a timer, in per cent of this time.
+fn left_of(now: Time, due: Time, all: Span) -> f64 {
+    if due == Time::NEVER || all == Span(0) {
+        return 0.0;
+    }
+    due.since(now).0 as f64 * 100.0 / all.0 as f64
+}
+
+fn create(name: &str) -> Option<Element> {
+    let document = web_sys::window()?.document()?;
+    document
+        .create_element_ns(Some(SVG), name)
+        .map_err(|_: JsValue| ())
+        .ok()
+}

@@ -1,0 +1,138 @@
+//! What the page keeps in the browser: the address of what is shown, the last runs, the steps that are done, the language.
+
+use otterkeeper_web_model::i18n::{Lang, Words};
+use otterkeeper_web_model::live::Live;
+use otterkeeper_web_model::state::Model;
+use wasm_bindgen::JsValue;
+use web_sys::Storage;
+
+use crate::browser::address::{LINK, fragment, head, place, with_note};
+use crate::model_handle::ModelHandle;
+
+/// How many runs are kept.
+const RUNS: usize = 12;
+/// The names in the browser's storage.
+const LANGUAGE: &str = "otterkeeper.language";
+const DONE: &str = "otterkeeper.done";
+const EARLIER: &str = "otterkeeper.runs";
+const PANELS: &str = "otterkeeper.panels";
+
+/// A run that was left.
+pub(crate) struct Earlier {
+    pub(crate) nodes: String,
+    pub(crate) seed: String,
+    /// How often the visitor intervened.
+    pub(crate) interventions: String,
+    pub(crate) address: String,
+}
+
+fn storage() -> Option<Storage> {
+    // A browser can refuse this, and then the page forgets.
+    web_sys::window()?.local_storage().ok()?
+}
+
+fn read(name: &str) -> String {
+    let found = storage().and_then(|storage| storage.get_item(name).ok()?);
+    found.unwrap_or_default()
+}
+
+fn write(name: &str, text: &str) {
+    // Every action comes here, and reading is much cheaper than writing.
+    if let Some(storage) = storage().filter(|_| read(name) != text) {
+        let _ = storage.set_item(name, text);
+    }
+}
+
+/// Takes over what an earlier visit has kept.
+pub(crate) fn restore(model: &mut Model) {
+    if let Some(lang) = [Lang::En, Lang::Ko]
+        .into_iter()
+        .find(|lang| lang.tag() == read(LANGUAGE))
+    {
+        model.words = Words::new(lang);
+    }
+    model.ui.more = read(PANELS) == "all";
+    let done = read(DONE);
+    let lessons = done.split(',').filter_map(|one| one.split_once(':'));
+    model.course.finished = lessons
+        .filter_map(|(name, steps)| Some((name.to_owned(), steps.parse().ok()?)))
+        .collect();
+}
+
+/// The runs that were left, the last one first.
+pub(crate) fn earlier() -> Vec<Earlier> {
+    let lines = read(EARLIER);
+    let runs = lines.lines().filter_map(|line| {
+        let mut parts = line.splitn(4, '|').map(str::to_owned);
+        Some(Earlier {
+            nodes: parts.next()?,
+            seed: parts.next()?,
+            interventions: parts.next()?,
+            address: parts.next()?,
+        })
+    });
+    runs.collect()
+}
+
+/// Writes the address of what is shown into the address bar, and all else into the browser's storage. Another lesson, step
+/// or run is a new entry of the browser's history, so that its Back button leads to the one before.
+pub(crate) fn keep(handle: &ModelHandle) {
+    let model = handle.read();
+    if model.ui.embedded || model.is_at_work() || model.ui.sheet.is_some() {
+        return;
+    }
+    write(LANGUAGE, model.words.lang.tag());
+    write(PANELS, if model.ui.more { "all" } else { "" });
+    let done = model.course.finished.iter();
+    let done: Vec<String> = done
+        .map(|(name, steps)| format!("{name}:{steps}"))
+        .collect();
+    write(DONE, &done.join(","));
+    let stays = |live: &Live| live.stays_at(place(&model));
+    if model.live.as_ref().is_some_and(stays) && model.is_real() {
+        return;
+    }
+    let now = fragment();
+    // The page of a server begins with its cluster, without an address.
+    if model.shows_live() && matches!(&*now, "" | "#/") {
+        return;
+    }
+    let note = model.origin.note.as_deref().unwrap_or_default();
+    let place = with_note(&place(&model), note);
+    // A link that was opened stays in sight until the visitor does something to its run.
+    let is_run = now.starts_with("#/run?");
+    if is_run && model.origin.opened_with == Some(model.run.interventions().len()) {
+        return;
+    }
+    // The first run needs no address, and a run that is too long has none.
+    let is_there = now.is_empty() || is_run;
+    if place == now || LINK < place.len() || place.is_empty() && is_there {
+        return;
+    }
+    let place = match place.is_empty() {
+        true => "#/".to_owned(),
+        false => place,
+    };
+    if let Some(history) = web_sys::window().and_then(|window| window.history().ok()) {
+        // Neither call has the page open the address.
+        let _ = match head(&place) == head(&now) {
+            true => history.replace_state_with_url(&JsValue::NULL, "", Some(&place)),
+            false => history.push_state_with_url(&JsValue::NULL, "", Some(&place)),
+        };
+    }
+    if place.starts_with("#/run?") {
+        remember(&model, &place);
+    }
+}
+
+fn remember(model: &Model, place: &str) {
+    let (run, lines) = (&model.run, read(EARLIER));
+    let count = run.interventions().len();
+    let line = format!("{}|{}|{count}|{place}", run.nodes, run.seed);
+    let others = lines.lines().filter(|line| {
+        let address = line.splitn(4, '|').nth(3).unwrap_or_default();
+        head(address) != head(place)
+    });
+    let all: Vec<&str> = core::iter::once(&*line).chain(others).take(RUNS).collect();
+    write(EARLIER, &all.join("\n"));
+}

@@ -1,0 +1,158 @@
+//! The link to the present moment, and opening what the address of the page says.
+
+mod pack;
+#[cfg(test)]
+mod released;
+
+use otterkeeper_web_model::export_format::Format;
+use otterkeeper_web_model::shared_run::{CORE, OpenError, SharedRun};
+use otterkeeper_web_model::state::{Learn, Model, Notice, Sheet, Ui};
+use otterkeeper_web_model::view_state::Tab;
+use wasm_bindgen::JsValue;
+
+use self::pack::{core_of, pack, unpack};
+use crate::browser::address::{self, LINK, fragment};
+use crate::browser::{export, js};
+use crate::live;
+use crate::model_handle::ModelHandle;
+
+/// Copies a link to the present moment, and puts it into the address bar. A run that is too long for a link
+/// is saved as a file.
+pub(crate) fn share(handle: &ModelHandle) {
+    let model = handle.read();
+    // In a lesson the reader is to see the lesson's texts too.
+    let fragment = match &model.course.lesson {
+        Some(_) => address::place(&model),
+        None => model.shared_run().fragment(),
+    };
+    let fragment = address::with_note(&fragment, model.origin.note.as_deref().unwrap_or_default());
+    drop(model);
+    let handle = handle.clone();
+    pack(fragment, move |fragment| hand_out(&handle, &fragment));
+}
+
+fn hand_out(handle: &ModelHandle, fragment: &str) {
+    let Some(window) = web_sys::window() else {
+        return;
+    };
+    let location = window.location();
+    let origin = location.origin().unwrap_or_default();
+    let path = location.pathname().unwrap_or_default();
+    let link = format!("{origin}{path}{fragment}");
+    if LINK < link.len() {
+        export::save(handle, Format::Trace);
+        return show(handle, Notice::Filed);
+    }
+    if let Ok(history) = window.history() {
+        // Replacing the address does not fire `hashchange`, so the run goes on.
+        let _ = history.replace_state_with_url(&JsValue::NULL, "", Some(&link));
+    }
+    let (handle, shown) = (handle.clone(), link.clone());
+    let done = move |copied: JsValue| match copied.is_truthy() {
+        true => show(&handle, Notice::Copied),
+        false => show(&handle, Notice::Link(shown)),
+    };
+    js::copy(&link, &js::once(done));
+}
+
+fn show(handle: &ModelHandle, notice: Notice) {
+    handle.write().ui.notice = Some(notice);
+    handle.act(Ui::Refresh);
+}
+
+/// Opens what the address says, now or as soon as the browser has unpacked it.
+pub(crate) fn open_address(handle: &ModelHandle) {
+    let asked = fragment();
+    handle.write().ui.embedded = asked.starts_with("#/embed/");
+    handle.write().ui.sheet = sheet(&asked);
+    handle.write().origin.matching_page = None;
+    let (held, place) = (handle.clone(), asked.clone());
+    let unpacked = move |plain: Result<String, _>| {
+        // The address can change while the browser unpacks it.
+        if fragment() == place {
+            match plain {
+                Ok(plain) => open(&mut held.write(), &plain),
+                Err(error) => held.write().refuse(error),
+            }
+            held.act(Ui::Refresh);
+        }
+    };
+    if !unpack(&asked, unpacked) {
+        open(&mut handle.write(), &asked);
+    }
+    live::visit(handle, &asked);
+    if let Some(core) = core_of(&asked).filter(|core| *core != CORE) {
+        let (handle, place) = (handle.clone(), asked.clone());
+        let found = move |page: JsValue| {
+            if fragment() == place {
+                handle.write().origin.matching_page = page.as_string();
+                handle.act(Ui::Refresh);
+            }
+        };
+        js::seek(core, &js::once(found));
+    }
+}
+
+/// Opens the place that a fragment names: a run, a lesson, or the sandbox of an embedded page.
+fn open(model: &mut Model, fragment: &str) {
+    let place = fragment.replacen("#/embed/run?", "#/run?", 1);
+    let note = address::note_of(&place);
+    open_place(model, &place);
+    model.origin.note = note;
+}
+
+fn open_place(model: &mut Model, place: &str) {
+    if let Some(live) = &mut model.live {
+        // A server's page begins with its cluster. All other addresses belong to the playground.
+        live.shown = place == address::CLUSTER || matches!(place, "" | "#/") && model.dev.is_none();
+    }
+    if let Some(dev) = &mut model.dev {
+        dev.shown = place == address::REAL;
+    }
+    if matches!(place, "" | "#/" | address::PLAYGROUND | address::TREE) {
+        model.stage.is_tree = place == address::TREE;
+        if !model.shows_live() {
+            model.return_to_first_run();
+        }
+    }
+    if let "#/learn" | "#/rule" = place {
+        let rules = place == "#/rule";
+        return model.update(Learn::List { rules });
+    }
+    if let Some(lesson) = place.strip_prefix("#/learn/") {
+        learn(model, lesson);
+    } else if let Some(lesson) = place.strip_prefix("#/rule/") {
+        learn(model, lesson);
+    } else if let Some(name) = place.strip_prefix("#/embed/") {
+        model.course.plays_on = !name.ends_with("/text");
+        if name != "sandbox" {
+            learn(model, name);
+        }
+    } else {
+        match SharedRun::read(place) {
+            None => {}
+            Some(Ok(shared)) => model.open_run(shared),
+            Some(Err(error)) => model.refuse(error),
+        }
+    }
+}
+
+/// The document that an address names.
+fn sheet(place: &str) -> Option<Sheet> {
+    match place.strip_prefix("#/print/") {
+        Some(lesson) => Some(Sheet::Lesson(lesson.to_owned())),
+        None => (place == "#/teach").then_some(Sheet::Teachers),
+    }
+}
+
+/// Starts the lesson of a place like `roles` or `roles/2`. Steps count from 1.
+fn learn(model: &mut Model, place: &str) {
+    let place = place.split('?').next().unwrap_or_default();
+    let (name, step) = place.split_once('/').unwrap_or((place, ""));
+    let step = step.split('/').next().unwrap_or_default();
+    let step = step.parse::<usize>().unwrap_or(1).saturating_sub(1);
+    match model.teach(name, step) {
+        true => model.ui.tab = Tab::Lesson,
+        false => model.refuse(OpenError::Lesson),
+    }
+}

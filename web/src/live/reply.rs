@@ -1,0 +1,23 @@
+//! Reads the JSON replies of the HTTP API, as the browser has parsed them.
+
+use otterkeeper_api::ErrorReply;
+use otterkeeper_web_model::live::{ApiError, Reply};
+use serde::de::DeserializeOwned;
+use serde_wasm_bindgen::from_value;
+use wasm_bindgen::JsValue;
+
+pub(super) fn read<T: DeserializeOwned>(reply: JsValue) -> Reply<T> {
+    match refusal(&reply) {
+        Some(why) => Err(why),
+        None => from_value(reply).map_err(|error| ApiError::Other(error.to_string())),
+    }
+}
+
+/// Why the server has refused a request, if it has.
+pub(super) fn refusal(reply: &JsValue) -> Option<ApiError> {
+    let ErrorReply { message, .. } = from_value(reply.clone()).ok()?;
+    Some(match message.starts_with("only administrators may") {
+        true => ApiError::AdminsOnly,
+        false => ApiError::Other(message),
+    })
+}

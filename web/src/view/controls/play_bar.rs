@@ -1,0 +1,147 @@
+//! The play bar: buttons, speed, the time line with its marks, and the clock. The frame loop moves the head
+//! on the time line and sets the clock.
+
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::sim::SimEventKind;
+use otterkeeper_web_model::i18n::seconds;
+use otterkeeper_web_model::state::weight;
+use otterkeeper_web_model::state::{Lanes, Model, SPEEDS, Travel};
+use yew::prelude::*;
+
+use crate::browser::dom;
+use crate::browser::dom::element;
+use crate::model_handle::PanelProps;
+use crate::view::widgets::icon::{self, icon};
+
+/// The width of the time line.
+const WIDTH: f64 = 996.0;
+/// The limit of marks.
+const MARKS: usize = 300;
+
+#[component]
+pub(crate) fn Time(props: &PanelProps) -> Html {
+    let model = props.handle.read();
+    let words = &model.words;
+    let now = model.run.now().0;
+    let end = model.run.current().end.0.max(now).max(1);
+    let button = |id: &'static str, path: &'static str, action: Travel, class: &'static str| {
+        let name = words.get(match id {
+            "step" => "step",
+            "step-back" => "step-back",
+            "start" => "start",
+            _ => "newest",
+        });
+        html! { <button key={id} class={classes!("btn", "icon", class)} data-testid={id} aria-label={name.clone()} title={name} onclick={props.handle.on(action)}>{ icon(path) }</button> }
+    };
+    let speed = {
+        let handle = props.handle.clone();
+        Callback::from(move |event: InputEvent| {
+            if let Some(speed) = dom::input(&event).and_then(|text| text.parse().ok()) {
+                handle.act(Travel::Speed(speed));
+            }
+        })
+    };
+    let seek = {
+        let handle = props.handle.clone();
+        Callback::from(move |event: PointerEvent| {
+            // The current target of the event is the root of the page, because Yew listens there.
+            let Some(track) = element("track") else {
+                return;
+            };
+            if event.type_() == "pointerdown" {
+                let _ = track.set_pointer_capture(event.pointer_id());
+            } else if event.buttons() == 0 {
+                return;
+            }
+            let area = track.get_bounding_client_rect();
+            let part = ((f64::from(event.client_x()) - area.left()) / area.width().max(1.0))
+                .clamp(0.0, 1.0);
+            let end = handle.read().run.current().end.0;
+            handle.act(Travel::Play(false));
+            handle.act(Travel::To(Span((end as f64 * part) as u64)));
+        })
+    };
+    let play = words.get(if model.playback.playing {
+        "pause"
+    } else {
+        "play"
+    });
+    html! {
+        <div class="bar" id="bar">
+            <div class="deck">
+                { button("start", icon::START, Travel::Start, "wide-only") }
+                { button("step-back", icon::BACK, Travel::StepBack, "") }
+                <button class="btn primary play" data-testid="play" aria-pressed={model.playback.playing.to_string()} onclick={props.handle.on(Travel::TogglePlay)}>
+                    { icon(if model.playback.playing { icon::PAUSE } else { icon::PLAY }) }{ play }
+                </button>
+                { button("step", icon::NEXT, Travel::StepForward, "") }
+                { button("newest", icon::NEWEST, Travel::Newest, "wide-only") }
+            </div>
+            <label class="speed"><span>{ words.get("speed") }</span>
+                <input type="range" data-testid="speed" aria-label={words.get("speed")} min={SPEEDS.start().to_string()} max={SPEEDS.end().to_string()} step="1" value={model.playback.speed.to_string()} oninput={speed} aria-valuetext={speed_name(model.playback.speed)} />
+                <output>{ speed_name(model.playback.speed) }</output>
+            </label>
+            <button class={classes!("btn", model.playback.auto_speed.then_some("on"))} data-testid="auto-speed" aria-pressed={model.playback.auto_speed.to_string()} title={words.get("speed-auto-what")} onclick={props.handle.on(Travel::ToggleAutoSpeed)}>{ words.get("speed-auto") }</button>
+            <div class="track" id="track" data-testid="timeline" role="slider" tabindex="0" aria-label={words.get("timeline")} aria-valuemin="0" aria-valuemax={(end / 1_000).to_string()}
+                aria-valuenow={(now / 1_000).to_string()} aria-valuetext={seconds(now)} onpointerdown={seek.clone()} onpointermove={seek}>
+                <svg viewBox="0 0 1000 34" preserveAspectRatio="none" aria-hidden="true">
+                    <path class="rail" d="M2 17H998" /><path class="run" id="rail-run" />
+                    { marks(&model, end) }
+                    <path class="mk flag" d={flags(&model, end)} />
+                </svg>
+                <span class="head" id="head"></span>
+            </div>
+            <button class={classes!("btn", "icon", model.diagram.open.then_some("on"))} data-testid="diagram" aria-pressed={model.diagram.open.to_string()} aria-label={words.get("diagram")} title={words.get("diagram")} aria-keyshortcuts="V" onclick={props.handle.on(Lanes::Toggle)}>{ icon(icon::LANES) }</button>
+            <output class="clock" id="clock" data-testid="clock" aria-live="off"></output>
+        </div>
+    }
+}
+
+/// A speed in relation to real time.
+pub(crate) fn speed_name(speed: i32) -> String {
+    match speed {
+        0.. => format!("{}\u{d7}", 1_u32 << speed.min(30)),
+        _ => format!("1/{}\u{d7}", 1_u32 << (-speed).min(30)),
+    }
+}
+
+/// The marked moments of this branch, as flags.
+fn flags(model: &Model, end: u64) -> String {
+    let here = model.bookmarks.iter();
+    let here = here.filter(|mark| mark.branch == model.run.branch);
+    here.map(|mark| {
+        let x = 2.0 + WIDTH * mark.at.0 as f64 / end as f64;
+        format!("M{x:.1} 17V3h7l-2 3 2 3h-7")
+    })
+    .collect()
+}
+
+/// Important events as strokes, in one path for each kind.
+fn marks(model: &Model, end: u64) -> Html {
+    let mut paths = [
+        ("mk elect", String::new()),
+        ("mk fault", String::new()),
+        ("mk bad", String::new()),
+    ];
+    let turns = model
+        .run
+        .current()
+        .journal
+        .iter()
+        .rev()
+        .filter(|event| weight(&event.what) > 1)
+        .take(MARKS);
+    for event in turns {
+        let kind = match event.what {
+            SimEventKind::Violated(_) | SimEventKind::Halted { .. } => 2,
+            SimEventKind::Intervened(_) | SimEventKind::Died { .. } => 1,
+            _ => 0,
+        };
+        let x = 2.0 + WIDTH * model.run.since_start(event.time).0 as f64 / end as f64;
+        paths[kind].1 += &format!("M{x:.1} 8v18");
+    }
+    paths
+        .into_iter()
+        .map(|(class, d)| html! { <path key={class} {class} {d} /> })
+        .collect()
+}

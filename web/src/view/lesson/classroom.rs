@@ -1,0 +1,46 @@
+//! The layout of a lesson under way: the stage, the logs where the lesson speaks of them, and the lesson's bar.
+
+use otterkeeper_web_model::state::Model;
+use yew::prelude::*;
+
+use crate::model_handle::{PanelProps, Part};
+use crate::view::controls::header::Header;
+use crate::view::controls::help::Help;
+use crate::view::lesson::Lesson;
+use crate::view::panels::logs::Logs;
+use crate::view::stage::Stage;
+use crate::view::stage::menu::menu;
+
+/// Whether the page has this layout. The exercises on rules need the tools and the verdicts of the other one.
+pub(crate) fn is_open(model: &Model) -> bool {
+    !model.ui.more
+        && model
+            .course
+            .lesson
+            .as_ref()
+            .is_some_and(|one| !one.lesson.rule)
+}
+
+/// `card` describes the selected link or message, and `spoken` is the latest event, for screen readers.
+pub(crate) fn classroom(
+    model: &Model,
+    of: impl Fn(Part) -> PanelProps,
+    card: Option<Html>,
+    spoken: Option<&str>,
+) -> Html {
+    let progress = model.course.lesson.as_ref();
+    let shows_logs = progress.is_some_and(|one| one.screen().shows_logs);
+    let logs = shows_logs.then(|| html! { <Logs ..of(Part::Logs) /> });
+    html! {
+        <div key="classroom" class="page classroom" lang={model.words.lang.tag()} data-testid="classroom">
+            <Header ..of(Part::Frame) />
+            <main>
+                <div class="centre"><Stage ..of(Part::Stage) />{ for card }{ menu(&of(Part::Stage).handle, model) }</div>
+                { logs.unwrap_or_default() }
+                <Lesson ..of(Part::Story) />
+            </main>
+            <Help ..of(Part::Frame) />
+            <p class="sr" aria-live="polite">{ spoken.unwrap_or_default() }</p>
+        </div>
+    }
+}

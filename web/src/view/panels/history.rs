@@ -1,0 +1,387 @@
+//! The calls of clients: whether one order explains them, which reads returned an old state, and which
+//! outcomes are unknown. A chart shows a bar for each call from its request to its reply, and a list says the
+//! same.
+
+mod bands;
+mod chart;
+mod groups;
+mod plot;
+
+use otterkeeper_core::base::time::{Span, Time};
+use otterkeeper_core::node::Note;
+use otterkeeper_core::raft::note::{Note as RaftNote, Role};
+use otterkeeper_core::request::{Request, Response};
+use otterkeeper_core::sim::linear::{Behind, Judgement};
+use otterkeeper_core::sim::{Call, CallEnd, ClientEvent, ClientId, SimEventKind};
+use otterkeeper_web_model::command;
+use otterkeeper_web_model::i18n::Words;
+use otterkeeper_web_model::i18n::seconds;
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::{Model, Panel, Travel};
+use web_sys::Element;
+use yew::prelude::*;
+
+use crate::browser::dom;
+use crate::model_handle::PanelProps;
+use crate::view::panels::story::misfit;
+use crate::view::widgets::icon::{self, icon};
+
+/// The width of the chart, and where its bars begin.
+const WIDTH: f64 = 312.0;
+const LEFT: f64 = 26.0;
+/// The limits of bars and of lines, the newest.
+const BARS: usize = 150;
+const SHOWN: usize = 40;
+/// How many seconds the visitor can choose; 0 is the whole run.
+const WINDOWS: [u32; 4] = [1, 5, 30, 0];
+
+/// A call with its outcome.
+#[derive(Clone, Copy)]
+struct Bar<'a> {
+    client: ClientId,
+    call: &'a Call,
+    /// `ok`, `failed`, `unknown` or `open`.
+    state: &'static str,
+    write: bool,
+    end: Option<Time>,
+    behind: Option<Behind>,
+}
+
+#[component]
+pub(crate) fn History(props: &PanelProps) -> Html {
+    let model = props.handle.read();
+    let words = &model.words;
+    let all = asked(&model);
+    let bars = newest(&model, &all);
+    let windows = WINDOWS.into_iter().map(|seconds| {
+        let name = match seconds {
+            0 => words.get("history-all"),
+            _ => format!("{seconds} s"),
+        };
+        html! { <button key={seconds} class="btn" aria-pressed={(model.panels.window == seconds).to_string()} onclick={props.handle.on(Panel::Window(seconds))}>{ name }</button> }
+    });
+    let windows: Vec<Html> = windows.collect();
+    html! {
+        <section class="panel right history" role="tabpanel" aria-label={words.get("tab-history")}>
+            { verdicts(props, &model, &bars) }
+            <div class="seg windows" role="group" aria-label={words.get("history-window")}>{ windows }</div>
+            { if bars.is_empty() {
+                html! { <p class="empty">{ words.get("history-none") }</p> }
+            } else {
+                let callers = groups::callers(&model, &all);
+                let some = match callers.len() == all.len() { true => bars, false => newest(&model, &callers) };
+                let shown = groups::shown(&model, &some);
+                html! { <>{ groups::buttons(props, &model, &all, &some, shown.len()) }{ chart::chart(props, &model, &shown) }{ list(props, &model, &shown) }</> }
+            } }
+        </section>
+    }
+}
+
+/// The calls of the chosen time, in the order of their requests.
+fn asked(model: &Model) -> Vec<Bar<'_>> {
+    let cluster = model.cluster();
+    let from = match model.panels.window {
+        0 => Time(0),
+        seconds => Time(
+            cluster
+                .now()
+                .0
+                .saturating_sub(u64::from(seconds) * 1_000_000),
+        ),
+    };
+    let calls = cluster.callers().into_iter().flat_map(|client| {
+        let calls = cluster.calls(client);
+        calls.map(move |call| (client, call))
+    });
+    let bars = calls.filter_map(|(client, call)| {
+        let (state, end) = match &call.end {
+            None => ("open", None),
+            Some(CallEnd::Returned { time, reply, .. }) => match reply.result {
+                Ok(_) => ("ok", Some(*time)),
+                Err(_) => ("failed", Some(*time)),
+            },
+            Some(CallEnd::Unknown { time }) => ("unknown", Some(*time)),
+        };
+        let asked = !matches!(call.request, Request::Ping | Request::Connect(_));
+        let shown = end.is_none_or(|end| from <= end);
+        (asked && shown).then_some(Bar {
+            client,
+            call,
+            state,
+            write: matches!(
+                call.request,
+                Request::Write(_) | Request::Multi(_) | Request::Once(_) | Request::Reconfig(_)
+            ),
+            end,
+            behind: None,
+        })
+    });
+    let mut bars: Vec<Bar<'_>> = bars.collect();
+    bars.sort_by_key(|bar| bar.call.invoked);
+    bars
+}
+
+/// The newest calls, with those marked that returned an old state.
+fn newest<'a>(model: &Model, bars: &[Bar<'a>]) -> Vec<Bar<'a>> {
+    let mut bars = bars[bars.len().saturating_sub(BARS)..].to_vec();
+    let since = bars.first().map_or(Time::NEVER, |bar| bar.call.invoked);
+    let behind = model.cluster().behind(since);
+    for bar in &mut bars {
+        bar.behind = behind.get(&(bar.client, bar.call.tag)).copied();
+    }
+    bars
+}
+
+/// The judgements: whether one order explains the replies, how old local reads were, and how long replies
+/// took.
+fn verdicts(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
+    let words = &model.words;
+    let order = match &model.judged.order {
+        Judgement::Order {
+            calls: 0,
+            unchecked: 0,
+            ..
+        } => html! {},
+        Judgement::Order {
+            calls,
+            unchecked,
+            undecided,
+        } => {
+            let mut text = words.with("history-order", &[("n", (*calls as u64).into())]);
+            if 0 < *unchecked {
+                text += " ";
+                text += &words.with("history-unchecked", &[("n", (*unchecked as u64).into())]);
+            }
+            if !undecided.is_empty() {
+                text += " ";
+                text += &words.with(
+                    "history-undecided",
+                    &[("paths", undecided.join(", ").into())],
+                );
+            }
+            html! { <p class="judged" data-testid="order" data-state="ok">{ icon(icon::TICK) }<span>{ text }</span></p> }
+        }
+        Judgement::Undecided => {
+            html! { <p class="judged" data-testid="order" data-state="unknown">{ icon(icon::MINUS) }<span>{ words.get("history-unjudged") }</span></p> }
+        }
+        Judgement::Broken { at, why } => html! {
+            <button class="judged" data-testid="order" data-state="broken" onclick={props.handle.on(Travel::To(model.run.since_start(*at)))}>
+                { icon(icon::CROSS) }<span><b>{ words.get("history-broken") }</b>{ " " }{ misfit(model, why) }</span>
+            </button>
+        },
+    };
+    let plain = |bar: &&Bar<'_>| matches!(bar.call.request, Request::Read(_)) && bar.state == "ok";
+    let reads = bars.iter().filter(plain).count() as u64;
+    let old: Vec<u64> = bars
+        .iter()
+        .filter_map(|bar| Some(bar.behind?.by.0))
+        .collect();
+    let fresh = match old.iter().max() {
+        _ if reads == 0 => html! {},
+        None => {
+            html! { <p class="judged" data-testid="behind" data-n="0" data-state="ok">{ icon(icon::TICK) }<span>{ words.get("history-fresh") }</span></p> }
+        }
+        Some(most) => {
+            let arguments = [
+                ("n", (old.len() as u64).into()),
+                ("all", reads.into()),
+                ("ms", milliseconds(*most).into()),
+            ];
+            html! { <p class="judged" data-testid="behind" data-n={old.len().to_string()} data-state="allowed">{ icon(icon::CLOCK) }<span>{ words.with("history-behind", &arguments) }</span></p> }
+        }
+    };
+    let answered = bars
+        .iter()
+        .filter(|bar| matches!(bar.state, "ok" | "failed"));
+    let took = answered.filter_map(|bar| Some(bar.end?.since(bar.call.invoked).0));
+    let mut took: Vec<u64> = took.collect();
+    took.sort_unstable();
+    let pace = took.last().map(|most| {
+        let middle = took[took.len() / 2];
+        let arguments = [("ms", milliseconds(middle).into()), ("most", milliseconds(*most).into())];
+        html! { <p class="judged" data-testid="pace">{ icon(icon::CLOCK) }<span>{ words.with("history-pace", &arguments) }</span></p> }
+    });
+    html! { <>{ order }{ fresh }{ for pace }</> }
+}
+
+/// When the commit index rose: each index with its time.
+fn commits(model: &Model) -> Vec<(u64, Span)> {
+    let mut commits: Vec<(u64, Span)> = Vec::new();
+    for event in model.run.journal() {
+        if let SimEventKind::Note {
+            note: Note::Raft(RaftNote::Committed { index }),
+            ..
+        } = &event.what
+            && commits.last().is_none_or(|(known, _)| *known < index.0)
+        {
+            commits.push((index.0, model.run.since_start(event.time)));
+        }
+    }
+    commits
+}
+
+/// The index of a write in the log, and when it was committed.
+fn committed(bar: &Bar<'_>, commits: &[(u64, Span)]) -> Option<(u64, Span)> {
+    let Some(CallEnd::Returned { zxid, .. }) = &bar.call.end else {
+        return None;
+    };
+    let place = commits.partition_point(|(index, _)| *index < zxid.0);
+    let written = bar.write && bar.state == "ok";
+    let (_, at) = commits.get(place).filter(|_| written)?;
+    Some((zxid.0, *at))
+}
+
+/// The newest calls as a list.
+fn list(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
+    let words = &model.words;
+    let commits = commits(model);
+    let lines = bars.iter().rev().take(SHOWN).map(|bar| {
+        let (answer, mark) = answer(words, bar);
+        let took = plot::took(bar).map(|us| {
+            let arguments = [("ms", milliseconds(us).into())];
+            html! { <>{ " + " }{ words.with("history-ms", &arguments) }</> }
+        });
+        let behind = bar.behind.map(|behind| {
+            let (client, tag) = behind.missed;
+            let missed = model.cluster().calls(client).find(|call| call.tag == tag);
+            let arguments = [
+                ("ms", milliseconds(behind.by.0).into()),
+                ("client", sentence::client_name(client).into()),
+                ("what", missed.map(|call| command::typed(&call.request)).unwrap_or_default().into()),
+            ];
+            html! { <small class="allowed">{ words.with("history-allowed", &arguments) }</small> }
+        });
+        let place = committed(bar, &commits).map(|(index, at)| {
+            let arguments = [("n", index.into()), ("at", seconds(at.0).into())];
+            html! { <small>{ words.with("history-place", &arguments) }</small> }
+        });
+        let misfit = matches!(&model.judged.order, Judgement::Broken { at, .. } if bar.end == Some(*at));
+        let misfit = misfit.then(|| html! { <small class="misfit">{ words.get("history-misfit") }</small> });
+        let state = if misfit.is_some() { "misfit" } else { bar.state };
+        html! {
+            <li key={format!("{}-{}", bar.client.0, bar.call.tag)} data-state={state} data-testid="call">
+                <button data-at={moment(model, bar).0.to_string()}>
+                    <b class="who you" aria-hidden="true">{ sentence::client_name(bar.client) }</b>
+                    <span><code>{ command::typed(&bar.call.request) }</code>
+                        <span class="answer">{ icon(mark) }{ answer }</span>
+                        { for place }{ for behind }{ for misfit }{ for fate(model, bar) }
+                        <time>{ seconds(model.run.since_start(bar.call.invoked).0) }{ for took }</time>
+                    </span>
+                </button>
+            </li>
+        }
+    });
+    let lines: Vec<Html> = lines.collect();
+    html! { <ol class="calls" onclick={go(props)}>{ lines }</ol> }
+}
+
+/// The outcome of a call in a few words, and its icon.
+fn answer(words: &Words, bar: &Bar<'_>) -> (String, &'static str) {
+    match &bar.call.end {
+        None => (words.get("history-open"), icon::MINUS),
+        Some(CallEnd::Unknown { .. }) => (words.get("history-unknown"), icon::MINUS),
+        Some(CallEnd::Returned { reply, .. }) => match &reply.result {
+            Err(error) => (command::error_name(*error).to_owned(), icon::CROSS),
+            Ok(Response::Data { data, .. }) => (command::show(data.as_deref()), icon::TICK),
+            Ok(Response::Created { path, .. }) => (path.clone(), icon::TICK),
+            Ok(Response::Children { names, .. }) => (format!("[{}]", names.join(", ")), icon::TICK),
+            Ok(_) => (words.get("history-ok"), icon::TICK),
+        },
+    }
+}
+
+/// For a call without a reply, why the connection closed, and whether its node lost leadership meanwhile.
+fn fate(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
+    let words = &model.words;
+    if !matches!(bar.state, "unknown" | "open") {
+        return Vec::new();
+    }
+    let until = bar.end.unwrap_or(model.cluster().now());
+    let mut found = Vec::new();
+    let mut led = false;
+    for event in model.run.journal() {
+        if until < event.time {
+            break;
+        }
+        match &event.what {
+            SimEventKind::Note {
+                node,
+                note: Note::Raft(RaftNote::Role { role, .. }),
+            } if *node == bar.call.node => {
+                let deposed = led && *role == Role::Follower && bar.call.invoked <= event.time;
+                if deposed {
+                    found.push(sentence::sentence(words, event));
+                }
+                led = *role == Role::Leader;
+            }
+            SimEventKind::Client {
+                client,
+                event: ClientEvent::Disconnected { reason },
+            } if *client == bar.client && event.time == until && bar.end.is_some() => {
+                let why = sentence::close_reason(words, *reason);
+                found.push(words.with("history-closed", &[("why", why.into())]));
+            }
+            _ => {}
+        }
+    }
+    found
+        .into_iter()
+        .map(|text| html! { <small>{ text }</small> })
+        .collect()
+}
+
+/// Goes to the moment of the call that is clicked. One listener serves all calls, because each drawing makes
+/// hundreds of them.
+fn go(props: &PanelProps) -> Callback<MouseEvent> {
+    let handle = props.handle.clone();
+    Callback::from(move |event: MouseEvent| {
+        let target = dom::target::<Element>(&event);
+        let call = target.and_then(|target| target.closest("[data-at]").ok().flatten());
+        if let Some(us) = call.and_then(|call| call.get_attribute("data-at")?.parse().ok()) {
+            handle.act(Travel::To(Span(us)));
+        }
+    })
+}
+
+/// The moment to which a click on a call leads: its end, or its request while it waits.
+fn moment(model: &Model, bar: &Bar<'_>) -> Span {
+    model.run.since_start(bar.end.unwrap_or(bar.call.invoked))
+}
+
+/// Microseconds in milliseconds, with one decimal below 10.
+fn milliseconds(us: u64) -> String {
+    match us {
+        0..10_000 => format!("{}.{}", us / 1_000, us % 1_000 / 100),
+        _ => format!("{}", us / 1_000),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use otterkeeper_web_model::state::{Client, Intervene};
+
+    #[test]
+    fn writes_stand_in_the_order_between_question_and_answer() {
+        let mut model = Model::new(5, 42, otterkeeper_web_model::i18n::Lang::En);
+        for step in 1..=6 {
+            model.seek(Span::from_ms(step * 700));
+            model.update(Client::Write(None));
+            model.update(Intervene::Load(40));
+        }
+        model.seek(Span::from_ms(5_000));
+        let (bars, commits) = (newest(&model, &asked(&model)), commits(&model));
+        let since = |time| model.run.since_start(time);
+        let placed = bars
+            .iter()
+            .filter_map(|bar| Some((bar, committed(bar, &commits)?)));
+        let mut placed: Vec<_> = placed.collect();
+        for (bar, (_, at)) in &placed {
+            assert!(since(bar.call.invoked) <= *at && Some(*at) <= bar.end.map(since));
+        }
+        // Writes with lower indexes were committed earlier.
+        placed.sort_by_key(|(_, (index, _))| *index);
+        let times: Vec<Span> = placed.iter().map(|(_, (_, at))| *at).collect();
+        assert!(20 < times.len() && times.is_sorted(), "{times:?}");
+    }
+}

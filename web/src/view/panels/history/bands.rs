@@ -1,0 +1,99 @@
+//! What was broken while clients made their calls, and for how long.
+
+use litemap::LiteMap;
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::sim::{Event, Intervention, SimEventKind};
+use otterkeeper_web_model::state::Model;
+
+/// How many bands are shown, the newest.
+pub(super) const BANDS: usize = 5;
+
+/// Something that was broken from one moment to another.
+pub(super) struct Band {
+    pub(super) from: Span,
+    pub(super) to: Span,
+    pub(super) text: String,
+}
+
+/// What was broken after a moment.
+pub(super) fn bands(model: &Model, from: Span) -> Vec<Band> {
+    let mut open: LiteMap<(&'static str, Option<NodeId>), Span> = LiteMap::new();
+    let mut cuts = 0_u32;
+    let mut bands = Vec::new();
+    let words = &model.words;
+    let close = |bands: &mut Vec<Band>, key: (&'static str, Option<NodeId>), begun, to| {
+        if from <= to {
+            let node = key.1.map_or(0, |node| node.0);
+            let text = words.with(key.0, &[("node", node.into())]);
+            bands.push(Band {
+                from: begun,
+                to,
+                text,
+            });
+        }
+    };
+    for event in model.run.journal() {
+        let at = model.run.since_start(event.time);
+        for (key, begins) in faults(event, &mut cuts) {
+            if begins {
+                open.entry(key).or_insert(at);
+            } else if let Some(begun) = open.remove(&key) {
+                close(&mut bands, key, begun, at);
+            }
+        }
+        if matches!(event.what, SimEventKind::Intervened(Intervention::HealAll)) {
+            let healed = |key: &(&'static str, Option<NodeId>)| {
+                matches!(key.0, "band-isolated" | "band-cut")
+            };
+            let keys: Vec<_> = open.keys().copied().filter(healed).collect();
+            for key in keys {
+                if let Some(begun) = open.remove(&key) {
+                    close(&mut bands, key, begun, at);
+                }
+            }
+            cuts = 0;
+        }
+    }
+    for (key, begun) in open {
+        close(&mut bands, key, begun, model.run.now());
+    }
+    bands.sort_by_key(|band| band.from);
+    let skip = bands.len().saturating_sub(BANDS);
+    bands.drain(..skip);
+    bands
+}
+
+/// Which faults an event begins or ends.
+fn faults(event: &Event, cuts: &mut u32) -> Vec<((&'static str, Option<NodeId>), bool)> {
+    let one = |key, node: NodeId, begins| vec![((key, Some(node)), begins)];
+    match &event.what {
+        SimEventKind::Died { node, .. } => one("band-down", *node, true),
+        SimEventKind::Booted { node } => one("band-down", *node, false),
+        SimEventKind::Intervened(intervention) => match intervention {
+            Intervention::Kill(node) | Intervention::Crash { node, .. } => {
+                one("band-down", *node, true)
+            }
+            Intervention::Restart(node) => one("band-down", *node, false),
+            Intervention::Pause(node) => one("band-paused", *node, true),
+            Intervention::Resume(node) => one("band-paused", *node, false),
+            Intervention::Isolate(node) => one("band-isolated", *node, true),
+            Intervention::Rejoin(node) => one("band-isolated", *node, false),
+            Intervention::FreezeDisk(node) => one("band-frozen", *node, true),
+            Intervention::ThawDisk(node) => one("band-frozen", *node, false),
+            Intervention::Cut { .. } => {
+                *cuts += 1;
+                vec![(("band-cut", None), true)]
+            }
+            Intervention::Heal { .. } => {
+                *cuts = cuts.saturating_sub(1);
+                match cuts {
+                    0 => vec![(("band-cut", None), false)],
+                    _ => Vec::new(),
+                }
+            }
+            _ => Vec::new(),
+        },
+        _ => Vec::new(),
+    }
+}

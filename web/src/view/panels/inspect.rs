@@ -1,0 +1,398 @@
+//! All that is known of the selected node, message or link. A changed value flashes, because each value is an
+//! element of its own.
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::base::time::{Span, Time};
+use otterkeeper_core::cluster_view::MemberView;
+use otterkeeper_core::node::PeerState;
+use otterkeeper_core::raft::note::Role;
+use otterkeeper_core::sim::{Cargo, DiskView, End, Flight};
+use otterkeeper_core::wire::message::Message;
+use otterkeeper_web_model::command;
+use otterkeeper_web_model::i18n::seconds;
+use otterkeeper_web_model::i18n::{Word, Words};
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::is_up;
+use otterkeeper_web_model::state::{Intervene, Model, Travel};
+use otterkeeper_web_model::view_state::Selection;
+use yew::prelude::*;
+
+use crate::model_handle::PanelProps;
+use crate::view::panels::values::values;
+
+/// How many sessions of a node are listed.
+const SESSIONS: usize = 12;
+
+#[component]
+pub(crate) fn Inspect(props: &PanelProps) -> Html {
+    let model = props.handle.read();
+    let words = &model.words;
+    let inside = match model.focus.selection {
+        Some(Selection::Node(id)) => node(props, &model, id),
+        Some(Selection::Message(_)) => match &model.focus.message {
+            Some(flight) => message(props, &model, flight),
+            None => html! { <p class="empty">{ words.get("message-gone") }</p> },
+        },
+        Some(Selection::Link(from, to)) => link(props, &model, from, to),
+        None => values(props, &model),
+    };
+    html! { <section class="panel right inspect" role="tabpanel" aria-label={words.get("tab-inspect")}>{ inside }</section> }
+}
+
+fn node(props: &PanelProps, model: &Model, id: NodeId) -> Html {
+    let words = &model.words;
+    let cluster = model.cluster();
+    let disk = cluster.disk(id);
+    let Some(member) = cluster.member(id) else {
+        let on_disk = disk.map(|disk| (words.get("fact-disk"), disk_text(words, &disk)));
+        return html! {
+            <>
+                { title(words, id, disk.map_or(0, |disk| disk.vote.term.0), &words.get("role-down")) }
+                <p class="quote">{ words.get("down-hint") }</p>
+                { facts(on_disk.into_iter().collect()) }
+            </>
+        };
+    };
+    let hint = match member.halted {
+        true => Some("halted-hint"),
+        false => cluster.is_paused(id).then_some("paused-hint"),
+    };
+    let hint = hint.map(|hint| html! { <p class="quote">{ words.get(hint) }</p> });
+    let frozen = disk.is_some_and(|disk| disk.frozen);
+    let leader = model.leader();
+    html! {
+        <>
+            { title(words, id, member.term.0, &role_text(words, &member)) }
+            { for hint }
+            { facts(node_facts(model, &member)) }
+            { withheld(model, id) }
+            { peers(model, id) }
+            { sessions(model, id) }
+            <div class="row">
+                <button class="btn" data-testid="freeze" onclick={props.handle.on(Intervene::FreezeOrThawDisk)}>{ words.get(if frozen { "tool-thaw" } else { "tool-freeze" }) }</button>
+                <button class="btn" data-testid="snapshot" onclick={props.handle.on(Intervene::TakeSnapshot)}>{ words.get("tool-snapshot") }</button>
+                <button class="btn" data-testid="hand-over" disabled={leader.is_none_or(|leader| leader == id)} onclick={props.handle.on(Intervene::TransferLeadership)}>{ words.get("tool-transfer") }</button>
+                <button class="btn danger" data-testid="wipe" onclick={props.handle.on(Intervene::Wipe)}>{ words.get("tool-wipe") }</button>
+                <button class="btn" data-testid="add-again" disabled={leader.is_none()} onclick={props.handle.on(Intervene::AddAgain)}>{ words.get("tool-add-again") }</button>
+            </div>
+            { more(props, words, model.node_lines(id)) }
+        </>
+    }
+}
+
+/// The role of a node, and of a follower its leader.
+fn role_text(words: &Words, member: &MemberView) -> String {
+    let role = sentence::role(words, member.role);
+    match (member.role, member.leader) {
+        _ if member.halted => words.get("role-halted"),
+        (Role::Follower, Some(leader)) => {
+            let follows = words.with("follows", &[("leader", leader.0.into())]);
+            format!("{role}, {follows}")
+        }
+        (Role::Follower, None) => format!("{role}, {}", words.get("no-leader")),
+        _ => role,
+    }
+}
+
+/// Buttons for rarer interventions, each as a script line.
+fn more(props: &PanelProps, words: &Words, lines: Vec<(&'static str, String)>) -> Html {
+    let buttons = lines.into_iter().map(|(key, line)| html! { <button {key} class="btn" data-testid={key} onclick={props.handle.on(Intervene::Script(line))}>{ words.get(key) }</button> });
+    let buttons: Vec<Html> = buttons.collect();
+    html! { <><h3>{ words.get("fault-more") }</h3><div class="row">{ buttons }</div></> }
+}
+
+fn node_facts(model: &Model, member: &MemberView) -> Vec<(String, String)> {
+    let (words, cluster) = (&model.words, model.cluster());
+    let now = cluster.clock(member.id);
+    let (armed, due) = member.election_timer;
+    let timer = match due {
+        // A member that may not vote has no timer.
+        Time::NEVER => words.get("fact-none"),
+        due => words.with(
+            "fact-timer-value",
+            &[
+                ("left", due.since(now).as_ms().into()),
+                ("all", due.since(armed).as_ms().into()),
+            ],
+        ),
+    };
+    let timer_name = match member.role {
+        Role::Leader => "fact-quorum-check",
+        _ => "fact-timer",
+    };
+    let log = match member.last.index < member.first {
+        true => words.get("fact-log-empty"),
+        false => words.with(
+            "fact-log-value",
+            &[
+                ("first", member.first.0.into()),
+                ("last", member.last.index.0.into()),
+                ("term", member.last.term.0.into()),
+            ],
+        ),
+    };
+    let or = |value: Option<String>, none: &str| value.unwrap_or_else(|| words.get(none));
+    let voted_for = member.voted_for.map(|id| id.to_string());
+    let snapshot = member.snapshot.map(|last| last.to_string());
+    let bytes = [("n", member.log_bytes.into())];
+    let ahead = (now.0 as i64 - cluster.now().0 as i64) / 1_000;
+    let mut facts = vec![
+        ("fact-voted", or(voted_for, "fact-no-vote")),
+        (timer_name, timer),
+        ("fact-log", log),
+        ("fact-committed", member.commit.to_string()),
+        ("fact-applied", member.applied.to_string()),
+        ("fact-durable", member.durable.to_string()),
+        ("fact-snapshot", or(snapshot, "fact-none")),
+        ("fact-bytes", words.with("fact-bytes-value", &bytes)),
+    ];
+    if let Some(disk) = cluster.disk(member.id) {
+        facts.push(("fact-disk", disk_text(words, &disk)));
+    }
+    if let Some(service) = cluster.service(member.id) {
+        facts.extend([
+            ("fact-connections", service.connections.to_string()),
+            ("fact-commands", service.pending_commands.to_string()),
+            ("fact-sessions", service.sessions.to_string()),
+            ("fact-znodes", service.znodes.to_string()),
+            ("fact-digest", format!("{:016x}", service.digest)),
+        ]);
+    }
+    facts.push(("fact-clock", format!("{ahead:+} ms")));
+    let named = facts
+        .into_iter()
+        .map(|(key, value)| (words.get(key), value));
+    named.collect()
+}
+
+fn disk_text(words: &Words, disk: &DiskView) -> String {
+    let state = if disk.frozen {
+        words.get("fact-disk-frozen")
+    } else if disk.waiting > 0 {
+        words.with(
+            "fact-disk-waiting",
+            &[("n", Word::Count(disk.waiting as u64))],
+        )
+    } else {
+        words.get("fact-disk-idle")
+    };
+    let holds = words.with(
+        "fact-disk-holds",
+        &[
+            ("term", disk.vote.term.0.into()),
+            ("last", disk.last.0.into()),
+        ],
+    );
+    format!("{state}; {holds}")
+}
+
+/// Messages that wait for the disk.
+fn withheld(model: &Model, id: NodeId) -> Html {
+    let words = &model.words;
+    let held = model.cluster().withheld(id);
+    if held.is_empty() {
+        return html! {};
+    }
+    let lines = held.iter().take(6).enumerate().map(|(key, held)| {
+        let to = words.with("withheld-to", &[("node", held.to.0.into())]);
+        html! { <p {key} class="quote"><b>{ to }</b>{ ": " }{ sentence::says(words, &held.message) }</p> }
+    });
+    let lines: Vec<Html> = lines.collect();
+    html! { <><h3>{ words.get("withheld") }</h3><div>{ lines }</div></> }
+}
+
+/// A leader's knowledge of the other nodes.
+fn peers(model: &Model, id: NodeId) -> Html {
+    let words = &model.words;
+    let peers = model.cluster().peers(id);
+    if peers.is_empty() {
+        return html! {};
+    }
+    let rows = peers.iter().map(|peer| {
+        let state = words.get(match peer.state {
+            PeerState::Probe => "peer-probe",
+            PeerState::Replicate => "peer-replicate",
+            PeerState::Snapshot => "peer-snapshot",
+        });
+        html! {
+            <tr key={peer.id.0}><td>{ peer.id.0 }</td><td>{ state }</td><td>{ peer.matched.0 }</td><td>{ peer.next.0 }</td><td>{ peer.inflight }</td></tr>
+        }
+    });
+    let rows: Vec<Html> = rows.collect();
+    html! {
+        <>
+            <h3>{ words.get("peers") }</h3>
+            <table class="grid">
+                <thead><tr><th>{ words.get("peer") }</th><th>{ words.get("peer-state") }</th><th>{ words.get("peer-matched") }</th><th>{ words.get("peer-next") }</th><th>{ words.get("peer-inflight") }</th></tr></thead>
+                <tbody>{ rows }</tbody>
+            </table>
+        </>
+    }
+}
+
+/// The sessions that a node knows. A leader also knows how much is left of their timeouts.
+fn sessions(model: &Model, id: NodeId) -> Html {
+    let (words, cluster) = (&model.words, model.cluster());
+    let now = cluster.clock(id);
+    let rows = cluster.sessions(id).take(SESSIONS).map(|session| {
+        let seconds = |span: Span| span.0 / 1_000_000;
+        let left = session.deadline.map(|deadline| {
+            // The leader adds a third to the timeout.
+            let all = Span(session.timeout.0 / 3 * 4);
+            let (left, all) = (seconds(deadline.since(now)), seconds(all));
+            words.with("clients-left", &[("left", left.into()), ("all", all.into())])
+        });
+        html! {
+            <tr key={session.id.0}><td>{ words.with("clients-session", &[("session", session.id.0.into())]) }</td><td>{ words.with("end-node", &[("node", session.node.0.into())]) }</td><td>{ left.unwrap_or_default() }</td></tr>
+        }
+    });
+    let rows: Vec<Html> = rows.collect();
+    if rows.is_empty() {
+        return html! {};
+    }
+    html! { <><h3>{ words.get("fact-sessions") }</h3><table class="grid"><tbody>{ rows }</tbody></table></> }
+}
+
+/// A message. One under way can be dropped, delayed, duplicated or delivered; from one that has ended, a
+/// button leads back to a moment at which it was under way.
+fn message(props: &PanelProps, model: &Model, flight: &Flight) -> Html {
+    let words = &model.words;
+    let at = |time| seconds(model.run.since_start(time).0);
+    let under_way = model.message().is_some();
+    let trace = model.trace_of(flight.id);
+    // A message that was lost or delivered by hand ended before it was due.
+    let ended = trace.map_or(flight.arrives, |trace| trace.ended);
+    let ends = match trace {
+        Some(trace) if trace.lost => "way-lost",
+        _ if under_way => "message-arrives",
+        _ => "message-arrived",
+    };
+    let mut list = vec![
+        (words.get("message-from"), sentence::end(words, flight.from)),
+        (words.get("message-to"), sentence::end(words, flight.to)),
+        (words.get("message-sent"), at(flight.sent)),
+        (words.get(ends), at(ended)),
+    ];
+    let mut quote = String::new();
+    let mut entries = Vec::new();
+    match &flight.cargo {
+        Cargo::Peer(message) => {
+            if let Message::Raft(raft) = &**message {
+                quote = sentence::says(words, raft);
+                list.push((words.get("message-term"), raft.term().to_string()));
+                if let otterkeeper_core::raft::message::Message::Append {
+                    entries: carried, ..
+                } = raft
+                {
+                    entries = carried
+                        .iter()
+                        .take(12)
+                        .map(|entry| (entry.id, command::label(entry)))
+                        .collect();
+                }
+            }
+        }
+        Cargo::Request { request, .. } => quote = command::typed(request),
+        Cargo::Reply { reply, .. } => {
+            quote = match &reply.result {
+                Ok(_) => format!("zxid {}", reply.zxid),
+                Err(error) => command::error_name(*error).to_owned(),
+            }
+        }
+        Cargo::Watch { event, .. } => {
+            quote = format!("{} {}", command::event_name(event.kind), event.path)
+        }
+        Cargo::End { reason, .. } => quote = sentence::close_reason(words, *reason),
+        Cargo::PeerLost | Cargo::Open { .. } => {}
+    }
+    let deal = |id: &'static str, key: &'static str, name: &'static str, action: Intervene| {
+        html! { <button key={id} class="btn" data-testid={id} onclick={props.handle.on(action)}>{ words.get(name) }<kbd aria-hidden="true">{ key }</kbd></button> }
+    };
+    let boxes = entries.iter().map(|(id, label)| {
+        html! { <div key={id.index.0} class={classes!("entry", format!("t{}", id.term.0 % 8))}><b>{ id.term.0 }</b><span>{ format!("{} {label}", id.index) }</span></div> }
+    });
+    let boxes: Vec<Html> = boxes.collect();
+    let took = ended.since(flight.sent).0;
+    let middle = Span(model.run.since_start(flight.sent).0 + took / 2);
+    html! {
+        <>
+            <div class="title">{ sentence::kind(words, &flight.cargo) }</div>
+            { if quote.is_empty() { html! {} } else { html! { <p class="quote">{ quote }</p> } } }
+            { facts(list) }
+            <div class="carried">{ boxes }</div>
+            { if under_way { html! {
+                <div class="row">
+                    { deal("drop", "X", "message-drop", Intervene::DropMessage) }
+                    { deal("delay-message", "D", "message-delay", Intervene::DelayMessage) }
+                    { deal("duplicate", "W", "message-duplicate", Intervene::DuplicateMessage) }
+                    { deal("deliver", "N", "message-now", Intervene::DeliverMessage) }
+                </div>
+            } } else { html! {
+                <div class="row"><button class="btn" data-testid="relive" onclick={props.handle.on(Travel::ToFlight(flight.id, middle))}>{ words.get("message-relive") }</button></div>
+            } } }
+        </>
+    }
+}
+
+fn link(props: &PanelProps, model: &Model, from: NodeId, to: NodeId) -> Html {
+    let (words, cluster) = (&model.words, model.cluster());
+    let up = is_up(cluster, from, to);
+    let mut list = Vec::new();
+    if let Some(link) = cluster.link(from, to) {
+        let state = match link.up {
+            _ if link.clogged => "link-clogged",
+            true => "stage-link-up",
+            false => "stage-link-cut",
+        };
+        let (min, max) = (
+            link.profile.delay_min.as_ms(),
+            link.profile.delay_max.as_ms(),
+        );
+        let delay = [("min", min.into()), ("max", max.into())];
+        let percent = |per_mille| format!("{} %", sentence::percent(per_mille));
+        list = vec![
+            (words.get("peer-state"), words.get(state)),
+            (words.get("link-delay"), words.with("delay-value", &delay)),
+            (words.get("link-loss"), percent(link.profile.loss_per_mille)),
+            (
+                words.get("link-twice"),
+                percent(link.profile.duplicate_per_mille),
+            ),
+            (
+                words.get("link-overtake"),
+                percent(link.profile.reorder_per_mille),
+            ),
+        ];
+    }
+    let ends = (End::Node(from), End::Node(to));
+    let flights = cluster
+        .flights()
+        .filter(|flight| (flight.from, flight.to) == ends);
+    list.push((words.get("link-under-way"), flights.count().to_string()));
+    html! {
+        <>
+            <div class="title">{ words.with("link-title", &[("from", from.0.into()), ("to", to.0.into())]) }</div>
+            { facts(list) }
+            <div class="row"><button class="btn" data-testid="cut" onclick={props.handle.on(Intervene::CutOrHeal(from, to))}>{ words.get(if up { "link-cut" } else { "link-heal" }) }</button></div>
+            { more(props, words, model.link_lines(from, to)) }
+        </>
+    }
+}
+
+fn title(words: &Words, id: NodeId, term: u64, role: &str) -> Html {
+    html! {
+        <div class="title">
+            <span>{ format!("{} {id}", words.get("tool-node")) }</span>
+            <span class={classes!("chip", format!("t{}", term % 8))}>{ words.with("term", &[("term", term.into())]) }</span>
+            <small>{ role }</small>
+        </div>
+    }
+}
+
+fn facts(list: Vec<(String, String)>) -> Html {
+    let rows = list.into_iter().map(|(name, value)| {
+        html! { <div key={name.clone()}><dt>{ name }</dt><dd key={value.clone()} class="changed">{ value }</dd></div> }
+    });
+    let rows: Vec<Html> = rows.collect();
+    html! { <dl class="facts">{ rows }</dl> }
+}

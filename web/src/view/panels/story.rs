@@ -1,0 +1,239 @@
+//! The story: what happened and why, newest first. A click on a line goes to its moment.
+
+use std::rc::Rc;
+
+use otterkeeper_core::sim::linear::{Judgement, Misfit};
+use otterkeeper_core::sim::{
+    ClientEvent, ClientId, Event, Guarantee, Intervention, Invariant, SimEventKind,
+};
+use otterkeeper_web_model::command;
+use otterkeeper_web_model::derived::causality::Lens;
+use otterkeeper_web_model::i18n::{Lang, Word};
+use otterkeeper_web_model::sentence::{self, Actor};
+use otterkeeper_web_model::state::weight;
+use otterkeeper_web_model::state::{Model, Travel, Ui};
+use otterkeeper_web_model::view_state::Selection;
+use yew::prelude::*;
+
+use crate::model_handle::{ModelHandle, PanelProps};
+
+/// The limit of lines.
+const SHOWN: usize = 60;
+
+#[component]
+pub(crate) fn Story(props: &PanelProps) -> Html {
+    let model = props.handle.read();
+    let words = &model.words;
+    let least = u8::from(!model.ui.details);
+    let journal = model.run.journal();
+    let lens = Lens::of(&model);
+    let mut lines: Vec<LineProps> = Vec::new();
+    for (place, event) in journal.iter().enumerate().rev() {
+        let hidden = lens.as_ref().is_some_and(|lens| !lens.tells(event));
+        if weight(&event.what) < least || hidden {
+            continue;
+        }
+        // All directions that one stroke of the scissors cut are one line.
+        if let Some(last) = lines.last_mut()
+            && many(event).is_some_and(|key| many(&last.event) == Some(key))
+            && last.event.time == event.time
+        {
+            (last.times, last.place, last.event) = (last.times + 1, place, event.clone());
+            continue;
+        }
+        // The failed attempts of a client to connect are one line with a count, unless the visitor wants
+        // details.
+        let later = attempt(event)
+            .filter(|_| !model.ui.details)
+            .and_then(|client| {
+                lines
+                    .iter()
+                    .rposition(|one| speaker(&one.event) == Some(client))
+            })
+            .filter(|last| attempt(&lines[*last].event).is_some())
+            .map_or(0, |last| lines.remove(last).times);
+        if lines.len() == SHOWN {
+            break;
+        }
+        lines.push(LineProps {
+            handle: props.handle.clone(),
+            place,
+            event: event.clone(),
+            times: later + 1,
+            lang: words.lang,
+        });
+    }
+    let lines: Vec<Html> = lines
+        .into_iter()
+        .map(|line| {
+            let key = line.place;
+            html! { <Line {key} ..line /> }
+        })
+        .collect();
+    html! {
+        <section class="panel story" aria-label={words.get("story")}>
+            <h2>{ words.get("story") }<span class="grow"></span>
+                <label class="check"><input type="checkbox" checked={model.ui.details} onchange={props.handle.on(Ui::ToggleDetails)} />{ words.get("story-details") }</label>
+            </h2>
+            { if lens.is_some() { html! { <p class="sub" data-testid="lensed">{ words.get("diagram-lens-what") }</p> } } else { html! {} } }
+            { if lines.is_empty() { html! { <p class="empty">{ words.get("story-empty") }</p> } } else { html! { <ol data-testid="story">{ lines }</ol> } } }
+        </section>
+    }
+}
+
+/// A line of the story. It is drawn again only when one of its properties changes.
+#[derive(Clone, Properties)]
+struct LineProps {
+    handle: ModelHandle,
+    place: usize,
+    event: Rc<Event>,
+    /// How many events the line stands for.
+    times: u64,
+    lang: Lang,
+}
+
+impl PartialEq for LineProps {
+    fn eq(&self, other: &Self) -> bool {
+        (self.place, self.times, self.lang) == (other.place, other.times, other.lang)
+            && Rc::ptr_eq(&self.event, &other.event)
+    }
+}
+
+#[component]
+fn Line(line: &LineProps) -> Html {
+    let model = line.handle.read();
+    let words = &model.words;
+    let event = &line.event;
+    let weight = weight(&event.what);
+    let bad = matches!(
+        event.what,
+        SimEventKind::Violated(_) | SimEventKind::Halted { .. }
+    );
+    let (sign, visitor) = match sentence::actor(&event.what) {
+        Actor::Node(id) => (id.to_string(), false),
+        Actor::Client(id) => (sentence::client_name(id), true),
+        Actor::Visitor => (words.get("you"), true),
+        Actor::Check => ("!".to_owned(), false),
+    };
+    let sign = if visitor && sign.chars().count() > 2 {
+        "\u{2022}".to_owned()
+    } else {
+        sign
+    };
+    let class = classes!(
+        term(event),
+        (weight > 1).then_some("big"),
+        bad.then_some("bad")
+    );
+    let said = match (line.times, many(event)) {
+        (1, _) => sentence::sentence(words, event),
+        (times, Some(key)) => words.with(key, &[("n", Word::Count(times))]),
+        (times, None) => format!("{} \u{d7}{times}", sentence::sentence(words, event)),
+    };
+    let (handle, number) = (line.handle.clone(), event.number);
+    let lost = match event.what {
+        SimEventKind::Lost { flight, .. } => Some(Selection::Message(flight)),
+        _ => None,
+    };
+    let onclick = Callback::from(move |_| {
+        handle.act(Travel::ToEvent(number));
+        if lost.is_some() {
+            handle.act(Ui::Select(lost));
+        }
+    });
+    html! {
+        <li {class}>
+            <button {onclick}>
+                <span class={classes!("who", visitor.then_some("you"))} aria-hidden="true">{ sign }</span>
+                <span class="said">{ said }<time>{ otterkeeper_web_model::i18n::seconds(model.run.since_start(event.time).0) }</time></span>
+            </button>
+        </li>
+    }
+}
+
+/// The key of the text for several such interventions, if there is one.
+fn many(event: &Event) -> Option<&'static str> {
+    match event.what {
+        SimEventKind::Intervened(Intervention::Cut { .. }) => Some("did-cuts"),
+        SimEventKind::Intervened(Intervention::Clog { .. }) => Some("did-clogs"),
+        _ => None,
+    }
+}
+
+/// The client of an event.
+fn speaker(event: &Event) -> Option<ClientId> {
+    match event.what {
+        SimEventKind::Client { client, .. } => Some(client),
+        _ => None,
+    }
+}
+
+/// The client that an event reports to be disconnected.
+fn attempt(event: &Event) -> Option<ClientId> {
+    match event.what {
+        SimEventKind::Client {
+            client,
+            event: ClientEvent::Disconnected { .. },
+        } => Some(client),
+        _ => None,
+    }
+}
+
+/// The CSS class of the term that an event is about.
+fn term(event: &Event) -> Option<String> {
+    use otterkeeper_core::node::Note;
+    use otterkeeper_core::raft::note::Note as Raft;
+    match &event.what {
+        SimEventKind::Note {
+            note: Note::Raft(Raft::Role { term, .. } | Raft::Voted { term, .. }),
+            ..
+        } => Some(format!("t{}", term.0 % 8)),
+        _ => None,
+    }
+}
+
+/// The newest important event as a sentence, with its number, for screen readers.
+pub(crate) fn spoken(model: &Model) -> Option<(u64, String)> {
+    if model.shown_dev().is_some() {
+        return Some((0, model.headline().text));
+    }
+    let event = model
+        .run
+        .journal()
+        .iter()
+        .rev()
+        .find(|event| weight(&event.what) > 1)?;
+    Some((event.number, sentence::sentence(&model.words, event)))
+}
+
+/// A reply that no order explains, with the command of its call.
+pub(crate) fn misfit(model: &Model, why: &Misfit) -> String {
+    let (cluster, words) = (model.cluster(), &model.words);
+    let call = cluster.calls(why.client).find(|call| call.tag == why.tag);
+    let asked = call.map(|call| command::typed(&call.request));
+    sentence::misfit(words, why, &asked.unwrap_or_default())
+}
+
+/// How a guarantee has broken: the way to the event, and what the checker saw. `None` while it holds.
+pub(crate) fn broken(model: &Model, guarantee: Guarantee) -> Option<(Travel, String)> {
+    let Guarantee::Invariant(invariant) = guarantee else {
+        let mut breaches = model.breaches().iter();
+        let breach = breaches.find(|breach| breach.guarantee == guarantee)?;
+        return Some((Travel::ToEvent(breach.event), breach.text.clone()));
+    };
+    let violations = model.cluster().violations();
+    let found = violations
+        .iter()
+        .find(|violation| violation.invariant == invariant);
+    if let Some(found) = found {
+        let finding = sentence::finding(&model.words, &found.seen);
+        return Some((Travel::ToEvent(found.event), finding));
+    }
+    // This invariant is judged from all calls together, not after each event.
+    match &model.judged.order {
+        Judgement::Broken { at, why } if invariant == Invariant::Linearizable => {
+            Some((Travel::To(model.run.since_start(*at)), misfit(model, why)))
+        }
+        _ => None,
+    }
+}

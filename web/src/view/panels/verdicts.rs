@@ -1,0 +1,117 @@
+//! The invariants, which are checked after every event, and whether a majority of the nodes serves.
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_core::cluster_view::ClusterView;
+use otterkeeper_core::sim::Guarantee;
+use otterkeeper_web_model::i18n::{Lang, Words};
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::{Action, Travel, Ui, together};
+use yew::prelude::*;
+
+use crate::model_handle::{ModelHandle, PanelProps};
+use crate::view::panels::story::broken;
+use crate::view::widgets::icon::{self, icon};
+
+#[component]
+pub(crate) fn Verdicts(props: &PanelProps) -> Html {
+    let model = props.handle.read();
+    let broken: Vec<_> = Guarantee::all()
+        .filter_map(|invariant| Some((invariant, broken(&model, invariant)?)))
+        .collect();
+    let strip = Promises {
+        handle: props.handle.clone(),
+        lang: model.words.lang,
+        all: model.ui.promises,
+        broken,
+    };
+    html! {
+        <div class="verdicts">
+            { match &model.recorded {
+                Some(recorded) => html! { <span data-testid="recorded-log">{ recorded.log(&model.words) }</span> },
+                None if model.shown_dev().is_some() => html! {},
+                None => html! { <Strip ..strip /> },
+            } }
+            <span class="grow"></span>
+            { majority(&model.words, model.cluster(), &model.cluster().members()) }
+        </div>
+    }
+}
+
+/// The properties of the list of invariants. It is drawn again only when one of them breaks.
+#[derive(Clone, PartialEq, Properties)]
+struct Promises {
+    handle: ModelHandle,
+    lang: Lang,
+    /// Whether those that hold are listed too.
+    all: bool,
+    /// The broken invariants, each with the way to the event and what the checker saw.
+    broken: Vec<(Guarantee, (Travel, String))>,
+}
+
+#[component]
+fn Strip(promises: &Promises) -> Html {
+    let model = promises.handle.read();
+    let words = &model.words;
+    let found = |invariant: Guarantee| {
+        let mut broken = promises.broken.iter();
+        broken
+            .find(|(one, _)| *one == invariant)
+            .map(|(_, how)| how)
+    };
+    let holding = Guarantee::all().filter(|one| !one.needs_swarm()).count() - promises.broken.len();
+    let summary = html! {
+        <button class={classes!("verdict", "summary", promises.broken.is_empty().then_some("all-hold"))} data-testid="promises" aria-expanded={promises.all.to_string()} onclick={promises.handle.on(Ui::TogglePromises)}>
+            { icon(icon::TICK) }{ words.with(if promises.broken.is_empty() { "verdicts-all" } else { "verdicts-others" }, &[("n", (holding as u64).into())]) }
+        </button>
+    };
+    // Broken invariants come first, because a narrow page shows only the first ones.
+    let mut all: Vec<_> = Guarantee::all()
+        .map(|invariant| (invariant, found(invariant)))
+        .collect();
+    all.sort_by_key(|(_, broken)| broken.is_none());
+    all.retain(|(_, broken)| promises.all || broken.is_some());
+    let verdicts = all.into_iter().map(|(invariant, broken)| {
+        let (state, spoken, mark) = match broken {
+            Some(_) => ("broken", "verdict-broken", icon(icon::CROSS)),
+            None if invariant.needs_swarm() => ("untested", "verdict-untested", html! {}),
+            None => ("ok", "verdict-holds", icon(icon::TICK)),
+        };
+        let promise = sentence::promise(words, invariant);
+        let (title, go) = match broken {
+            Some((way, text)) => (format!("{promise} {text}"), way.clone().into()),
+            None => (promise, Action::from(Ui::Explain(invariant))),
+        };
+        html! {
+            <button key={invariant.name()} class="verdict" data-testid={format!("invariant-{}", invariant.name())} data-state={state} {title} onclick={promises.handle.on(go)}>
+                { mark }{ sentence::guarantee(words, invariant) }<span class="sr">{ words.get(spoken) }</span>
+            </button>
+        }
+    });
+    let verdicts: Vec<Html> = verdicts.collect();
+    html! { <div class="all" role="group" aria-label={words.get("verdicts")}>{ verdicts }{ summary }</div> }
+}
+
+/// Which of these voters reach each other, and how many more may fail.
+pub(crate) fn majority(words: &Words, cluster: &dyn ClusterView, ids: &[NodeId]) -> Html {
+    let together = together(cluster);
+    let up = ids.iter().filter(|id| together.contains(id)).count() as u64;
+    let all = ids.len() as u64;
+    let need = all / 2 + 1;
+    let numbers = [
+        ("up", up.into()),
+        ("all", all.into()),
+        ("need", need.into()),
+        ("spare", up.saturating_sub(need).into()),
+    ];
+    let key = if up < need { "quorum-lost" } else { "quorum" };
+    let dots = ids
+        .iter()
+        .map(|id| html! { <i key={id.0} class={together.contains(id).then_some("up")}></i> });
+    let dots: Vec<Html> = dots.collect();
+    html! {
+        <span class={classes!("quorum", (up < need).then_some("lost"))} data-testid="quorum">
+            <span class="dots" aria-hidden="true">{ dots }</span>
+            { words.with(key, &numbers) }
+        </span>
+    }
+}

@@ -1,0 +1,161 @@
+//! The menu of a node, clear of all otters: what can be done to it, each with a line that says what that means.
+
+use otterkeeper_core::base::id::NodeId;
+use otterkeeper_web_model::sentence;
+use otterkeeper_web_model::state::{Action, Intervene, Model, Ui};
+use yew::prelude::*;
+
+use crate::browser::dom::{self, element};
+use crate::model_handle::ModelHandle;
+
+/// The size of the menu in pixels, when it is beside the otters.
+const WIDTH: f64 = 264.0;
+const HEIGHT: f64 = 330.0;
+const GAP: f64 = 8.0;
+/// The minimum usable height of the menu, when it is below the otters.
+const LEAST: f64 = 120.0;
+
+struct Entry {
+    id: &'static str,
+    key: &'static str,
+    /// The key of the name. The meaning has the same key with `-what`.
+    name: &'static str,
+    action: Action,
+}
+
+pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
+    let Some(id) = model.focus.menu else {
+        return html! {};
+    };
+    let words = &model.words;
+    let role = match model.cluster().member(id) {
+        Some(member) => sentence::role(words, member.role),
+        None => words.get("role-down"),
+    };
+    let (mut first, mut rest) = entries(model, id);
+    if model.shown_dev().is_some() {
+        // Only a simulation has timers and disks to tamper with.
+        first.retain(|entry| entry.id != "campaign");
+        rest.clear();
+    }
+    let button = |entry: Entry| {
+        let (handle, action) = (handle.clone(), entry.action);
+        let onclick = Callback::from(move |_: MouseEvent| {
+            handle.act(action.clone());
+            // The button is gone, and the keyboard goes on at the node.
+            dom::focus_later(format!("node-{id}"));
+        });
+        let key =
+            (!entry.key.is_empty()).then(|| html! { <kbd aria-hidden="true">{ entry.key }</kbd> });
+        html! {
+            <button key={entry.id} role="menuitem" data-testid={format!("menu-{}", entry.id)} {onclick}>
+                <b>{ words.get(entry.name) }</b>{ for key }<small>{ words.get(&format!("{}-what", entry.name)) }</small>
+            </button>
+        }
+    };
+    let title = words.with(
+        "menu-title",
+        &[("node", id.0.into()), ("role", role.into())],
+    );
+    let (class, style) = place(model, id).unzip();
+    html! {
+        <div class={classes!("node-menu", class)} id="menu" role="menu" aria-label={title.clone()} {style}>
+            <h3>{ title }<button class="close" aria-label={words.get("close")} onclick={handle.on(Ui::Menu(None))}>{ "\u{d7}" }</button></h3>
+            { for first.into_iter().map(button) }
+            { for (!rest.is_empty()).then(|| html! { <details><summary>{ words.get("menu-more") }</summary>{ for rest.into_iter().map(button) }</details> }) }
+        </div>
+    }
+}
+
+/// What is done often, and what is done rarely.
+fn entries(model: &Model, id: NodeId) -> (Vec<Entry>, Vec<Entry>) {
+    let cluster = model.cluster();
+    let entry = |id, key, name, action: Intervene| Entry {
+        id,
+        key,
+        name,
+        action: action.into(),
+    };
+    let is_up = cluster.member(id).is_some();
+    let isolate = match cluster.is_isolated(id) {
+        true => "tool-rejoin",
+        false => "tool-isolate",
+    };
+    let isolate = entry("isolate", "I", isolate, Intervene::IsolateOrRejoin);
+    let everything = Entry {
+        id: "inspect",
+        key: "",
+        name: "menu-inspect",
+        action: Ui::Tab(otterkeeper_web_model::view_state::Tab::Inspect).into(),
+    };
+    let wipe = entry("wipe", "", "tool-wipe", Intervene::Wipe);
+    if !is_up {
+        let restart = entry("restart", "K", "tool-restart", Intervene::Restart);
+        return (vec![restart, isolate], vec![wipe, everything]);
+    }
+    let pause = match cluster.is_paused(id) {
+        true => "tool-resume",
+        false => "tool-pause",
+    };
+    let disk = match cluster.disk(id).is_some_and(|disk| disk.frozen) {
+        true => "tool-thaw",
+        false => "tool-freeze",
+    };
+    let first = vec![
+        entry("kill", "K", "tool-kill", Intervene::Kill),
+        entry("pause", "P", pause, Intervene::PauseOrResume),
+        isolate,
+        entry("campaign", "T", "tool-campaign", Intervene::Campaign),
+    ];
+    let rest = vec![
+        entry(
+            "hand-over",
+            "",
+            "tool-transfer",
+            Intervene::TransferLeadership,
+        ),
+        entry("snapshot", "", "tool-snapshot", Intervene::TakeSnapshot),
+        entry("freeze", "", disk, Intervene::FreezeOrThawDisk),
+        wipe,
+        entry("add-again", "", "tool-add-again", Intervene::AddAgain),
+        everything,
+    ];
+    (first, rest)
+}
+
+/// The class and the style that put the menu where it covers no otter: in the free column of the window that is closest to
+/// its node, or else below them all.
+fn place(model: &Model, id: NodeId) -> Option<(&'static str, String)> {
+    let window = element("app")?.get_bounding_client_rect();
+    // An otter's labels are beside it in the markup.
+    let bounds = |id| {
+        let otter = element(&format!("node-{id}"))?.parent_element()?;
+        Some(otter.get_bounding_client_rect())
+    };
+    let node = bounds(id)?;
+    let members = model.cluster().members().into_iter();
+    let otters: Vec<_> = members.filter_map(bounds).collect();
+    let is_free = |left: &f64| {
+        let right = left + WIDTH;
+        let is_clear = otters
+            .iter()
+            .all(|it| it.right() <= *left || right <= it.left());
+        is_clear && 0.0 <= *left && right <= window.width()
+    };
+    let distance = |left: &f64| (2.0 * left + WIDTH - node.left() - node.right()).abs();
+    let columns = otters
+        .iter()
+        .flat_map(|it| [it.right() + GAP, it.left() - GAP - WIDTH]);
+    let closest = columns
+        .filter(is_free)
+        .min_by(|a, b| distance(a).total_cmp(&distance(b)));
+    let Some(left) = closest else {
+        let lowest = otters.iter().map(|it| it.bottom()).fold(0.0, f64::max);
+        let height = (window.height() - lowest - 2.0 * GAP).max(LEAST);
+        return Some(("below", format!("max-height:{height:.0}px")));
+    };
+    let top = node.top().min(window.height() - HEIGHT).max(GAP);
+    let height = window.height() - top - GAP;
+    let style = format!("left:{left:.0}px;top:{top:.0}px;max-height:{height:.0}px");
+    Some(("beside", style))
+}
