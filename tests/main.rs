@@ -1,60 +1,16 @@
-//! The one test binary of the workspace.
+//! The one test binary of the workspace, with a module for each kind of test. The harness is the library in `src`.
 
-mod access;
-mod against;
-mod allocations;
-mod backups;
-mod busy;
-mod causes;
-mod certificates;
-mod clickhouse;
-mod cluster;
-mod counting;
-mod crash;
-mod doctor;
-mod documentation;
-mod explore;
-mod export;
-mod exported;
-mod find;
-mod flight;
-mod foreign;
-mod from_zookeeper;
-mod fuzzing;
-mod gathered;
-mod golden;
-mod growing;
-mod imported_sessions;
-mod joining;
-mod kazoo;
-mod key_stores;
-mod lesson;
-mod limits;
-mod linear;
-mod logins;
-mod lost_log;
-mod members;
-mod monitoring;
-mod mutant;
-mod nemesis;
-mod packages;
-mod pipeline;
-mod promises;
-mod protocol;
-mod recipe;
-mod recover;
+mod cli;
 mod released;
-mod replay;
-mod reserve;
-mod rolling;
-mod script;
-mod secure;
-mod stays_up;
-mod swap;
-mod swarm;
-mod tidy;
-mod tree_size;
-mod upgrade;
-mod wasm;
-mod zk_monitors;
-mod zk_server;
+mod repo;
+mod security;
+mod server;
+mod sim;
+mod staging;
+mod storage;
+mod zookeeper;
+
+use otterkeeper_tests::counting::Counting;
+
+#[global_allocator]
+static ALLOCATOR: Counting = Counting;

@@ -1,8 +1,10 @@
 //! What each release left behind still works. `tests/released/README.md` lists the fixtures and how they were made.
 
 mod data;
+mod golden;
 mod program;
 mod runs;
+mod upgrade;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -7,7 +7,7 @@ import { cpus } from "node:os";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 
-import { leader, quick, says, serve } from "./tab.mjs";
+import { leader, quick, says, serve } from "./support/tab.mjs";
 
 const { chromium } = await import(pathToFileURL(join(process.env.OTTERKEEPER_PLAYWRIGHT, "index.mjs")));
 const www = process.env.OTTERKEEPER_WWW;

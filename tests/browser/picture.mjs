@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
-import { ahead, says, serve } from "./tab.mjs";
+import { ahead, says, serve } from "./support/tab.mjs";
 
 const { chromium } = await import(pathToFileURL(join(process.env.OTTERKEEPER_PLAYWRIGHT, "index.mjs")));
 const server = createServer(serve).listen(0, "127.0.0.1");

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use otterkeeper_tests::process::{Cluster, temp_folder};
+use otterkeeper_tests::workspace::{Workspace, root};
 
 use super::{path, run};
 
@@ -12,13 +13,6 @@ use super::{path, run};
 const PROGRAMS: [(&str, &str); 2] = [
     ("0.1.0-program", "otterkeeper-released-program"),
     ("0.1.1-program", "otterkeeper-released-program-0-1-1"),
-];
-/// Each package's name and its folder in the checkout.
-const PACKAGES: [(&str, &str); 4] = [
-    ("otterkeeper-core", "core"),
-    ("otterkeeper-client", "client"),
-    ("otterkeeper-api", "native/api"),
-    ("otterkeeper", "native"),
 ];
 
 /// Copies a folder unless the last copy is the same. Cargo goes by file times, so it then rebuilds exactly what changed.
@@ -39,15 +33,15 @@ fn refresh(from: &Path, to: &Path) {
 }
 
 /// Packages the crates, and unpacks them into `folder`.
-fn package(root: &Path, folder: &Path) {
+fn package(names: &[&str], folder: &Path) {
     let stage = temp_folder();
     run(Command::new(env!("CARGO"))
         .args(["package", "--no-verify", "--allow-dirty", "--offline"])
-        .args(PACKAGES.iter().flat_map(|(name, _)| ["-p", name]))
+        .args(names.iter().flat_map(|name| ["-p", name]))
         .arg("--target-dir")
         .arg(stage.path())
-        .current_dir(root));
-    for (name, _) in PACKAGES {
+        .current_dir(root()));
+    for name in names {
         let versioned = format!("{name}-{}", env!("CARGO_PKG_VERSION"));
         let archive = format!("package/{versioned}.crate");
         run(Command::new("tar")
@@ -66,11 +60,11 @@ fn add_program(name: &str, workspace: &Path) {
         .arg(stage.path()));
     let manifest = fs::read_to_string(path(name).join("Cargo.toml")).expect("it was kept");
     let mut manifest = manifest.replace("[workspace]", "");
-    for (_, folder) in PACKAGES {
-        manifest = manifest.replace(
-            &format!("path = \"../../../{folder}\""),
-            "version = \"0.1.0\"",
-        );
+    // The paths are those of the release's checkout.
+    while let Some((_, rest)) = manifest.split_once("path = \"../../../") {
+        let (folder, _) = rest.split_once('"').expect("the string ends");
+        let path = format!("path = \"../../../{folder}\"");
+        manifest = manifest.replace(&path, "version = \"0.1.0\"");
     }
     fs::write(stage.path().join("Cargo.toml"), manifest).expect("it can be written");
     refresh(stage.path(), &workspace.join(name));
@@ -81,25 +75,29 @@ fn add_program(name: &str, workspace: &Path) {
 #[test]
 #[ignore = "compiles the packaged crates, and needs a built server: cargo xtask test --full"]
 fn programs_compile_and_run() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let checkout = Workspace::read();
+    let packages = checkout.with_dependencies("otterkeeper");
+    let names: Vec<&str> = packages.iter().map(|it| it.name.as_str()).collect();
     let scratch = Path::new(env!("CARGO_TARGET_TMPDIR")).join("released");
     let workspace = scratch.join("programs");
     fs::create_dir_all(&workspace).expect("it can be written");
-    package(&root, &scratch);
+    package(&names, &scratch);
     let members = PROGRAMS.map(|(name, _)| name);
     members
         .iter()
         .for_each(|name| add_program(name, &workspace));
-    let patches = PACKAGES.map(|(name, _)| format!("{name} = {{ path = \"../{name}\" }}\n"));
+    let patches = names
+        .iter()
+        .map(|name| format!("{name} = {{ path = \"../{name}\" }}\n"));
     let manifest = format!(
         "[workspace]\nresolver = \"3\"\nmembers = {members:?}\n\
          [profile.dev]\ndebug = false\nincremental = false\n\
          [patch.crates-io]\n{}",
-        patches.concat()
+        String::from_iter(patches)
     );
     fs::write(workspace.join("Cargo.toml"), manifest).expect("it can be written");
     // Offline, only the dependency versions of the checkout are sure to be there.
-    fs::copy(root.join("Cargo.lock"), workspace.join("Cargo.lock")).expect("it can be written");
+    fs::copy(root().join("Cargo.lock"), workspace.join("Cargo.lock")).expect("it can be written");
     run(Command::new(env!("CARGO"))
         .args(["build", "--quiet", "--offline", "--target-dir", "target"])
         .current_dir(&workspace));

@@ -1,5 +1,7 @@
 //! `cargo xtask dist`: the server with its page, as an archive and as a Debian package.
 
+mod trained;
+
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -10,7 +12,7 @@ use anyhow::{Context, Result, ensure};
 use crate::files::{copy, files};
 use crate::screen::say;
 use crate::step::Step;
-use crate::{install, page, trained};
+use crate::{install, page};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Where a system has the server.

@@ -98,8 +98,7 @@ fn apt_turn() -> MutexGuard<'static, ()> {
 
 /// Whether this process may install Debian packages.
 pub(crate) fn can_apt() -> bool {
-    // SAFETY: geteuid reads nothing and cannot fail.
-    has("apt-get") && unsafe { libc::geteuid() } == 0
+    has("apt-get") && nix::unistd::geteuid().is_root()
 }
 
 /// Installs Node and npm. Debian's come with some six hundred packages and minutes of unpacking, so only

@@ -11,12 +11,11 @@ compile_error!(
 mod core_hash;
 mod dist;
 mod files;
+mod http;
 mod install;
 mod nemesis;
 mod page;
 mod play;
-mod publish;
-mod released;
 mod screen;
 mod server;
 mod step;
@@ -24,7 +23,6 @@ mod test;
 #[path = "../../web/model/texts.rs"]
 mod texts;
 mod toolchain;
-mod trained;
 mod versus;
 mod web;
 

@@ -30,7 +30,7 @@ pub(crate) fn nemesis(args: &Args) -> Result<ExitCode> {
     let report = Report::default();
     let runner = Runner::build(&report)?;
     let mut step = runner
-        .ignored("nemesis", "test(/^nemesis::/)")
+        .ignored("nemesis", "test(/^staging::nemesis::/)")
         .env("OTTERKEEPER_BIN", server)
         .env("OTTERKEEPER_PYTHON", install::python_with_kazoo()?)
         .envs(nemesis_environment()?)

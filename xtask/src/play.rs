@@ -4,15 +4,16 @@
 use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 use core::time::Duration;
 use std::fs::{self, File};
-use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Child, Command, ExitCode, Stdio};
 use std::time::Instant;
 
 use anyhow::{Context, Result, bail, ensure};
+use nix::sys::signal::Signal;
 
 use crate::files::{files, fingerprint};
+use crate::http::{fetch, get};
 use crate::screen::say;
 use crate::step::{self, Step, stopped};
 use crate::{install, page, server};
@@ -84,7 +85,7 @@ pub(crate) fn check_all(server: &Path, release: bool) -> Result<()> {
     run(&options, server)
 }
 
-/// Leases a block of ports as `tests/process/ports.rs` does, and returns the first of two free ports per node and
+/// Leases a block of ports as `tests/src/process/ports.rs` does, and returns the first of two free ports per node and
 /// one for the page.
 fn lease_ports() -> Result<(TcpListener, u16)> {
     let listen = |port| TcpListener::bind(loopback(port)).ok();
@@ -304,11 +305,11 @@ fn wait_for_leader(options: &Options, cluster: &mut Child) -> Result<()> {
 fn end(cluster: &mut Child) -> Result<()> {
     let started = Instant::now();
     if cluster.try_wait()?.is_none() {
-        step::stop(cluster, libc::SIGTERM);
+        step::stop(cluster, Signal::SIGTERM);
     }
     while cluster.try_wait()?.is_none() {
         if STOP_LIMIT < started.elapsed() {
-            step::stop(cluster, libc::SIGKILL);
+            step::stop(cluster, Signal::SIGKILL);
             cluster.wait()?;
             bail!(
                 "the cluster did not stop within {} s of SIGTERM",
@@ -318,29 +319,6 @@ fn end(cluster: &mut Child) -> Result<()> {
         std::thread::sleep(POLL);
     }
     Ok(())
-}
-
-/// The body of a successful reply to `GET path`.
-fn fetch(address: SocketAddr, path: &str) -> Result<String> {
-    let (head, body) = get(address, path, "")?;
-    let status = head.lines().next().unwrap_or_default();
-    ensure!(status.contains(" 200"), "{status}");
-    Ok(String::from_utf8_lossy(&body).into_owned())
-}
-
-/// Head and body of the reply to `GET path` with these additional headers.
-fn get(address: SocketAddr, path: &str, headers: &str) -> Result<(String, Vec<u8>)> {
-    let mut stream = TcpStream::connect_timeout(&address, Duration::from_secs(2))?;
-    stream.set_read_timeout(Some(Duration::from_secs(5)))?;
-    write!(
-        stream,
-        "GET {path} HTTP/1.1\r\nHost: {address}\r\n{headers}Connection: close\r\n\r\n"
-    )?;
-    let mut answer = Vec::new();
-    stream.read_to_end(&mut answer)?;
-    let end = answer.windows(4).position(|four| four == b"\r\n\r\n");
-    let body = answer.split_off(end.context("no HTTP answer")? + 4);
-    Ok((String::from_utf8(answer)?, body))
 }
 
 /// Opens `page` if there is a screen and a program that opens pages.

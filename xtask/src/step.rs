@@ -15,6 +15,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use anyhow::{Context, Result, bail, ensure};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
 
 use crate::screen::Progress;
 
@@ -159,7 +161,7 @@ impl Step {
             progress.tick();
             if started.elapsed() > self.limit && !late {
                 late = true;
-                stop(&child, libc::SIGKILL);
+                stop(&child, Signal::SIGKILL);
             }
         }
         let status = child.wait().context("lost a child process")?;
@@ -274,23 +276,27 @@ impl Outcome {
 /// Starts a program in a process group of its own, which a signal to this process then ends.
 pub(crate) fn spawn(command: &mut Command) -> Result<Child> {
     let child = command.process_group(0).spawn()?;
-    running().push(child.id().cast_signed());
+    running().push(pid(&child));
     Ok(child)
 }
 
 /// Notes that `child` has been waited for: the system may give its number to another process.
 pub(crate) fn reaped(child: &Child) {
-    running().retain(|group| *group != child.id().cast_signed());
+    running().retain(|group| *group != pid(child));
 }
 
-fn running() -> MutexGuard<'static, Vec<i32>> {
+fn running() -> MutexGuard<'static, Vec<Pid>> {
     RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Sends `signal` to the process group that `child` leads.
-pub(crate) fn stop(child: &Child, signal: i32) {
-    // SAFETY: kill reads two integers; the group is the child's own and the child is not yet reaped.
-    unsafe { libc::kill(-child.id().cast_signed(), signal) };
+/// The id of `child`, which is also that of a group that it leads.
+pub(crate) fn pid(child: &Child) -> Pid {
+    Pid::from_raw(child.id().cast_signed())
+}
+
+/// Sends `signal` to the process group that `child` leads. The child must not have been reaped.
+pub(crate) fn stop(child: &Child, signal: Signal) {
+    let _gone_already = killpg(pid(child), signal);
 }
 
 /// Whether this process was asked to stop.
@@ -306,15 +312,15 @@ pub(crate) fn listen_for_signals() -> Result<()> {
             std::process::exit(130);
         }
         for group in groups.iter() {
-            // SAFETY: as in `stop`; a group leaves the list when its child has been reaped.
-            unsafe { libc::kill(-group, libc::SIGTERM) };
+            // A group leaves the list when its child has been reaped.
+            let _gone_already = killpg(*group, Signal::SIGTERM);
         }
     })
     .context("cannot listen for Ctrl-C")
 }
 
 /// The process groups that a signal ends.
-static RUNNING: Mutex<Vec<i32>> = Mutex::new(Vec::new());
+static RUNNING: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
 static STOPPED: AtomicBool = AtomicBool::new(false);
 
 /// The command as a user would type it.

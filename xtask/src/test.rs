@@ -3,6 +3,7 @@
 
 mod checks;
 mod junit;
+mod released;
 mod report;
 mod runner;
 
@@ -17,15 +18,16 @@ pub(crate) use self::runner::Runner;
 use crate::screen::say;
 use crate::step::{Step, both};
 use crate::toolchain::{self, Toolchain};
-use crate::{dist, install, page, play, released, server, versus};
+use crate::{dist, install, page, play, server, versus};
 
 /// Ignored tests that need real ZooKeeper. All filters are in nextest's language.
-const ZOOKEEPER: &str =
-    "test(/^against::/) | test(/^from_zookeeper::(runbook|running|takeover)::/)";
+const ZOOKEEPER: &str = "test(/^zookeeper::java::/)";
 /// Ignored tests that compile the programs written for earlier releases.
 const PROGRAMS: &str = "test(/^released::program::/)";
 /// Other ignored tests that need more than a debug server and kazoo. Those that no filter names run in the main suite.
-const STAGING: &str = "test(/^(clickhouse::chdb|gathered::mixed|logins::kerberos|monitoring|nemesis|packages|promises::(clocks|disks)|rolling|wasm)::/)";
+const STAGING: &str = "test(/^staging::/)";
+/// The random clusters. The simulator has unit tests of the same name.
+const SWARM: &str = "package(otterkeeper-tests) & test(/^sim::swarm::/)";
 
 /// How many random clusters run with `--quick`, `--rest` and `--long`. The main suite runs the tests' default numbers.
 const QUICK_SEEDS: &str = "30";
@@ -167,7 +169,7 @@ fn rest(report: &Report, seeds: &str) {
     let Some(runner) = runner else { return };
     let from = first_seed(&commit().unwrap_or_default());
     let swarm = runner
-        .plain("random clusters", "test(/^swarm::/)")
+        .plain("random clusters", SWARM)
         .env("OTTERKEEPER_FROM", from.to_string())
         .env("OTTERKEEPER_SEEDS", seeds);
     say(&format!("     seeds from {from} on"));
@@ -275,7 +277,7 @@ fn browser(what: &str) -> Result<Step> {
         ])
         .args(&["--test-reporter=junit", "--test-reporter-destination"])
         .args(&[browser_results()])
-        .args(&["tests/browser.mjs"])
+        .args(&["tests/browser/page.mjs"])
         .without_env("OTTERKEEPER_STORIES")
         .env("OTTERKEEPER_CHROMIUM", install::chromium()?)
         .env("OTTERKEEPER_PLAYWRIGHT", install::playwright()?)

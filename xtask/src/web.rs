@@ -1,5 +1,7 @@
 //! `cargo xtask web`: builds the optimised page, then prints its size, measures it, photographs it or publishes it.
 
+mod publish;
+
 use std::ffi::OsStr;
 use std::fs;
 use std::path::Path;
@@ -9,7 +11,7 @@ use anyhow::{Context, Result};
 
 use crate::files::files;
 use crate::screen::{self, say};
-use crate::{install, page, publish, step};
+use crate::{install, page, step};
 
 /// Extensions of the compressed copies.
 const GZIP: &str = "gz";

@@ -25,7 +25,7 @@ extern crate alloc;
 pub use otterkeeper_protocol::{client, recipe, request};
 
 // The layers, from the lowest up: a module imports only from layers above it in this list. The exact rule is the table
-// in `tests/tidy/layers.rs`.
+// in `tests/repo/tidy/layers.rs`.
 
 // Small tools.
 pub mod base;

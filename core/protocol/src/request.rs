@@ -1,7 +1,7 @@
 //! ZooKeeper's operations and replies as types: requests, responses, Stat, watch events and error codes.
 //!
 //! Programs build and read these types, so their fields never change, and [`Request`] grows only at its end.
-//! The types are also the format of client frames and of the log: `tests/golden` holds their bytes.
+//! The types are also the format of client frames and of the log: `tests/released/golden` holds their bytes.
 
 use alloc::string::String;
 use alloc::vec::Vec;

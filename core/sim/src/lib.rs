@@ -15,7 +15,7 @@ pub use otterkeeper_node::{
 };
 
 // The layers, from the lowest up: a module imports only from layers above it in this list. The exact rule is the table
-// in `tests/tidy/layers.rs`.
+// in `tests/repo/tidy/layers.rs`.
 
 // Whole clusters in virtual time.
 pub mod sim;

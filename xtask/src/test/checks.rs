@@ -1,13 +1,15 @@
 //! Checks of the source that run no test: formatting, lints, documentation and other targets. Each counts as one test.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use anyhow::Result;
 
+use super::released;
 use super::report::Report;
+use crate::install;
 use crate::step::Step;
 use crate::toolchain::{self, Toolchain};
-use crate::{install, released};
 
 /// A name, and the function that runs the check under that name.
 pub(super) type Check = (&'static str, fn(&str) -> Result<()>);
@@ -36,7 +38,8 @@ pub(super) const BUILDS: [Check; 3] = [
     ("server and xtask for macOS", mac),
 ];
 
-/// Python and JavaScript files that this commit already had are older than their linters, and are left out.
+/// Python and JavaScript files that this commit already had are older than their linters, and are left out,
+/// wherever they have moved since.
 const BEFORE_LINTERS: &str = "382689b";
 
 pub(super) fn run(report: &Report, checks: &[Check]) {
@@ -65,7 +68,7 @@ fn ruff(what: &str) -> Result<()> {
 
 fn shellcheck(what: &str) -> Result<()> {
     install::debian(&["shellcheck"], "to check shell scripts")?;
-    let scripts = ["deploy/zkServer.sh", "tests/key_stores/make.sh"];
+    let scripts = ["deploy/zkServer.sh", "tests/security/key_stores/make.sh"];
     Step::new(what, "shellcheck")
         .args(&scripts.map(|script| crate::root().join(script)))
         .run()
@@ -98,24 +101,45 @@ fn lint_new_files(linter: Step, patterns: &[&str]) -> Result<()> {
             .args(patterns);
         step.advice(released::NEEDS_HISTORY).quiet().run()
     };
-    let added = git(&[
-        "diff",
-        "--name-only",
-        "--find-renames",
-        "--diff-filter=A",
-        BEFORE_LINTERS,
-    ])?;
+    let changed = |filter| {
+        git(&[
+            "diff",
+            "--name-only",
+            "--no-renames",
+            filter,
+            BEFORE_LINTERS,
+        ])
+    };
+    let (added, gone) = (changed("--diff-filter=A")?, changed("--diff-filter=D")?);
+    // Commit by commit, because a file that was also edited much no longer resembles its first version.
+    let renames = ["--name-status", "--find-renames", "--diff-filter=R"];
+    let since = format!("{BEFORE_LINTERS}..");
+    let log = ["log", "--reverse", "--topo-order", "--format=", &since];
+    let committed = git(&[&log[..], &renames].concat())?;
+    let uncommitted = git(&[&["diff", "HEAD"][..], &renames].concat())?;
+    let renames = committed.output + &uncommitted.output;
+    let old = with_later_names(&gone.output, &renames);
     let untracked = git(&["ls-files", "--others", "--exclude-standard"])?;
-    let files: Vec<&str> = added
-        .output
-        .lines()
-        .chain(untracked.output.lines())
-        .collect();
+    let files = added.output.lines().chain(untracked.output.lines());
+    let files: Vec<&str> = files.filter(|file| !old.contains(file)).collect();
     // Without arguments a linter would take all files.
     if !files.is_empty() {
         linter.args(&files).run()?;
     }
     Ok(())
+}
+
+/// The paths in `files`, and those that they were moved to. `renames` is the output of git's `--name-status`, oldest first.
+fn with_later_names<'a>(files: &'a str, renames: &'a str) -> BTreeSet<&'a str> {
+    let mut names: BTreeSet<&str> = files.lines().collect();
+    for line in renames.lines() {
+        if let [_, from, to] = line.split('\t').collect::<Vec<_>>()[..]
+            && names.contains(from)
+        {
+            names.insert(to);
+        }
+    }
+    names
 }
 
 fn documentation(what: &str) -> Result<()> {
@@ -159,4 +183,16 @@ fn mac(what: &str) -> Result<()> {
         .check(what, toolchain::MAC, "std,panic_abort", &packages)
         .run()
         .map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_old_file_is_followed_through_its_moves() {
+        let renames = "R100\ta.py\tb.py\n\nR090\tnew.py\tnewer.py\nR075\tb.py\tc.py\n";
+        let names = with_later_names("a.py\n", renames);
+        assert_eq!(Vec::from_iter(names), ["a.py", "b.py", "c.py"]);
+    }
 }

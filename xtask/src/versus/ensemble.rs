@@ -12,9 +12,12 @@ use std::thread;
 use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
+use nix::sys::signal::{Signal, kill};
 
 use super::line::Line;
 use super::zookeeper::{self, Ports};
+use crate::http::fetch;
+use crate::step::pid;
 
 const MEMBERS: usize = 3;
 /// How long a server may take to stop when it is asked to.
@@ -153,13 +156,11 @@ impl Ensemble {
                 .lines()
                 .find_map(|line| u64::from_str_radix(line.strip_prefix("Zxid: 0x")?, 16).ok())
                 .map(|zxid| zxid >> 32),
-            Kind::Otterkeeper => ask(
-                ports.peer,
-                b"GET /api/v1/status HTTP/1.0\r\nHost: localhost\r\n\r\n",
-            )?
-            .split_once("\r\n\r\n")
-            .and_then(|(_, body)| serde_json::from_str::<serde_json::Value>(body).ok())
-            .and_then(|status| status["term"].to_string().trim_matches('"').parse().ok()),
+            Kind::Otterkeeper => {
+                let status = fetch((Ipv4Addr::LOCALHOST, ports.peer).into(), "/api/v1/status")?;
+                let status: serde_json::Value = serde_json::from_str(&status)?;
+                status["term"].to_string().trim_matches('"').parse().ok()
+            }
         };
         number.context("the leader does not name its term")
     }
@@ -190,8 +191,7 @@ impl Ensemble {
     /// Stops all members with SIGTERM, as an operator would.
     pub(super) fn stop(mut self) -> Result<()> {
         for member in &self.members {
-            // SAFETY: kill reads two integers; the process is a child that was not reaped.
-            unsafe { libc::kill(member.id().cast_signed(), libc::SIGTERM) };
+            let _dead_already = kill(pid(member), Signal::SIGTERM);
         }
         let limit = Instant::now() + STOP_LIMIT;
         while !self
@@ -241,10 +241,7 @@ pub(super) fn launch(command: &mut Command, folder: &Path) -> Result<Child> {
     #[cfg(target_os = "linux")]
     // SAFETY: between fork and exec only one system call that touches no memory is made.
     unsafe {
-        command.pre_exec(|| {
-            libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
-            Ok(())
-        });
+        command.pre_exec(|| Ok(nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)?));
     }
     command
         .spawn()
@@ -296,13 +293,8 @@ fn otterkeeper(
 
 /// Sends `srvr`, one of ZooKeeper's four-letter words, and returns the answer.
 fn srvr(port: u16) -> Result<String> {
-    ask(port, b"srvr")
-}
-
-/// Sends a question, and reads until the server closes the connection.
-fn ask(port: u16, question: &[u8]) -> Result<String> {
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port))?;
-    stream.write_all(question)?;
+    stream.write_all(b"srvr")?;
     let mut text = String::new();
     stream.read_to_string(&mut text)?;
     if text.is_empty() {

@@ -2,7 +2,7 @@
 //! enters the cluster.
 //!
 //! The log and the messages between members hold these types as they are: their fields never change, and a
-//! new variant comes last. `tests/golden` holds their bytes.
+//! new variant comes last. `tests/released/golden` holds their bytes.
 
 use alloc::boxed::Box;
 use alloc::string::String;

@@ -14,7 +14,7 @@ use crate::raft::message as raft;
 /// A message from one member to another.
 ///
 /// The types in a message are frozen, because members of two versions talk to each other during an upgrade.
-/// `tests/golden` holds their bytes.
+/// `tests/released/golden` holds their bytes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Message {
     /// A message of Raft.

@@ -2,7 +2,7 @@
 //! use it. A route or word without a row is refused, and an operation without one does not compile.
 //!
 //! To add a route: mount its handler in `api/http/v1.rs`, add a row to [`ROUTES`], and list it in `docs/access.md` and in the
-//! expectations of `tests/access/doors.rs`. Tests fail until all four agree. The handler needs no check of its own.
+//! expectations of `tests/security/access/doors.rs`. Tests fail until all four agree. The handler needs no check of its own.
 
 use otterkeeper_core::request::Request;
 

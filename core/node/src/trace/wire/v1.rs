@@ -8,7 +8,7 @@
 //! Nothing else here ever changes.
 //!
 //! Messages, entries, requests and commands inside a trace have the bytes that they have between members, in
-//! the log and from clients; `tests/golden` holds samples of them.
+//! the log and from clients; `tests/released/golden` holds samples of them.
 
 use alloc::boxed::Box;
 use alloc::string::String;

@@ -1,4 +1,4 @@
-//! Small histories by hand. `tests/linear.rs` compares the verdicts on random histories with those of another
+//! Small histories by hand. `tests/sim/linear.rs` compares the verdicts on random histories with those of another
 //! checker.
 
 use alloc::vec;

@@ -1,0 +1,175 @@
+// The first screen, used as a newcomer would: the four actions on the raft, and the ZooKeeper stage.
+import assert from "node:assert/strict";
+
+import { mainTest, test } from "../support/suite.mjs";
+import { ahead, drawn, fromHeader, inSight, leader, legible, press, says, until } from "../support/tab.mjs";
+
+const SECOND = 1_000_000;
+const ACTIONS = ["kill-leader", "split-network", "heal", "write"];
+
+export function front({ open, home, browser }) {
+  async function visit({ width = 1280, height = 800, where = "", locale = "en-GB", ...options } = {}) {
+    const context = await browser().newContext({ viewport: { width, height }, locale, panels: "", ...options });
+    return open(home() + where, context);
+  }
+
+  const otters = (nodes) => Array.from({ length: nodes }, (_, index) => `node-${index + 1}`);
+  const holding = (page, value, count) => page.waitForFunction(
+    ([value, count]) => document.querySelectorAll(`[data-value="${value}"]`).length === count, [value, count]);
+
+  mainTest("the filled button leads from a kill through a partition to the first lesson", async () => {
+    const page = await visit();
+    const filled = page.locator(".dock .go");
+    await says(page, "pull the plug");
+    await page.getByTestId("own-value").fill("mine");
+    await page.getByTestId("own-value").press("Enter");
+    await page.getByTestId("guest-a").getByText("Accepted", { exact: true }).waitFor();
+    await filled.getByText("Kill leader").click();
+    await says(page, "took over");
+    await says(page, "\u201cmine\u201d");
+    await page.getByTestId("elections").getByText("died").waitFor();
+
+    await filled.getByText("Split network").click();
+    await says(page, "Two leaders");
+    await inSight(page, [...ACTIONS, ...otters(5), "island-majority", "island-minority", "guest-c", "bubble", "logs-committed", "logs-open"]);
+    await page.getByTestId("guest-b").getByText("stored on 3 of 5").waitFor();
+    await page.getByTestId("guest-c").getByText("only on 1 of 5").waitFor();
+    assert.match(await page.getByTestId("logs-open").innerText(), /fish. is not committed\s+Stored on 1 of 5/);
+    assert.match(await page.getByTestId("island-minority").textContent(), /1 of 5/, "a dead node does not count");
+    await page.locator(".entry.open").getByText("fish").first().waitFor();
+    assert.equal(await page.getByTestId("split-network").isDisabled(), true);
+
+    await filled.getByText("rejoin the raft").click();
+    await filled.getByText("restart node").click();
+    await says(page, "whole again");
+    await page.getByTestId("hint-lesson").click();
+    await page.waitForSelector('[data-testid="lesson-step"][data-step="wait"]');
+    await page.context().close();
+  });
+
+  test("a click on an otter opens its menu, with and without all panels", async () => {
+    const page = await visit();
+    const { id } = await leader(page);
+    await page.getByTestId(`node-${id}`).click();
+    await page.getByTestId("menu-kill").getByText("its disk stays").click();
+    await page.waitForFunction((id) => document.activeElement?.id === `node-${id}`, id);
+    await page.getByTestId("every-message").click();
+    await page.getByTestId(`node-${id}`).click();
+    await page.getByTestId("menu-restart").click();
+    await page.waitForSelector(`#node-${id}[data-role="follower"]`);
+    await page.context().close();
+  });
+
+  test("without a majority no new leader is promised, and no write is said to survive", async () => {
+    const page = await visit();
+    for (let killed = 0; killed < 3; killed += 1) {
+      await says(page, killed ? "took over" : "pull the plug");
+      assert.doesNotMatch(await page.getByTestId("headline").innerText(), /write/);
+      await page.getByTestId("kill-leader").click();
+      await drawn(page);
+    }
+    await says(page, "No majority");
+    assert.match(await page.getByTestId("quorum").innerText(), /no majority: 2 of 5/);
+    await page.getByTestId("kill-leader").getByText("no leader now").waitFor();
+    await page.context().close();
+  });
+
+  for (const [width, height, locale] of [[1280, 800, "ko-KR"], [390, 844, "en-GB"]]) {
+    test(`three and nine otters and the four actions stay in sight at ${width} px`, async () => {
+      const page = await visit({ width, height, locale });
+      for (const [nodes, button, clicks] of [[3, "nodes-fewer", 2], [9, "nodes-more", 6]]) {
+        await fromHeader(page, "more");
+        if (width < 900) await page.getByTestId("tab-network").click();
+        for (let click = 0; click < clicks; click += 1) await page.getByTestId(button).click();
+        await fromHeader(page, "more");
+        await press(page, "Escape");
+        await ahead(page, SECOND);
+        await page.getByTestId("write").click();
+        await ahead(page, SECOND);
+        await holding(page, "kelp", nodes);
+        await inSight(page, [...ACTIONS, ...otters(nodes), "headline"]);
+        if (width < 900) await legible(page, `${nodes} nodes`);
+        await page.getByTestId("split-network").click();
+        await ahead(page, 2 * SECOND);
+        await holding(page, "crab", Math.ceil(nodes / 2));
+        await holding(page, "kelp", Math.floor(nodes / 2));
+        await inSight(page, [...ACTIONS, ...otters(nodes), "island-majority", "island-minority"]);
+        if (width < 900) await legible(page, `${nodes} nodes, split`);
+      }
+      await page.context().close();
+    });
+
+    test(`the menu of an otter covers no otter, with 3 to 9 nodes at ${width} px`, async () => {
+      const page = await visit({ width, height, locale, reducedMotion: "reduce" });
+      const covered = () => page.evaluate(() => {
+        const menu = document.getElementById("menu").getBoundingClientRect();
+        const isUnder = ({ left, top, right, bottom }) => left < menu.right && menu.left < right && top < menu.bottom && menu.top < bottom;
+        return [...document.querySelectorAll("#stage .node")].filter((it) => isUnder(it.getBoundingClientRect())).map((it) => it.firstChild.id);
+      });
+      // The place depends on the otters' columns, so the first, a middle and the last one stand for all.
+      const check = async (nodes, scene) => {
+        for (const id of [1, Math.ceil(nodes / 2), nodes]) {
+          await page.getByTestId(`node-${id}`).press("Enter");
+          await page.getByRole("menu", { name: String(id) }).waitFor();
+          await until(covered, (all) => all.length === 0, `a free place for menu ${id} of ${nodes}, ${scene}`);
+          await inSight(page, ["menu-kill", "menu-campaign"]);
+          await press(page, "Escape");
+        }
+      };
+      await fromHeader(page, "more");
+      if (width < 900) await page.getByTestId("tab-network").click();
+      await page.getByTestId("nodes-fewer").click();
+      for (let nodes = 3; nodes <= 9; nodes += 1) {
+        await page.getByTestId(nodes === 3 ? "nodes-fewer" : "nodes-more").click();
+        await ahead(page, 2 * SECOND);
+        await check(nodes, "with all panels");
+        await fromHeader(page, "more");
+        await check(nodes, "whole");
+        await page.getByTestId("split-network").click();
+        await drawn(page);
+        await check(nodes, "split");
+        await fromHeader(page, "more");
+      }
+      await page.context().close();
+    });
+  }
+
+  test("a phone has its header in one row, and no small print with all panels or the tree", async () => {
+    const page = await visit({ width: 390, height: 844 });
+    await ahead(page, SECOND);
+    assert.ok((await page.getByRole("banner").boundingBox()).height < 56);
+    await page.getByTestId("header-menu").click();
+    await inSight(page, ["sandbox", "nav-znodes", "learn", "rules", "more", "share", "lang-ko"]);
+    await press(page, "Escape");
+    await page.getByTestId("learn").waitFor({ state: "hidden" });
+    for (const name of ["more", "nav-znodes", "more"]) {
+      await fromHeader(page, name);
+      await drawn(page);
+      await legible(page, name);
+    }
+    await page.context().close();
+  });
+
+  test("the ZooKeeper stage draws what the visitor types: a lock, its watch, and a frozen holder", async () => {
+    const page = await visit();
+    await page.getByTestId("nav-znodes").click();
+    await ahead(page, SECOND);
+    const type = async (line, us = SECOND / 2) => {
+      await page.getByTestId("command").fill(line);
+      await page.getByTestId("command").press("Enter");
+      await ahead(page, us);
+    };
+    for (const line of ["b at 1 timeout 4s", "c at 2", "b lock /lock", "c lock /lock"]) await type(line);
+    await page.getByTestId("paused").waitFor();
+    await inSight(page, ["box:/lock", "guest-B", "guest-C", "padlock", "bell"]);
+    await page.getByTestId("tree-stage").getByText("lock-1", { exact: true }).waitFor();
+    assert.equal(await page.getByTestId("thread").count(), 2);
+    await page.getByTestId("tree-stage").getByText("C watches lock-0").waitFor();
+    await type("b pause", 6 * SECOND);
+    await page.getByTestId("guest-B").getByText("session expired", { exact: true }).waitFor();
+    const token = async (name) => Number(await page.getByTestId(`guest-${name}`).getByTestId("padlock").getAttribute("data-token"));
+    assert.ok((await token("B")) < (await token("C")));
+    assert.equal(await page.getByTestId("thread").count(), 1);
+    await page.context().close();
+  });
+}

@@ -1,0 +1,11 @@
+//! The command line and the shell, against real servers.
+
+mod dev;
+mod doctor;
+mod exports;
+mod jobs;
+mod mistakes;
+mod recipes;
+mod terminal;
+mod tools;
+mod verbs;

@@ -1,0 +1,273 @@
+//! The recipes on the command line against a real server: locks, elections, queues, groups, services and
+//! settings. Other tests check their promises; this one checks what a user types and reads.
+
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+use std::sync::mpsc;
+use std::thread;
+
+use otterkeeper_tests::process::{
+    Cluster, PATIENCE, Process, Signal, binary, otterkeeper, wait_until,
+};
+use serde_json::Value;
+
+/// A command that runs until it is stopped, and the lines that it prints.
+struct Background {
+    child: Process,
+    said: mpsc::Receiver<String>,
+}
+
+impl Background {
+    fn start(args: &[&str]) -> Self {
+        let mut child = Process::spawn(
+            Command::new(binary())
+                .args(args)
+                .env_remove("OTTERKEEPER_SERVER")
+                .stdout(Stdio::piped()),
+        );
+        let stdout = child.stdout.take().expect("it is piped");
+        let (to, said) = mpsc::channel();
+        thread::spawn(move || {
+            for line in BufReader::new(stdout).lines().map_while(Result::ok) {
+                if to.send(line).is_err() {
+                    return;
+                }
+            }
+        });
+        Self { child, said }
+    }
+
+    /// The next line that it prints.
+    #[track_caller]
+    fn says(&self) -> String {
+        self.said
+            .recv_timeout(PATIENCE)
+            .expect("the command prints another line")
+    }
+
+    /// Sends SIGTERM and returns the exit code.
+    fn end(mut self) -> Option<i32> {
+        self.child.end_with(Signal::TERM).code()
+    }
+}
+
+/// Exit code and standard output. `--server` follows the words that choose the command.
+fn run(server: &str, words: usize, args: &[&str]) -> (Option<i32>, String) {
+    let (words, rest) = args.split_at(words);
+    let output = otterkeeper(&[words, &["--server", server], rest].concat());
+    let text = String::from_utf8(output.stdout).expect("text");
+    (output.status.code(), text.trim().to_owned())
+}
+
+/// Repeats a command until its output has this part.
+#[track_caller]
+fn until_said(args: &[&str], part: &str) {
+    let what = format!("`{}` prints {part}", args.join(" "));
+    wait_until(
+        &what,
+        || otterkeeper(args),
+        |output| String::from_utf8_lossy(&output.stdout).contains(part),
+    );
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn locks_queues_and_groups() {
+    let cluster = Cluster::start(1);
+    let server: &str = &cluster.member(0).http;
+    let run = |args: &[&str]| {
+        let words = if args[0] == "queue" { 2 } else { 1 };
+        run(server, words, args)
+    };
+
+    // `lock` exits with the command's code, and each grant has a greater fencing token.
+    let token = [
+        "lock",
+        "job",
+        "--",
+        "sh",
+        "-c",
+        "echo $OTTERKEEPER_TOKEN; exit 7",
+    ];
+    let (first, second) = (run(&token), run(&token));
+    assert_eq!((first.0, second.0), (Some(7), Some(7)));
+    let number = |text: &str| text.parse::<u64>().expect("a token");
+    assert!(number(&first.1) < number(&second.1), "{first:?} {second:?}");
+
+    // A lock that is not granted in time says so; a holder that is stopped releases the lock.
+    let holder = Background::start(&[
+        "lock",
+        "--server",
+        server,
+        "job",
+        "--",
+        "sh",
+        "-c",
+        "echo held; exec sleep 600",
+    ]);
+    assert_eq!(holder.says(), "held");
+    assert!(run(&["ls", "/locks/job"]).1.contains("__lock__"));
+    assert_eq!(
+        run(&["lock", "--wait", "1", "job", "--", "true"]).0,
+        Some(125)
+    );
+    assert_eq!(holder.end(), Some(128 + Signal::TERM.as_raw()));
+    assert_eq!(
+        run(&["elect", "--wait", "20", "/locks/job", "--", "true"]).0,
+        Some(0)
+    );
+
+    // Lower priorities go first, and an unfinished entry stays.
+    assert_eq!(run(&["queue", "put", "jobs", "later"]).0, Some(0));
+    assert_eq!(
+        run(&["queue", "put", "--priority", "1", "jobs", "soon"]).0,
+        Some(0)
+    );
+    assert_eq!(run(&["queue", "take", "jobs"]), (Some(0), "soon".into()));
+    assert_eq!(run(&["queue", "take", "jobs", "--", "false"]).0, Some(1));
+    let (code, text) = run(&["queue", "take", "jobs", "--", "cat"]);
+    assert_eq!((code, &*text), (Some(0), "later"));
+
+    // Members of a group are listed as long as they run.
+    let join = [
+        "members", "--server", server, "mail", "--follow", "--join", "here",
+    ];
+    let member = Background::start(&join);
+    until_said(&["members", "--server", server, "mail"], "here");
+    assert_eq!(member.end(), Some(0));
+    assert_eq!(run(&["members", "mail"]), (Some(0), String::new()));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn services_are_found_while_they_run() {
+    let cluster = Cluster::start(1);
+    let server: &str = &cluster.member(0).http;
+    let run = |args: &[&str]| run(server, 2, args);
+    let register = ["service", "register", "--server", server, "mail"];
+    assert_eq!(run(&["service", "list", "mail"]), (Some(0), String::new()));
+
+    let first = Background::start(&[&register[..], &["10.0.0.7:25"]].concat());
+    until_said(
+        &["service", "list", "--server", server, "mail"],
+        "10.0.0.7:25",
+    );
+    let watcher = Background::start(&["service", "watch", "--server", server, "mail"]);
+    assert_eq!(watcher.says(), "10.0.0.7:25");
+
+    // When it is stopped, the command may end by itself, and its exit code is passed on.
+    let tidy = "trap 'exit 9' TERM; echo trapped; while :; do sleep 0.1; done";
+    let command = ["10.0.0.8:25", "--", "sh", "-c", tidy];
+    let second = Background::start(&[&register[..], &command].concat());
+    assert_eq!(watcher.says(), "+ 10.0.0.8:25");
+    let (_, both) = run(&["service", "list", "mail"]);
+    let mut both: Vec<&str> = both.lines().collect();
+    both.sort_unstable();
+    assert_eq!(both, ["10.0.0.7:25", "10.0.0.8:25"]);
+    wait_until(
+        "the command has set its trap",
+        || second.says(),
+        |line| line == "trapped",
+    );
+    assert_eq!(second.end(), Some(9));
+    assert_eq!(watcher.says(), "- 10.0.0.8:25");
+
+    // Without a command the service is registered until it is stopped, and then removed at once.
+    assert_eq!(first.end(), Some(0));
+    assert_eq!(watcher.says(), "- 10.0.0.7:25");
+    assert_eq!(run(&["service", "list", "mail"]), (Some(0), String::new()));
+    assert_eq!(watcher.end(), Some(0));
+
+    // `service register` exits with the command's code; a missing command has the shells' own code.
+    let code = |command: &[&str]| {
+        let args = [&["service", "register", "mail", "h:1", "--"], command].concat();
+        run(&args).0
+    };
+    assert_eq!(code(&["sh", "-c", "exit 7"]), Some(7));
+    assert_eq!(code(&["/no/such/command"]), Some(127));
+
+    // The JSON output: an entry of the service and its fencing token.
+    let json = Background::start(&[&register[..], &["--json", "h:2"]].concat());
+    until_said(&["service", "list", "--server", server, "mail"], "h:2");
+    let (_, line) = run(&["service", "list", "--json", "mail"]);
+    let seat: Value = serde_json::from_str(&line).expect("JSON");
+    assert_eq!(
+        (&seat["event"], &seat["address"]),
+        (&"present".into(), &"h:2".into())
+    );
+    let token = seat["token"].as_str().expect("a token");
+    assert!(0 < token.parse::<u64>().expect("a number"));
+    assert_eq!(json.end(), Some(0));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn settings_change_as_a_whole() {
+    let cluster = Cluster::start(1);
+    let server: &str = &cluster.member(0).http;
+    let run = |args: &[&str]| run(server, 2, args);
+    let reads = |text: &str| {
+        assert_eq!(
+            run(&["settings", "get", "mail"]),
+            (Some(0), text.to_owned())
+        );
+    };
+    assert_eq!(
+        run(&["settings", "set", "mail", "limit=20", "burst=5"]),
+        (Some(0), "version 1".into())
+    );
+    reads("version 1\nburst=5\nlimit=20");
+    assert_eq!(
+        run(&["settings", "get", "mail", "limit"]),
+        (Some(0), "20".into())
+    );
+    assert_eq!(run(&["settings", "get", "mail", "none"]).0, Some(1));
+
+    // A watcher sees each version, and each version whole.
+    let watcher = Background::start(&["settings", "watch", "--server", server, "mail"]);
+    let sees = |lines: &[&str]| {
+        let seen: Vec<String> = lines.iter().map(|_| watcher.says()).collect();
+        assert_eq!(seen, lines);
+    };
+    sees(&["version 1", "burst=5", "limit=20"]);
+    let change = ["--version", "1", "mail", "limit=30"];
+    let change = [&["settings", "set", "--remove", "burst"][..], &change].concat();
+    assert_eq!(run(&change), (Some(0), "version 2".into()));
+    sees(&["version 2", "limit=30"]);
+    reads("version 2\nlimit=30");
+
+    // The version is outdated: nothing is changed, and the error says what to do.
+    let late = [&["settings", "set", "--server", server][..], &change[2..]].concat();
+    let late = otterkeeper(&late);
+    let complaint = String::from_utf8_lossy(&late.stderr);
+    assert_eq!(late.status.code(), Some(1), "{complaint}");
+    assert!(
+        complaint.contains("/config/mail has version 2, not 1"),
+        "{complaint}"
+    );
+    reads("version 2\nlimit=30");
+
+    // A text of several words, an empty text, and invalid keys.
+    let texts = ["settings", "set", "mail", "greeting=two words", "limit="];
+    assert_eq!(run(&texts), (Some(0), "version 3".into()));
+    sees(&["version 3", "greeting=two words", "limit="]);
+    let (_, line) = run(&["settings", "get", "--json", "mail"]);
+    let all: Value = serde_json::from_str(&line).expect("JSON");
+    assert_eq!(all["version"], 3, "{line}");
+    assert_eq!(all["values"]["greeting"]["text"], "two words", "{line}");
+    for wrong in ["a/b=1", "novalue", "=1"] {
+        assert_eq!(
+            run(&["settings", "set", "mail", wrong]).0,
+            Some(2),
+            "{wrong}"
+        );
+    }
+    assert_eq!(run(&["settings", "set", "mail"]).0, Some(2));
+
+    // With `-n` the watcher ends by itself after this many versions.
+    let once = run(&["settings", "watch", "-n", "1", "/config/mail"]);
+    assert_eq!(
+        once,
+        (Some(0), "version 3\ngreeting=two words\nlimit=".into())
+    );
+}

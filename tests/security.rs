@@ -1,0 +1,7 @@
+//! Protected servers: TLS, certificates, logins and access control.
+
+mod access;
+mod certificates;
+pub(crate) mod key_stores;
+pub(crate) mod logins;
+mod secure;

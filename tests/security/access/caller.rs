@@ -1,0 +1,76 @@
+//! A program with certain credentials, on each of a server's interfaces.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use futures_util::{SinkExt, StreamExt};
+use otterkeeper_client::{Tls, dial};
+use otterkeeper_tests::process::{PATIENCE, Request, wait_until_async};
+use serde_json::json;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::timeout;
+use tokio_tungstenite::client_async;
+
+#[derive(Clone, Default, Debug)]
+pub(super) struct Caller {
+    pub(super) http: String,
+    pub(super) zk: String,
+    pub(super) tls: Option<Tls>,
+    pub(super) token: Option<&'static str>,
+    /// `USER:PASSWORD`
+    pub(super) user: Option<&'static str>,
+}
+
+impl Caller {
+    /// The status and the whole answer to a request such as `GET /metrics`.
+    pub(super) async fn http(&self, request: &str, body: &str) -> (u16, String) {
+        let token = self.token.map(|token| format!("Bearer {token}"));
+        let user = self
+            .user
+            .map(|user| format!("Basic {}", BASE64.encode(user)));
+        let proofs = token.iter().chain(&user);
+        let request = Request::new(&self.http, request)
+            .headers(proofs.map(|proof| format!("Authorization: {proof}")))
+            .body(body);
+        let ask = async || {
+            let reply = request.send_with(self.tls.as_ref()).await.unwrap();
+            (reply.code, format!("{}\r\n\r\n{}", reply.head, reply.body))
+        };
+        // A server sends few long answers at a time, and may not have finished the last one.
+        wait_until_async("the server is not busy", ask, |(status, _)| *status != 503).await
+    }
+
+    pub(super) async fn word(&self, word: &str) -> String {
+        let mut stream = dial(&self.zk, self.tls.as_ref()).await.unwrap();
+        stream.write_all(word.as_bytes()).await.unwrap();
+        stream.flush().await.unwrap();
+        let mut answer = Vec::new();
+        // A server may end the connection without TLS's `close_notify`.
+        let _ = timeout(PATIENCE, stream.read_to_end(&mut answer))
+            .await
+            .unwrap();
+        String::from_utf8_lossy(&answer).into_owned()
+    }
+
+    /// The reply to an operation in a new session; `None` if the WebSocket is refused.
+    pub(super) async fn operation(&self, op: &str, fields: &str) -> Option<String> {
+        let stream = dial(&self.http, self.tls.as_ref()).await.unwrap();
+        let url = format!("ws://{}/ws", self.http);
+        let (mut socket, _) = client_async(url, stream).await.ok()?;
+        let mut requests = vec![json!({ "id": 1, "op": "connect" }).to_string()];
+        if op != "connect" {
+            let auth = |user| json!({ "id": 2, "op": "auth", "scheme": "digest", "data": user });
+            requests.extend(self.user.map(|user| auth(user).to_string()));
+            requests.push(format!(r#"{{"id":3,"op":"{op}"{fields}}}"#));
+        }
+        let mut reply = String::new();
+        for request in requests {
+            socket.send(request.into()).await.unwrap();
+            reply.clear();
+            while !reply.starts_with(r#"{"id""#) {
+                let frame = timeout(PATIENCE, socket.next()).await.unwrap();
+                reply = frame.unwrap().unwrap().to_string();
+            }
+        }
+        Some(reply)
+    }
+}

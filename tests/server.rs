@@ -1,0 +1,14 @@
+//! Real servers, alone and in clusters: their interfaces, their membership, and what must not stop them.
+
+mod addresses;
+mod api;
+mod causes;
+mod flight;
+pub(crate) mod gathered;
+mod joining;
+mod members;
+pub(crate) mod promises;
+mod protocol;
+mod rust_client;
+mod stays_up;
+mod websocket;

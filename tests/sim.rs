@@ -1,0 +1,17 @@
+//! The core in virtual time, without processes: stories, random clusters, planted bugs, fuzzing and memory use.
+
+mod allocations;
+mod explore;
+mod export;
+mod find;
+mod fuzzing;
+mod lesson;
+pub(crate) mod limits;
+mod linear;
+mod mutant;
+mod recipe;
+mod replay;
+mod reserve;
+mod script;
+mod swarm;
+mod tree_size;

@@ -1,0 +1,256 @@
+//! A checker is trusted once it has caught a bug. Each known bug is planted in every member of simulated
+//! clusters, and a named invariant, the clients' oracle or the demand for recovery must notice it.
+
+use core::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::Mutex;
+use std::time::Instant;
+use std::{env, thread};
+
+use otterkeeper_core::base::time::Span;
+use otterkeeper_core::config::{Bug, Flaw};
+use otterkeeper_core::sim::Guarantee;
+use otterkeeper_core::sim::shrink::{Case, RUNS};
+use otterkeeper_core::sim::swarm::{Options, Profile, run_seed_with};
+
+use super::script::{self, By};
+use super::swarm::run_caught;
+
+/// Seeds after which a bug counts as missed by the swarm. The seeds are the same for all bugs, from 1 on, and
+/// each seed draws its faults without knowledge of the bug.
+const SEEDS: u64 = 500;
+
+/// Bugs that the swarm finds never, or after hundreds of seeds: the suite relies on their stories.
+/// `OTTERKEEPER_MUTANTS=all`, or a list of names with commas, hunts them with the swarm too.
+const BY_STORY: &[Bug] = &[
+    Bug::WithheldAckSurvivesTruncation,
+    Bug::CommitOldTerm,
+    Bug::AckOfOldTermCounts,
+    Bug::RepeatNotAcked,
+    Bug::BackOffByOne,
+    Bug::NoPreVote,
+    Bug::NoQuorumCheck,
+    Bug::RecoveringHearsNobody,
+    Bug::NoLoyalty,
+    Bug::TransferUnready,
+    Bug::EqualTimeouts,
+    Bug::AskedTwiceRefused,
+    Bug::LeaversNotTold,
+    Bug::LearnersDoNotVote,
+    Bug::KeepTailOnConflict,
+    Bug::DropTailOnMatch,
+    Bug::LateAnswersConfirm,
+    Bug::WindowNotAsked,
+    Bug::HeartbeatsWaitForData,
+    Bug::LeaseFromReceipt,
+    Bug::LostLogUnnoticed,
+];
+
+/// The fewest bugs that must be caught in all, and by the swarm alone.
+const LEAST: (usize, usize) = (25, 20);
+
+/// What noticed a bug, and when.
+struct Catch {
+    by: String,
+    seeds: u64,
+    events: u64,
+    how: String,
+}
+
+/// Everything that noticed a bug.
+struct Hunt {
+    told: Vec<(By, Catch)>,
+    swarm: Option<Catch>,
+}
+
+#[test]
+fn every_planted_bug_is_caught() {
+    let begun = Instant::now();
+    let (mut survivors, mut by_swarm, mut by_expectation) = (Vec::new(), 0, 0);
+    println!(
+        "{:<32} {:<22} {:>6} {:>9}  how",
+        "bug", "caught by", "seeds", "events"
+    );
+    for (bug, hunt) in hunt_all() {
+        let name = format!("{bug:?}");
+        for catch in hunt.told.iter().map(|(_, catch)| catch).chain(&hunt.swarm) {
+            let Catch {
+                by,
+                seeds,
+                events,
+                how,
+            } = catch;
+            println!("{name:<32} {by:<22} {seeds:>6} {events:>9}  {how}");
+        }
+        if hunt.swarm.is_some() {
+            by_swarm += 1;
+        } else if hunt.told.is_empty() {
+            survivors.push(name);
+        } else if hunt.told.iter().all(|(by, _)| *by == By::Expect) {
+            by_expectation += 1;
+        }
+    }
+    println!(
+        "* {} planted bugs: {by_swarm} caught by the swarm, {by_expectation} only by what a story expects; in {:.1} s",
+        Bug::ALL.len(),
+        begun.elapsed().as_secs_f64()
+    );
+    assert!(survivors.is_empty(), "survived: {}", survivors.join(", "));
+    if env::var("OTTERKEEPER_MUTANTS").is_ok_and(|asked| asked != "all") {
+        return;
+    }
+    assert!(LEAST.0 <= Bug::ALL.len(), "{} bugs", Bug::ALL.len());
+    assert!(LEAST.1 <= by_swarm, "the swarm caught {by_swarm}");
+}
+
+/// Hunts all bugs, one on each core at a time. A hunt ends with its first catch.
+fn hunt_all() -> Vec<(Bug, Hunt)> {
+    let asked = env::var("OTTERKEEPER_MUTANTS").ok();
+    let named = |bug: &&Bug| {
+        let name = format!("{bug:?}");
+        asked
+            .as_ref()
+            .is_none_or(|asked| asked == "all" || asked.split(',').any(|asked| asked == name))
+    };
+    let bugs: Vec<Bug> = Bug::ALL.iter().filter(named).copied().collect();
+    let next = AtomicUsize::new(0);
+    let hunts = Mutex::new(Vec::new());
+    let cores = thread::available_parallelism().map_or(2, usize::from);
+    thread::scope(|scope| {
+        for _ in 0..cores {
+            scope.spawn(|| {
+                while let Some(bug) = bugs.get(next.fetch_add(1, Ordering::Relaxed)) {
+                    let swarm = asked.is_some() || !BY_STORY.contains(bug);
+                    let hunt = Hunt {
+                        told: by_story(*bug),
+                        swarm: if swarm { by_seed(*bug) } else { None },
+                    };
+                    hunts
+                        .lock()
+                        .expect("no thread panics while it holds this")
+                        .push((*bug, hunt));
+                }
+            });
+        }
+    });
+    let mut hunts = hunts.into_inner().expect("all threads have ended");
+    hunts.sort_by_key(|(bug, _)| *bug);
+    hunts
+}
+
+/// The stories that fail with the bug.
+fn by_story(bug: Bug) -> Vec<(By, Catch)> {
+    let stories = script::caught_by_stories(bug).into_iter();
+    stories
+        .filter_map(|(story, failure)| {
+            let failure = failure?;
+            let catch = Catch {
+                by: failure.by.name().into(),
+                seeds: 0,
+                events: failure.event,
+                how: format!("scripts/{story}.txt: {}", failure.text),
+            };
+            Some((failure.by, catch))
+        })
+        .collect()
+}
+
+/// The first seed that fails with the bug.
+fn by_seed(bug: Bug) -> Option<Catch> {
+    let options = Options {
+        planted: Some(bug),
+        ..Options::default()
+    };
+    let mut events = 0;
+    let (seeds, by, text) = (1..=SEEDS).find_map(|seed| match run_caught(seed, &options) {
+        Ok(run) => {
+            events += run.events;
+            run.failure
+                .map(|failure| (seed, failure.name, failure.text))
+        }
+        Err(panic) => Some((seed, "panic", panic)),
+    })?;
+    Some(Catch {
+        by: by.into(),
+        seeds,
+        events,
+        how: text,
+    })
+}
+
+/// Each flaw is found by the swarm, and by the guarantee that it breaks.
+#[test]
+fn every_planted_flaw_is_caught() {
+    let expected = [
+        (Flaw::LeaderNeverForgotten, Guarantee::StalledMemberLetsGo),
+        (Flaw::ServesWithoutLease, Guarantee::OneHolder),
+        (Flaw::SlowDiskForgiven, Guarantee::SilentSessionEnds),
+        (Flaw::StalledMemberServes, Guarantee::StalledMemberLetsGo),
+        (Flaw::NoBackOff, Guarantee::MajorityCommits),
+        (
+            Flaw::SessionsSurviveRestore,
+            Guarantee::NoSessionOutlivesHistory,
+        ),
+        (
+            Flaw::RestoreRepeatsZxids,
+            Guarantee::NoSessionOutlivesHistory,
+        ),
+        (Flaw::ReplaysFromClientZxid, Guarantee::NoEventTwice),
+        (Flaw::WrongClockLeads, Guarantee::WrongClockNeverLeads),
+        (Flaw::RaisesLevelUnasked, Guarantee::FeatureLevelSupported),
+        (Flaw::ShortLogStarts, Guarantee::ShortLogStopsStart),
+        (Flaw::ClientSuspendsLate, Guarantee::OneHolder),
+        (Flaw::ParentCopiedPerChild, Guarantee::LoadHarmsNoOne),
+        (Flaw::CleanUpUnbounded, Guarantee::MemoryWithinLimits),
+        (Flaw::NoWriteWindow, Guarantee::LoadHarmsNoOne),
+        (Flaw::SnapshotPartPerRoundTrip, Guarantee::FollowerCatchesUp),
+        (Flaw::RepliesNotCounted, Guarantee::MemoryWithinLimits),
+        (Flaw::BusyReaderExpires, Guarantee::LoadHarmsNoOne),
+        (Flaw::NoTurns, Guarantee::LoadHarmsNoOne),
+        (Flaw::SentBytesKept, Guarantee::MemoryWithinLimits),
+        (Flaw::ReplacesLiveMember, Guarantee::AutoJoinIsSafe),
+        (Flaw::RemovalForgotten, Guarantee::AutoJoinIsSafe),
+    ];
+    assert_eq!(expected.map(|(flaw, _)| flaw), Flaw::ALL);
+    for (flaw, guarantee) in expected {
+        let mut options = Options::default();
+        // Load comes last in a seed, on a cluster of its own, so the phase before it can be empty.
+        if (Flaw::ParentCopiedPerChild..=Flaw::SentBytesKept).contains(&flaw) {
+            (options.events, options.time) = (0, Span(0));
+        }
+        let run = |seed| Some((seed, run_seed_with(flaw, seed, &options).failure?));
+        let catch = (1..=SEEDS)
+            .filter_map(run)
+            .find(|(_, failure)| failure.name == guarantee.name());
+        let (seed, failure) = catch.unwrap_or_else(|| panic!("{flaw:?} survived"));
+        println!(
+            "{flaw:?}: {} in seed {seed}: {}",
+            failure.name, failure.text
+        );
+    }
+}
+
+/// A failing seed becomes a short script that fails in the same way, and only with the bug.
+#[test]
+fn a_failing_seed_shrinks_to_a_script() {
+    for (bug, most) in [(Bug::NoLogCheck, 8), (Bug::LeaderCountsBeforeSync, 12)] {
+        let options = Options {
+            planted: Some(bug),
+            profile: Profile::Storm,
+            ..Options::default()
+        };
+        let case = (1..=SEEDS).find_map(|seed| Case::of_seed(seed, &options));
+        let case = case.expect("the swarm finds this bug");
+        let (name, before) = (case.failure.name, case.deeds.len());
+        let small = case.shrink(RUNS, |_, _| {});
+        let script = small.script();
+        println!("{bug:?}: from {before} interventions\n{script}");
+        assert!(small.deeds.len() <= most, "{} are left", small.deeds.len());
+        let told = script::complaints(&script, Some(bug));
+        assert!(
+            told.iter().any(|complaint| complaint.starts_with(name)),
+            "{told:?}"
+        );
+        let sound = script::complaints(&script, None);
+        assert!(sound.is_empty(), "{sound:?}");
+    }
+}

@@ -1,0 +1,47 @@
+//! Single requests to a server, without a client library.
+
+use core::time::Duration;
+use std::io::{self, Read, Write};
+use std::net::TcpStream;
+
+use super::Request;
+
+/// The answer to a four-letter word; empty without a server.
+#[must_use]
+pub fn word(zk: &str, word: &str) -> String {
+    let ask = || {
+        let mut stream = TcpStream::connect(zk)?;
+        stream.set_read_timeout(Some(Duration::from_secs(5)))?;
+        stream.write_all(word.as_bytes())?;
+        let mut text = String::new();
+        stream.read_to_string(&mut text)?;
+        Ok::<_, io::Error>(text)
+    };
+    ask().unwrap_or_default()
+}
+
+/// Status and body of the reply to an HTTP request; `None` without a server.
+#[must_use]
+pub fn http(address: &str, method: &str, path: &str) -> Option<(u16, String)> {
+    let request = Request::new(address, &format!("{method} {path}"));
+    request.send().ok().map(|reply| (reply.code, reply.body))
+}
+
+/// The value of an integer metric, named with its labels but without `otterkeeper_`; `None` without a server or that metric.
+#[must_use]
+pub fn metric(address: &str, name: &str) -> Option<u64> {
+    let (_, metrics) = http(address, "GET", "/metrics")?;
+    let (_, value) = metrics.split_once(&format!("\notterkeeper_{name} "))?;
+    value.lines().next()?.parse().ok()
+}
+
+/// A request of a new session with this timeout, by a ZooKeeper client that has seen this zxid.
+#[must_use]
+pub fn hello(zxid: u64, timeout_ms: u32) -> Vec<u8> {
+    let mut hello = vec![0; 48];
+    hello[3] = 44;
+    hello[8..16].copy_from_slice(&zxid.to_be_bytes());
+    hello[16..20].copy_from_slice(&timeout_ms.to_be_bytes());
+    hello[31] = 16;
+    hello
+}

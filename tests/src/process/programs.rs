@@ -1,0 +1,83 @@
+//! The programs that tests run. `OTTERKEEPER_BIN` names the server's binary; without it, one is built from this tree, with no
+//! planted bugs. `OTTERKEEPER_PYTHON` names a Python that has kazoo.
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
+use std::sync::OnceLock;
+
+use super::wait_until;
+
+/// The server's binary.
+pub fn binary() -> &'static Path {
+    static BINARY: OnceLock<PathBuf> = OnceLock::new();
+    let named = || std::env::var_os("OTTERKEEPER_BIN").map(PathBuf::from);
+    BINARY.get_or_init(|| named().unwrap_or_else(|| build("otterkeeper")))
+}
+
+/// Builds a package's binary of the same name, and returns its path.
+#[must_use]
+pub fn build(package: &str) -> PathBuf {
+    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
+    let args = ["build", "--quiet", "--package", package, "--bin", package];
+    let built = Command::new(cargo).args(args).status();
+    assert!(
+        built.is_ok_and(|status| status.success()),
+        "{package} does not build"
+    );
+    // The test binary is in target/PROFILE/deps.
+    let test = std::env::current_exe().expect("a test knows where it lies");
+    let target = test.ancestors().nth(3).expect("target/PROFILE/deps/test");
+    target.join("debug").join(package)
+}
+
+/// Runs the command line to its end.
+#[must_use]
+pub fn otterkeeper(args: &[&str]) -> Output {
+    let output = Command::new(binary())
+        .args(args)
+        .env_remove("OTTERKEEPER_SERVER")
+        .output();
+    output.expect("the command line starts")
+}
+
+/// Runs a command that reads these bytes from standard input: exit code, standard output and standard error.
+pub fn feed(server: &str, args: &[&str], bytes: &[u8]) -> (Option<i32>, String, String) {
+    let child = Command::new(binary())
+        .args(args)
+        .args(["--server", server])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn();
+    let mut child = child.expect("the shell starts");
+    let mut stdin = child.stdin.take().expect("it is piped");
+    // A command that refuses the beginning does not read the rest.
+    let _ = stdin.write_all(bytes);
+    drop(stdin);
+    let output = child.wait_with_output().expect("it ends");
+    let text = |bytes| String::from_utf8(bytes).expect("text");
+    (
+        output.status.code(),
+        text(output.stdout),
+        text(output.stderr),
+    )
+}
+
+/// Runs the command line until it succeeds.
+#[track_caller]
+pub fn wait_for_success(args: &[&str]) -> Output {
+    let what = format!("`otterkeeper {}` succeeds", args.join(" "));
+    wait_until(&what, || otterkeeper(args), |run| run.status.success())
+}
+
+/// A command that runs a Python script of this package.
+#[must_use]
+pub fn python(script: &str) -> Command {
+    let python = std::env::var_os("OTTERKEEPER_PYTHON").expect("OTTERKEEPER_PYTHON has kazoo");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join(script);
+    let mut command = Command::new(python);
+    // -B keeps bytecode out of the source tree.
+    command.arg("-B").arg(script);
+    command
+}

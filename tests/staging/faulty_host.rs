@@ -1,0 +1,60 @@
+//! The promises to clients hold on a host whose disk is full or whose clock is wrong.
+
+use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success, wait_until};
+
+use crate::server::promises::readiness;
+
+#[test]
+#[ignore = "needs a built server and the faulty disk: cargo xtask test --full"]
+fn a_member_is_not_ready_while_its_disk_is_full() {
+    let library = std::env::var("OTTERKEEPER_BAD_DISK").expect("the path of the faulty disk");
+    let mut cluster = Cluster::prepare(3, &[]);
+    let switch = cluster.folder().join("disk");
+    cluster.run_with(0, |it| {
+        it.env("LD_PRELOAD", library)
+            .env("OTTERKEEPER_DISK", &switch)
+    });
+    (1..3).for_each(|number| cluster.run(number));
+    cluster.wait_all();
+
+    std::fs::write(&switch, "full").expect("there is room");
+    wait_for_success(&["set", "/", "new", "--server", &cluster.member(1).http]);
+    let is_full = |(code, why): &(u16, String)| *code == 503 && why.contains("disk is full");
+    wait_until("it is not ready", || readiness(&cluster, 0), is_full);
+    let create = ["create", "/a", "--server", &cluster.member(0).http];
+    let said = || String::from_utf8_lossy(&otterkeeper(&create).stderr).into_owned();
+    wait_until("a client is told why", said, |said| {
+        said.contains("disk is full")
+    });
+    std::fs::write(&switch, "healthy").expect("there is room");
+    cluster.wait(0);
+}
+
+#[test]
+#[ignore = "needs a built server and libfaketime: cargo xtask test --full"]
+fn a_member_with_a_wrong_clock_is_not_made_leader() {
+    let library = std::env::var("OTTERKEEPER_FAKETIME").expect("the path of libfaketime");
+    let mut cluster = Cluster::prepare(3, &[]);
+    cluster.set_variable("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+    cluster.set_variable("DONT_FAKE_MONOTONIC", "1");
+    cluster.run_with(0, |it| it.env("LD_PRELOAD", library).env("FAKETIME", "+1d"));
+    (1..3).for_each(|number| cluster.run(number));
+    for number in 0..3 {
+        let log = || cluster.log(number);
+        wait_until("the clock is noticed", log, |it| {
+            it.contains("the clock of member 1")
+        });
+    }
+    let leader = wait_until(
+        "another member leads",
+        || cluster.leader(),
+        |it| Some(0) < *it,
+    );
+    let refused = otterkeeper(&["cluster", "transfer", "1", "--server", &cluster.servers()]);
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert!(said.contains("the clock of member 1 is wrong"), "{said}");
+
+    let leader = leader.expect("it was awaited");
+    cluster.stop(leader);
+    assert_eq!(cluster.wait_for_leader(), 3 - leader);
+}

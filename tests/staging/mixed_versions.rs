@@ -1,0 +1,40 @@
+//! What a member shows of a cluster whose other members run an earlier release.
+
+use otterkeeper_tests::process::{Cluster, binary, wait_until};
+use serde_json::{Value, json};
+
+use super::rolling::release;
+use crate::server::gathered::{all_run, ask, list};
+
+/// Members of 0.1.0 answer no questions, but have a status.
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn members_of_0_1_0_are_shown() {
+    let mut cluster = Cluster::launch_as(&release("0.1.0"), 3, &[]);
+    cluster.wait_all();
+    cluster.set_binary(binary());
+    cluster.stop(0);
+    cluster.run(0);
+    cluster.wait(0);
+    let server = cluster.member(0).http.clone();
+    let shown = wait_until(
+        "all members run",
+        || ask(&server, "/api/v1/cluster"),
+        all_run,
+    );
+    for member in &list(&shown, "members")[1..] {
+        let report = &member["report"];
+        assert!(
+            report["term"].is_u64() && report["committed"].is_string(),
+            "{member}"
+        );
+        assert_eq!(report["changes"], Value::Null);
+    }
+    assert_eq!(ask(&server, "/api/v1/watches")["missing"], json!([2, 3]));
+    let refused = ask(&server, "/api/v1/figures?member=2");
+    assert!(
+        refused["message"]
+            .as_str()
+            .is_some_and(|why| why.contains("earlier version"))
+    );
+}

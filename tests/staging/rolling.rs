@@ -1,0 +1,194 @@
+//! Rolling upgrades: members of a release and of this tree serve in one cluster under load, while they are upgraded, downgraded
+//! and upgraded again. `OTTERKEEPER_RELEASES` names a folder with each release's server, such as `otterkeeper-0.1.0`.
+
+use core::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use core::time::Duration;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::thread::spawn;
+
+use otterkeeper_tests::process::{Cluster, binary, http, otterkeeper, wait_until};
+use tokio::runtime::Builder;
+use tokio::time::sleep;
+use zookeeper_client::{Acls, Client, CreateMode, CreateOptions, Error};
+
+const OPEN: CreateOptions<'static> = CreateMode::Persistent.with_acls(Acls::anyone_all());
+const EPHEMERAL: CreateOptions<'static> = CreateMode::Ephemeral.with_acls(Acls::anyone_all());
+const ROOT: &str = "/acknowledged";
+
+/// The server of a release.
+pub(super) fn release(version: &str) -> PathBuf {
+    let folder = std::env::var_os("OTTERKEEPER_RELEASES").expect("OTTERKEEPER_RELEASES is set");
+    Path::new(&folder).join(format!("otterkeeper-{version}"))
+}
+
+/// What the test and its writer share.
+#[derive(Default)]
+struct Load {
+    acknowledged: AtomicUsize,
+    stop: AtomicBool,
+}
+
+impl Load {
+    fn wait_for_more_writes(&self) {
+        let count = || self.acknowledged.load(Ordering::Relaxed);
+        let before = count();
+        wait_until("20 more writes are acknowledged", count, |now| {
+            before + 20 <= *now
+        });
+    }
+}
+
+/// Creates znodes until it is told to stop, then checks that each acknowledged one exists.
+async fn write(servers: String, load: Arc<Load>) {
+    let client = Client::connect(&servers).await.expect("a session");
+    client.create(ROOT, b"", &OPEN).await.expect("made");
+    client
+        .create("/alive", b"", &EPHEMERAL)
+        .await
+        .expect("made");
+    let mut acknowledged = Vec::new();
+    for number in 0.. {
+        if load.stop.load(Ordering::Relaxed) {
+            break;
+        }
+        match client.create(&format!("{ROOT}/{number}"), b"", &OPEN).await {
+            Ok(_) => {
+                acknowledged.push(number.to_string());
+                load.acknowledged.fetch_add(1, Ordering::Relaxed);
+            }
+            Err(Error::SessionExpired) => panic!("the session does not live on"),
+            // The server is gone, and the client looks for another one.
+            Err(_) => sleep(Duration::from_millis(10)).await,
+        }
+    }
+    client.sync(ROOT).await.expect("a leader");
+    let found = client.list_children(ROOT).await.expect("it is there");
+    let found = BTreeSet::from_iter(found);
+    let lost = acknowledged.iter().filter(|name| !found.contains(*name));
+    assert_eq!(lost.count(), 0, "each acknowledged write is there");
+    let alive = client.check_stat("/alive").await.expect("an answer");
+    assert!(alive.is_some(), "the session has lived all the time");
+}
+
+/// Stops each member in order, the leader last, and starts it as this binary.
+fn replace_all(cluster: &mut Cluster, binary: &Path, load: &Load) {
+    cluster.set_binary(binary);
+    let leader = cluster.wait_for_leader();
+    for number in [leader + 1, leader + 2, leader].map(|number| number % 3) {
+        cluster.stop(number);
+        cluster.run(number);
+        cluster.wait(number);
+        load.wait_for_more_writes();
+    }
+}
+
+fn replace(cluster: &mut Cluster, number: usize, binary: &Path) {
+    cluster.stop(number);
+    cluster.set_binary(binary);
+    cluster.run(number);
+}
+
+fn level(cluster: &Cluster, number: usize) -> Option<u64> {
+    let (_, status) = http(&cluster.member(number).http, "GET", "/api/v1/status")?;
+    serde_json::from_str::<serde_json::Value>(&status).ok()?["feature_level"].as_u64()
+}
+
+/// Runs a command against the cluster. Returns whether it succeeded, and its output.
+fn operate(cluster: &Cluster, words: &[&str]) -> (bool, String) {
+    let output = otterkeeper(&[words, &["--server", &cluster.servers()]].concat());
+    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    (output.status.success(), said)
+}
+
+/// The level of an upgraded cluster rises only on request and with all members, and then shuts the release out.
+fn raise_level(cluster: &mut Cluster, released: &Path, load: &Load) {
+    const RAISE: [&str; 2] = ["cluster", "raise-level"];
+    let leader = cluster.wait_for_leader();
+    let other = (leader + 1) % 3;
+    replace(cluster, other, released);
+    cluster.wait(other);
+    let (is_raised, said) = operate(cluster, &RAISE);
+    assert!(
+        !is_raised && said.contains(&format!("member {}", other + 1)),
+        "{said}"
+    );
+    assert!(!operate(cluster, &["doctor"]).1.contains("raise-level"));
+    load.wait_for_more_writes();
+
+    replace(cluster, other, binary());
+    cluster.wait(other);
+    assert_eq!(level(cluster, leader), Some(1));
+    assert!(operate(cluster, &["doctor"]).1.contains("raise-level"));
+    let (is_raised, said) = operate(cluster, &RAISE);
+    assert!(is_raised, "{said}");
+    for number in 0..3 {
+        wait_until(
+            "the level is raised",
+            || level(cluster, number),
+            |it| *it == Some(3),
+        );
+    }
+    load.wait_for_more_writes();
+
+    replace(cluster, other, released);
+    let log = || cluster.log(other);
+    wait_until("the release is refused", log, |log| {
+        log.contains("feature level 3") || log.contains("upgrade this node")
+    });
+    cluster.kill(other);
+    cluster.set_binary(binary());
+    cluster.run(other);
+    cluster.wait(other);
+    load.wait_for_more_writes();
+}
+
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn a_new_cluster_starts_at_the_level_that_all_members_support() {
+    for (third, expected) in [(release("0.1.1"), 1), (binary().to_owned(), 3)] {
+        let mut cluster = Cluster::prepare(3, &[]);
+        (0..2).for_each(|number| cluster.run(number));
+        cluster.set_binary(&third);
+        cluster.run(2);
+        cluster.wait_all();
+        let found = wait_until(
+            "the cluster is set up",
+            || level(&cluster, 0),
+            |it| Some(0) < *it,
+        );
+        assert_eq!(found, Some(expected));
+    }
+}
+
+fn serve_together_with(version: &str) {
+    let released = release(version);
+    let mut cluster = Cluster::launch_as(&released, 3, &[]);
+    cluster.wait_all();
+    let load = Arc::new(Load::default());
+    let writing = write(cluster.zk_hosts(), Arc::clone(&load));
+    let writer = spawn(move || {
+        let runtime = Builder::new_current_thread().enable_all().build();
+        runtime.expect("a runtime").block_on(writing);
+    });
+    load.wait_for_more_writes();
+    for binary in [binary(), &released, binary()] {
+        replace_all(&mut cluster, binary, &load);
+    }
+    raise_level(&mut cluster, &released, &load);
+    load.stop.store(true, Ordering::Relaxed);
+    writer.join().expect("nothing is lost");
+}
+
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn members_serve_together_with_0_1_0() {
+    serve_together_with("0.1.0");
+}
+
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn members_serve_together_with_0_1_1() {
+    serve_together_with("0.1.1");
+}

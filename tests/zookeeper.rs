@@ -1,0 +1,14 @@
+//! Compatibility with ZooKeeper: its protocol, its clients, its tools and settings, and migration from it.
+
+mod answer;
+pub(crate) mod clickhouse;
+mod foreign;
+mod growing;
+pub(crate) mod java;
+mod kazoo;
+mod migration;
+mod monitors;
+mod pipeline;
+mod swap;
+mod wire;
+mod zk_server;

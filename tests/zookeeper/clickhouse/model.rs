@@ -1,0 +1,302 @@
+//! The extended writes in the core, compared with the ordinary operations that they stand for.
+
+use bytes::Bytes;
+use otterkeeper_core::base::id::{ConnId, Index, NodeId, SessionId};
+use otterkeeper_core::base::time::Time;
+use otterkeeper_core::config::EXTENSIONS_LEVEL;
+use otterkeeper_core::node::Notice;
+use otterkeeper_core::raft::configuration::Configuration;
+use otterkeeper_core::request::{
+    Acl, CreateMode, Error, Extended, Extension, Op, Request, Response,
+};
+use otterkeeper_core::service::command::{
+    Applied, Change, Command, Directive, Origin, WriteRequest,
+};
+use otterkeeper_core::service::machine::Machine;
+use otterkeeper_core::wire;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use crate::sim::limits::Alone;
+
+const OPENED: Index = Index(2);
+
+/// A state with one session.
+#[derive(Clone)]
+struct State {
+    machine: Machine,
+    writes: u64,
+}
+
+/// The error of each operation of a multi, and its changes.
+type Outcome = (Vec<Option<Error>>, Vec<Change>);
+
+impl State {
+    fn new() -> Self {
+        let init = Command::Init {
+            members: Configuration::of_voters([NodeId(1)]),
+            secret: [1; 32],
+            features: EXTENSIONS_LEVEL,
+            max_depth: 10,
+        };
+        let open = Command::Open {
+            origin: Origin {
+                node: NodeId(1),
+                incarnation: 1,
+                ticket: 1,
+            },
+            timeout_ms: 10_000,
+            replaces: None,
+        };
+        let mut machine = Machine::new();
+        machine.apply(Index(1), Time(0), &init, &mut Vec::new());
+        machine.apply(OPENED, Time(0), &open, &mut Vec::new());
+        Self { machine, writes: 0 }
+    }
+
+    fn next(&mut self, ops: Vec<Op>) -> (Index, Command) {
+        self.writes += 1;
+        let write = Command::Write {
+            session: SessionId(OPENED.0),
+            epoch: OPENED,
+            number: self.writes,
+            ids: Vec::new(),
+            request: WriteRequest::Multi(ops),
+        };
+        (Index(OPENED.0 + self.writes), write)
+    }
+
+    fn plain(&mut self, ops: Vec<Op>) -> Outcome {
+        let ((index, write), mut changes) = (self.next(ops), Vec::new());
+        let applied = self.machine.apply(index, Time(0), &write, &mut changes);
+        (errors(applied), changes)
+    }
+
+    /// Applies a multi from its bytes in the log, and then again, which must have no effect.
+    fn extended(&mut self, ops: Vec<(Op, Extension)>) -> Outcome {
+        let (ops, extensions) = ops.into_iter().unzip();
+        let ((index, write), mut changes) = (self.next(ops), Vec::new());
+        let write = Box::new(write);
+        let bytes = wire::encode_directive(Directive::ExtendedWrite { write, extensions });
+        let Some(Directive::ExtendedWrite { write, extensions }) = wire::decode_directive(&bytes)
+        else {
+            panic!("the entry cannot be read");
+        };
+        let mut apply = || {
+            self.machine
+                .apply_extended(index, Time(0), &write, &extensions, &mut changes)
+        };
+        let applied = apply();
+        assert_eq!(apply(), Applied::Nothing);
+        (errors(applied), changes)
+    }
+
+    /// The ordinary operations that have the effect of this one, or its error.
+    fn expand(&self, op: &Op, extension: Extension) -> Result<Vec<Op>, Error> {
+        let tree = self.machine.tree();
+        let version = tree.get(op.path()).map(|znode| znode.stat().version);
+        match (extension, op) {
+            (Extension::CreateIfNotExists, _) if version.is_some() => Ok(Vec::new()),
+            (Extension::CheckNotExists, Op::Check { version: asked, .. }) => match version {
+                Some(version) if [-1, version].contains(asked) => Err(Error::NodeExists),
+                _ => Ok(Vec::new()),
+            },
+            (Extension::RemoveRecursive { limit }, _) => {
+                let below = format!("{}/", op.path());
+                let paths = tree.iter().map(|znode| znode.path());
+                let subtree = paths.filter(|path| *path == op.path() || path.starts_with(&below));
+                let mut deletes: Vec<Op> = subtree.map(delete).collect();
+                deletes.reverse();
+                (deletes.len() <= limit as usize)
+                    .then_some(deletes)
+                    .ok_or(Error::NotEmpty)
+            }
+            _ => Ok(vec![op.clone()]),
+        }
+    }
+
+    /// What a multi with extensions should do, found with ordinary multis alone.
+    fn expect(&mut self, ops: &[(Op, Extension)]) -> Outcome {
+        let (mut trial, mut all) = (self.clone(), Vec::new());
+        for (at, (op, extension)) in ops.iter().enumerate() {
+            let error = trial.expand(op, *extension).map_or_else(Some, |plain| {
+                all.extend(plain.clone());
+                trial.plain(plain).0.into_iter().flatten().next()
+            });
+            if error.is_some() {
+                let mut errors = vec![Some(Error::Ok); at];
+                errors.push(error);
+                errors.resize(ops.len(), Some(Error::RuntimeInconsistency));
+                return (errors, self.plain(Vec::new()).1);
+            }
+        }
+        (vec![None; ops.len()], self.plain(all).1)
+    }
+}
+
+fn errors(applied: Applied) -> Vec<Option<Error>> {
+    let Applied::Wrote {
+        result: Ok(Response::Multi(results)),
+        ..
+    } = applied
+    else {
+        panic!("{applied:?}");
+    };
+    results.into_iter().map(Result::err).collect()
+}
+
+fn create_with(path: &str, data: &'static str, mode: CreateMode) -> Op {
+    Op::Create {
+        path: path.into(),
+        data: Some(Bytes::from(data)),
+        acl: vec![Acl::open()],
+        mode,
+        stat: false,
+    }
+}
+
+fn create(path: &str) -> Op {
+    create_with(path, "x", CreateMode::Persistent)
+}
+
+fn delete(path: &str) -> Op {
+    Op::Delete {
+        path: path.into(),
+        version: -1,
+    }
+}
+
+fn remove(path: &str, limit: u32) -> (Op, Extension) {
+    (delete(path), Extension::RemoveRecursive { limit })
+}
+
+fn operation() -> impl Strategy<Value = (Op, Extension)> {
+    ("(/[ab]){1,3}", 0..12, 0..6_u32).prop_map(|(path, kind, number)| match kind {
+        0 => (create(&path), Extension::Plain),
+        1 => (delete(&path), Extension::Plain),
+        2 => (
+            Op::SetData {
+                path,
+                data: None,
+                version: -1,
+            },
+            Extension::Plain,
+        ),
+        3 => (
+            Op::Check {
+                path,
+                version: number.cast_signed() % 3 - 1,
+            },
+            Extension::CheckNotExists,
+        ),
+        4 | 5 => remove(&path, number),
+        6 => (
+            create_with(&path, "", CreateMode::Ephemeral),
+            Extension::CreateIfNotExists,
+        ),
+        _ => (create(&path), Extension::CreateIfNotExists),
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig {
+        cases: 40,
+        rng_seed: RngSeed::Fixed(1),
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
+
+    /// The digest covers Stats, ephemeral owners and the quota's usage; the changes are what fires watches.
+    #[test]
+    fn a_multi_with_extensions_does_what_its_ordinary_operations_do(
+        multis in prop::collection::vec(prop::collection::vec(operation(), 1..4), 60),
+    ) {
+        let mut state = State::new();
+        let mut setup: Vec<Op> = ["/a", "/a/a", "/a/b", "/a/a/a", "/b", "/b/a", "/b/a/b", "/zookeeper/quota/a"].map(create).into();
+        setup.push(create_with("/zookeeper/quota/a/zookeeper_limits", "count=-1,bytes=-1=;countHardLimit=4", CreateMode::Persistent));
+        setup.push(create("/zookeeper/quota/a/zookeeper_stats"));
+        prop_assert_eq!(state.plain(setup).0, [None; 10]);
+        let beyond = (create("/a/b/b"), Extension::CreateIfNotExists);
+        prop_assert_eq!(state.extended(vec![beyond]).0, [Some(Error::QuotaExceeded)]);
+        let mut model = state.clone();
+        for ops in multis {
+            let expected = model.expect(&ops);
+            prop_assert_eq!(state.extended(ops), expected);
+            prop_assert_eq!(state.machine.digest(), model.machine.digest());
+        }
+    }
+}
+
+#[test]
+fn a_recursive_removal_needs_the_permission_on_the_parent_and_on_every_znode() {
+    let mut state = State::new();
+    state.plain(["/a", "/a/b", "/a/b/c", "/a/b/c/d"].map(create).into());
+    for guarded in ["/a", "/a/b", "/a/b/c", "/a/b/c/d"] {
+        let mut state = state.clone();
+        let perms = Acl::open().perms & !Acl::DELETE;
+        let acl = vec![Acl {
+            perms,
+            ..Acl::open()
+        }];
+        state.plain(vec![Op::SetAcl {
+            path: guarded.into(),
+            acl,
+            version: -1,
+        }]);
+        let refused = (vec![Some(Error::NoAuth)], Vec::new());
+        assert_eq!(
+            state.extended(vec![remove("/a/b", 9)]),
+            refused,
+            "{guarded}"
+        );
+    }
+    for path in ["/", "/zookeeper", "/zookeeper/quota", "/a/", "a", ""] {
+        let refused = (vec![Some(Error::BadArguments)], Vec::new());
+        assert_eq!(state.extended(vec![remove(path, 99)]), refused, "{path}");
+    }
+}
+
+#[test]
+fn one_transaction_removes_at_most_100_000_znodes() {
+    let mut state = State::new();
+    let children = (1..100_000).map(|number| create(&format!("/a/{number}")));
+    state.plain(
+        [create("/a"), create("/b")]
+            .into_iter()
+            .chain(children)
+            .collect(),
+    );
+    let both = vec![remove("/b", u32::MAX), remove("/a", u32::MAX)];
+    assert_eq!(
+        state.extended(both).0,
+        [Some(Error::Ok), Some(Error::NotEmpty)]
+    );
+    assert_eq!(state.extended(vec![remove("/a", u32::MAX)]).0, [None]);
+}
+
+#[test]
+fn extended_writes_are_refused_until_the_feature_level_is_raised() {
+    let mut alone = Alone::new(|_| {});
+    alone.attach(1);
+    let ask = |alone: &mut Alone| {
+        let extended = Extended {
+            request: Request::Write(create("/a")),
+            extensions: vec![Extension::CreateIfNotExists],
+        };
+        let (conn, tag) = (ConnId(1), 0);
+        alone.step(vec![
+            Notice::ExtendedRequest {
+                conn,
+                tag,
+                extended,
+            }
+            .into(),
+        ]);
+        (0..5).for_each(|_| alone.step(Vec::new()));
+        alone.results.pop().expect("it is answered").err()
+    };
+    assert_eq!(ask(&mut alone), Some(Error::Unimplemented));
+    let (tag, level) = (0, EXTENSIONS_LEVEL);
+    alone.step(vec![Notice::RaiseLevel { tag, level }.into()]);
+    assert_eq!([ask(&mut alone), ask(&mut alone)], [None, None]);
+}

@@ -1,0 +1,327 @@
+//! Ensembles that run from `zoo.cfg` keep ZooKeeper's server ids and client addresses, and grow as ZooKeeper's do.
+
+use core::time::Duration;
+use std::collections::BTreeMap;
+use std::fs;
+use std::process::Command;
+use std::thread::sleep;
+
+use otterkeeper_tests::process::{
+    Process, binary, free_address, http, otterkeeper, python, temp_folder, wait_for_success,
+    wait_until, word,
+};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+const COMMON: &str = "reconfigEnabled=true\n4lw.commands.whitelist=*\n\
+    DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
+
+struct Server {
+    quorum: String,
+    clients: String,
+    role: &'static str,
+    process: Option<Process>,
+}
+
+/// Servers by their ZooKeeper ids.
+struct Ensemble {
+    servers: BTreeMap<u64, Server>,
+    /// Whether the lines name client addresses. Otherwise each file has a `clientPort`.
+    names_clients: bool,
+    folder: TempDir,
+}
+
+impl Ensemble {
+    fn start(ids: &[u64], names_clients: bool) -> Self {
+        let mut ensemble = Self {
+            servers: BTreeMap::new(),
+            names_clients,
+            folder: temp_folder(),
+        };
+        ids.iter().for_each(|id| ensemble.list(*id, "participant"));
+        ids.iter().for_each(|id| ensemble.run(*id));
+        ids.iter().for_each(|id| ensemble.wait(*id));
+        ensemble
+    }
+
+    /// Puts a server into the files of the servers that start from now on.
+    fn list(&mut self, id: u64, role: &'static str) {
+        let server = Server {
+            quorum: free_address(),
+            clients: free_address(),
+            role,
+            process: None,
+        };
+        self.servers.insert(id, server);
+    }
+
+    fn line(&self, id: u64) -> String {
+        let Server {
+            quorum,
+            clients,
+            role,
+            ..
+        } = &self.servers[&id];
+        match self.names_clients {
+            true => format!("server.{id}={quorum}:3888:{role};{clients}"),
+            false => format!("server.{id}={quorum}:3888:{role}"),
+        }
+    }
+
+    fn lines(&self) -> String {
+        self.servers
+            .keys()
+            .map(|id| self.line(*id) + "\n")
+            .collect()
+    }
+
+    /// Starts a server with all lines. One that runs is killed first.
+    fn run(&mut self, id: u64) {
+        self.kill(id);
+        let data = self.folder.path().join(id.to_string());
+        let mut text = format!("dataDir={}\n{COMMON}\n{}", data.display(), self.lines());
+        let server = self.servers.get_mut(&id).expect("it is listed");
+        if !self.names_clients {
+            let (host, port) = server.clients.rsplit_once(':').expect("it has a port");
+            text += &format!("clientPortAddress={host}\nclientPort={port}\n");
+        }
+        fs::create_dir_all(&data).expect("there is room");
+        fs::write(data.join("myid"), id.to_string()).expect("there is room");
+        fs::write(data.join("zoo.cfg"), text).expect("there is room");
+        let mut command = Command::new(binary());
+        command
+            .env_clear()
+            .args(["serve", "--election-min-ms=1500", "--zoo-cfg"]);
+        command.arg(data.join("zoo.cfg"));
+        server.process = Some(Process::logged(&format!("server {id}"), &mut command));
+    }
+
+    fn kill(&mut self, id: u64) {
+        self.servers.get_mut(&id).expect("it is listed").process = None;
+    }
+
+    #[track_caller]
+    fn wait(&self, id: u64) {
+        let isro = || word(&self.servers[&id].clients, "isro");
+        wait_until(&format!("server {id} serves"), isro, |answer| {
+            answer == "rw"
+        });
+    }
+
+    fn get(&self, id: u64, path: &str) -> Value {
+        let reply = http(&self.servers[&id].quorum, "GET", path);
+        reply
+            .and_then(|(_, body)| serde_json::from_str(&body).ok())
+            .unwrap_or_default()
+    }
+
+    #[track_caller]
+    fn wait_for_status(&self, id: u64, field: &str, value: &Value) {
+        let what = format!("server {id} has {field} = {value}");
+        wait_until(
+            &what,
+            || self.get(id, "/api/status"),
+            |status| status[field] == *value,
+        );
+    }
+
+    /// Runs a command against a server until it succeeds, and returns its output.
+    #[track_caller]
+    fn at(&self, id: u64, args: &[&str]) -> String {
+        let output = wait_for_success(&[args, &["--server", &self.servers[&id].quorum]].concat());
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+
+    /// Sends one reconfig with kazoo unless both texts are empty, and returns `/zookeeper/config`.
+    #[track_caller]
+    fn reconfig(&self, id: u64, joining: &str, leaving: &str) -> String {
+        let args = [&self.servers[&id].clients, joining, leaving];
+        let output = python("zookeeper/growing.py")
+            .args(args)
+            .output()
+            .expect("Python starts");
+        assert!(
+            output.status.success(),
+            "{}",
+            String::from_utf8_lossy(&output.stderr)
+        );
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+
+    /// Waits for a log line with these words, and returns it.
+    #[track_caller]
+    fn logged(&self, id: u64, words: &str) -> String {
+        let log = || self.servers[&id].process.as_ref().expect("it runs").log();
+        let log = wait_until(&format!("server {id} logs {words:?}"), log, |log| {
+            log.contains(words)
+        });
+        let line = log.lines().find(|line| line.contains(words));
+        line.expect("it is there").to_owned()
+    }
+
+    /// The arguments of the command that a server's log gives for adding server `new`.
+    #[track_caller]
+    fn advice(&self, id: u64, new: u64) -> Vec<String> {
+        let line = self.logged(id, &format!("`otterkeeper cluster add {new} "));
+        let command = line.split('`').nth(1).expect("it is quoted");
+        command.split(' ').skip(1).map(str::to_owned).collect()
+    }
+}
+
+#[test]
+#[ignore = "needs a built server and kazoo: cargo xtask test"]
+fn server_0_and_large_ids_are_shown_and_taken_as_zookeeper_has_them() {
+    let large = i64::MAX as u64;
+    let mut ensemble = Ensemble::start(&[0, 256, large], true);
+    let config = ensemble.reconfig(0, "", "");
+    assert!(config.starts_with(&ensemble.lines()), "{config}");
+    let conf = word(&ensemble.servers[&0].clients, "conf");
+    assert!(
+        conf.contains("\nserverId=0\n") && conf.contains(&ensemble.lines()),
+        "{conf}"
+    );
+    assert!(ensemble.logged(0, "started").contains("member=0 "));
+    let table = ensemble.at(0, &["cluster", "status"]);
+    let rows = table.lines().skip(1);
+    let mut ids: Vec<u64> = rows
+        .filter_map(|row| row.split_whitespace().next()?.parse().ok())
+        .collect();
+    ids.sort_unstable();
+    assert_eq!(ids, [0, 256, large], "{table}");
+
+    // Without the third, server 0 can only win with the vote of server 256, which must still know it after a crash.
+    ensemble.at(0, &["cluster", "transfer", "256"]);
+    ensemble.kill(large);
+    ensemble.at(256, &["cluster", "transfer", "0"]);
+    ensemble.wait_for_status(256, "leader", &json!(0));
+    let term = ensemble.get(256, "/api/status")["term"].clone();
+    ensemble.kill(0);
+    ensemble.run(256);
+    ensemble.wait_for_status(256, "term", &term);
+    let cluster = ensemble.get(256, "/api/v1/cluster").to_string();
+    assert!(cluster.contains(r#""voted_for":0"#), "{cluster}");
+    [0, large].into_iter().for_each(|id| ensemble.run(id));
+    [0, 256, large].into_iter().for_each(|id| ensemble.wait(id));
+
+    ensemble.at(256, &["cluster", "transfer", "256"]);
+    assert!(!ensemble.reconfig(256, "", "0").contains("server.0="));
+    ensemble.kill(0);
+    fs::remove_dir_all(ensemble.folder.path().join("0")).expect("it has a disk");
+    ensemble.run(0);
+    ensemble.advice(0, 0);
+    let config = ensemble.reconfig(256, &ensemble.line(0), "");
+    assert!(config.starts_with(&ensemble.lines()), "{config}");
+    ensemble.wait(0);
+    assert_eq!(
+        ensemble.at(256, &["cluster", "remove", "0"]),
+        "member 0 is removed\n"
+    );
+    ensemble.wait_for_status(256, "voters", &json!([256, large]));
+}
+
+#[test]
+#[ignore = "needs a built server and kazoo: cargo xtask test"]
+fn reconfig_adds_servers_that_list_themselves() {
+    let mut ensemble = Ensemble::start(&[1, 2, 3], true);
+    ensemble.at(1, &["create", "/before"]);
+    for (id, role) in [(4, "participant"), (5, "observer")] {
+        ensemble.list(id, role);
+        ensemble.run(id);
+        ensemble.logged(id, "started");
+        let config = ensemble.reconfig(1, &ensemble.line(id), "");
+        assert!(config.starts_with(&ensemble.lines()), "{config}");
+        ensemble.at(id, &["get", "/before"]);
+    }
+    ensemble.wait_for_status(5, "voters", &json!([1, 2, 3, 4]));
+
+    // No member puts the address of its own file back after a reconfig has named another one.
+    let renamed = ensemble
+        .lines()
+        .trim()
+        .replace(":3888:", ":3999:")
+        .replace('\n', ",");
+    let config = ensemble.reconfig(1, &renamed, "");
+    assert_eq!(config.matches(":3999:").count(), 5, "{config}");
+    ensemble.run(5);
+    ensemble.wait(5);
+    sleep(Duration::from_secs(3));
+    assert_eq!(ensemble.reconfig(1, "", ""), config);
+}
+
+#[test]
+#[ignore = "needs a built server and kazoo: cargo xtask test"]
+fn after_a_rolling_restart_with_new_lines_the_logged_commands_add_the_servers() {
+    let mut ensemble = Ensemble::start(&[1, 2, 3], false);
+    // ZooKeeper does not publish `clientPort` either.
+    assert!(!ensemble.reconfig(1, "", "").contains(';'));
+    for (id, role) in [
+        (4, "participant"),
+        (5, "observer"),
+        (6, "observer"),
+        (7, "observer"),
+    ] {
+        ensemble.list(id, role);
+    }
+    for id in 1..=3 {
+        ensemble.run(id);
+        ensemble.wait(id);
+    }
+    // An old server knows the command for a participant before that runs.
+    let for_participant = ensemble.advice(3, 4);
+    (4..=7).for_each(|id| ensemble.run(id));
+    for args in [
+        for_participant,
+        ensemble.advice(5, 5),
+        ensemble.advice(1, 6),
+    ] {
+        let output = otterkeeper(&args.iter().map(String::as_str).collect::<Vec<_>>());
+        assert!(output.status.success(), "{args:?}: {output:?}");
+    }
+    assert_eq!(
+        ensemble.at(1, &["cluster", "add"]),
+        "member 7 is a learner\n"
+    );
+    (4..=7).for_each(|id| ensemble.wait(id));
+    ensemble.wait_for_status(7, "voters", &json!([1, 2, 3, 4]));
+
+    ensemble.servers.remove(&4);
+    ensemble.run(1);
+    ensemble.logged(1, "`otterkeeper cluster remove 4 --server");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_client_address_is_published_only_if_the_server_listens_there() {
+    let folder = temp_folder();
+    let file = folder.path().join("zoo.cfg").display().to_string();
+    for (clients, flag, expected) in [
+        (";2181", None, Some("3888;0.0.0.0:2181")),
+        (";[::1]:2181", None, Some("3888;[::1]:2181")),
+        (
+            ";a:2181",
+            Some("--zk-listen=[::]:2181"),
+            Some("3888;a:2181"),
+        ),
+        (";a:2181", Some("--zk-listen=a:12181"), None),
+        (";a:2181", Some("--zk-listen=off"), None),
+        ("", None, None),
+    ] {
+        let data = folder.path().display();
+        let text = format!(
+            "dataDir={data}\nclientPort=2181\nserver.0=a:2888:3888{clients}\nserver.1=b:2888:3888"
+        );
+        fs::write(&file, text).expect("there is room");
+        let args = ["serve", "--check", "--id=0", "--zoo-cfg", &file];
+        let output = otterkeeper(&[&args, flag.as_slice()].concat());
+        assert!(output.status.success(), "{output:?}");
+        let settings = String::from_utf8_lossy(&output.stdout);
+        let entry = settings
+            .lines()
+            .find_map(|line| line.strip_prefix("zk-config-entry = "));
+        assert_eq!(
+            entry.map(|it| it.trim_matches('"')),
+            expected,
+            "{clients} {flag:?}"
+        );
+    }
+}

@@ -1,0 +1,75 @@
+//! Follows `docs/from-zookeeper.md` word for word, with real ZooKeeper servers, while Java clients write, watch and hold a lock.
+
+mod clients;
+mod machines;
+mod secure;
+
+use std::collections::BTreeSet;
+
+use zookeeper_client::Client;
+
+use self::clients::{Clients, Outcome};
+use self::machines::{Machines, Site, runbook};
+use crate::zookeeper::migration::runtime;
+
+const SWAP: &str = "swap-the-program";
+const MIRROR: &str = "follow-and-take-over";
+const BACK: &str = "back-to-zookeeper";
+
+#[test]
+fn every_section_is_followed() {
+    let sections: BTreeSet<String> = runbook().map(|block| block.section).collect();
+    assert_eq!(sections, [SWAP, MIRROR, BACK].map(str::to_owned).into());
+}
+
+/// Follows a section under load.
+fn move_over(machines: &mut Machines, section: &str, java: &[String]) -> Outcome {
+    let clients = Clients::start(machines, java);
+    let said = machines.follow(section);
+    machines.wait_for_voters();
+    let outcome = clients.finish();
+    println!("{said}* {section}: {outcome}");
+    outcome.assert_no_write_was_lost();
+    outcome
+}
+
+/// Goes back, and finds on every ZooKeeper server the writes from before and after the move.
+fn go_back(machines: &mut Machines, outcome: &Outcome) {
+    machines.follow(BACK);
+    machines.wait_for_zookeeper();
+    for server in machines.zookeeper_addresses() {
+        let names = runtime().block_on(async {
+            let client = Client::connect(&server).await.expect("a session");
+            client.list_children("/writes").await.expect("it is there")
+        });
+        let names = BTreeSet::from_iter(names);
+        let lost: Vec<_> = outcome.acknowledged.difference(&names).collect();
+        assert!(lost.is_empty(), "{server} lacks {lost:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+fn the_program_is_swapped_and_swapped_back() {
+    let mut machines = Machines::start(&Site::default());
+    let outcome = move_over(&mut machines, SWAP, &[]);
+    go_back(&mut machines, &outcome);
+    outcome.assert_sessions_survived();
+}
+
+#[test]
+#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+fn a_mirror_takes_over_and_hands_back() {
+    let mut machines = Machines::start(&Site {
+        has_firewall: true,
+        ..Site::default()
+    });
+    let outcome = move_over(&mut machines, MIRROR, &[]);
+    // The mirror is an ordinary member from now on.
+    machines.type_in(
+        "# On new machine 1\nsystemctl stop otterkeeper\notterkeeper serve --zoo-cfg /etc/zookeeper/conf/zoo.cfg --id 1",
+    );
+    machines.wait_for_voters();
+    go_back(&mut machines, &outcome);
+    outcome.assert_sessions_survived();
+}

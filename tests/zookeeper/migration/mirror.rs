@@ -1,0 +1,364 @@
+//! When a mirror takes over and when it must not, with stand-ins for ZooKeeper.
+
+use std::fs;
+use std::process::Command;
+
+use otterkeeper_tests::process::{
+    Cluster, Process, Signal, binary, free_address, free_ports, http, otterkeeper, signal,
+    temp_folder, wait_for_success, wait_until,
+};
+use tempfile::TempDir;
+
+use super::stand_in::{Leader, Port};
+
+/// A leader, which is server 1, and the files of its mirror.
+struct Site {
+    leader: Leader,
+    folder: TempDir,
+    http: String,
+}
+
+impl Site {
+    /// `rest` is what follows the election port of server 1 in zoo.cfg.
+    fn new(rest: &str) -> Self {
+        let (leader, folder) = (Leader::start(), temp_folder());
+        let text = format!("server.1={}:1{rest}\n", leader.address);
+        fs::write(folder.path().join("zoo.cfg"), text).expect("there is room");
+        Self {
+            leader,
+            folder,
+            http: free_address(),
+        }
+    }
+
+    fn mirror(&self, flags: &[&str]) -> Process {
+        let mut mirror = Command::new(binary());
+        mirror
+            .current_dir(self.folder.path())
+            .args(["mirror", "--from=zoo.cfg", "--id=1", "--data=data"])
+            .args(["--zk-listen=off", "--listen", &self.http])
+            .args(flags);
+        Process::logged("the mirror", &mut mirror)
+    }
+
+    fn take_over(&self, timeout: &str) -> Process {
+        let mut command = Command::new(binary());
+        command.args(["cluster", "take-over", "--timeout", timeout]);
+        Process::logged("the command", command.args(["--server", &self.http]))
+    }
+}
+
+/// Waits until the mirror reports one obstacle, which begins with this text.
+#[track_caller]
+fn waits_because(mirror: &Process, why: &str) {
+    let is_reported = |log: &String| {
+        let last = log.lines().rfind(|line| line.starts_with("following"));
+        let obstacles = last.and_then(|line| line.split_once("cannot take over: "));
+        obstacles.is_some_and(|(_, all)| all.starts_with(why) && !all.contains("; "))
+    };
+    let log = wait_until(why, || mirror.log(), is_reported);
+    assert!(!log.contains("Taking over"), "{log}");
+}
+
+#[track_caller]
+fn waits_for(mirror: &Process, port: &Port) {
+    waits_because(mirror, &format!("{} not closed", port.address));
+}
+
+#[track_caller]
+fn says(mirror: &Process, text: &str) {
+    wait_until(text, || mirror.log(), |log| log.contains(text));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn both_ports_of_the_file_must_close_at_their_own_addresses() {
+    let elsewhere = format!("127.0.0.2:{}", free_ports(1)[0]);
+    let (plain, secure) = (Port::at(elsewhere, 1), Port::open());
+    let site = Site::new(&format!(
+        "\nclientPort={}\nclientPortAddress=127.0.0.2\nsecureClientPort={}",
+        plain.number(),
+        secure.number()
+    ));
+    let mirror = site.mirror(&["--take-over"]);
+    says(&mirror, &format!("{} not closed", plain.address));
+    drop(plain);
+    waits_for(&mirror, &secure);
+    drop(secure);
+    says(&mirror, "Taking over");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_port_counts_as_closed_only_after_it_was_seen_open_in_any_run() {
+    let address = free_address();
+    let site = Site::new(&format!(";{address}"));
+    let mirror = site.mirror(&["--take-over"]);
+    waits_because(&mirror, &format!("{address} was never seen open"));
+    let port = Port::at(address, 1);
+    waits_for(&mirror, &port);
+    drop(mirror);
+    drop(port);
+    says(&site.mirror(&["--take-over"]), "Taking over");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_port_that_only_the_server_knows_must_close() {
+    let (address, secure) = (free_address(), Port::open());
+    let (_, number) = address.rsplit_once(':').expect("it has a port");
+    let conf = format!(
+        "clientPort={number}\nsecureClientPort={}\nserverId=1\n",
+        secure.number()
+    );
+    let site = Site::new(&format!(";{address}"));
+    let only_plain = format!("--client-address=1={address}");
+    let plain = Port::answering(address, conf);
+    let mirror = site.mirror(&["--take-over"]);
+    says(&mirror, &format!("{} not closed", secure.address));
+    drop(mirror);
+    drop(plain);
+    waits_for(&site.mirror(&["--take-over"]), &secure);
+    drop(secure);
+    let why = "server 1 has a plain and a secure port";
+    waits_because(&site.mirror(&["--take-over", &only_plain]), why);
+    says(&site.mirror(&["--take-over"]), "Taking over");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn servers_that_reconfig_adds_or_removes_must_close_too() {
+    let [first, second, third] = [1, 2, 3].map(Port::of);
+    let site = Site::new(&format!(";{}", first.address));
+    let quorum = free_address();
+    let line = |id, port: &Port| format!("server.{id}={quorum}:2;0.0.0.0:{}\n", port.number());
+    site.leader.history().configuration = line(2, &second);
+    let mirror = site.mirror(&[]);
+    says(&mirror, "transactions behind");
+    drop(first);
+    signal(mirror.id(), Signal::USR1);
+    waits_for(&mirror, &second);
+    site.leader.history().reconfigure(&line(3, &third));
+    says(&mirror, &format!("{} not closed", third.address));
+    drop(third);
+    waits_for(&mirror, &second);
+    drop(second);
+    says(&mirror, "Taking over");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn an_address_that_the_file_cannot_tell_must_be_declared() {
+    let (first, second) = (Port::of(1), Port::open());
+    let site = Site::new(&format!(
+        "\nserver.2={}:2\nclientPort={}",
+        free_address(),
+        first.number()
+    ));
+    let mirror = site.mirror(&["--take-over"]);
+    says(&mirror, "not closed");
+    drop(first);
+    waits_because(&mirror, "servers 1 and 2 cannot both be at");
+    drop(mirror);
+    let declared = format!("--client-address=2={}", second.address);
+    let mirror = site.mirror(&["--take-over", &declared]);
+    waits_for(&mirror, &second);
+    drop(second);
+    says(&mirror, "Taking over");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn the_port_of_another_server_proves_nothing() {
+    let port = Port::answering(free_address(), "serverId=7\n".into());
+    let address = port.address.clone();
+    let site = Site::new(&format!(";{address}"));
+    let mirror = site.mirror(&["--take-over"]);
+    waits_because(&mirror, &format!("{address} is server 7, not server 1"));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_dead_server_needs_no_proof_unless_it_accepts_clients() {
+    let (alive, gone) = (Port::of(1), free_address());
+    let site = Site::new(&format!(
+        ";{}\nserver.2={}:2;{gone}",
+        alive.address,
+        free_address()
+    ));
+    waits_because(&site.mirror(&[]), &format!("{gone} was never seen open"));
+    let mirror = site.mirror(&["--take-over", "--dead=1,2"]);
+    waits_for(&mirror, &alive);
+    drop(alive);
+    says(&mirror, "Taking over");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn old_pings_do_not_prove_that_every_write_is_here() {
+    let port = Port::of(1);
+    let site = Site::new(&format!(";{}", port.address));
+    let mirror = site.mirror(&["--take-over"]);
+    waits_for(&mirror, &port);
+    site.leader.history().has_backlog = true;
+    site.leader.history().create("/last");
+    drop(port);
+    says(&mirror, "Taking over");
+    wait_for_success(&["get", "/last", "--server", &site.http]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn it_catches_up_with_a_leader_that_has_not_written_since_its_election() {
+    let port = Port::of(1);
+    let site = Site::new(&format!(";{}", port.address));
+    site.leader.history().create("/before");
+    site.leader.history().elections = 1;
+    let mirror = site.mirror(&["--take-over"]);
+    says(&mirror, " 0 transactions behind");
+    drop(port);
+    says(&mirror, "Taking over");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn it_catches_up_with_a_leader_that_is_never_idle() {
+    let port = Port::of(1);
+    let site = Site::new(&format!(";{}", port.address));
+    site.leader.history().is_busy = true;
+    says(&site.mirror(&[]), " 1 transactions behind");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_check_copies_nothing() {
+    let site = Site::new("\nclientPort=1");
+    let mut mirror = site.mirror(&["--check"]);
+    assert!(mirror.ends().success());
+    assert!(mirror.log().contains(&site.http), "{}", mirror.log());
+    assert!(!site.folder.path().join("data").exists());
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn the_ports_of_a_server_that_does_not_list_them_must_be_declared() {
+    let port = Port::open();
+    let site = Site::new(&format!(";{}", port.address));
+    let declared = format!("--client-address=1={}", port.address);
+    let mirror = site.mirror(&["--take-over"]);
+    says(&mirror, "not closed");
+    drop(port);
+    waits_because(&mirror, "server 1 does not answer `conf`");
+    drop(mirror);
+    says(&site.mirror(&["--take-over", &declared]), "Taking over");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn one_command_waits_switches_and_reports() {
+    let port = Port::of(1);
+    let site = Site::new(&format!(";{}", port.address));
+    site.leader.history().create("/last");
+    let mirror = site.mirror(&[]);
+    says(&mirror, "transactions behind");
+    let mut command = site.take_over("60s");
+    says(&command, &format!("waiting: {} not closed", port.address));
+    drop(port);
+    assert!(command.ends().success());
+    let report = command.log();
+    assert!(report.contains("zxid 0x100000001, "), "{report}");
+    wait_for_success(&["set", "/last", "written", "--server", &site.http]);
+    assert!(site.take_over("60s").ends().success(), "it can be repeated");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_command_that_times_out_withdraws_its_request() {
+    let port = Port::of(1);
+    let site = Site::new(&format!(";{}", port.address));
+    let mirror = site.mirror(&[]);
+    says(&mirror, "transactions behind");
+    let mut command = site.take_over("1s");
+    assert_eq!(command.ends().code(), Some(1));
+    says(&command, "The request is withdrawn");
+    drop(port);
+    let reports = || mirror.log().matches("transactions behind\n").count();
+    let before = reports();
+    wait_until("it follows on", reports, |now| before + 2 <= *now);
+    assert!(!mirror.log().contains("Taking over"), "{}", mirror.log());
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn listed_servers_join_by_themselves_and_the_command_waits_for_them() {
+    let port = Port::of(1);
+    let site = Site::new(&format!(";{}", port.address));
+    let (listed, unlisted) = (free_address(), free_address());
+    let peers = [(1, &site.http), (2, &listed)].map(|(id, at)| format!("--peer={id}=ws://{at}"));
+    let peers = peers.each_ref().map(String::as_str);
+    let serve = |id: u64, address: &str| {
+        let mut server = Command::new(binary());
+        server
+            .current_dir(site.folder.path())
+            .args(["serve", "--zk-listen=off", "--listen", address])
+            .args([format!("--id={id}"), format!("--data=data-{id}")])
+            .args(peers);
+        Process::logged("an empty server", &mut server)
+    };
+    let mirror = site.mirror(&peers);
+    says(&mirror, "transactions behind");
+    drop(port);
+    let _stranger = serve(3, &unlisted);
+    let members = || http(&site.http, "GET", "/api/v1/members").unwrap_or_default();
+    let waits = r#""waiting":[{"id":3,"#;
+    wait_until("it applies", members, |(_, body)| body.contains(waits));
+    let mut command = site.take_over("60s");
+    says(&command, "serves no clients until 2 of");
+    assert!(!mirror.log().contains("Taking over"), "{}", mirror.log());
+
+    let member = serve(2, &listed);
+    assert!(command.ends().success());
+    wait_for_success(&["create", "/new", "--server", &listed]);
+    let (_, members) = members();
+    assert!(members.contains(waits), "{members}");
+
+    // A service manager restarts the same command, after ZooKeeper has gone.
+    drop((mirror, member));
+    let gone = format!("server.1={}:1;{}\n", free_address(), free_address());
+    fs::write(site.folder.path().join("zoo.cfg"), gone).expect("there is room");
+    let _restarted = (site.mirror(&peers), serve(2, &listed));
+    let ask = || http(&site.http, "POST", "/api/v1/take-over").unwrap_or_default();
+    wait_until("it knows", ask, |(_, body)| {
+        body.contains("follows no ZooKeeper")
+    });
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_cluster_that_is_no_mirror_says_so() {
+    let cluster = Cluster::start(1);
+    let done = otterkeeper(&["cluster", "take-over", "--server", &cluster.member(0).http]);
+    let said = String::from_utf8_lossy(&done.stderr);
+    assert_eq!(done.status.code(), Some(1), "{said}");
+    assert!(said.contains("follows no ZooKeeper"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn an_ensemble_that_it_cannot_join_is_refused_with_the_cause() {
+    for (keys, why) in [
+        (
+            "quorum.auth.enableSasl=true\nquorum.auth.serverRequireSasl=true",
+            "zoo.cfg:3: quorum.auth.serverRequireSasl makes the leader demand SASL",
+        ),
+        (
+            "sslQuorum=true",
+            "zoo.cfg:2: sslQuorum needs ssl.quorum.keyStore.location",
+        ),
+    ] {
+        let site = Site::new(&format!("\n{keys}"));
+        let mut mirror = site.mirror(&[]);
+        assert!(!mirror.ends().success());
+        assert!(mirror.log().contains(why), "{}", mirror.log());
+    }
+}

@@ -1,0 +1,201 @@
+//! Clients that ask for more than a server can do at once are slowed down, and nothing else happens.
+
+use otterkeeper_tests::process::{Signal, metric, otterkeeper, signal};
+use tokio_tungstenite::tungstenite;
+
+use super::*;
+
+fn watched(path: &str) -> Jute {
+    Jute::default().text(path.as_bytes()).bool(true)
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn many_large_writes_through_a_follower_are_logged_once() {
+    const WRITES: i32 = 120;
+    let cluster = Cluster::start(3);
+    let leader = cluster.wait_for_leader();
+    let follower = cluster.member((leader + 1) % 3);
+    let mut bystander = Client::new(&follower.zk);
+    // Together they have more under way than the link to the leader can queue.
+    let mut writers: Vec<Client> = (0..12).map(|_| Client::new(&follower.zk)).collect();
+    bystander.done(op::CREATE, &create("/large", None, OPEN, 0));
+    let path = Jute::default().text(b"/large");
+    let set = &path.buffer(Some(&vec![0; 500_000])).int(-1);
+    std::thread::scope(|scope| {
+        for writer in &mut writers {
+            scope.spawn(move || {
+                (0..WRITES / 12).for_each(|xid| writer.send(xid, op::SET_DATA, set));
+                (0..WRITES / 12).for_each(|_| assert_eq!(writer.answer(op::SET_DATA).error, 0));
+            });
+        }
+    });
+    let stat = bystander.done(op::EXISTS, &quietly("/large"));
+    let Value::Zxid(created) = value(&stat, "czxid") else {
+        panic!("{stat}")
+    };
+    let last = Value::Zxid(created + i64::from(WRITES));
+    assert_eq!(value(&stat, "mzxid"), last);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_cache_that_watches_more_than_may_be_unsent_gets_it_all() {
+    const READS: i32 = 400;
+    let cluster = Cluster::start_with(1, &["--unsent-bytes=8000000"]);
+    let mut client = Client::new(&cluster.member(0).zk);
+    client.done(op::CREATE, &create("/a", Some(&vec![7; 100_000]), OPEN, 0));
+    let head = Jute::default().int(1).int(op::GET_DATA);
+    let read = Jute([head.0, watched("/a").0].concat()).framed();
+    client.wire.send(&read.repeat(READS as usize));
+    (0..READS).for_each(|_| assert_eq!(client.answer(op::GET_DATA).error, 0));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_slow_reader_keeps_its_session() {
+    const READS: i32 = 300;
+    let cluster = Cluster::start(1);
+    let member = cluster.member(0);
+    let mut client = Client::with_timeout(&member.zk, 4_000);
+    client.done(op::CREATE, &create("/a", Some(&vec![7; 100_000]), OPEN, 0));
+    (0..READS).for_each(|xid| client.send(xid, op::GET_DATA, &watched("/a")));
+    // For longer than the session's timeout, the pings are behind requests that the server does not take yet.
+    for read in 0..READS {
+        assert_eq!(client.answer(op::GET_DATA).xid, read);
+        if read < 130 {
+            sleep(Duration::from_millis(50));
+            client.send(-2, op::PING, &Jute::default());
+        }
+    }
+    assert_eq!(metric(&member.http, "sessions"), Some(1));
+}
+
+/// The server has made these events while it had the cluster. A client that went on receiving them would believe that it
+/// still holds its locks.
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_backlog_is_not_sent_without_a_lease() {
+    const EVENTS: usize = 400;
+    // The member keeps its clients for far longer than their leases last.
+    let flags = ["--election-min-ms=2000", "--election-spread-ms=500"];
+    let cluster = Cluster::start_with(3, &flags);
+    let member = cluster.member(0);
+    let path = format!("/{}", "x".repeat(100_000));
+    let name = Jute::default().text(path.as_bytes());
+    let mut writer = Client::new(&member.zk);
+    writer.done(op::CREATE, &create(&path, None, OPEN, 0));
+    let mut holder = Client::with_timeout(&member.zk, 4_000);
+    holder.done(op::ADD_WATCH, &name.clone().int(0));
+    let (mut browser, _) = tungstenite::connect(format!("ws://{}/ws", member.http)).unwrap();
+    let watch = format!(r#"{{"id":2,"op":"add_watch","path":"{path}"}}"#);
+    for request in [r#"{"id":1,"op":"connect","timeout_ms":4000}"#, &watch] {
+        browser.send(request.into()).unwrap();
+        let reply = browser.read().unwrap().to_string();
+        assert!(!reply.contains("error"), "{reply}");
+    }
+    let set = name.buffer(None).int(-1);
+    (0..EVENTS).for_each(|_| writer.send(1, op::SET_DATA, &set));
+    (0..EVENTS).for_each(|_| assert_eq!(writer.answer(op::SET_DATA).error, 0));
+
+    let others = [1, 2].map(|number| cluster.process(number));
+    others.iter().for_each(|it| signal(*it, Signal::STOP));
+    // A lease lasts half the session's timeout.
+    sleep(Duration::from_millis(2_100));
+    let received = std::thread::scope(|scope| {
+        let held = scope.spawn(|| core::iter::from_fn(|| holder.wire.frame()).count());
+        let browsed = core::iter::from_fn(|| browser.read().ok()).count();
+        [held.join().unwrap(), browsed]
+    });
+    others.iter().for_each(|it| signal(*it, Signal::CONT));
+    // The sockets hold some.
+    assert!(received.iter().all(|it| *it < EVENTS / 4), "{received:?}");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn long_lists_keep_their_place_among_replies_and_events() {
+    const CHILDREN: i64 = 20_000;
+    let cluster = Cluster::start(1);
+    let mut client = Client::new(&cluster.member(0).zk);
+    client.done(op::CREATE, &create("/a", None, OPEN, 0));
+    let child = |number| create(&format!("/a/{number}"), None, OPEN, 0);
+    for first in (0..CHILDREN).step_by(5_000) {
+        let creates: Vec<_> = (first..first + 5_000)
+            .map(|it| (op::CREATE, child(it)))
+            .collect();
+        client.done(op::MULTI, &multi(&creates));
+    }
+    for round in 0..3 {
+        client.send(1, op::GET_CHILDREN, &watched("/a"));
+        client.send(2, op::GET_DATA, &quietly("/a"));
+        client.send(3, op::CREATE, &child(CHILDREN + round));
+    }
+    client.send(4, op::GET_CHILDREN, &quietly("/a"));
+    client.send(5, -11, &Jute::default());
+    let frames: Vec<Vec<u8>> = core::iter::from_fn(|| client.wire.frame()).collect();
+    let int = |frame: &[u8], at: usize| i32::from_be_bytes(frame[at..at + 4].try_into().unwrap());
+    let xids: Vec<i32> = frames.iter().map(|frame| int(frame, 0)).collect();
+    assert_eq!(xids, [&[1, 2, -1, 3].repeat(3)[..], &[4, 5]].concat());
+    let lists = frames.iter().filter(|it| [1, 4].contains(&int(it, 0)));
+    let counts: Vec<i64> = lists.map(|frame| int(frame, 16).into()).collect();
+    assert_eq!(counts, [0, 1, 2, 3].map(|more| CHILDREN + more));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn members_with_default_settings_log_relay_and_snapshot_the_longest_write() {
+    // Unoptimised builds need seconds to copy this much.
+    let patient = ["--election-min-ms=4000", "--election-spread-ms=500"];
+    let mut cluster = Cluster::start_with(3, &patient);
+    let leader = cluster.wait_for_leader();
+    let (door, absent) = ((leader + 1) % 3, (leader + 2) % 3);
+    cluster.stop(absent);
+    cluster.stop(door);
+    cluster.run_with(door, |it| it.arg("--request-bytes=67108864"));
+    cluster.wait(door);
+    let data: Vec<u8> = (0..=250).collect::<Vec<u8>>().repeat(267_365);
+    assert!((64 << 20) - data.len() < 1_000);
+    let mut client = Client::new(&cluster.member(door).zk);
+    client.done(op::CREATE, &create("/a", Some(&data), OPEN, 0));
+    let snapshots = || metric(&cluster.member(leader).http, "snapshot_seconds_count");
+    wait_until("the leader has a snapshot", snapshots, |it| Some(0) < *it);
+    cluster.kill(door);
+    for number in [door, absent] {
+        cluster.run(number);
+    }
+    cluster.wait_all();
+    for number in [door, absent] {
+        let server = &cluster.member(number).http;
+        let got = otterkeeper(&["get", "/a", "--raw", "--server", server]);
+        assert!(
+            got.stdout == data,
+            "{}",
+            String::from_utf8_lossy(&got.stderr)
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_slow_reader_on_a_websocket_keeps_its_session() {
+    const READS: usize = 200;
+    let cluster = Cluster::start(1);
+    let member = cluster.member(0);
+    let data = vec![b'x'; 50_000];
+    Client::new(&member.zk).done(op::CREATE, &create("/a", Some(&data), OPEN, 0));
+    let (mut socket, _) = tungstenite::connect(format!("ws://{}/ws", member.http)).unwrap();
+    let connect = r#"{"id":1,"op":"connect","timeout_ms":4000}"#;
+    let gets = core::iter::repeat_n(r#"{"id":2,"op":"get","path":"/a"}"#, READS);
+    for request in [connect].into_iter().chain(gets) {
+        socket.send(request.into()).unwrap();
+    }
+    let replies = core::iter::from_fn(|| socket.read().ok()).filter(|it| data.len() < it.len());
+    // 100 kB a second, for longer than the session's timeout.
+    let slowly =
+        |(number, _): &(usize, _)| sleep(Duration::from_millis(500) * (*number < 13).into());
+    assert_eq!(
+        replies.enumerate().inspect(slowly).take(READS).count(),
+        READS
+    );
+}
