@@ -7,7 +7,7 @@ mod reply;
 mod session;
 
 use otterkeeper_api::clients::{Sessions, Watches};
-use otterkeeper_core::request::Request;
+use otterkeeper_sim::request::Request;
 use otterkeeper_web_model::live::{Ask, Listing, Live, Purpose, Reported, Side, Znodes};
 use otterkeeper_web_model::state::Ui;
 use wasm_bindgen::JsValue;

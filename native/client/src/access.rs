@@ -1,7 +1,7 @@
 //! Authentication, and the access control lists of znodes.
 
 use bytes::Bytes;
-use otterkeeper_core::request::{Acl, CreateMode, Op, ReadKind, Request, Response, Stat};
+use otterkeeper_protocol::request::{Acl, CreateMode, Op, ReadKind, Request, Response, Stat};
 
 use crate::client::Client;
 use crate::error::{ClientError, UNEXPECTED};

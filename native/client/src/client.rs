@@ -4,9 +4,9 @@ use core::time::Duration;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{Index, SessionId};
-use otterkeeper_core::client::{ClientConfig, Event, Outcome};
-use otterkeeper_core::request::{
+use otterkeeper_protocol::base::id::{Index, SessionId};
+use otterkeeper_protocol::client::{ClientConfig, Event, Outcome};
+use otterkeeper_protocol::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response, Stat, WatchMode,
 };
 use tokio::sync::{mpsc, oneshot};

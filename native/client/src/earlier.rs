@@ -4,11 +4,11 @@
 #![allow(deprecated)]
 
 use bytes::Bytes;
-use otterkeeper_core::client::Event;
-use otterkeeper_core::recipe::lock::LockEvent;
-use otterkeeper_core::recipe::service::DirectoryEvent;
-use otterkeeper_core::recipe::{Out, Recipe};
-use otterkeeper_core::request::Stat;
+use otterkeeper_protocol::client::Event;
+use otterkeeper_protocol::recipe::lock::LockEvent;
+use otterkeeper_protocol::recipe::service::DirectoryEvent;
+use otterkeeper_protocol::recipe::{Out, Recipe};
+use otterkeeper_protocol::request::Stat;
 
 use crate::client::Client;
 use crate::error::ClientError;

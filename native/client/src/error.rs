@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Mutex, PoisonError};
 
-use otterkeeper_core::request::{CloseReason, Error, Op};
-use otterkeeper_core::service::path;
+use otterkeeper_protocol::request::{CloseReason, Error, Op};
+use otterkeeper_protocol::service::path;
 
 use crate::dial::ANSWERED;
 

@@ -5,9 +5,9 @@ use core::task::{Context, Poll, ready};
 use std::sync::Arc;
 
 use futures_util::Stream;
-use otterkeeper_core::base::id::SessionId;
-use otterkeeper_core::client::Event;
-use otterkeeper_core::request::{CloseReason, WatchEvent};
+use otterkeeper_protocol::base::id::SessionId;
+use otterkeeper_protocol::client::Event;
+use otterkeeper_protocol::request::{CloseReason, WatchEvent};
 use tokio::sync::mpsc;
 
 /// What happens to a session and its watches.

@@ -70,15 +70,15 @@ mod settings;
 mod task;
 mod transaction;
 
-pub use otterkeeper_core::base::id::{Index as Zxid, SessionId};
-pub use otterkeeper_core::client::{Event, Outcome};
-pub use otterkeeper_core::recipe::group::GroupMember;
-pub use otterkeeper_core::recipe::lock::LockEvent;
-pub use otterkeeper_core::recipe::settings::{Settings, Update, Written};
-pub use otterkeeper_core::request::{
+pub use otterkeeper_protocol::base::id::{Index as Zxid, SessionId};
+pub use otterkeeper_protocol::client::{Event, Outcome};
+pub use otterkeeper_protocol::recipe::group::GroupMember;
+pub use otterkeeper_protocol::recipe::lock::LockEvent;
+pub use otterkeeper_protocol::recipe::settings::{Settings, Update, Written};
+pub use otterkeeper_protocol::request::{
     Acl, CloseReason, CreateMode, Error, EventKind, Reply, Request, Stat, WatchEvent, WatchMode,
 };
-pub use otterkeeper_core::{recipe, request};
+pub use otterkeeper_protocol::{recipe, request};
 
 pub use self::client::Client;
 pub use self::dial::Tls;

@@ -4,8 +4,8 @@
 use core::time::Duration;
 
 use futures_util::{SinkExt, StreamExt};
-use otterkeeper_core::request::Request;
-use otterkeeper_core::wire::client::{ClientFrame, ServerFrame, decode_server, encode_client};
+use otterkeeper_protocol::request::Request;
+use otterkeeper_protocol::wire::client::{ClientFrame, ServerFrame, decode_server, encode_client};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::time::timeout;

@@ -1,8 +1,8 @@
 //! A lock as a guard. What a lock is, the core's recipe knows.
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::recipe::lock::{Kind, Lock, LockEvent};
+use otterkeeper_protocol::base::id::Index;
+use otterkeeper_protocol::recipe::lock::{Kind, Lock, LockEvent};
 
 use crate::client::Client;
 use crate::error::{CLOSED, ClientError};

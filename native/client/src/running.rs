@@ -1,8 +1,8 @@
 //! Recipes of the core as something to await.
 
-use otterkeeper_core::client::Event;
-use otterkeeper_core::recipe::{Out, Recipe, RecipeStatus};
-use otterkeeper_core::request::{Op, Request};
+use otterkeeper_protocol::client::Event;
+use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus};
+use otterkeeper_protocol::request::{Op, Request};
 use tokio::sync::mpsc;
 
 use crate::client::Client;

@@ -4,8 +4,8 @@
 use bytes::Bytes;
 use futures_util::Stream;
 use futures_util::stream::unfold;
-use otterkeeper_core::recipe::group::{GroupMember, Member, MemberEvent};
-use otterkeeper_core::recipe::service::{Directory, DirectoryEvent};
+use otterkeeper_protocol::recipe::group::{GroupMember, Member, MemberEvent};
+use otterkeeper_protocol::recipe::service::{Directory, DirectoryEvent};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 

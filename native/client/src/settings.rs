@@ -2,7 +2,7 @@
 
 use futures_util::Stream;
 use futures_util::stream::unfold;
-use otterkeeper_core::recipe::settings::{
+use otterkeeper_protocol::recipe::settings::{
     Reader, Settings, SettingsEvent, Update, Writer, Written,
 };
 

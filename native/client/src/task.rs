@@ -7,11 +7,11 @@ use std::collections::HashMap;
 use std::hash::RandomState;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use otterkeeper_core::base::id::SessionId;
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_core::request::{CloseReason, Error, Op, Reply, Request, Response};
-use otterkeeper_core::wire::client::ServerFrame;
+use otterkeeper_protocol::base::id::SessionId;
+use otterkeeper_protocol::base::time::Time;
+use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
+use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response};
+use otterkeeper_protocol::wire::client::ServerFrame;
 use tokio::sync::mpsc::error::SendError;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;

@@ -1,7 +1,7 @@
 //! Several changes at once.
 
 use bytes::Bytes;
-use otterkeeper_core::request::{Acl, CreateMode, Error, Op, Request, Response};
+use otterkeeper_protocol::request::{Acl, CreateMode, Error, Op, Request, Response};
 
 use crate::client::Client;
 use crate::error::{ClientError, UNEXPECTED, culprit};

@@ -10,7 +10,7 @@ use otterkeeper_client::request::{Change, Op, Response};
 use otterkeeper_client::{
     Client, ConnectOptions, ErrorKind, Reply, Request, SessionEvent, SessionId, Stat, Zxid,
 };
-use otterkeeper_core::wire::client::{ServerFrame, decode_client, encode_server};
+use otterkeeper_protocol::wire::client::{ServerFrame, decode_client, encode_server};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;

@@ -26,13 +26,13 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-use otterkeeper_core::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
-use otterkeeper_core::node::{Input, Node, Note, Notice, Output};
-use otterkeeper_core::raft::configuration::Configuration;
-use otterkeeper_core::raft::message::Message as RaftMessage;
-use otterkeeper_core::raft::note::Note as RaftNote;
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_node::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
+use otterkeeper_node::members::Configuration;
+use otterkeeper_node::node::{Input, Node, Note, Notice, Output};
+use otterkeeper_node::raft::message::Message as RaftMessage;
+use otterkeeper_node::raft::note::Note as RaftNote;
+use otterkeeper_node::raft::note::Role;
+use otterkeeper_node::wire::message::Message;
 
 pub(crate) use self::changes::RoleChanges;
 pub use self::disk_status::DiskStatus;

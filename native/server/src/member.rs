@@ -17,9 +17,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use anyhow::{Context, anyhow, bail};
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::node::Node;
-use otterkeeper_core::raft::configuration::{Configuration, Member, MemberRole};
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::members::{Configuration, Member, MemberRole};
+use otterkeeper_node::node::Node;
 use tokio::task::spawn_local;
 
 use self::client_listeners::ClientPorts;

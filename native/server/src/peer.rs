@@ -50,11 +50,11 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::{Index, NodeId};
-use otterkeeper_core::flow::{Limits, is_bulk};
-use otterkeeper_core::node::Notice;
-use otterkeeper_core::raft::configuration::{Configuration, Member as Configured};
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_node::base::id::{Index, NodeId};
+use otterkeeper_node::flow::{Limits, is_bulk};
+use otterkeeper_node::members::{Configuration, Member as Configured};
+use otterkeeper_node::node::Notice;
+use otterkeeper_node::wire::message::Message;
 use tokio::sync::Notify;
 use tokio::task::spawn_local;
 use tokio_tungstenite::tungstenite::Message as Frame;

@@ -8,8 +8,8 @@ use core::net::IpAddr;
 use std::fs;
 use std::path::PathBuf;
 
-use otterkeeper_core::request::Identity;
-use otterkeeper_core::service::acl::SUPER;
+use otterkeeper_node::request::Identity;
+use otterkeeper_node::service::acl::SUPER;
 
 use self::login::Logins;
 use crate::os::address::host_of;

@@ -20,9 +20,9 @@ use crate::os::text_file;
 use anyhow::{Context, bail};
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::config::{Config, SHORT_REQUEST_BYTES};
-use otterkeeper_core::raft::configuration::Configuration;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::config::{Config, SHORT_REQUEST_BYTES};
+use otterkeeper_node::members::Configuration;
 use serde::Deserialize;
 use tracing::Level;
 
@@ -343,7 +343,7 @@ fn arg(setting: &Setting) -> Arg {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::base::time::Span;
+    use otterkeeper_node::base::time::Span;
 
     use super::*;
 

@@ -159,7 +159,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use clap::{CommandFactory, FromArgMatches};
-    use otterkeeper_core::base::words::split;
+    use otterkeeper_sim::base::words::split;
 
     use super::*;
     use crate::cli::Cli;

@@ -9,8 +9,8 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
 use otterkeeper_client::SessionEvent;
-use otterkeeper_core::base::words::split;
-use otterkeeper_core::request::{Request, WatchKind, WatchMode};
+use otterkeeper_sim::base::words::split;
+use otterkeeper_sim::request::{Request, WatchKind, WatchMode};
 
 use self::terminal::{Terminal, Typed};
 use super::args::misused::in_a_line;

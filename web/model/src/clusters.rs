@@ -3,9 +3,10 @@
 
 use std::rc::Rc;
 
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::scenario::{self, Lesson};
-use otterkeeper_core::sim::{SimConfig, Workload, tell};
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::scenario::write as tell;
+use otterkeeper_sim::scenario::{self, Lesson};
+use otterkeeper_sim::sim::{SimConfig, Workload};
 
 use crate::screens::{self, Screen};
 

@@ -1,16 +1,16 @@
 //! The commands of zkCli as requests, and replies as lines of the console.
 
 use bytes::Bytes;
-use otterkeeper_core::base::words::split;
-use otterkeeper_core::raft::message::{Entry, Payload};
-use otterkeeper_core::request::{
+use otterkeeper_sim::base::words::split;
+use otterkeeper_sim::raft::message::{Entry, Payload};
+use otterkeeper_sim::request::{
     Acl, Change, CreateMode, Error, EventKind, Op, Read, ReadKind, Reply, Request, Response, Stat,
     Subject,
 };
-use otterkeeper_core::service::acl;
-use otterkeeper_core::service::command::{Command, Directive, WriteRequest};
-use otterkeeper_core::sim::{ClientEvent, ClientId};
-use otterkeeper_core::wire;
+use otterkeeper_sim::service::acl;
+use otterkeeper_sim::service::command::{Command, Directive, WriteRequest};
+use otterkeeper_sim::sim::{ClientEvent, ClientId};
+use otterkeeper_sim::wire;
 
 /// A parsed command.
 pub enum Parsed {
@@ -521,7 +521,7 @@ fn bytes(text: &str) -> Option<Bytes> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use otterkeeper_core::base::words::quoted;
+    use otterkeeper_sim::base::words::quoted;
 
     fn request(text: &str) -> Request {
         match parse(text) {

@@ -1,6 +1,6 @@
 //! The formats in which a run, or the picture of it, can be saved, and the files that come of it.
 
-use otterkeeper_core::scenario::export::Kind;
+use otterkeeper_sim::scenario::export::Kind;
 
 /// A format.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

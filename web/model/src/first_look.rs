@@ -6,9 +6,9 @@ use core::fmt::Write;
 use std::collections::BTreeMap;
 use std::{env, fs};
 
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::sim::End;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::raft::note::Role;
+use otterkeeper_sim::sim::End;
 
 use crate::i18n::Lang;
 use crate::message::shape;

@@ -246,7 +246,7 @@ mod tests {
         }
     }
 
-    fn texts_of(lesson: &otterkeeper_core::scenario::Lesson) -> Vec<String> {
+    fn texts_of(lesson: &otterkeeper_sim::scenario::Lesson) -> Vec<String> {
         let name = crate::clusters::key_of(lesson);
         let whole: &[&str] = match lesson.rule {
             true => &["", "-fell"],

@@ -6,7 +6,7 @@ pub mod tree;
 
 use core::f64::consts::TAU;
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_sim::base::id::NodeId;
 
 use self::geometry::{Point, at, between, overlap};
 

@@ -7,12 +7,12 @@ mod intervention;
 pub mod markup;
 mod message;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::node::{CloseReason, Note, PeerState, SnapshotStage};
-use otterkeeper_core::raft::note::{
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::node::{CloseReason, Note, PeerState, SnapshotStage};
+use otterkeeper_sim::raft::note::{
     Note as RaftNote, Role, RoleReason, TransferEnd, TransferStage, VoteRefusal,
 };
-use otterkeeper_core::sim::{ClientId, End, Event, Guarantee, Invariant, LossReason, SimEventKind};
+use otterkeeper_sim::sim::{ClientId, End, Event, Guarantee, Invariant, LossReason, SimEventKind};
 
 pub use self::client::client_sentence;
 pub use self::finding::{finding, halt, misfit};
@@ -463,7 +463,7 @@ fn refusal_text(words: &Words, refusal: &VoteRefusal) -> String {
 mod tests {
     use super::*;
     use crate::i18n::Lang;
-    use otterkeeper_core::base::id::Index;
+    use otterkeeper_sim::base::id::Index;
 
     #[test]
     fn a_change_of_members_is_said() {

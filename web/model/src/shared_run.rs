@@ -8,9 +8,9 @@ mod view_state;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::sim::{DRIFT_PER_MILLE, Intervention, TimedIntervention};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::sim::{DRIFT_PER_MILLE, Intervention, TimedIntervention};
 use serde::{Deserialize, Serialize};
 
 pub use self::error::OpenError;
@@ -291,7 +291,7 @@ pub(crate) fn is_sane(intervention: &Intervention, nodes: u8) -> bool {
 mod tests {
     use super::*;
     use crate::view_state::{Selection, Tab};
-    use otterkeeper_core::sim::{ClientId, FlightId};
+    use otterkeeper_sim::sim::{ClientId, FlightId};
 
     fn shared_run() -> SharedRun {
         SharedRun {

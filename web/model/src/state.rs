@@ -17,10 +17,10 @@ mod ui;
 
 use core::cell::RefCell;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::cluster_view::{ClusterView, leader};
-use otterkeeper_core::scenario::Record;
-use otterkeeper_core::sim::{Breach, Guarantee, Sim};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::cluster_view::{ClusterView, leader};
+use otterkeeper_sim::scenario::Record;
+use otterkeeper_sim::sim::{Breach, Guarantee, Sim};
 
 pub use self::action::{
     Action, Client, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui, Work,

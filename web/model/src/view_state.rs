@@ -1,7 +1,7 @@
 //! What the page shows of a run: the tab, the selection, and what a link says of them.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::sim::{ClientId, FlightId};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::sim::{ClientId, FlightId};
 
 /// A selected part of the stage.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@
 use core::fmt::Write as _;
 
 use js_sys::{Array, Uint8Array};
-use otterkeeper_core::wire::flight::MAGIC;
+use otterkeeper_sim::flight::wire::MAGIC;
 use otterkeeper_web_model::export_format::{Download, Format};
 use otterkeeper_web_model::shared_run::{OpenError, SharedRun};
 use otterkeeper_web_model::state::{Recorded, Ui, Work};

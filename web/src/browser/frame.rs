@@ -5,9 +5,9 @@ use core::cell::RefCell;
 use std::rc::Rc;
 
 use litemap::LiteMap;
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::request::Request;
-use otterkeeper_core::sim::{Cargo, End, FlightId, SimEventKind};
+use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::request::Request;
+use otterkeeper_sim::sim::{Cargo, End, FlightId, SimEventKind};
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::layout::Aspect;
 use otterkeeper_web_model::layout::geometry::{Point, at, between};

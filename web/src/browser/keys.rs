@@ -3,7 +3,7 @@
 use core::cell::RefCell;
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_web_model::state::{Action, Client, Intervene, Lanes, Model, Travel, Ui};
 use otterkeeper_web_model::view_state::{Selection, Tab};
 use wasm_bindgen::JsCast;

@@ -1,8 +1,8 @@
 //! `window.otterkeeper`: the page's model for tests and for the browser's console.
 
 use js_sys::{Object, Reflect, Uint8Array};
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::scenario::export::Export;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::scenario::export::Export;
 use otterkeeper_web_model::export_format::Format;
 use otterkeeper_web_model::state::{Model, Travel, Ui, Until};
 use wasm_bindgen::JsValue;

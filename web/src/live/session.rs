@@ -5,9 +5,9 @@ use core::cell::RefCell;
 use gloo_timers::callback::Timeout;
 use js_sys::{Function, Uint8Array};
 use litemap::LiteMap;
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::client::{Client, ClientConfig, Event, Input, Outcome, Output};
-use otterkeeper_core::wire::client::{ClientFrame, ServerFrame, decode_server, encode_client};
+use otterkeeper_sim::base::time::Time;
+use otterkeeper_sim::client::{Client, ClientConfig, Event, Input, Outcome, Output};
+use otterkeeper_sim::wire::client::{ClientFrame, ServerFrame, decode_server, encode_client};
 use otterkeeper_web_model::live::{Ask, Purpose};
 use otterkeeper_web_model::state::Ui;
 use wasm_bindgen::JsValue;
@@ -136,7 +136,7 @@ fn hear(handle: &ModelHandle, event: Event) {
                 let result = match outcome {
                     Outcome::Answered(reply) => reply.result,
                     Outcome::Unknown | Outcome::Unsent => {
-                        Err(otterkeeper_core::request::Error::OutcomeUnknown)
+                        Err(otterkeeper_sim::request::Error::OutcomeUnknown)
                     }
                 };
                 let is_search = matches!(purpose, Purpose::Search(..));

@@ -7,9 +7,9 @@ mod members;
 mod tables;
 mod znodes;
 
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::sim::{Event, SimEventKind};
+use otterkeeper_sim::base::time::Time;
+use otterkeeper_sim::raft::note::Role;
+use otterkeeper_sim::sim::{Event, SimEventKind};
 use otterkeeper_web_model::live::{Change, Live, Side};
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::Model;

@@ -12,7 +12,7 @@ mod raft;
 mod text;
 mod tree;
 
-use otterkeeper_core::sim::FlightId;
+use otterkeeper_sim::sim::FlightId;
 use otterkeeper_web_model::layout::geometry::Point;
 use otterkeeper_web_model::state::{Learn, Model, Ui};
 use otterkeeper_web_model::view_state::Selection;

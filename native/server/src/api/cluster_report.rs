@@ -17,8 +17,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use futures_util::future::join_all;
 use otterkeeper_api::figures as api;
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::node::Admin;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::node::Admin;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::{MissedTickBehavior, interval, timeout};

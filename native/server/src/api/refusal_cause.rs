@@ -2,8 +2,8 @@
 //! server knows which applies, and says so where a protocol has room for a sentence.
 
 use otterkeeper_client::MIRROR;
-use otterkeeper_core::node::Outage;
-use otterkeeper_core::request::{Change, CloseReason, CreateMode, Error, Op, Request};
+use otterkeeper_node::node::Outage;
+use otterkeeper_node::request::{Change, CloseReason, CreateMode, Error, Op, Request};
 
 use crate::driver::NodeHandle;
 use crate::storage::wal::waits_for_room;

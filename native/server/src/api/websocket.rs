@@ -1,7 +1,7 @@
 //! Clients on a WebSocket, at `/ws`.
 //!
 //! Requests and replies are JSON in *text* frames or postcard in *binary* frames
-//! ([`otterkeeper_core::wire::client`]); the client's first frame decides which. `http` decides which clients
+//! ([`otterkeeper_node::wire::client`]); the client's first frame decides which. `http` decides which clients
 //! may open a WebSocket.
 //!
 //! The first request opens a session, or resumes one if it carries the `session` and `password` of an earlier
@@ -60,9 +60,9 @@ use std::sync::Arc;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
 use bytes::Bytes;
 use futures_util::{FutureExt, SinkExt, StreamExt};
-use otterkeeper_core::base::id::{ConnId, Index};
-use otterkeeper_core::request::{CloseReason, Identity, Request};
-use otterkeeper_core::wire::json::{self, JsonError};
+use otterkeeper_node::base::id::{ConnId, Index};
+use otterkeeper_node::request::{CloseReason, Identity, Request};
+use otterkeeper_node::wire::json::{self, JsonError};
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};

@@ -28,7 +28,7 @@ use std::time::Instant;
 
 use bytes::BytesMut;
 pub(crate) use forming::serve_words;
-use otterkeeper_core::base::id::ConnId;
+use otterkeeper_node::base::id::ConnId;
 pub use sasl::Users;
 use tokio::net::TcpListener;
 use tokio::task::spawn_local;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 
-use otterkeeper_core::base::id::{ConnId, Index};
-use otterkeeper_core::node::Deferred;
-use otterkeeper_core::request::Reply;
+use otterkeeper_node::base::id::{ConnId, Index};
+use otterkeeper_node::node::Deferred;
+use otterkeeper_node::request::Reply;
 
 use super::disk_status::DiskStatus;
 use super::traits::Encoder;

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 use std::time::SystemTime;
 
-use otterkeeper_core::base::id::{NodeId, Term};
-use otterkeeper_core::raft::note::{Role, RoleReason};
+use otterkeeper_node::base::id::{NodeId, Term};
+use otterkeeper_node::raft::note::{Role, RoleReason};
 
 /// So many changes are kept.
 const KEPT: usize = 32;

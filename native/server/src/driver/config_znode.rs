@@ -3,11 +3,11 @@
 use core::cell::RefCell;
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::node::Node;
-use otterkeeper_core::raft::configuration::{Reader, shown as text_for};
-use otterkeeper_core::request::{Reply, Response, Stat};
-use otterkeeper_core::service::path;
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::members::{Reader, shown as text_for};
+use otterkeeper_node::node::Node;
+use otterkeeper_node::request::{Reply, Response, Stat};
+use otterkeeper_node::service::path;
 
 /// The reply as this reader gets it.
 pub(super) fn shown(mut reply: Reply, reader: Reader, node: &RefCell<Node>) -> Reply {

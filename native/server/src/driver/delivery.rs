@@ -4,10 +4,10 @@ use core::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use otterkeeper_core::base::id::ConnId;
-use otterkeeper_core::config::SHORT_REQUEST_BYTES;
-use otterkeeper_core::node::{Node, Output};
-use otterkeeper_core::request::{Error, Reply};
+use otterkeeper_node::base::id::ConnId;
+use otterkeeper_node::config::SHORT_REQUEST_BYTES;
+use otterkeeper_node::node::{Node, Output};
+use otterkeeper_node::request::{Error, Reply};
 
 use super::builder::{Builder, Built};
 use super::config_znode;

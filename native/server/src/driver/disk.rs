@@ -10,8 +10,8 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
-use otterkeeper_core::base::id::{LogId, SaveId, WriteId};
-use otterkeeper_core::node::{Records, SavePart};
+use otterkeeper_node::base::id::{LogId, SaveId, WriteId};
+use otterkeeper_node::node::{Records, SavePart};
 
 use crate::driver::{DiskStatus, Storage};
 use crate::storage::files::{Files, is_full, lacks_descriptors};

@@ -2,7 +2,7 @@
 
 use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use otterkeeper_core::base::id::{SaveId, WriteId};
+use otterkeeper_node::base::id::{SaveId, WriteId};
 use tokio::sync::Notify;
 
 /// How far the disk threads have come. Each report wakes the driver.

@@ -3,12 +3,12 @@
 
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::ConnId;
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::config::SHORT_REQUEST_BYTES;
-use otterkeeper_core::flow::{self, Limits, Room, Turn};
-use otterkeeper_core::node::Notice;
-use otterkeeper_core::request::Request;
+use otterkeeper_node::base::id::ConnId;
+use otterkeeper_node::base::time::{Span, Time};
+use otterkeeper_node::config::SHORT_REQUEST_BYTES;
+use otterkeeper_node::flow::{self, Limits, Room, Turn};
+use otterkeeper_node::node::Notice;
+use otterkeeper_node::request::Request;
 
 use super::delivery::too_long;
 use super::handle::{NodeHandle, Queues};

@@ -8,16 +8,16 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{ConnId, NodeId, SessionId};
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::flow::{Limits, Turn, WriteLine};
-use otterkeeper_core::node::{
+use otterkeeper_node::base::id::{ConnId, NodeId, SessionId};
+use otterkeeper_node::base::time::{Span, Time};
+use otterkeeper_node::flow::{Limits, Turn, WriteLine};
+use otterkeeper_node::members::Reader;
+use otterkeeper_node::node::{
     Admin, CloseReason, DataNow, Input, Node, Notice, Output, ReadNow, View,
 };
-use otterkeeper_core::raft::configuration::Reader;
-use otterkeeper_core::raft::message::Entry;
-use otterkeeper_core::request::{Extended, Extension, Identity, Read, Reply, Request};
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_node::raft::message::Entry;
+use otterkeeper_node::request::{Extended, Extension, Identity, Read, Reply, Request};
+use otterkeeper_node::wire::message::Message;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
 

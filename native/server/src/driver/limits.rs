@@ -6,9 +6,9 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use otterkeeper_core::flow::UNSENT_BYTES;
+use otterkeeper_node::flow::UNSENT_BYTES;
 
-/// What one client may take. [`Config`](otterkeeper_core::config::Config) has what the node itself limits.
+/// What one client may take. [`Config`](otterkeeper_node::config::Config) has what the node itself limits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClientLimits {
     /// Connections of one IP address.

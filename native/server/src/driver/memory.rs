@@ -3,8 +3,8 @@
 
 use core::time::Duration;
 
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::node::{Admin, View};
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::node::{Admin, View};
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 

@@ -5,11 +5,11 @@ use core::future::Future;
 use core::pin::Pin;
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{Index, NodeId, ReplicaId, SaveId, WriteId};
-use otterkeeper_core::node::{CloseReason, Records, SavePart};
-use otterkeeper_core::raft::configuration::{Configuration, Reader};
-use otterkeeper_core::request::{Reply, WatchEvent};
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_node::base::id::{Index, NodeId, ReplicaId, SaveId, WriteId};
+use otterkeeper_node::members::{Configuration, Reader};
+use otterkeeper_node::node::{CloseReason, Records, SavePart};
+use otterkeeper_node::request::{Reply, WatchEvent};
+use otterkeeper_node::wire::message::Message;
 
 /// Turns a reply into the bytes of a protocol.
 pub(crate) type Encoder = Box<dyn FnOnce(Reply) -> Vec<u8> + Send>;

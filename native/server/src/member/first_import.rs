@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, anyhow, bail};
-use otterkeeper_core::node::Inheritance;
+use otterkeeper_node::node::Inheritance;
 
 use super::rerun::directories;
 use crate::migration::local_files::Survey;

@@ -5,7 +5,7 @@ use std::io;
 use std::rc::Rc;
 
 use anyhow::anyhow;
-use otterkeeper_core::raft::configuration;
+use otterkeeper_node::members as configuration;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_local;

@@ -3,8 +3,8 @@
 use core::time::Duration;
 use std::io;
 
-use otterkeeper_core::node::Admin;
-use otterkeeper_core::raft::note::Role;
+use otterkeeper_node::node::Admin;
+use otterkeeper_node::raft::note::Role;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{sleep, timeout};
 
@@ -46,7 +46,7 @@ impl StopSignals {
 
 /// Hands over the leadership, sends the clients to the other members, and lets the disk reach what these clients saw.
 pub(super) async fn leave(hub: &NodeHandle) {
-    let leads_others = |view: otterkeeper_core::node::View<'_>| {
+    let leads_others = |view: otterkeeper_node::node::View<'_>| {
         view.role() == Role::Leader && 1 < view.voters().len()
     };
     if hub.with_view(leads_others) {

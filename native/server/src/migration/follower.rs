@@ -10,10 +10,10 @@ use std::time::Instant;
 use anyhow::{anyhow, bail};
 use otterkeeper_api::Decimal;
 use otterkeeper_api::take_over::Switch;
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::node::Admin;
-use otterkeeper_core::service::command::Mirror as Request;
-use otterkeeper_core::service::machine::Machine;
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::node::Admin;
+use otterkeeper_node::service::command::Mirror as Request;
+use otterkeeper_node::service::machine::Machine;
 use tokio::sync::mpsc as asynchronous;
 
 use super::fence::Fence;

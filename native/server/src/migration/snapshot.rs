@@ -13,10 +13,10 @@ use std::path::Path;
 use adler2::Adler32;
 use flate2::read::MultiGzDecoder;
 use indicatif::ProgressBar;
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::request::Acl;
-use otterkeeper_core::service::machine::{Machine, StoredStat, StoredZnode};
-use otterkeeper_core::service::path;
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::request::Acl;
+use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
+use otterkeeper_node::service::path;
 
 use super::input::{Input, malformed};
 use super::tree::{List, Tree, Znode, is_ephemeral};

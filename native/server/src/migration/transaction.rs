@@ -2,7 +2,7 @@
 
 use std::io;
 
-use otterkeeper_core::request::Acl;
+use otterkeeper_node::request::Acl;
 
 use super::input::{Input, malformed};
 use crate::net::jute::Decode as _;

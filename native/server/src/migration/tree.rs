@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anyhow::bail;
-use otterkeeper_core::base::id::{Index, LogId, Term};
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::config::{Config, MAX_REQUEST_BYTES};
-use otterkeeper_core::request::Acl;
-use otterkeeper_core::service::machine::{Machine, StoredStat, StoredZnode};
-use otterkeeper_core::service::path::{self, depth};
-use otterkeeper_core::service::quota::{self, Usage};
+use otterkeeper_node::base::id::{Index, LogId, Term};
+use otterkeeper_node::base::time::{Span, Time};
+use otterkeeper_node::config::{Config, MAX_REQUEST_BYTES};
+use otterkeeper_node::request::Acl;
+use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
+use otterkeeper_node::service::path::{self, depth};
+use otterkeeper_node::service::quota::{self, Usage};
 
 use super::transaction::{CONTAINER, Change, Create, TTL, Transaction};
 

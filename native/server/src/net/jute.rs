@@ -2,7 +2,7 @@
 //! decode to a value or to an error, and decoding allocates no more memory than the input justifies.
 
 use bytes::Bytes;
-use otterkeeper_core::request::{Acl, Stat};
+use otterkeeper_node::request::{Acl, Stat};
 
 /// The bytes are not a valid record of the expected type.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::os::fd::RawFd;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_node::base::id::NodeId;
 
 /// Limit on the members that are remembered, because anyone can send a handshake.
 const MEMBERS: usize = 1_024;

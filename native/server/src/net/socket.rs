@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::os::fd::{BorrowedFd, RawFd};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-use otterkeeper_core::request::CloseReason;
+use otterkeeper_node::request::CloseReason;
 use socket2::SockRef;
 
 /// The time that a client has to take the last bytes of a closed connection.

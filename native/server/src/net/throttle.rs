@@ -7,7 +7,7 @@ use core::pin::pin;
 use core::task::{Poll, Waker};
 use std::rc::Rc;
 
-use otterkeeper_core::flow;
+use otterkeeper_node::flow;
 use tokio::task::{spawn_local, yield_now};
 
 pub(crate) struct Turns {

@@ -1,7 +1,7 @@
 //! The clock that a node is driven by.
 
 use otterkeeper_client::steady_time;
-use otterkeeper_core::base::time::Time;
+use otterkeeper_node::base::time::Time;
 
 /// How often the system's date is read, in microseconds.
 const READ_EVERY: u64 = 1_000_000;

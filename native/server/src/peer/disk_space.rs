@@ -6,8 +6,8 @@ use core::cell::Cell;
 use core::time::Duration;
 use std::path::PathBuf;
 
-use otterkeeper_core::base::id::{LogId, NodeId};
-use otterkeeper_core::node::Admin;
+use otterkeeper_node::base::id::{LogId, NodeId};
+use otterkeeper_node::node::Admin;
 use tokio::time::sleep;
 
 use super::Peers;

@@ -6,8 +6,8 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
-use otterkeeper_core::base::id::{NodeId, ReplicaId};
-use otterkeeper_core::config::FEATURE_LEVEL;
+use otterkeeper_node::base::id::{NodeId, ReplicaId};
+use otterkeeper_node::config::FEATURE_LEVEL;
 use tokio::time::{Instant, interval, sleep, sleep_until, timeout};
 
 use super::Peers;

@@ -3,10 +3,10 @@
 use core::time::Duration;
 use std::collections::BTreeMap;
 
-use otterkeeper_core::base::id::{Index, NodeId};
-use otterkeeper_core::node::{Notice, Outage, View};
-use otterkeeper_core::raft::configuration::{Configuration, MemberRole};
-use otterkeeper_core::raft::note::Role;
+use otterkeeper_node::base::id::{Index, NodeId};
+use otterkeeper_node::members::{Configuration, MemberRole};
+use otterkeeper_node::node::{Notice, Outage, View};
+use otterkeeper_node::raft::note::Role;
 use tokio::time::sleep;
 
 use super::Peers;

@@ -10,10 +10,10 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
-use otterkeeper_core::base::id::{NodeId, ReplicaId};
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::node::{Admin, Inheritance, Objection};
-use otterkeeper_core::raft::configuration::{Change, Member, MemberRole};
+use otterkeeper_node::base::id::{NodeId, ReplicaId};
+use otterkeeper_node::base::time::Span;
+use otterkeeper_node::members::{Change, Member, MemberRole};
+use otterkeeper_node::node::{Admin, Inheritance, Objection};
 use tokio::sync::{Mutex, Notify};
 use tokio::time::{sleep, timeout};
 

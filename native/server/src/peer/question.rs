@@ -10,7 +10,7 @@ use core::pin::Pin;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_node::base::id::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::sync::oneshot;

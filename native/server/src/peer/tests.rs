@@ -5,11 +5,11 @@ use std::fs;
 use std::path::Path;
 
 use futures_util::StreamExt;
-use otterkeeper_core::base::id::{Index, LogId, Term};
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::raft::configuration::{Member as Configured, MemberRole};
-use otterkeeper_core::raft::message::{Entry, Message as RaftMessage, Payload};
-use otterkeeper_core::wire;
+use otterkeeper_node::base::id::{Index, LogId, Term};
+use otterkeeper_node::base::time::Time;
+use otterkeeper_node::members::{Member as Configured, MemberRole};
+use otterkeeper_node::raft::message::{Entry, Message as RaftMessage, Payload};
+use otterkeeper_node::wire;
 use tokio::net::TcpListener;
 use tokio::runtime::LocalRuntime;
 use tokio::task::spawn_local;

@@ -4,7 +4,7 @@
 //! To add a route: mount its handler in `api/http/v1.rs`, add a row to [`ROUTES`], and list it in `docs/access.md` and in the
 //! expectations of `tests/security/access/doors.rs`. Tests fail until all four agree. The handler needs no check of its own.
 
-use otterkeeper_core::request::Request;
+use otterkeeper_node::request::Request;
 
 use crate::security::Part;
 
@@ -193,7 +193,7 @@ impl Access {
 mod tests {
     use std::collections::BTreeSet;
 
-    use otterkeeper_core::wire::json::decode_request;
+    use otterkeeper_node::wire::json::decode_request;
 
     use super::*;
 

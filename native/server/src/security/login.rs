@@ -8,8 +8,8 @@ pub mod schemes;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use otterkeeper_core::request::Identity;
-use otterkeeper_core::service::acl::SUPER;
+use otterkeeper_node::request::Identity;
+use otterkeeper_node::service::acl::SUPER;
 
 use self::kerberos::Acceptor;
 use self::names::Naming;

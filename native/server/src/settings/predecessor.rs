@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_node::base::id::NodeId;
 
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Predecessor {

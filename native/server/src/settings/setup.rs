@@ -5,8 +5,8 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::config::Config;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::config::Config;
 use tracing::Level;
 
 use crate::api::zookeeper::{Users, four_letter_words};

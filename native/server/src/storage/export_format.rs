@@ -8,8 +8,8 @@ pub mod writer;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use otterkeeper_core::request::{Acl, CreateMode, Stat};
-use otterkeeper_core::service::quota::Limits;
+use otterkeeper_node::request::{Acl, CreateMode, Stat};
+use otterkeeper_node::service::quota::Limits;
 use serde::{Deserialize, Serialize};
 
 /// Version of the format.

@@ -6,7 +6,7 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
-use otterkeeper_core::base::id::{NodeId, ReplicaId};
+use otterkeeper_node::base::id::{NodeId, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::files::{create_directory, create_file};
@@ -16,7 +16,7 @@ use super::import_rules::Record;
 const VERSION: u32 = 1;
 
 /// What to do about a data directory that has lost something.
-pub(crate) const START_ANEW: &str = otterkeeper_core::raft::halt::REPLACE_MEMBER;
+pub(crate) const START_ANEW: &str = otterkeeper_node::raft::halt::REPLACE_MEMBER;
 
 /// The file that marks a directory which `restore` or an import has not finished writing. It is empty unless a
 /// server was importing by itself, and becomes the file `provisional`.

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_node::base::id::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// The two ways on after ZooKeeper has run again.

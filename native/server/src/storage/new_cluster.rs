@@ -5,12 +5,12 @@ use std::io;
 use std::path::Path;
 
 use anyhow::Context;
-use otterkeeper_core::base::id::{LogId, NodeId, Term};
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::node::{Inheritance, Records, SavePart};
-use otterkeeper_core::raft::configuration::{Member, MemberRole};
-use otterkeeper_core::raft::message::{SnapshotMeta, Vote};
-use otterkeeper_core::service::machine::Machine;
+use otterkeeper_node::base::id::{LogId, NodeId, Term};
+use otterkeeper_node::base::time::Time;
+use otterkeeper_node::members::{Member, MemberRole};
+use otterkeeper_node::node::{Inheritance, Records, SavePart};
+use otterkeeper_node::raft::message::{SnapshotMeta, Vote};
+use otterkeeper_node::service::machine::Machine;
 
 use super::files::Dir;
 use super::identity::{self, Cluster, DataDir, Identity, RandomId};

@@ -9,9 +9,9 @@ pub mod file;
 use std::io;
 use std::path::Path;
 
-use otterkeeper_core::base::id::LogId;
-use otterkeeper_core::node::{SavePart, SnapshotImage};
-use otterkeeper_core::raft::message::SnapshotMeta;
+use otterkeeper_node::base::id::LogId;
+use otterkeeper_node::node::{SavePart, SnapshotImage};
+use otterkeeper_node::raft::message::SnapshotMeta;
 
 use self::file::{Flaw, MAGIC};
 use super::files::{File, Files, patiently};

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::anyhow;
-use otterkeeper_core::node::Boot;
+use otterkeeper_node::node::Boot;
 
 use super::files::untouched::Untouched;
 use super::files::{Dir, Files, Patience};

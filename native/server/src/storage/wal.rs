@@ -41,9 +41,9 @@ use std::collections::VecDeque;
 use std::io;
 use std::sync::mpsc;
 
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::node::Records;
-use otterkeeper_core::raft::message::{Entry, SnapshotMeta, Vote};
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::node::Records;
+use otterkeeper_node::raft::message::{Entry, SnapshotMeta, Vote};
 
 use super::files::{File, Files, is_full, lacks_descriptors, patiently};
 

@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::SystemTime;
 
-use otterkeeper_core::base::id::SessionId;
-use otterkeeper_core::request::{
+use otterkeeper_node::base::id::SessionId;
+use otterkeeper_node::request::{
     Change, CreateMode, Extension, Identity, Op, Reply, Request, Response,
 };
-use otterkeeper_core::service::acl;
+use otterkeeper_node::service::acl;
 
 use super::logging::LineWriter;
 

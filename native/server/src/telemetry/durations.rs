@@ -3,7 +3,7 @@
 use core::sync::atomic::{AtomicU64, Ordering};
 use core::time::Duration;
 
-use otterkeeper_core::request::{Change, Op, Request};
+use otterkeeper_node::request::{Change, Op, Request};
 
 /// Upper bounds of the buckets in microseconds, with the texts that `/metrics` has for them.
 pub(crate) const BOUNDS: [(u64, &str); 13] = [
@@ -238,7 +238,7 @@ mod tests {
             assert_eq!(operation as usize, place);
         }
         let create = "{\"id\": 1, \"op\": \"create\", \"path\": \"/a\"}";
-        let (_, create) = otterkeeper_core::wire::json::decode_request(create).unwrap();
+        let (_, create) = otterkeeper_node::wire::json::decode_request(create).unwrap();
         assert_eq!(Operation::of(&create), Operation::Create);
     }
 }

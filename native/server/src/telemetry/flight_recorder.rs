@@ -10,12 +10,12 @@ use std::collections::VecDeque;
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::flight::{Header, Piece, Progress, Recorder, Standing, What};
-use otterkeeper_core::node::{Input, Note, View};
-use otterkeeper_core::wire::flight::{LONGEST_RECORD, put_record};
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::base::time::Time;
+use otterkeeper_node::flight::wire::{LONGEST_RECORD, put_record};
+use otterkeeper_node::flight::{Header, Piece, Progress, Recorder, Standing, What};
+use otterkeeper_node::node::{Input, Note, View};
+use otterkeeper_node::wire::message::Message;
 
 /// Bytes of a block. Each can be read alone.
 const BLOCK: usize = 64 << 10;
@@ -206,10 +206,10 @@ impl Blocks {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::base::id::{Index, Term};
-    use otterkeeper_core::flight::Record;
-    use otterkeeper_core::raft::message::Message as Raft;
-    use otterkeeper_core::wire::flight::Records;
+    use otterkeeper_node::base::id::{Index, Term};
+    use otterkeeper_node::flight::Record;
+    use otterkeeper_node::flight::wire::Records;
+    use otterkeeper_node::raft::message::Message as Raft;
 
     use super::*;
 

@@ -6,7 +6,7 @@ use core::time::Duration;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use otterkeeper_core::base::id::Index;
+use otterkeeper_node::base::id::Index;
 
 /// Time between two log lines about incidents of one kind.
 const LINE_EVERY: Duration = Duration::from_secs(10);

@@ -1,7 +1,7 @@
 //! `config`: shows the members in ZooKeeper's format.
 
-use otterkeeper_core::request::{ReadKind, Response};
-use otterkeeper_core::service::path;
+use otterkeeper_sim::request::{ReadKind, Response};
+use otterkeeper_sim::service::path;
 
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;

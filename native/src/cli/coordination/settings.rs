@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use otterkeeper_core::recipe::settings::{Settings, Update, Written};
-use otterkeeper_core::request::Error;
-use otterkeeper_core::service::path;
+use otterkeeper_sim::recipe::settings::{Settings, Update, Written};
+use otterkeeper_sim::request::Error;
+use otterkeeper_sim::service::path;
 use serde_json::{Value, json};
 
 use super::lock::place;

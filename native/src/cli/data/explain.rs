@@ -3,8 +3,8 @@
 use core::time::Duration;
 use std::time::UNIX_EPOCH;
 
-use otterkeeper_core::base::id::{Index, SessionId};
-use otterkeeper_core::request::{
+use otterkeeper_sim::base::id::{Index, SessionId};
+use otterkeeper_sim::request::{
     ChangeKind, ChangeRecord, CreateMode, Explained, Moment, Request, Response, SessionStatus,
     Subject,
 };

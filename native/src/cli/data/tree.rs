@@ -1,7 +1,7 @@
 //! `tree`: draws a subtree.
 
-use otterkeeper_core::base::id::SessionId;
-use otterkeeper_core::service::path;
+use otterkeeper_sim::base::id::SessionId;
+use otterkeeper_sim::service::path;
 use serde_json::json;
 
 use crate::cli::args::values::present_znode;

@@ -7,9 +7,9 @@ use std::process::{ExitCode, Stdio};
 
 use bytes::Bytes;
 use otterkeeper_client::SessionEvent;
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::request::{Error, ReadKind, Request, Response, WatchEvent, WatchMode};
-use otterkeeper_core::wire::json;
+use otterkeeper_sim::base::id::Index;
+use otterkeeper_sim::request::{Error, ReadKind, Request, Response, WatchEvent, WatchMode};
+use otterkeeper_sim::wire::json;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt;
 

@@ -3,9 +3,9 @@
 mod output;
 
 use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::request::{Error, Op, Read, ReadKind, Reply, Request, Response};
-use otterkeeper_core::service::path;
+use otterkeeper_sim::base::id::Index;
+use otterkeeper_sim::request::{Error, Op, Read, ReadKind, Reply, Request, Response};
+use otterkeeper_sim::service::path;
 
 pub(crate) use self::output::name;
 use super::Remote;

@@ -6,13 +6,13 @@ use std::process::ExitCode;
 
 use anyhow::{Context, anyhow};
 use clap::ValueEnum;
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::scenario::export::{Export, Kind, rust_test};
-use otterkeeper_core::scenario::{Record, play};
-use otterkeeper_core::sim::Sim;
-use otterkeeper_core::trace::{Divergence, replay};
-use otterkeeper_core::wire::format::TRACE;
-use otterkeeper_core::wire::trace::{decode_trace, encode_trace};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::scenario::export::{Export, Kind, rust_test};
+use otterkeeper_sim::scenario::{Record, play};
+use otterkeeper_sim::sim::Sim;
+use otterkeeper_sim::trace::wire::{decode_trace, encode_trace};
+use otterkeeper_sim::trace::{Divergence, replay};
+use otterkeeper_sim::wire::format::TRACE;
 use serde_json::{Map, Value, json};
 
 use crate::cli::console::terminal::print_error;

@@ -16,9 +16,9 @@ use std::time::Instant;
 
 use anyhow::Context;
 use clap::builder::PossibleValuesParser;
-use otterkeeper_core::sim::shrink::{Case, RUNS};
-use otterkeeper_core::sim::swarm::{Options, Outcome, Profile, Reached, run_seed};
-use otterkeeper_core::wire::trace::encode_trace;
+use otterkeeper_sim::scenario::Case;
+use otterkeeper_sim::sim::swarm::{Options, Outcome, Profile, Reached, run_seed};
+use otterkeeper_sim::trace::wire::encode_trace;
 use serde_json::{Map, Value, json};
 
 use self::progress::progress;
@@ -206,8 +206,11 @@ fn record(seed: u64, options: &Options, path: &PathBuf) -> anyhow::Result<()> {
 fn shrink(seed: u64, options: &Options, path: &PathBuf) -> anyhow::Result<()> {
     let case = Case::of_seed(seed, options)
         .context("the run fails only with its original random faults; use --trace instead")?;
-    let bar = progress(RUNS.into(), "{bar:40} {pos}/{len} runs, {msg} faults left");
-    let small = case.shrink(RUNS, |runs, faults| {
+    let bar = progress(
+        Case::RUNS.into(),
+        "{bar:40} {pos}/{len} runs, {msg} faults left",
+    );
+    let small = case.shrink(Case::RUNS, |runs, faults| {
         bar.set_position(runs.into());
         bar.set_message(faults.to_string());
     });

@@ -2,8 +2,8 @@
 //! if it came before it at the same node or client, or if a message went from the one to the other (Lamport's
 //! "happened before").
 
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::sim::{End, Event, FlightId, SimEventKind};
+use otterkeeper_sim::base::time::Time;
+use otterkeeper_sim::sim::{End, Event, FlightId, SimEventKind};
 
 use crate::sentence::{self, Actor};
 use crate::state::{MessageTrace, Model};
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
     use crate::i18n::Lang;
     use crate::state::{Client, Intervene, Lanes, Ui};
-    use otterkeeper_core::base::time::Span;
+    use otterkeeper_sim::base::time::Span;
 
     /// Follows messages one by one: each leads to those that were sent where it had arrived.
     fn reached(traces: &[MessageTrace], from: usize, forward: bool) -> Vec<bool> {

@@ -1,10 +1,10 @@
 //! The contents and the geometry of the space-time diagram, before it is drawn. Time runs to the right.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::node::Note;
-use otterkeeper_core::raft::note::{Note as RaftNote, Role};
-use otterkeeper_core::sim::{ClientId, End, Intervention, SimEventKind};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Time;
+use otterkeeper_sim::node::Note;
+use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
+use otterkeeper_sim::sim::{ClientId, End, Intervention, SimEventKind};
 
 use crate::derived::causality::Lens;
 use crate::message::kind::KINDS;
@@ -342,7 +342,7 @@ mod tests {
     use super::*;
     use crate::i18n::Lang;
     use crate::state::{Intervene, Lanes, Model, Travel, Ui};
-    use otterkeeper_core::base::time::Span;
+    use otterkeeper_sim::base::time::Span;
 
     fn led() -> Model {
         let mut model = Model::new(5, 42, Lang::En);

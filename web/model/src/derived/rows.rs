@@ -3,7 +3,7 @@
 
 use core::cmp::Ordering;
 
-use otterkeeper_core::service::tree::{Tree, Znode};
+use otterkeeper_sim::service::tree::{Tree, Znode};
 
 /// The number of znodes on a page.
 pub const SHOWN: usize = 100;
@@ -133,8 +133,8 @@ mod tests {
     use super::*;
     use crate::i18n::Lang;
     use crate::state::{Client, Model};
-    use otterkeeper_core::base::id::NodeId;
-    use otterkeeper_core::base::time::Span;
+    use otterkeeper_sim::base::id::NodeId;
+    use otterkeeper_sim::base::time::Span;
 
     #[test]
     fn a_tree_of_thousands_is_shown_a_page_at_a_time() {

@@ -1,8 +1,8 @@
 //! The values by which nodes are compared.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::raft::note::Role;
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Time;
+use otterkeeper_sim::raft::note::Role;
 
 use crate::sentence;
 use crate::state::Model;
@@ -93,7 +93,7 @@ mod tests {
     use crate::i18n::Lang;
     use crate::state::{Client, Intervene, Ui};
     use crate::view_state::Selection;
-    use otterkeeper_core::base::time::Span;
+    use otterkeeper_sim::base::time::Span;
 
     #[test]
     fn a_node_that_is_cut_off_falls_behind_in_its_values() {

@@ -1,7 +1,7 @@
 //! Where things stand on the ZooKeeper stage: the tree hangs from a small raft, and the clients wait beyond it. A wide frame
 //! has the tree spread out above a row of clients, a tall one an outline beside a column.
 
-use otterkeeper_core::service::tree::Tree;
+use otterkeeper_sim::service::tree::Tree;
 
 use super::Aspect;
 use crate::layout::geometry::{Point, at};
@@ -225,7 +225,7 @@ mod tests {
     use super::*;
     use crate::i18n::Lang;
     use crate::state::{Client, Model, Travel};
-    use otterkeeper_core::base::time::Span;
+    use otterkeeper_sim::base::time::Span;
 
     #[test]
     fn names_lose_their_random_prefix_and_their_zeros() {

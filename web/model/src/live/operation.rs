@@ -1,7 +1,7 @@
 //! What an operator can do to the real cluster, as requests of its HTTP API.
 
 use otterkeeper_api::members::{NewMember, NextLeader};
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_sim::base::id::NodeId;
 
 use super::json::body;
 

@@ -2,13 +2,13 @@
 
 use otterkeeper_api::names::{self, MemberRole, Reason, Stream};
 use otterkeeper_api::{Decimal, cluster as api};
-use otterkeeper_core::base::id::{Index, LogId, NodeId, Term};
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::cluster_view::{ClusterView, MemberView, ServiceView};
-use otterkeeper_core::node::{Note, PeerState};
-use otterkeeper_core::raft::note::{Note as RaftNote, Role, RoleReason};
-use otterkeeper_core::raft::view::PeerView;
-use otterkeeper_core::sim::{LinkProfile, LinkState};
+use otterkeeper_sim::base::id::{Index, LogId, NodeId, Term};
+use otterkeeper_sim::base::time::Time;
+use otterkeeper_sim::cluster_view::{ClusterView, MemberView, ServiceView};
+use otterkeeper_sim::node::{Note, PeerState};
+use otterkeeper_sim::raft::note::{Note as RaftNote, Role, RoleReason};
+use otterkeeper_sim::raft::view::PeerView;
+use otterkeeper_sim::sim::{LinkProfile, LinkState};
 
 /// What one server has gathered of all members.
 #[derive(Default)]

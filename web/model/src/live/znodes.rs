@@ -16,8 +16,8 @@ pub(super) mod watchers;
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
-use otterkeeper_core::request::{Error, Op, Request, Response, WatchEvent, WatchKind, WatchMode};
-use otterkeeper_core::service::path;
+use otterkeeper_sim::request::{Error, Op, Request, Response, WatchEvent, WatchKind, WatchMode};
+use otterkeeper_sim::service::path;
 
 use self::ask::{Ask, Purpose};
 use self::chosen::Chosen;
@@ -290,8 +290,8 @@ fn first_result(response: Response) -> Result<Response, Error> {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::base::id::Index;
-    use otterkeeper_core::request::EventKind;
+    use otterkeeper_sim::base::id::Index;
+    use otterkeeper_sim::request::EventKind;
 
     use super::ask::Detail;
     use super::editor::value;

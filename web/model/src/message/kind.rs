@@ -1,8 +1,8 @@
 //! The kinds of messages, as the keys of their names.
 
-use otterkeeper_core::raft::message::Message as Raft;
-use otterkeeper_core::sim::Cargo;
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_sim::raft::message::Message as Raft;
+use otterkeeper_sim::sim::Cargo;
+use otterkeeper_sim::wire::message::Message;
 
 /// All kinds.
 pub(crate) const KINDS: [&str; 24] = [

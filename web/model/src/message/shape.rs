@@ -1,8 +1,8 @@
 //! The shapes of messages. One table serves moving messages, those that wait at a node, and the legend.
 
-use otterkeeper_core::raft::message::Message as Raft;
-use otterkeeper_core::sim::Cargo;
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_sim::raft::message::Message as Raft;
+use otterkeeper_sim::sim::Cargo;
+use otterkeeper_sim::wire::message::Message;
 
 /// The shape of a message.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

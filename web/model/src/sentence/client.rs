@@ -1,12 +1,12 @@
 //! What happens at clients, as sentences.
 
-use otterkeeper_core::recipe::group::{GroupEvent, MemberEvent};
-use otterkeeper_core::recipe::queue::{ConsumerEvent, ProducerEvent};
-use otterkeeper_core::recipe::service::DirectoryEvent;
-use otterkeeper_core::recipe::settings::{SettingsEvent, Written};
-use otterkeeper_core::recipe::{RecipeEvent, barrier, counter, election, lock};
-use otterkeeper_core::request::Response;
-use otterkeeper_core::sim::{ClientEvent, ClientId};
+use otterkeeper_sim::recipe::group::{GroupEvent, MemberEvent};
+use otterkeeper_sim::recipe::queue::{ConsumerEvent, ProducerEvent};
+use otterkeeper_sim::recipe::service::DirectoryEvent;
+use otterkeeper_sim::recipe::settings::{SettingsEvent, Written};
+use otterkeeper_sim::recipe::{RecipeEvent, barrier, counter, election, lock};
+use otterkeeper_sim::request::Response;
+use otterkeeper_sim::sim::{ClientEvent, ClientId};
 
 use super::{client_name, close_reason};
 use crate::command;

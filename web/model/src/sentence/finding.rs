@@ -1,9 +1,9 @@
 //! Findings of the checker, and why nodes halt, as sentences.
 
-use otterkeeper_core::base::id::{Index, NodeId, Term};
-use otterkeeper_core::raft::halt::Halt;
-use otterkeeper_core::sim::Finding;
-use otterkeeper_core::sim::linear::{Met, Misfit};
+use otterkeeper_sim::base::id::{Index, NodeId, Term};
+use otterkeeper_sim::raft::halt::Halt;
+use otterkeeper_sim::sim::Finding;
+use otterkeeper_sim::sim::judge::{Met, Misfit};
 
 use super::client_name;
 use crate::i18n::{Word, Words};

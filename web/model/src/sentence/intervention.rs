@@ -1,8 +1,8 @@
 //! Interventions as sentences.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::recipe::RecipeCommand;
-use otterkeeper_core::sim::{ClientId, Intervention};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::recipe::RecipeCommand;
+use otterkeeper_sim::sim::{ClientId, Intervention};
 
 use super::{client_name, percent};
 use crate::command;

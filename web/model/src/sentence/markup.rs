@@ -1,7 +1,7 @@
 //! The markup in the texts of lessons: `*term*`, `[client]` and `` `code` ``. Nodes need none, because a text names
 //! them as every sentence does.
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_sim::base::id::NodeId;
 
 use crate::i18n::Words;
 

@@ -1,7 +1,7 @@
 //! Messages as sentences: their kind, their ends, and what messages between nodes say.
 
-use otterkeeper_core::raft::message::Message as Raft;
-use otterkeeper_core::sim::{Cargo, End, Flight};
+use otterkeeper_sim::raft::message::Message as Raft;
+use otterkeeper_sim::sim::{Cargo, End, Flight};
 
 use super::client_name;
 use crate::i18n::Words;

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use otterkeeper_core::scenario::Record;
+use otterkeeper_sim::scenario::Record;
 
 use super::{OpenError, SharedRun};
 use crate::clusters;

@@ -1,7 +1,7 @@
 //! What the page showed, as readable parts of a link. What makes no sense is ignored.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::sim::{ClientId, FlightId};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::sim::{ClientId, FlightId};
 
 use crate::view_state::{Selection, Tab, ViewState};
 

@@ -1,10 +1,10 @@
 //! What a visitor can do, by subject. Each subject is an enum of its own, and the model handles it in one
 //! match without a wildcard: a variant that is not handled does not compile.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::scenario::Wanted;
-use otterkeeper_core::sim::{ClientId, FlightId, Guarantee};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::scenario::Wanted;
+use otterkeeper_sim::sim::{ClientId, FlightId, Guarantee};
 
 use super::Until;
 use crate::export_format::Format;

@@ -5,11 +5,11 @@ use otterkeeper_api::dev::{
     self as api, ClientName, DemoRequest, NodeRequest, NodeState, SplitRequest, WriteRequest,
     WriteState,
 };
-use otterkeeper_core::base::id::{Index, LogId, NodeId, Term};
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::cluster_view::{ClusterView, MemberView, leader};
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::sim::{ClientId, LinkProfile, LinkState};
+use otterkeeper_sim::base::id::{Index, LogId, NodeId, Term};
+use otterkeeper_sim::base::time::Time;
+use otterkeeper_sim::cluster_view::{ClusterView, MemberView, leader};
+use otterkeeper_sim::raft::note::Role;
+use otterkeeper_sim::sim::{ClientId, LinkProfile, LinkState};
 
 use super::clients::console::word;
 use super::observed::news::{Chronicle, Deed};

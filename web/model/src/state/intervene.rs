@@ -3,10 +3,10 @@
 mod rehearsal;
 mod script_lines;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::scenario;
-use otterkeeper_core::sim::{FlightId, Intervention};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::scenario;
+use otterkeeper_sim::sim::{FlightId, Intervention};
 
 use self::rehearsal::rehearse;
 use super::{Intervene, Model, votes};

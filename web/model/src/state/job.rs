@@ -2,9 +2,9 @@
 //! is done in slices between frames. A web worker would have to load the whole module a second time, and to
 //! copy the run.
 
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::scenario::export::{Export, rust_test};
-use otterkeeper_core::scenario::{Goal, Record, Search, Shrink, Wanted};
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::scenario::export::{Export, rust_test};
+use otterkeeper_sim::scenario::{Goal, Record, Search, Shrink, Wanted};
 
 use super::{Model, Notice, Run, Work};
 use crate::clusters;

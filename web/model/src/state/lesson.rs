@@ -11,9 +11,9 @@ mod visitor;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::scenario::{Lesson, Progress, Step};
-use otterkeeper_core::sim::Event;
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::scenario::{Lesson, Progress, Step};
+use otterkeeper_sim::sim::Event;
 
 pub use self::names::{CLIENT_NAMES, NODE_NAMES};
 use self::task::Deeds;

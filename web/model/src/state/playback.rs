@@ -6,7 +6,7 @@ mod replay;
 pub(super) mod travel;
 pub(super) mod until;
 
-use otterkeeper_core::base::time::Span;
+use otterkeeper_sim::base::time::Span;
 
 use super::{SPEEDS, Until};
 

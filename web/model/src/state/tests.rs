@@ -1,8 +1,8 @@
 //! Stories of the model, without a browser.
 
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::sim::linear::Judgement;
-use otterkeeper_core::sim::{CallEnd, ClientEvent, ClientId, Event, SimEventKind};
+use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::sim::judge::Judgement;
+use otterkeeper_sim::sim::{CallEnd, ClientEvent, ClientId, Event, SimEventKind};
 
 use super::*;
 use crate::command::{self, Line};
@@ -404,6 +404,6 @@ fn a_znode_is_deleted_with_all_below_it() {
         assert!(tree.get(path).is_none(), "{path}");
     }
     let kept = tree.get("/ab").expect("it only has the same letters");
-    let rights = otterkeeper_core::service::acl::text(&tree.acl_of(kept));
+    let rights = otterkeeper_sim::service::acl::text(&tree.acl_of(kept));
     assert_eq!(rights, "world:anyone:cdrwa");
 }

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use otterkeeper_core::scenario::Record;
+use otterkeeper_sim::scenario::Record;
 use otterkeeper_web_model::i18n::Lang;
 use otterkeeper_web_model::shared_run::{CORE, SharedRun};
 use otterkeeper_web_model::state::Model;

@@ -1,6 +1,6 @@
 //! The four actions, which are always in sight. The filled one is the best next move, and a disabled one says why.
 
-use otterkeeper_core::sim::Intervention;
+use otterkeeper_sim::sim::Intervention;
 use otterkeeper_web_model::state::{Client, Intervene, Model, Move, Travel, Ui};
 use yew::prelude::*;
 

@@ -1,8 +1,8 @@
 //! The play bar: buttons, speed, the time line with its marks, and the clock. The frame loop moves the head
 //! on the time line and sets the clock.
 
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::sim::SimEventKind;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::sim::SimEventKind;
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::state::weight;
 use otterkeeper_web_model::state::{Lanes, Model, SPEEDS, Travel};

@@ -1,6 +1,6 @@
 //! Documents for print: the summary of a lesson, and the page for teachers.
 
-use otterkeeper_core::scenario::{Lesson, Order};
+use otterkeeper_sim::scenario::{Lesson, Order};
 use otterkeeper_web_model::clusters::{key_of, lessons, screens_of};
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::screens::{ANSWER, BREAK, QUESTION, Screen};

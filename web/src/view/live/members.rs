@@ -3,8 +3,8 @@
 use core::ops::RangeInclusive;
 
 use otterkeeper_api::names::MemberRole;
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::raft::note::Role;
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::derived::values::value;
 use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::live::{Live, Member, Operation, Report, Settings};

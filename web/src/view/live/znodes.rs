@@ -6,7 +6,7 @@ mod dialogs;
 mod tree;
 mod value;
 
-use otterkeeper_core::request::Error;
+use otterkeeper_sim::request::Error;
 use otterkeeper_web_model::command::error_name;
 use otterkeeper_web_model::i18n::{Word, Words};
 use otterkeeper_web_model::live::{Ask, BROWSER, Dialog, Live, Znodes};

@@ -1,8 +1,8 @@
 //! The clients with their sessions, and a command line with the commands of zkCli.
 
-use otterkeeper_core::recipe::{RecipeKind, RecipeStatus};
-use otterkeeper_core::request::Error;
-use otterkeeper_core::sim::{ClientId, ClientView};
+use otterkeeper_sim::recipe::{RecipeKind, RecipeStatus};
+use otterkeeper_sim::request::Error;
+use otterkeeper_sim::sim::{ClientId, ClientView};
 use otterkeeper_web_model::command::{Body, Line, Mistake, USAGE, error_name};
 use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::sentence;

@@ -7,12 +7,12 @@ mod chart;
 mod groups;
 mod plot;
 
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::node::Note;
-use otterkeeper_core::raft::note::{Note as RaftNote, Role};
-use otterkeeper_core::request::{Request, Response};
-use otterkeeper_core::sim::linear::{Behind, Judgement};
-use otterkeeper_core::sim::{Call, CallEnd, ClientEvent, ClientId, SimEventKind};
+use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::node::Note;
+use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
+use otterkeeper_sim::request::{Request, Response};
+use otterkeeper_sim::sim::judge::{Behind, Judgement};
+use otterkeeper_sim::sim::{Call, CallEnd, ClientEvent, ClientId, SimEventKind};
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::i18n::seconds;

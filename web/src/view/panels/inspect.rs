@@ -1,13 +1,13 @@
 //! All that is known of the selected node, message or link. A changed value flashes, because each value is an
 //! element of its own.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::cluster_view::MemberView;
-use otterkeeper_core::node::PeerState;
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::sim::{Cargo, DiskView, End, Flight};
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::cluster_view::MemberView;
+use otterkeeper_sim::node::PeerState;
+use otterkeeper_sim::raft::note::Role;
+use otterkeeper_sim::sim::{Cargo, DiskView, End, Flight};
+use otterkeeper_sim::wire::message::Message;
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::i18n::{Word, Words};
@@ -280,7 +280,7 @@ fn message(props: &PanelProps, model: &Model, flight: &Flight) -> Html {
             if let Message::Raft(raft) = &**message {
                 quote = sentence::says(words, raft);
                 list.push((words.get("message-term"), raft.term().to_string()));
-                if let otterkeeper_core::raft::message::Message::Append {
+                if let otterkeeper_sim::raft::message::Message::Append {
                     entries: carried, ..
                 } = raft
                 {

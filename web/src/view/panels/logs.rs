@@ -2,8 +2,8 @@
 //! an entry that is not committed is dashed, and that of a truncated entry sinks. Without all panels only the writes of
 //! clients are shown.
 
-use otterkeeper_core::base::id::{Index, NodeId};
-use otterkeeper_core::cluster_view::MemberView;
+use otterkeeper_sim::base::id::{Index, NodeId};
+use otterkeeper_sim::cluster_view::MemberView;
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Copies, Model, Ui};

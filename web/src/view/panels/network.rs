@@ -1,7 +1,7 @@
 //! The network: loss, delay and load for all links, and a matrix that cuts single directions by mouse or
 //! keyboard.
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Intervene, delays, is_up};
 use yew::prelude::*;

@@ -4,7 +4,7 @@ mod branches;
 pub(crate) mod compare;
 mod find;
 
-use otterkeeper_core::base::time::Span;
+use otterkeeper_sim::base::time::Span;
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Branch, Model, Timeline, Travel, Until};

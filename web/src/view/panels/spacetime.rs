@@ -4,9 +4,9 @@
 use core::cell::RefCell;
 use std::rc::Rc;
 
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::sim::{End, FlightId};
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::raft::note::Role;
+use otterkeeper_sim::sim::{End, FlightId};
 use otterkeeper_web_model::derived::diagram::{Diagram, LEFT, State, name};
 use otterkeeper_web_model::i18n::Word;
 use otterkeeper_web_model::i18n::seconds;

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use otterkeeper_core::sim::linear::{Judgement, Misfit};
-use otterkeeper_core::sim::{
+use otterkeeper_sim::sim::judge::{Judgement, Misfit};
+use otterkeeper_sim::sim::{
     ClientEvent, ClientId, Event, Guarantee, Intervention, Invariant, SimEventKind,
 };
 use otterkeeper_web_model::command;
@@ -181,8 +181,8 @@ fn attempt(event: &Event) -> Option<ClientId> {
 
 /// The CSS class of the term that an event is about.
 fn term(event: &Event) -> Option<String> {
-    use otterkeeper_core::node::Note;
-    use otterkeeper_core::raft::note::Note as Raft;
+    use otterkeeper_sim::node::Note;
+    use otterkeeper_sim::raft::note::Note as Raft;
     match &event.what {
         SimEventKind::Note {
             note: Note::Raft(Raft::Role { term, .. } | Raft::Voted { term, .. }),

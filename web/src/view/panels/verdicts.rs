@@ -1,8 +1,8 @@
 //! The invariants, which are checked after every event, and whether a majority of the nodes serves.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::cluster_view::ClusterView;
-use otterkeeper_core::sim::Guarantee;
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::cluster_view::ClusterView;
+use otterkeeper_sim::sim::Guarantee;
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Action, Travel, Ui, together};

@@ -1,9 +1,9 @@
 //! The znodes as the chosen node has applied them, and the Stat of one of them.
 
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::base::words::quoted;
-use otterkeeper_core::request::{Acl, CreateMode};
-use otterkeeper_core::service::tree::{Tree, Znode};
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::base::words::quoted;
+use otterkeeper_sim::request::{Acl, CreateMode};
+use otterkeeper_sim::service::tree::{Tree, Znode};
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::derived::rows::{self, SHOWN, page};
 use otterkeeper_web_model::i18n::seconds;

@@ -1,7 +1,7 @@
 //! Both directions of each link. Only those from a leader and those that are cut are drawn; the others appear under the pointer.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::raft::note::Role;
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::i18n::Lang;
 use otterkeeper_web_model::layout::Layout;
 use otterkeeper_web_model::layout::geometry::{Point, between, line};

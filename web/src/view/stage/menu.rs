@@ -1,6 +1,6 @@
 //! The menu of a node, clear of all otters: what can be done to it, each with a line that says what that means.
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Action, Intervene, Model, Ui};
 use yew::prelude::*;

@@ -1,9 +1,9 @@
 //! A node as an otter in the colour of its term, holding the value that it has applied. All that it shows is in its
 //! properties, so that it is drawn again only when one of them changes. The frame loop moves its timer arc.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::cluster_view::MemberView;
-use otterkeeper_core::raft::note::Role;
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::cluster_view::MemberView;
+use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::derived::values::{VALUES, value};
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::layout::geometry::{Point, at};

@@ -4,7 +4,7 @@
 use core::cell::RefCell;
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_web_model::layout::Layout;
 use otterkeeper_web_model::layout::geometry::{Point, cross};
 use otterkeeper_web_model::state::{Intervene, Ui};

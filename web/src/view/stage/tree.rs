@@ -4,8 +4,8 @@
 mod cards;
 mod tags;
 
-use otterkeeper_core::request::CreateMode;
-use otterkeeper_core::service::tree::Znode;
+use otterkeeper_sim::request::CreateMode;
+use otterkeeper_sim::service::tree::Znode;
 use otterkeeper_web_model::layout::geometry::{Point, at};
 use otterkeeper_web_model::layout::tree::{Box, TreeLayout};
 use otterkeeper_web_model::state::{Model, Ui};

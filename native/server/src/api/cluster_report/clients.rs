@@ -5,12 +5,12 @@ use core::net::{IpAddr, SocketAddr};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use otterkeeper_api::{Decimal, clients as api};
-use otterkeeper_core::base::id::{NodeId, SessionId};
-use otterkeeper_core::node::ConnView;
-use otterkeeper_core::request::WatchKind;
-use otterkeeper_core::service::machine::Machine;
-use otterkeeper_core::service::path;
-use otterkeeper_core::service::watch::Watches;
+use otterkeeper_node::base::id::{NodeId, SessionId};
+use otterkeeper_node::node::ConnView;
+use otterkeeper_node::request::WatchKind;
+use otterkeeper_node::service::machine::Machine;
+use otterkeeper_node::service::path;
+use otterkeeper_node::service::watch::Watches;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::task::spawn_blocking;

@@ -3,11 +3,11 @@
 use otterkeeper_api::Decimal;
 use otterkeeper_api::cluster::{Link, Report, RoleChange};
 use otterkeeper_api::names::{self, Reason, State, Stream};
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::node::{PeerState, View};
-use otterkeeper_core::raft::configuration::MemberRole;
-use otterkeeper_core::raft::note::{Role, RoleReason};
-use otterkeeper_core::raft::view::PeerView;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::members::MemberRole;
+use otterkeeper_node::node::{PeerState, View};
+use otterkeeper_node::raft::note::{Role, RoleReason};
+use otterkeeper_node::raft::view::PeerView;
 use serde::{Deserialize, Serialize};
 
 use super::ms_since_1970;

@@ -5,7 +5,7 @@ use axum::extract::{Extension, MatchedPath, Query, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use otterkeeper_core::service::machine::Machine;
+use otterkeeper_node::service::machine::Machine;
 use sha2::{Digest, Sha256};
 
 use super::input::{Caller, credentials};

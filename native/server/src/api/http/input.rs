@@ -10,8 +10,8 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
 use futures_util::StreamExt;
 pub(super) use otterkeeper_api::flag;
-use otterkeeper_core::config::SHORT_REQUEST_BYTES;
-use otterkeeper_core::request::{Error, Identity};
+use otterkeeper_node::config::SHORT_REQUEST_BYTES;
+use otterkeeper_node::request::{Error, Identity};
 use serde::de::DeserializeOwned;
 
 use super::port::Arrival;

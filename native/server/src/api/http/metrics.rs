@@ -5,9 +5,9 @@ mod zookeeper;
 
 use core::fmt::{Display, Write};
 
-use otterkeeper_core::node::View;
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::service::quota::{Limits, Usage};
+use otterkeeper_node::node::View;
+use otterkeeper_node::raft::note::Role;
+use otterkeeper_node::service::quota::{Limits, Usage};
 
 use super::site::Site;
 use crate::api::zookeeper::Monitor;

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::ErrorReply;
-use otterkeeper_core::request::Error;
+use otterkeeper_node::request::Error;
 
 /// Why a request is not carried out.
 #[derive(Debug)]

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use otterkeeper_core::node::View;
+use otterkeeper_node::node::View;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_local;
 

@@ -21,7 +21,7 @@ use axum::extract::{DefaultBodyLimit, Request};
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::{MethodRouter, any, delete, get, post, put};
-use otterkeeper_core::config::SHORT_REQUEST_BYTES;
+use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 
 use super::refusal::Refusal;
 use super::site::SiteHandle;

@@ -1,9 +1,9 @@
 //! What a client's text or binary frame says.
 
 use axum::extract::ws::Message;
-use otterkeeper_core::request::Request;
-use otterkeeper_core::wire::client::{ClientFrame, decode_client};
-use otterkeeper_core::wire::json::{self, JsonError};
+use otterkeeper_node::request::Request;
+use otterkeeper_node::wire::client::{ClientFrame, decode_client};
+use otterkeeper_node::wire::json::{self, JsonError};
 
 use super::PONG;
 

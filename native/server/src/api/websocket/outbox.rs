@@ -6,11 +6,11 @@ use std::rc::Rc;
 
 use axum::extract::ws::Message;
 use bytes::Bytes;
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::flow::{Limits, Window};
-use otterkeeper_core::request::{CloseReason, Error, Reply, Response, WatchEvent};
-use otterkeeper_core::wire::client::{ServerFrame, encode_server};
-use otterkeeper_core::wire::json;
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::flow::{Limits, Window};
+use otterkeeper_node::request::{CloseReason, Error, Reply, Response, WatchEvent};
+use otterkeeper_node::wire::client::{ServerFrame, encode_server};
+use otterkeeper_node::wire::json;
 use tokio::sync::Notify;
 
 use super::PONG;

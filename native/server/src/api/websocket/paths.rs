@@ -3,8 +3,8 @@
 
 use std::borrow::Cow;
 
-use otterkeeper_core::request::{Change, Op, Read, ReadKind, Request, Subject};
-use otterkeeper_core::service::path;
+use otterkeeper_node::request::{Change, Op, Read, ReadKind, Request, Subject};
+use otterkeeper_node::service::path;
 
 /// Why the request cannot be carried out, if it names one path and that is not valid.
 pub(super) fn complaint(request: &Request) -> Option<String> {
@@ -48,7 +48,7 @@ fn path_of_change(op: &Op) -> Cow<'_, str> {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::wire::json::decode_request;
+    use otterkeeper_node::wire::json::decode_request;
 
     use super::*;
 

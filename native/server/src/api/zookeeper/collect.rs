@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::node::{ConnView, PeerState, View};
-use otterkeeper_core::raft::configuration::{self, Reader};
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::raft::view::PeerView;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::base::time::{Span, Time};
+use otterkeeper_node::members::{self as configuration, Reader};
+use otterkeeper_node::node::{ConnView, PeerState, View};
+use otterkeeper_node::raft::note::Role;
+use otterkeeper_node::raft::view::PeerView;
 
 use super::four_letter_words::{self, Facts, MoreFacts};
 use super::{Monitor, Server};
@@ -211,7 +211,7 @@ fn directory_bytes(data: &str) -> (u64, u64) {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::base::id::Index;
+    use otterkeeper_node::base::id::Index;
 
     use super::*;
 

@@ -19,9 +19,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::{Buf, Bytes, BytesMut};
-use otterkeeper_core::base::id::{ConnId, Index};
-use otterkeeper_core::node::{CloseReason, Notice};
-use otterkeeper_core::request::{Extension, Identity, Request};
+use otterkeeper_node::base::id::{ConnId, Index};
+use otterkeeper_node::node::{CloseReason, Notice};
+use otterkeeper_node::request::{Extension, Identity, Request};
 use tokio::io::AsyncReadExt;
 use tokio::time::Sleep;
 

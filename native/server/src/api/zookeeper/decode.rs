@@ -1,12 +1,12 @@
 //! Decodes the frames of a client into requests. Meaning and permission of a request are checked by the core.
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{Index, SessionId};
-use otterkeeper_core::request::{
+use otterkeeper_node::base::id::{Index, SessionId};
+use otterkeeper_node::request::{
     Connect, CreateMode, Error, Op, Read, ReadKind, Reconfig, Request, SetWatches, WatchKind,
     WatchMode,
 };
-use otterkeeper_core::service::path;
+use otterkeeper_node::service::path;
 
 pub use crate::net::jute::Malformed;
 use crate::net::jute::{Decode as _, Reader};

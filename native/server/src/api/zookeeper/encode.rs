@@ -1,9 +1,9 @@
 //! Encodes replies and watch events into the out-buffer of a connection.
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::node::DataNow;
-use otterkeeper_core::request::{Error, Reply, Response, WatchEvent};
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::node::DataNow;
+use otterkeeper_node::request::{Error, Reply, Response, WatchEvent};
 
 use super::decode::op;
 use crate::net::jute::Write;

@@ -3,8 +3,8 @@
 
 use core::fmt::{self, Write};
 
-use otterkeeper_core::request::Identity;
-use otterkeeper_core::service::acl::SUPER;
+use otterkeeper_node::request::Identity;
+use otterkeeper_node::service::acl::SUPER;
 
 use crate::security::Security;
 use crate::security::access_table::Access;

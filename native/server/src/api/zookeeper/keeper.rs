@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use otterkeeper_core::config::EXTENSIONS_LEVEL;
-use otterkeeper_core::request::{
+use otterkeeper_node::config::EXTENSIONS_LEVEL;
+use otterkeeper_node::request::{
     Error, Extension, Op, Read, ReadKind, Reply, Request, Response, Stat,
 };
 

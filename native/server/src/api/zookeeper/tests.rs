@@ -1,8 +1,8 @@
 //! Byte sequences of the protocol.
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{Index, SessionId};
-use otterkeeper_core::request::{
+use otterkeeper_node::base::id::{Index, SessionId};
+use otterkeeper_node::request::{
     Acl, Connect, CreateMode, Error, EventKind, Identity, Op, Read, ReadKind, Reconfig, Reply,
     Request, Response, SetWatches, Stat, WatchEvent, WatchKind, WatchMode,
 };

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use humantime::{format_rfc3339_seconds, parse_rfc3339};
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_node::base::id::NodeId;
 
 use super::file::verify;
 use crate::os::atomic_file::{AtomicFile, PARTIAL};

@@ -3,8 +3,8 @@
 use core::iter::once;
 use std::io::{self, BufRead, ErrorKind, Read};
 
-use otterkeeper_core::raft::message::SnapshotMeta;
-use otterkeeper_core::service::machine::Machine;
+use otterkeeper_node::raft::message::SnapshotMeta;
+use otterkeeper_node::service::machine::Machine;
 
 use crate::storage::snapshots::file::{MAGIC, description, piece};
 

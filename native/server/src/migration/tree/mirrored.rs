@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use otterkeeper_core::service::command::{Mirror, MirroredChange, MirroredZnode};
-use otterkeeper_core::service::machine::Machine;
-use otterkeeper_core::service::path;
+use otterkeeper_node::service::command::{Mirror, MirroredChange, MirroredZnode};
+use otterkeeper_node::service::machine::Machine;
+use otterkeeper_node::service::path;
 
 use super::Tree;
 
@@ -105,9 +105,9 @@ impl Tree {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::base::id::{Index, NodeId};
-    use otterkeeper_core::base::time::Time;
-    use otterkeeper_core::service::command::{Applied, Command, Origin};
+    use otterkeeper_node::base::id::{Index, NodeId};
+    use otterkeeper_node::base::time::Time;
+    use otterkeeper_node::service::command::{Applied, Command, Origin};
 
     use super::super::super::transaction::{Change, Create, Transaction};
     use super::*;

@@ -2,8 +2,8 @@
 
 use core::fmt;
 
-use otterkeeper_core::base::id::SessionId;
-use otterkeeper_core::service::machine::ImportedSession;
+use otterkeeper_node::base::id::SessionId;
+use otterkeeper_node::service::machine::ImportedSession;
 
 use super::{Tree, is_ttl};
 

@@ -1,9 +1,9 @@
 //! Admission of peers: what a member says about itself in a handshake, and which handshakes it accepts.
 
-use otterkeeper_core::base::id::{Index, NodeId, ReplicaId};
-use otterkeeper_core::config::FEATURE_LEVEL;
-use otterkeeper_core::raft::configuration::Member as Configured;
-use otterkeeper_core::raft::halt::Halt;
+use otterkeeper_node::base::id::{Index, NodeId, ReplicaId};
+use otterkeeper_node::config::FEATURE_LEVEL;
+use otterkeeper_node::members::Member as Configured;
+use otterkeeper_node::raft::halt::Halt;
 
 use super::provisional::KEEP_ONE_CLUSTER;
 use crate::driver::NodeHandle;

@@ -4,10 +4,10 @@
 use core::time::Duration;
 use std::time::Instant;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::node::{Admin, Objection};
-use otterkeeper_core::raft::configuration::{Member, MemberRole};
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::base::time::Span;
+use otterkeeper_node::members::{Member, MemberRole};
+use otterkeeper_node::node::{Admin, Objection};
 use tokio::time::sleep;
 
 use super::growth::add_command;

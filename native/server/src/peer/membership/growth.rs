@@ -4,7 +4,7 @@
 use core::cell::{Cell, RefCell};
 use core::time::Duration;
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_node::base::id::NodeId;
 use tokio::time::sleep;
 
 use crate::driver::NodeHandle;

@@ -3,9 +3,9 @@
 
 use core::time::Duration;
 
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::node::{Admin, Objection};
-use otterkeeper_core::raft::configuration::Member;
+use otterkeeper_node::base::time::Span;
+use otterkeeper_node::members::Member;
+use otterkeeper_node::node::{Admin, Objection};
 use tokio::time::sleep;
 
 use crate::driver::NodeHandle;

@@ -6,8 +6,8 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::node::Notice;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::node::Notice;
 use tokio::task::spawn_local;
 use tokio::time::sleep;
 

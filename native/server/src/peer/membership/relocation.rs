@@ -9,9 +9,9 @@ use core::net::SocketAddr;
 use core::time::Duration;
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::{Index, NodeId, ReplicaId};
-use otterkeeper_core::node::{Admin, Reconfigure, View};
-use otterkeeper_core::raft::configuration::{Change, Configuration, Member, is_named};
+use otterkeeper_node::base::id::{Index, NodeId, ReplicaId};
+use otterkeeper_node::members::{Change, Configuration, Member, is_named};
+use otterkeeper_node::node::{Admin, Reconfigure, View};
 use tokio::time::sleep;
 
 use crate::driver::NodeHandle;

@@ -4,8 +4,8 @@
 use core::time::Duration;
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::{NodeId, ReplicaId};
-use otterkeeper_core::raft::configuration::{Configuration, Member, MemberRole};
+use otterkeeper_node::base::id::{NodeId, ReplicaId};
+use otterkeeper_node::members::{Configuration, Member, MemberRole};
 use tokio::task::spawn_local;
 use tokio::time::sleep;
 

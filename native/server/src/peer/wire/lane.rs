@@ -6,7 +6,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use futures_util::SinkExt;
 use futures_util::stream::SplitSink;
-use otterkeeper_core::flow::LinkQueue;
+use otterkeeper_node::flow::LinkQueue;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;

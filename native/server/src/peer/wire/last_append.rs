@@ -3,10 +3,10 @@
 use core::cell::RefCell;
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{Index, LogId, Term};
-use otterkeeper_core::raft::message::Message as RaftMessage;
-use otterkeeper_core::wire;
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_node::base::id::{Index, LogId, Term};
+use otterkeeper_node::raft::message::Message as RaftMessage;
+use otterkeeper_node::wire;
+use otterkeeper_node::wire::message::Message;
 
 /// What distinguishes the appends of one step: the leader's term, the entry before the first, the number of entries, and
 /// the commit index. All of them come from the log of one leader.
@@ -42,8 +42,8 @@ impl LastAppend {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::base::time::Time;
-    use otterkeeper_core::raft::message::{Entry, Payload};
+    use otterkeeper_node::base::time::Time;
+    use otterkeeper_node::raft::message::{Entry, Payload};
 
     use super::*;
 

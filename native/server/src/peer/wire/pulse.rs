@@ -2,8 +2,8 @@
 //! acknowledged.
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{Index, ReplicaId};
-use otterkeeper_core::base::time::Time;
+use otterkeeper_node::base::id::{Index, ReplicaId};
+use otterkeeper_node::base::time::Time;
 
 /// Limit on the pairs in one pulse. A WebSocket's ping carries at most 125 bytes.
 const PAIRS: usize = 7;

@@ -5,7 +5,7 @@ use core::time::Duration;
 use std::time::Instant;
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_node::base::id::NodeId;
 
 use crate::peer::Peers;
 

@@ -5,9 +5,9 @@ use core::str::FromStr;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use otterkeeper_core::node::digest_id;
-use otterkeeper_core::request::{Identity, Request};
-use otterkeeper_core::service::acl::SUPER;
+use otterkeeper_node::node::digest_id;
+use otterkeeper_node::request::{Identity, Request};
+use otterkeeper_node::service::acl::SUPER;
 use sha2::Digest;
 
 /// The scheme that replaces one which was judged here. The node confirms it in its turn, and adds no identity for it.

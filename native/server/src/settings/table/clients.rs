@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use otterkeeper_core::config::MAX_REQUEST_BYTES;
+use otterkeeper_node::config::MAX_REQUEST_BYTES;
 
 use super::{DAY_MS, MAX_U32};
 use crate::settings::setting::{Preset, Setting, Value};

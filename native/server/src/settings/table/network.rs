@@ -2,8 +2,8 @@
 
 use core::time::Duration;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::raft::configuration::named_with_election_port;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::members::named_with_election_port;
 
 use super::DAY_MS;
 use crate::api::zookeeper::four_letter_words;

@@ -1,6 +1,6 @@
 //! Timers of elections, reads and sessions.
 
-use otterkeeper_core::base::time::Span;
+use otterkeeper_node::base::time::Span;
 
 use super::{DAY_MS, MAX_U32};
 use crate::settings::setting::{Preset, Setting, Value};

@@ -1,10 +1,10 @@
 //! Writes a subtree of one state as the lines of an export.
 
-use otterkeeper_core::base::id::{Index, SessionId};
-use otterkeeper_core::request::{Acl, Error, Identity, Read, ReadKind, Response as Reply};
-use otterkeeper_core::service::machine::Machine;
-use otterkeeper_core::service::path;
-use otterkeeper_core::service::tree::{Tree, Znode};
+use otterkeeper_node::base::id::{Index, SessionId};
+use otterkeeper_node::request::{Acl, Error, Identity, Read, ReadKind, Response as Reply};
+use otterkeeper_node::service::machine::Machine;
+use otterkeeper_node::service::path;
+use otterkeeper_node::service::tree::{Tree, Znode};
 use serde::Serialize;
 
 use super::{Checksum, End, FORMAT, Head, Kind, QuotaLine, ZnodeLine};

@@ -8,8 +8,8 @@
 use core::fmt;
 
 use bytes::Bytes;
-use otterkeeper_core::node::SnapshotImage;
-use otterkeeper_core::raft::message::SnapshotMeta;
+use otterkeeper_node::node::SnapshotImage;
+use otterkeeper_node::raft::message::SnapshotMeta;
 
 use crate::storage::wal::layout::{Reader, put_meta};
 

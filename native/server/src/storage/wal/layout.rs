@@ -2,12 +2,12 @@
 //! decides where groups are written, and `recover` what an unreadable group means.
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{Index, LogId, NodeId, Term};
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::config::MAX_COUNTER;
-use otterkeeper_core::node::Records;
-use otterkeeper_core::raft::message::{Entry, Payload, SnapshotMeta, Vote};
-use otterkeeper_core::wire;
+use otterkeeper_node::base::id::{Index, LogId, NodeId, Term};
+use otterkeeper_node::base::time::Time;
+use otterkeeper_node::config::MAX_COUNTER;
+use otterkeeper_node::node::Records;
+use otterkeeper_node::raft::message::{Entry, Payload, SnapshotMeta, Vote};
+use otterkeeper_node::wire;
 
 /// Version of the log, which each segment names first. Every change of a record's bytes needs a new version.
 pub(super) const VERSION: u32 = 1;
@@ -397,8 +397,8 @@ impl<'a> Reader<'a> {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::base::id::NodeId;
-    use otterkeeper_core::raft::configuration::Configuration;
+    use otterkeeper_node::base::id::NodeId;
+    use otterkeeper_node::members::Configuration;
 
     use super::*;
 

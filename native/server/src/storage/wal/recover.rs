@@ -5,9 +5,9 @@ use core::fmt;
 use std::collections::VecDeque;
 use std::io;
 
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::node::reaches_mark;
-use otterkeeper_core::raft::message::Entry;
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::node::reaches_mark;
+use otterkeeper_node::raft::message::Entry;
 
 use super::layout::{self, Place, Record, SECTOR, State};
 use super::segment::{FILLING, Preparation, segment_name};

@@ -5,15 +5,15 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, bail};
-use otterkeeper_core::base::id::LogId;
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::node::Boot;
-use otterkeeper_core::raft::configuration::Configuration;
-use otterkeeper_core::raft::message::Payload;
-use otterkeeper_core::service::command::Command;
-use otterkeeper_core::wire;
 use otterkeeper_server::storage::identity::Identity;
 use otterkeeper_server::storage::store::Store;
+use otterkeeper_sim::base::id::LogId;
+use otterkeeper_sim::base::time::Time;
+use otterkeeper_sim::members::Configuration;
+use otterkeeper_sim::node::Boot;
+use otterkeeper_sim::raft::message::Payload;
+use otterkeeper_sim::service::command::Command;
+use otterkeeper_sim::wire;
 
 pub(super) struct Survivor {
     pub(super) identity: Identity,

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, anyhow};
 use clap::builder::PossibleValuesParser;
-use otterkeeper_core::scenario::{Search, Wanted};
+use otterkeeper_sim::scenario::{Search, Wanted};
 use serde_json::json;
 
 use super::progress::progress;

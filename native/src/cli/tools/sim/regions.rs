@@ -3,11 +3,11 @@
 //! not part of it.
 
 use comfy_table::{Table, presets};
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::config::{BATCH_WAIT, RESERVE_WAIT};
-use otterkeeper_core::request::{Acl, CreateMode, Op, Request};
-use otterkeeper_core::sim::{CallEnd, ClientId, Intervention, Sim, SimConfig};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::config::{BATCH_WAIT, RESERVE_WAIT};
+use otterkeeper_sim::request::{Acl, CreateMode, Op, Request};
+use otterkeeper_sim::sim::{CallEnd, ClientId, Intervention, Sim, SimConfig};
 use serde_json::{Value, json};
 
 /// The time in ms that a message takes there and back, between the first and the second region, and so on.

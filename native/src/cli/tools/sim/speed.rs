@@ -2,8 +2,8 @@
 //! machine does not change. The cases are five members under the usual load (50 operations a second, half of
 //! them writes), with and without invariants, and an idle hour.
 
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::sim::{Sim, SimConfig, Workload};
+use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::sim::{Sim, SimConfig, Workload};
 use serde_json::{Value, json};
 
 use crate::cli::tools::bench::usage;

@@ -1,8 +1,8 @@
 //! Requests of the znode browser, each with what its answer is for.
 
 use bytes::Bytes;
-use otterkeeper_core::request::{Read, ReadKind, Request};
-use otterkeeper_core::service::path;
+use otterkeeper_sim::request::{Read, ReadKind, Request};
+use otterkeeper_sim::service::path;
 
 use super::quota::Part;
 
@@ -60,8 +60,8 @@ pub fn lineage(mut path: &str) -> Vec<&str> {
 
 /// The answer to a `List`. Names that end with a slash have children.
 #[cfg(test)]
-pub(super) fn page(names: &[&str], more: bool) -> otterkeeper_core::request::Response {
-    use otterkeeper_core::request::{Listed, Response, Stat};
+pub(super) fn page(names: &[&str], more: bool) -> otterkeeper_sim::request::Response {
+    use otterkeeper_sim::request::{Listed, Response, Stat};
 
     let listed = |name: &&str| Listed {
         name: name.trim_end_matches('/').to_owned(),

@@ -1,6 +1,6 @@
 //! What is known of the znode that the browser shows.
 
-use otterkeeper_core::request::{
+use otterkeeper_sim::request::{
     Acl, ChangeRecord, CreateMode, Error, Explained, ReadKind, Request, Response, SessionStatus,
     Stat, Subject,
 };

@@ -1,6 +1,6 @@
 //! All that a recursive delete would remove, counted before the visitor confirms it.
 
-use otterkeeper_core::request::{Error, Op, ReadKind, Request, Response};
+use otterkeeper_sim::request::{Error, Op, ReadKind, Request, Response};
 
 use super::ask::{Ask, Purpose, join, read};
 
@@ -68,7 +68,7 @@ fn children_of(path: &str) -> Ask {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::request::Stat;
+    use otterkeeper_sim::request::Stat;
 
     use super::*;
 

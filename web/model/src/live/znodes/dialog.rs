@@ -1,7 +1,7 @@
 //! The dialogs of the znode browser: what is typed into each, and the requests that confirm it.
 
-use otterkeeper_core::request::{Acl, CreateMode, Op, Request};
-use otterkeeper_core::service::path;
+use otterkeeper_sim::request::{Acl, CreateMode, Op, Request};
+use otterkeeper_sim::service::path;
 
 use super::chosen::Chosen;
 use super::deletion::Doomed;
@@ -80,8 +80,8 @@ impl Dialog {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::request::Stat;
-    use otterkeeper_core::service::acl;
+    use otterkeeper_sim::request::Stat;
+    use otterkeeper_sim::service::acl;
 
     use super::*;
 

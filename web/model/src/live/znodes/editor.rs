@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use bytes::Bytes;
-use otterkeeper_core::request::Stat;
+use otterkeeper_sim::request::Stat;
 
 use super::value::Notation;
 
@@ -156,7 +156,7 @@ const BOM: &[u8] = "\u{feff}".as_bytes();
 pub(super) fn value(data: &str, version: i32) -> Value {
     let stat = Stat {
         version,
-        mzxid: otterkeeper_core::base::id::Index(version as u64),
+        mzxid: otterkeeper_sim::base::id::Index(version as u64),
         ..Stat::default()
     };
     let data = Some(Bytes::from(data.to_owned()));

@@ -2,9 +2,9 @@
 //! page refuses a quota above or below another one, because the servers count a znode for one of them only.
 
 use bytes::Bytes;
-use otterkeeper_core::request::{CreateMode, Error, Op, Read, ReadKind, Request, Response};
-use otterkeeper_core::service::path;
-use otterkeeper_core::service::quota::{Limits, Usage, limits_path, stats_path};
+use otterkeeper_sim::request::{CreateMode, Error, Op, Read, ReadKind, Request, Response};
+use otterkeeper_sim::service::path;
+use otterkeeper_sim::service::quota::{Limits, Usage, limits_path, stats_path};
 
 use crate::command::create;
 

@@ -4,8 +4,8 @@
 use core::ops::Range;
 use std::collections::VecDeque;
 
-use otterkeeper_core::request::{Error, List, Request, Response, Stat};
-use otterkeeper_core::service::path;
+use otterkeeper_sim::request::{Error, List, Request, Response, Stat};
+use otterkeeper_sim::service::path;
 
 use super::ask::{Ask, Purpose, join, lineage};
 use super::tree::{Node, Row};

@@ -2,8 +2,8 @@
 //! browsed.
 
 use litemap::LiteMap;
-use otterkeeper_core::request::{Error, List, Listed, Request, Response, Stat};
-use otterkeeper_core::service::path;
+use otterkeeper_sim::request::{Error, List, Listed, Request, Response, Stat};
+use otterkeeper_sim::service::path;
 
 use super::ask::{Ask, Purpose, join, lineage};
 

@@ -2,7 +2,7 @@
 //! down towards the znode only while the list is too long for one answer.
 
 use otterkeeper_api::clients::Watch;
-use otterkeeper_core::service::path;
+use otterkeeper_sim::service::path;
 
 use crate::live::ApiError;
 

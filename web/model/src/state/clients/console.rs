@@ -1,10 +1,10 @@
 //! The command line: what is typed becomes calls of a client, and what clients report becomes lines.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::request::{CreateMode, Op, Request};
-use otterkeeper_core::scenario;
-use otterkeeper_core::service::tree::Tree;
-use otterkeeper_core::sim::{ClientId, ClientView, Intervention, SimEventKind};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::request::{CreateMode, Op, Request};
+use otterkeeper_sim::scenario;
+use otterkeeper_sim::service::tree::Tree;
+use otterkeeper_sim::sim::{ClientId, ClientView, Intervention, SimEventKind};
 
 use crate::command::{self, Line};
 use crate::state::{Client, Guest, Model};

@@ -1,6 +1,6 @@
 //! On how many nodes a write to the otters' znode is stored.
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_sim::base::id::NodeId;
 
 use crate::command;
 use crate::state::Model;

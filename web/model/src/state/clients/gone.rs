@@ -1,8 +1,8 @@
 //! Clients that were killed: their sessions live on until they expire.
 
-use otterkeeper_core::base::id::{NodeId, SessionId};
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::sim::{ClientEvent, ClientId, SimEventKind};
+use otterkeeper_sim::base::id::{NodeId, SessionId};
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::sim::{ClientEvent, ClientId, SimEventKind};
 
 use crate::state::Model;
 

@@ -1,10 +1,10 @@
 //! The clients as the stages show them: where each belongs, and what became of its last call.
 
-use otterkeeper_core::base::id::{NodeId, SessionId};
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::request::{Op, Request, Response};
-use otterkeeper_core::service::tree::Tree;
-use otterkeeper_core::sim::{CallEnd, ClientId, ClientView, Intervention};
+use otterkeeper_sim::base::id::{NodeId, SessionId};
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::request::{Op, Request, Response};
+use otterkeeper_sim::service::tree::Tree;
+use otterkeeper_sim::sim::{CallEnd, ClientId, ClientView, Intervention};
 
 use super::console::{OTTER, WORKLOAD};
 use crate::command;

@@ -1,6 +1,6 @@
 //! Whether one order explains all answers that clients got up to this moment, as the core judges it.
 
-use otterkeeper_core::sim::linear::Judgement;
+use otterkeeper_sim::sim::judge::Judgement;
 
 use crate::state::Model;
 

@@ -1,10 +1,10 @@
 //! Times a split so that it shows two leaders. The old one steps down after the longest election timeout, so whether the
 //! majority has a leader and a confirmed write by then is a matter of chance. The split is tried on copies of the cluster.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::sim::{ClientId, Intervention, Sim};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::raft::note::Role;
+use otterkeeper_sim::sim::{ClientId, Intervention, Sim};
 
 /// How many moments are tried, and how far apart they are. Together they span two heartbeats.
 const MOMENTS: u64 = 8;

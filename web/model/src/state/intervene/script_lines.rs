@@ -1,6 +1,6 @@
 //! Rarer interventions that the page offers as buttons. Each is a script line with the key of its name.
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_sim::base::id::NodeId;
 
 use crate::state::Model;
 

@@ -1,9 +1,9 @@
 //! Who a lesson's texts can name. Which node leads, or which client holds a lock, differs from run to run.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::scenario::{Order, Step};
-use otterkeeper_core::sim::{Event, Intervention, SimEventKind};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::raft::note::Role;
+use otterkeeper_sim::scenario::{Order, Step};
+use otterkeeper_sim::sim::{Event, Intervention, SimEventKind};
 
 use crate::sentence::client_name;
 use crate::state::Model;

@@ -4,11 +4,11 @@
 use core::mem::discriminant;
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::request::Request;
-use otterkeeper_core::scenario::{self, Order, PATIENCE, Progress};
-use otterkeeper_core::sim::{Event, Intervention};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::request::Request;
+use otterkeeper_sim::scenario::{self, Order, PATIENCE, Progress};
+use otterkeeper_sim::sim::{Event, Intervention};
 
 use super::names::target;
 use super::{LessonProgress, Phase, conditions};

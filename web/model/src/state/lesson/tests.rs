@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use otterkeeper_core::sim::Invariant;
+use otterkeeper_sim::sim::Invariant;
 
 use super::names::NOBODY;
 use super::*;

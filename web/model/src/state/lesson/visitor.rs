@@ -1,9 +1,9 @@
 //! Every task of the lessons, done as a visitor does it: by menus, keys and typed lines where hands can do it, and
 //! by the lesson's button elsewhere; quickly and slowly, and with time running or standing still.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::scenario::Progress;
-use otterkeeper_core::scenario::format::sentence;
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::scenario::Progress;
+use otterkeeper_sim::scenario::format::sentence;
 
 use crate::clusters::lessons;
 use crate::i18n::Lang;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use otterkeeper_core::base::id::{Index, NodeId, Term};
-use otterkeeper_core::base::time::Span;
+use otterkeeper_sim::base::id::{Index, NodeId, Term};
+use otterkeeper_sim::base::time::Span;
 
 use crate::command;
 use crate::state::Run;

@@ -1,9 +1,9 @@
 //! Which nodes reach each other.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::cluster_view::{ClusterView, MemberView};
-use otterkeeper_core::raft::note::Role;
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Time;
+use otterkeeper_sim::cluster_view::{ClusterView, MemberView};
+use otterkeeper_sim::raft::note::Role;
 
 /// Whether one direction of a link is up, as far as the cluster's source knows.
 pub fn is_up(cluster: &dyn ClusterView, from: NodeId, to: NodeId) -> bool {

@@ -1,9 +1,9 @@
 //! What has just happened, in one sentence, and the elections so far. No sentence claims more than the cluster shows.
 
-use otterkeeper_core::base::id::{NodeId, Term};
-use otterkeeper_core::node::Note;
-use otterkeeper_core::raft::note::{Note as RaftNote, Role};
-use otterkeeper_core::sim::{Event, Intervention, SimEventKind};
+use otterkeeper_sim::base::id::{NodeId, Term};
+use otterkeeper_sim::node::Note;
+use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
+use otterkeeper_sim::sim::{Event, Intervention, SimEventKind};
 
 use crate::i18n::Word;
 use crate::state::{Model, Outcome, together};
@@ -297,7 +297,7 @@ mod tests {
     use super::*;
     use crate::i18n::Lang;
     use crate::state::{Client, Intervene, Travel};
-    use otterkeeper_core::base::time::Span;
+    use otterkeeper_sim::base::time::Span;
 
     /// Plays until the headline begins or ends with these words.
     fn watch(model: &mut Model, words: &str) -> Headline {

@@ -1,6 +1,6 @@
 //! Moments that the visitor has marked.
 
-use otterkeeper_core::base::time::Span;
+use otterkeeper_sim::base::time::Span;
 
 use crate::state::Model;
 

@@ -1,10 +1,10 @@
 //! The speed that follows the events: slow while there is something to see, quick while time only has to pass.
 
-use otterkeeper_core::base::id::{NodeId, SessionId};
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::node::Note;
-use otterkeeper_core::raft::note::{Note as RaftNote, Role};
-use otterkeeper_core::sim::{Cargo, End, Flight, SimEventKind};
+use otterkeeper_sim::base::id::{NodeId, SessionId};
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::node::Note;
+use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
+use otterkeeper_sim::sim::{Cargo, End, Flight, SimEventKind};
 
 use crate::message::shape;
 use crate::state::{Model, is_heartbeat, together};

@@ -1,7 +1,7 @@
 //! Executing a shared run up to its moment, in slices between frames.
 
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::sim::Intervention;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::sim::Intervention;
 
 use crate::shared_run::{OpenError, SharedRun};
 use crate::state::{FRAME_EVENTS, Model, Notice, Run};

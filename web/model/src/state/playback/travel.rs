@@ -1,9 +1,9 @@
 //! Through time: playing, seeking, running until something happens, undoing.
 
-use otterkeeper_core::base::id::{Index, NodeId, Term};
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::sim::{ClientEvent, Event, Flight, Sim, SimEventKind, TimedIntervention};
+use otterkeeper_sim::base::id::{Index, NodeId, Term};
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::raft::note::Role;
+use otterkeeper_sim::sim::{ClientEvent, Event, Flight, Sim, SimEventKind, TimedIntervention};
 
 use crate::message::kind::kind_key;
 use crate::state::weight;

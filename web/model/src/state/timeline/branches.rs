@@ -4,10 +4,10 @@
 
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::cluster_view::ClusterView;
-use otterkeeper_core::sim::{Event, Sim, TimedIntervention};
+use otterkeeper_sim::base::id::Index;
+use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::cluster_view::ClusterView;
+use otterkeeper_sim::sim::{Event, Sim, TimedIntervention};
 
 use super::run::{Checkpoint, repeat};
 use crate::state::{Model, Notice, Run, Timeline};
@@ -177,9 +177,9 @@ impl Model {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_core::base::id::NodeId;
-    use otterkeeper_core::base::time::Span;
-    use otterkeeper_core::raft::note::Role;
+    use otterkeeper_sim::base::id::NodeId;
+    use otterkeeper_sim::base::time::Span;
+    use otterkeeper_sim::raft::note::Role;
 
     use crate::i18n::Lang;
     use crate::state::{Intervene, Model, Timeline, Travel, Ui, Until};

@@ -1,7 +1,7 @@
 //! The way of each message from its sender to where it arrived or was lost, for the space-time diagram.
 
-use otterkeeper_core::base::time::Time;
-use otterkeeper_core::sim::{Cargo, End, Event, FlightId, SimEventKind};
+use otterkeeper_sim::base::time::Time;
+use otterkeeper_sim::sim::{Cargo, End, Event, FlightId, SimEventKind};
 
 use crate::message::{kind, shape};
 use crate::state::is_heartbeat;

@@ -1,7 +1,7 @@
 //! The selected message after its end. The page does not keep messages: it executes the end of the selected
 //! one again, from the checkpoint before it.
 
-use otterkeeper_core::sim::{Event, Flight, FlightId, SimEventKind};
+use otterkeeper_sim::sim::{Event, Flight, FlightId, SimEventKind};
 
 use super::run::step;
 use crate::state::{MessageTrace, Model, Run};
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
     use crate::i18n::Lang;
     use crate::state::{Intervene, Travel, Ui};
-    use otterkeeper_core::base::time::Span;
+    use otterkeeper_sim::base::time::Span;
 
     #[test]
     fn a_message_that_has_ended_is_the_one_that_was_under_way() {

@@ -3,13 +3,13 @@
 
 use std::rc::Rc;
 
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::cluster_view::ClusterView;
-use otterkeeper_core::flight::recording::Recording;
-use otterkeeper_core::flight::replayed::Replayed;
-use otterkeeper_core::raft::note::{Note as RaftNote, Role};
-use otterkeeper_core::sim::SimEventKind;
-use otterkeeper_core::{node::Note, wire::WireError};
+use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::cluster_view::ClusterView;
+use otterkeeper_sim::playback::recording::Recording;
+use otterkeeper_sim::playback::replayed::Replayed;
+use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
+use otterkeeper_sim::sim::SimEventKind;
+use otterkeeper_sim::{node::Note, wire::WireError};
 
 use crate::i18n::{Word, Words};
 use crate::shared_run::OpenError;

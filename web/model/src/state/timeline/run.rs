@@ -5,10 +5,10 @@
 
 use std::rc::Rc;
 
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::cluster_view::ClusterView;
-use otterkeeper_core::flight::recording::Recording;
-use otterkeeper_core::sim::{Event, Intervention, Sim, SimConfig, SimEventKind, TimedIntervention};
+use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::cluster_view::ClusterView;
+use otterkeeper_sim::playback::recording::Recording;
+use otterkeeper_sim::sim::{Event, Intervention, Sim, SimConfig, SimEventKind, TimedIntervention};
 
 use super::message_trace::{INHERITED, MessageTrace, TRACES};
 use crate::clusters;

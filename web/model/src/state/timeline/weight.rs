@@ -1,9 +1,9 @@
 //! How important events are.
 
-use otterkeeper_core::node::Note;
-use otterkeeper_core::raft::note::{Note as RaftNote, Role};
-use otterkeeper_core::request::Request;
-use otterkeeper_core::sim::{Cargo, ClientEvent, Intervention, LossReason, SimEventKind};
+use otterkeeper_sim::node::Note;
+use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
+use otterkeeper_sim::request::Request;
+use otterkeeper_sim::sim::{Cargo, ClientEvent, Intervention, LossReason, SimEventKind};
 
 /// Whether the journal keeps an event.
 pub fn is_in_journal(what: &SimEventKind) -> bool {
@@ -74,8 +74,8 @@ pub fn weight(what: &SimEventKind) -> u8 {
 
 /// Whether a message only shows that its sender or a session is alive.
 pub fn is_heartbeat(cargo: &Cargo) -> bool {
-    use otterkeeper_core::raft::message::Message as Raft;
-    use otterkeeper_core::wire::message::Message;
+    use otterkeeper_sim::raft::message::Message as Raft;
+    use otterkeeper_sim::wire::message::Message;
     match cargo {
         Cargo::Peer(message) => {
             matches!(

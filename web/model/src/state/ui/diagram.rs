@@ -1,6 +1,6 @@
 //! Which part of the run the space-time diagram shows, and how.
 
-use otterkeeper_core::base::time::Span;
+use otterkeeper_sim::base::time::Span;
 
 use crate::state::{Lanes, Model};
 

@@ -1,12 +1,12 @@
 //! What the panels on the right show: which calls, which values, which part of the tree. None of it is part
 //! of the run.
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::node::Note;
-use otterkeeper_core::raft::note::Note as RaftNote;
-use otterkeeper_core::service::tree::Tree;
-use otterkeeper_core::sim::{ClientId, SimEventKind};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::node::Note;
+use otterkeeper_sim::raft::note::Note as RaftNote;
+use otterkeeper_sim::service::tree::Tree;
+use otterkeeper_sim::sim::{ClientId, SimEventKind};
 
 use crate::derived::rows;
 use crate::state::{Model, Panel};

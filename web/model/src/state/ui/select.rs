@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::sim::{Flight, FlightId};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::sim::{Flight, FlightId};
 
 use crate::state::{Model, is_heartbeat};
 use crate::view_state::{Selection, Tab};

@@ -1,7 +1,7 @@
 //! What a link says of the page: taken from the model, and shown again when the link is opened. A link can
 //! say anything, so what does not exist in its run is left out.
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_sim::base::id::NodeId;
 
 use crate::state::Model;
 use crate::view_state::{Selection, Tab, ViewState};

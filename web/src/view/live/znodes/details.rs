@@ -1,9 +1,9 @@
 //! The browser's right side: the chosen znode's Stat, owner, watchers, ACL and quota.
 
 use otterkeeper_api::clients::Watch;
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::request::{Acl, Error, Identity, SessionStatus, Stat};
-use otterkeeper_core::service::{acl, path};
+use otterkeeper_sim::base::id::Index;
+use otterkeeper_sim::request::{Acl, Error, Identity, SessionStatus, Stat};
+use otterkeeper_sim::service::{acl, path};
 use otterkeeper_web_model::live::{Dialog, Znodes};
 use yew::prelude::*;
 

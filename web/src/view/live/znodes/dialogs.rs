@@ -1,6 +1,6 @@
 //! The browser's dialogs. Each says what it will do, and stays open if the server refuses.
 
-use otterkeeper_core::request::{Acl, CreateMode};
+use otterkeeper_sim::request::{Acl, CreateMode};
 use otterkeeper_web_model::i18n::Word;
 use otterkeeper_web_model::live::{Dialog, Doomed, Znodes};
 use wasm_bindgen::JsValue;

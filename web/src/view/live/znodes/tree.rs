@@ -1,7 +1,7 @@
 //! The browser's left side: the search field and the tree.
 
-use otterkeeper_core::request::Error;
-use otterkeeper_core::service::path;
+use otterkeeper_sim::request::Error;
+use otterkeeper_sim::service::path;
 use otterkeeper_web_model::live::{Dialog, Node, Row, Tree, address};
 use wasm_bindgen::JsValue;
 use web_sys::Element;

@@ -1,7 +1,7 @@
 //! The browser's middle: the chosen znode's path, its value, and the bar that saves it.
 
-use otterkeeper_core::request::{CreateMode, Error};
-use otterkeeper_core::service::path;
+use otterkeeper_sim::request::{CreateMode, Error};
+use otterkeeper_sim::service::path;
 use otterkeeper_web_model::live::{BROWSER, Editor, Notation, View, Znodes, address, lineage};
 use wasm_bindgen::JsValue;
 use yew::prelude::*;

@@ -1,9 +1,9 @@
 //! What was broken while clients made their calls, and for how long.
 
 use litemap::LiteMap;
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::sim::{Event, Intervention, SimEventKind};
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::sim::{Event, Intervention, SimEventKind};
 use otterkeeper_web_model::state::Model;
 
 /// How many bands are shown, the newest.

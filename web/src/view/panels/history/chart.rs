@@ -1,8 +1,8 @@
 //! The chart of the calls: a lane for each client, a bar for each call, and what was broken behind them.
 
 use litemap::LiteMap;
-use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::sim::ClientId;
+use otterkeeper_sim::base::time::{Span, Time};
+use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::{Word, seconds};
 use otterkeeper_web_model::sentence;

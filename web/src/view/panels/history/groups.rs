@@ -1,7 +1,7 @@
 //! The groups of calls that can be hidden: by client, and by kind. Hidden calls are judged all the same.
 
 use litemap::LiteMap;
-use otterkeeper_core::sim::ClientId;
+use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, Panel};
 use yew::prelude::*;
@@ -88,7 +88,7 @@ pub(super) fn buttons(
 mod tests {
     use super::super::{asked, newest};
     use super::*;
-    use otterkeeper_core::base::time::Span;
+    use otterkeeper_sim::base::time::Span;
     use otterkeeper_web_model::i18n::Lang;
     use otterkeeper_web_model::state::{Client, Intervene};
 

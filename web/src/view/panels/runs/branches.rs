@@ -1,6 +1,6 @@
 //! The branches of a run as a tree: a lane of virtual time for each, which joins its parent at the fork.
 
-use otterkeeper_core::base::time::Span;
+use otterkeeper_sim::base::time::Span;
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::state::{Branch, Fork, Model, Run, Timeline, Travel};
 use yew::prelude::*;
@@ -238,7 +238,7 @@ fn pressed(props: &PanelProps, row: usize, branches: Vec<usize>) -> Callback<Key
 #[cfg(test)]
 mod tests {
     use super::*;
-    use otterkeeper_core::base::id::NodeId;
+    use otterkeeper_sim::base::id::NodeId;
     use otterkeeper_web_model::i18n::Lang;
     use otterkeeper_web_model::state::Intervene;
 

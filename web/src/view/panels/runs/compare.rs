@@ -3,9 +3,9 @@
 
 use std::rc::Rc;
 
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::cluster_view::{ClusterView, MemberView};
-use otterkeeper_core::sim::Event;
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::cluster_view::{ClusterView, MemberView};
+use otterkeeper_sim::sim::Event;
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::layout::Layout;
 use otterkeeper_web_model::sentence;

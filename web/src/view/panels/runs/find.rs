@@ -1,6 +1,6 @@
 //! Searching for a run: the buttons, the progress and the result.
 
-use otterkeeper_core::scenario::Wanted;
+use otterkeeper_sim::scenario::Wanted;
 use otterkeeper_web_model::i18n::Word;
 use otterkeeper_web_model::state::{Job, Model, Work};
 use yew::prelude::*;

@@ -1,9 +1,9 @@
 //! The cards of the ZooKeeper stage: what each client is doing and what is left of its session, and the storage that a lock protects.
 
-use otterkeeper_core::base::time::Span;
-use otterkeeper_core::cluster_view::RecipeView;
-use otterkeeper_core::recipe::{RecipeKind, RecipeStatus};
-use otterkeeper_core::sim::{ClientId, Store};
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::cluster_view::RecipeView;
+use otterkeeper_sim::recipe::{RecipeKind, RecipeStatus};
+use otterkeeper_sim::sim::{ClientId, Store};
 use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::layout::geometry::{Point, at};
 use otterkeeper_web_model::layout::tree::TreeLayout;

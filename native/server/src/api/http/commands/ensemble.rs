@@ -4,10 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-use otterkeeper_core::node::{PeerState, View};
-use otterkeeper_core::raft::configuration::{self, Member};
-use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::raft::view::PeerView;
+use otterkeeper_node::members::{self as configuration, Member};
+use otterkeeper_node::node::{PeerState, View};
+use otterkeeper_node::raft::note::Role;
+use otterkeeper_node::raft::view::PeerView;
 use serde_json::{Map, Value, json};
 
 use crate::os::address::host_of;

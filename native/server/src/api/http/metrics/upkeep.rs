@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use otterkeeper_core::node::View;
+use otterkeeper_node::node::View;
 
 use super::Metrics;
 use crate::api::mirror_state::is_feeding;

@@ -6,7 +6,7 @@
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
-use otterkeeper_core::request::Request;
+use otterkeeper_node::request::Request;
 use serde::Deserialize;
 
 use super::request_session::Visit;

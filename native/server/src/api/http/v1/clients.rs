@@ -9,9 +9,9 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use otterkeeper_api::clients::{LONGEST_LIST, Sessions, SessionsQuery, Watches, WatchesQuery};
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::request::Error;
-use otterkeeper_core::service::path;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::request::Error;
+use otterkeeper_node::service::path;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::api::cluster_report::{self, SessionFilter, WatchFilter, WatchPlace};

@@ -9,8 +9,8 @@ use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::znodes::ExportQuery;
-use otterkeeper_core::request::Error;
-use otterkeeper_core::service::path;
+use otterkeeper_node::request::Error;
+use otterkeeper_node::service::path;
 use tokio::task::spawn_blocking;
 
 use super::streaming_body::Slot;

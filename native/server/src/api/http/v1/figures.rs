@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use otterkeeper_api::figures::{Figures, FiguresQuery};
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_node::base::id::NodeId;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
 

@@ -6,10 +6,10 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use otterkeeper_api::members::{self as api, NextLeader};
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::config::FEATURE_LEVEL;
-use otterkeeper_core::node::{Admin, View};
-use otterkeeper_core::raft::configuration::Member;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::config::FEATURE_LEVEL;
+use otterkeeper_node::members::Member;
+use otterkeeper_node::node::{Admin, View};
 
 use super::members;
 use crate::api::cluster_report;

@@ -10,9 +10,9 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
 use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
-use otterkeeper_core::base::id::{NodeId, ReplicaId};
-use otterkeeper_core::node::{Admin, Reconfigure, View};
-use otterkeeper_core::raft::configuration::{Change, Member, MemberRole};
+use otterkeeper_node::base::id::{NodeId, ReplicaId};
+use otterkeeper_node::members::{Change, Member, MemberRole};
+use otterkeeper_node::node::{Admin, Reconfigure, View};
 use tokio::time::{Instant, sleep};
 
 use crate::api::cluster_report::standing_name;

@@ -9,11 +9,11 @@ use std::path::PathBuf;
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::flight::Piece;
-use otterkeeper_core::node::{SnapshotImage, View};
-use otterkeeper_core::raft::message::{Entry, SnapshotMeta};
-use otterkeeper_core::wire::flight::{begin, put_piece};
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::flight::Piece;
+use otterkeeper_node::flight::wire::{begin, put_piece};
+use otterkeeper_node::node::{SnapshotImage, View};
+use otterkeeper_node::raft::message::{Entry, SnapshotMeta};
 use serde::Deserialize;
 use tokio::task::spawn_blocking;
 

@@ -4,8 +4,8 @@
 use core::time::Duration;
 
 use axum::http::StatusCode;
-use otterkeeper_core::base::id::{ConnId, Index, SessionId};
-use otterkeeper_core::request::{CloseReason, Connect, Error, Reply, Request, WatchEvent};
+use otterkeeper_node::base::id::{ConnId, Index, SessionId};
+use otterkeeper_node::request::{CloseReason, Connect, Error, Reply, Request, WatchEvent};
 use tokio::sync::mpsc;
 use tokio::task::spawn_local;
 use tokio::time::timeout;

@@ -7,10 +7,10 @@ use axum::response::{IntoResponse, Response};
 use otterkeeper_api::names::State as ServerState;
 use otterkeeper_api::status::{MemberStatus, Mirror, Status, Summary, WaitingStatus};
 use otterkeeper_api::{Decimal, legacy};
-use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::config::FEATURE_LEVEL;
-use otterkeeper_core::node::View;
-use otterkeeper_core::service::tree::Tree;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::config::FEATURE_LEVEL;
+use otterkeeper_node::node::View;
+use otterkeeper_node::service::tree::Tree;
 
 use super::members;
 use crate::api::cluster_report::{role_name, standing_name, state_without_node, stream_name};

@@ -7,11 +7,11 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use otterkeeper_api::znodes::{DeleteQuery, GetQuery, PutQuery};
-use otterkeeper_core::request::{
+use otterkeeper_node::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response as Answer,
 };
-use otterkeeper_core::service::path;
-use otterkeeper_core::wire::json;
+use otterkeeper_node::service::path;
+use otterkeeper_node::wire::json;
 use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;

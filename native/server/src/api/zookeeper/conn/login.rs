@@ -7,9 +7,9 @@ use core::pin::Pin;
 use core::task::{Context, Poll};
 use std::sync::Arc;
 
-use otterkeeper_core::base::id::ConnId;
-use otterkeeper_core::node::CloseReason;
-use otterkeeper_core::request::Error;
+use otterkeeper_node::base::id::ConnId;
+use otterkeeper_node::node::CloseReason;
+use otterkeeper_node::request::Error;
 
 use super::outbox::Phase;
 use super::{Connection, Stage};

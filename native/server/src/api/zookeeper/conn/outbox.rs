@@ -7,11 +7,11 @@ use std::rc::Rc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::flow::{Limits, SendBuffer, Window};
-use otterkeeper_core::node::{CloseReason, DataNow};
-use otterkeeper_core::raft::configuration::Reader;
-use otterkeeper_core::request::{Reply, Response, WatchEvent};
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::flow::{Limits, SendBuffer, Window};
+use otterkeeper_node::members::Reader;
+use otterkeeper_node::node::{CloseReason, DataNow};
+use otterkeeper_node::request::{Reply, Response, WatchEvent};
 
 use crate::api::zookeeper::decode::{self, op};
 use crate::api::zookeeper::encode::{self, Tag};

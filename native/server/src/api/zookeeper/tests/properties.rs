@@ -1,10 +1,10 @@
 //! Decoding of arbitrary bytes, and of requests that are made at random.
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::Index;
-use otterkeeper_core::node::DataNow;
-use otterkeeper_core::request::{Error, Op, Read, ReadKind, Reply, Request, Response, Stat};
-use otterkeeper_core::service::path;
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::node::DataNow;
+use otterkeeper_node::request::{Error, Op, Read, ReadKind, Reply, Request, Response, Stat};
+use otterkeeper_node::service::path;
 use proptest::prelude::*;
 
 use crate::api::zookeeper::decode::{self, Packet, op};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use otterkeeper_core::base::id::NodeId;
+use otterkeeper_node::base::id::NodeId;
 
 use crate::os::address::is_any;
 use crate::settings::zoo_cfg::draft::{Draft, Entry};
