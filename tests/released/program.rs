@@ -1,5 +1,6 @@
 //! The program of each release compiles and runs against the packaged crates, as it would against a registry.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -76,8 +77,9 @@ fn add_program(name: &str, workspace: &Path) {
 #[ignore = "compiles the packaged crates, and needs a built server: cargo xtask test --full"]
 fn programs_compile_and_run() {
     let checkout = Workspace::read();
-    let packages = checkout.with_dependencies("otterkeeper");
-    let names: Vec<&str> = packages.iter().map(|it| it.name.as_str()).collect();
+    let packages = ["otterkeeper", "otterkeeper-core"].map(|it| checkout.with_dependencies(it));
+    let names: BTreeSet<&str> = packages.iter().flatten().map(|it| &*it.name).collect();
+    let names = Vec::from_iter(names);
     let scratch = Path::new(env!("CARGO_TARGET_TMPDIR")).join("released");
     let workspace = scratch.join("programs");
     fs::create_dir_all(&workspace).expect("it can be written");

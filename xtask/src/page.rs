@@ -172,7 +172,7 @@ fn bind(module: &Path, page: &Path, keep_names: bool) -> Result<()> {
         .map(drop)
 }
 
-/// Writes the script from which the draft reads its texts (`web/src/i18n/packed.rs`).
+/// Writes the script from which the draft reads its texts (`web/model/src/i18n/packed.rs`).
 fn write_texts(page: &Path) -> Result<()> {
     let read = |name: &str| {
         let path = crate::root().join("www/i18n").join(name);

@@ -17,12 +17,12 @@ const LONG_ALL_THE_SAME: &[(&str, &str, &str)] = &[
         "one conversation, request by request",
     ),
     (
-        "core/src/wire/json/tests.rs",
+        "core/node/src/wire/json/tests.rs",
         "requests",
         "a list of examples",
     ),
     (
-        "core/src/wire/json/tests.rs",
+        "core/node/src/wire/json/tests.rs",
         "answers_and_events",
         "a list of examples",
     ),

@@ -79,7 +79,7 @@ const TRAPS: &[Trap] = &[
     ("2.6.4", "expiry goes through the log", Story),
     ("2.7.1", "every pause has a release", Story),
     ("2.7.2", "heartbeats are not appends", Story),
-    ("2.7.3", "everything is bounded", Tests(&["core/src/raft/tests/traps.rs", "core/src/raft/tests/read.rs", "tests/sim/limits.rs"])),
+    ("2.7.3", "everything is bounded", Tests(&["core/node/src/raft/tests/traps.rs", "core/node/src/raft/tests/read.rs", "tests/sim/limits.rs"])),
     ("2.8.1", "each request runs once", Story),
     ("2.8.2", "old entries mean what they meant", Tests(&["tests/released/golden.rs", "tests/released/upgrade.rs"])),
     ("2.8.3", "nothing is executed before it is committed", Story),

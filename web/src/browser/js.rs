@@ -1,9 +1,9 @@
-//! Asynchronous functions of the browser: `www/aside.js` runs them and calls back with the result.
+//! Asynchronous functions of the browser: `www/callbacks.js` runs them and calls back with the result.
 
 use js_sys::Function;
 use wasm_bindgen::prelude::*;
 
-#[wasm_bindgen(raw_module = "./aside.js")]
+#[wasm_bindgen(raw_module = "./callbacks.js")]
 extern "C" {
     /// Calls back with the bytes deflated, or with `undefined` where the browser cannot.
     pub(crate) fn deflate(bytes: &[u8], done: &JsValue);

@@ -16,14 +16,21 @@ pub(super) type Check = (&'static str, fn(&str) -> Result<()>);
 
 pub(super) const FORMAT: Check = ("format", format);
 
+/// What a server is built from, and the core's facade.
+const SERVER: [&str; 5] = [
+    "-p=otterkeeper",
+    "-p=otterkeeper-server",
+    "-p=otterkeeper-core",
+    "-p=otterkeeper-node",
+    "-p=otterkeeper-sim",
+];
+
 /// Features follow from the packages that are compiled together, so the server and the client are also linted alone.
 pub(super) const LINTS: [Check; 6] = [
     ("clippy", |what| {
         clippy(what, &["--workspace", "--features=otterkeeper-web/draft"])
     }),
-    ("clippy of the server alone", |what| {
-        clippy(what, &["-p=otterkeeper", "-p=otterkeeper-core"])
-    }),
+    ("clippy of the server alone", |what| clippy(what, &SERVER)),
     ("clippy of the client alone", |what| {
         clippy(what, &["-p=otterkeeper-client"])
     }),
