@@ -32,7 +32,7 @@ use self::help::with_help;
 use self::tools::{bench, completions, man, replay, sim};
 use self::verb::{Online, behind_the_command, with_dashes};
 
-/// A coordination service with ZooKeeper's data model and protocol, on Raft.
+/// A ZooKeeper-compatible coordination service, built on Raft.
 #[derive(Parser)]
 #[command(name = "otterkeeper", version)]
 struct Cli {
@@ -74,10 +74,10 @@ enum Command {
     Bench(bench::Args),
     Completions(completions::Args),
     Man(man::Args),
-    /// The same as `cluster status`.
+    /// Same as `cluster status`.
     #[command(hide = true)]
     Status(admin::Status),
-    /// The same as `--version`.
+    /// Same as `--version`.
     #[command(hide = true)]
     Version,
 }

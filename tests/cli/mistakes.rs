@@ -52,13 +52,13 @@ fn at_a_cluster() {
     check(
         "whoami --auth bob:secret",
         1,
-        "write --auth digest:USER:PASSWORD",
+        "use --auth digest:USER:PASSWORD",
     );
     self::check(&["acl", "digest", "bob"], 2, "expected USER:PASSWORD");
     let mut ls = Command::new(binary());
     ls.args(["ls", "/"]).env("OTTERKEEPER_SERVER", "garbage");
     let complaint = String::from_utf8(ls.output().expect("it starts").stderr).expect("text");
-    let part = "from the variable OTTERKEEPER_SERVER";
+    let part = "from the environment variable OTTERKEEPER_SERVER";
     assert!(complaint.contains(part), "{complaint}");
 
     // Empty variables count as unset.
@@ -122,7 +122,10 @@ fn in_a_shell() {
 
     let (code, said, complaint) = shell(b"close\nget /a\nconnect\nget /a\n");
     assert_eq!((code, &*said), (Some(1), "x\n"));
-    assert!(complaint.contains("`connect` opens another"), "{complaint}");
+    assert!(
+        complaint.contains("`connect` to open a new one"),
+        "{complaint}"
+    );
 
     // Data that ZooKeeper's clients could not read is refused at once.
     let long = |bytes| [b"set /a ", &vec![b'x'; bytes][..], b"\nget /a\n"].concat();

@@ -225,7 +225,7 @@ fn small_things_of_every_day() {
     ]);
     let settings = run(&["settings", "get", "mail"]);
     assert!(
-        settings.contains("key=(2 bytes that are no text)\nlimit=20"),
+        settings.contains("key=(2 bytes of binary data)\nlimit=20"),
         "{settings}"
     );
     assert_eq!(run(&["settings", "list"]), "mail\n");
@@ -284,7 +284,7 @@ fn a_waiting_command_says_for_what() {
     ];
     let waits = otterkeeper(&wait);
     let complaint = String::from_utf8(waits.stderr).expect("text");
-    let who = format!("-{}; Ctrl-C ends", holder.id());
+    let who = format!("-{}; press Ctrl-C to cancel", holder.id());
     assert_eq!(waits.status.code(), Some(125), "{complaint}");
     assert!(
         complaint.contains("waiting for /locks/x, held by "),

@@ -208,10 +208,10 @@ fn scripts_need_no_special_cases() {
     fs::remove_file(&file).expect("it is there");
     line.fails(&["set", "--file", path, "/a"], 2);
     line.fails(&["set", "/a"], 2);
-    // What holds the commands cannot hold data too.
+    // What in use for commands cannot hold data too.
     let (code, _, complaint) = line.shell("set --file - /a\nget --raw /a\n");
     assert_eq!(code, Some(1));
-    assert!(complaint.contains("holds the commands"), "{complaint}");
+    assert!(complaint.contains("in use for commands"), "{complaint}");
     let mut set = Command::new(binary());
     set.args(["set", "--server", line.server(), "--file", "-", "/a"]);
     let mut set = set.stdin(Stdio::piped()).spawn().expect("it starts");

@@ -284,5 +284,5 @@ fn missing_tls_and_credentials_are_named() {
     );
 
     let cluster = Cluster::start_with(1, &["--enforce-auth=digest"]);
-    says(&cluster, &["get", "/"], 1, "see --auth");
+    says(&cluster, &["get", "/"], 1, "pass credentials with --auth");
 }

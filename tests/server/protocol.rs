@@ -340,7 +340,7 @@ fn wrong_arguments_get_one_line() {
         3,
         "no member can be reached",
     );
-    fails(&["replay", "/none"], 1, "/none cannot be read");
+    fails(&["replay", "/none"], 1, "cannot read /none");
     fails(&["sim", "--profile", "frob"], 2, "possible values: mixed");
 }
 

@@ -55,8 +55,11 @@ fn whole_files_go_through_pipes_and_stay_private() {
     assert_eq!(start("piped.flight"), start("c"));
 
     for (script, cause) in [
-        ("$ok backup - >/dev/full", "cannot be written"),
-        ("$ok flight save - >/dev/full", "cannot be written"),
+        ("$ok backup - >/dev/full", "cannot write to standard output"),
+        (
+            "$ok flight save - >/dev/full",
+            "cannot write to standard output",
+        ),
         ("exec 3> >(:); wait $!; $ok backup - >&3", "Broken pipe"),
         ("exec 3> >(:); wait $!; $ok export / >&3", "Broken pipe"),
         (

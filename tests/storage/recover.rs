@@ -43,7 +43,7 @@ fn one_directory_makes_a_new_cluster() {
     wait_until("the last member is read-only", mode, |mode| mode == "ro");
     let (exported, said) = does(&["export", "--server", &third, "/"]);
     assert!(exported.contains("precious"), "{exported}");
-    assert!(said.contains("may be old"), "{said}");
+    assert!(said.contains("may be stale"), "{said}");
 
     let data = cluster.data(0).display().to_string();
     let recover = ["recover", "--id", "1", "--data", &data];

@@ -40,7 +40,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
         &["acl", "whoami", "quota", "getEphemerals"],
     ),
     (
-        "Copying",
+        "Backup and migration",
         &[
             "export",
             "import",
@@ -71,10 +71,12 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ),
 ];
 
-/// Where else to look.
-const MORE: &str = "\
-`otterkeeper get --help` explains a command and has examples. zkCli's names such as getAcl and listquota work too. The
-variable OTTERKEEPER_SERVER names the servers for all commands. Exit codes: 0 done, 1 failed, 2 wrong arguments, 3 no server can be reached.";
+/// The paragraphs after the list of commands.
+const MORE: [&str; 2] = [
+    "Run `otterkeeper COMMAND --help` for a command's options and examples. zkCli's command names, such as getAcl and \
+     listquota, also work. Set OTTERKEEPER_SERVER to choose the servers that commands connect to.",
+    "Exit codes: 0 success, 1 failure, 2 invalid arguments, 3 no server reachable.",
+];
 
 /// Adds the groups and the examples to the commands.
 pub(crate) fn with_help(root: Command) -> Command {
@@ -88,7 +90,8 @@ pub(crate) fn with_help(root: Command) -> Command {
         }
         list.push('\n');
     }
-    list.push_str(&wrapped(MORE, WIDTH).join("\n"));
+    let more = MORE.map(|paragraph| wrapped(paragraph, WIDTH).join("\n"));
+    list.push_str(&more.join("\n\n"));
     root.after_help(list)
         .help_template("{about-with-newline}\n{usage-heading} {usage}{after-help}")
         .mut_subcommands(|command| with_examples("", with_paths_explained(command)))

@@ -28,7 +28,7 @@ use super::console::terminal::{print_error, stdout};
 /// The option that names the servers.
 #[derive(clap::Args)]
 pub(crate) struct Servers {
-    /// Servers to try in turn, by their HTTP addresses.
+    /// HTTP addresses of the servers, tried in order.
     #[arg(
         long,
         value_name = "HOST:PORT,...",
@@ -47,15 +47,15 @@ pub(crate) struct Servers {
 pub(crate) struct Remote {
     #[command(flatten)]
     servers: Servers,
-    /// Print replies as JSON, one a line, in the format of the WebSocket.
+    /// Print replies as JSON, one per line, in the WebSocket API's format.
     #[arg(long)]
     json: bool,
-    /// Print what a reply holds as JSON, without the envelope of the WebSocket. Data is there in base64, and as text too
-    /// if it is UTF-8.
+    /// Print only the contents of each reply as JSON, without the WebSocket API's envelope. Data appears as base64, and
+    /// also as text if it is valid UTF-8.
     #[arg(short = 'o', long, value_name = "FORMAT", value_parser = ["json"], conflicts_with = "json")]
     format: Option<String>,
-    /// Time after which the session ends if the servers hear nothing from this command, as 10s or in milliseconds.
-    /// The servers limit it to their own range.
+    /// Session timeout, such as 10s. A plain number is in milliseconds. The session expires if the servers do not hear
+    /// from this command for this long. The servers clamp the value to their configured range.
     #[arg(
         long = "session-timeout",
         alias = "timeout",
@@ -64,12 +64,12 @@ pub(crate) struct Remote {
         value_parser = or_milliseconds
     )]
     timeout: Duration,
-    /// Authenticate, for example as digest:USER:PASSWORD. Can be given several times.
+    /// Credentials to authenticate with, such as digest:USER:PASSWORD. Can be repeated.
     #[arg(
         long,
         env = "OTTERKEEPER_AUTH",
         hide_env_values = true,
-        value_name = "SCHEME:PROOF",
+        value_name = "SCHEME:CREDENTIALS",
         value_parser = auth
     )]
     auth: Vec<Auth>,
@@ -141,10 +141,10 @@ impl Remote {
                 self.reads_old.set(true);
                 let why = match &error {
                     ClientError::Leaderless(_) => "there is no leader",
-                    _ if error.is_mirror() => "this cluster mirrors a ZooKeeper",
-                    _ => "no server takes writes",
+                    _ if error.is_mirror() => "this cluster mirrors a ZooKeeper ensemble",
+                    _ => "no server accepts writes",
                 };
-                eprintln!("{why}: what {} has may be old", client.server());
+                eprintln!("{why}: data from {} may be stale", client.server());
                 client
             }
             connected => connected?,
@@ -157,7 +157,7 @@ impl Remote {
             if let Err(error) = client.call(request).await?.result {
                 if scheme != "digest" {
                     let why = format!(
-                        "the servers accept no {scheme}:... of a client: write --auth digest:USER:PASSWORD"
+                        "the servers do not accept {scheme}:... credentials from a client; use --auth digest:USER:PASSWORD"
                     );
                     self.print_refusal(error, &why);
                     return Err(Failure::Reported(FAILED));

@@ -22,7 +22,7 @@ use super::verb::{Verb, with_dashes};
 /// Number of lines that `history` shows.
 const HISTORY: usize = 1_000;
 
-/// Run several commands in one session, with a history and completion of paths.
+/// Start an interactive shell that runs commands in one session, with history and path completion.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
@@ -34,16 +34,16 @@ pub(crate) struct Args {
 #[command(
     multicall = true,
     subcommand_required = true,
-    override_usage = "VERB [FLAGS] [PATH] ...; `help VERB` explains a verb",
-    after_help = "Each of these works as on the command line, in a session of its own: acl, cluster, doctor, elect, group, \
+    override_usage = "COMMAND [FLAGS] [PATH] ...; run `help COMMAND` for details",
+    after_help = "These commands work as on the command line, each in its own session: acl, cluster, doctor, elect, group, \
                   lock, queue, quota, service, settings, watch."
 )]
 enum ShellCommand {
     #[command(flatten)]
     Verb(Verb),
-    /// Authenticate, for example by `addauth digest user:password`.
+    /// Authenticate, for example with `addauth digest user:password`.
     Addauth { scheme: String, auth: String },
-    /// Report all changes of a znode from here on, and by default of everything below it.
+    /// Set a persistent watch on a znode and, by default, all its descendants.
     #[command(name = "addWatch", alias = "addwatch")]
     AddWatch {
         #[arg(short = 'm', value_name = "MODE", ignore_case = true, default_value = "PERSISTENT_RECURSIVE", value_parser = ["PERSISTENT", "PERSISTENT_RECURSIVE"])]
@@ -51,7 +51,7 @@ enum ShellCommand {
         #[arg(value_parser = znode)]
         path: String,
     },
-    /// Remove the watches of a znode: those of its children (-c), of its data (-d), or all of them.
+    /// Remove a znode's child watches (-c), data watches (-d), or all its watches.
     Removewatches {
         #[arg(value_parser = znode)]
         path: String,
@@ -62,16 +62,16 @@ enum ShellCommand {
         #[arg(short = 'a')]
         any: bool,
     },
-    /// Turn reports of watches on or off, or show whether they are on.
+    /// Turn printing of watch events on or off, or show the current setting.
     Printwatches {
         #[arg(value_parser = ["on", "off"])]
         which: Option<String>,
     },
-    /// List the previous lines.
+    /// Show the command history.
     History,
-    /// Run a line of the history again.
+    /// Rerun a command from the history.
     Redo { number: usize },
-    /// Open another session, on these servers or on those of the command line.
+    /// Open a new session on these servers, or on those given on the command line.
     Connect {
         #[arg(value_name = "HOST:PORT,...", value_delimiter = ',', value_parser = server)]
         servers: Vec<String>,
@@ -125,7 +125,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                 Some(Typed::InvalidUtf8) => {
                     shell.fail(
                         session,
-                        &Failure::Usage("a line was skipped, because it is not valid UTF-8".into()),
+                        &Failure::Usage("skipped a line that is not valid UTF-8".into()),
                     );
                     terminal.go_on();
                 }
@@ -212,7 +212,7 @@ impl Shell {
             | ShellCommand::Removewatches { .. }
                 if self.closed =>
             {
-                let what = "the session is closed; `connect` opens another";
+                let what = "the session is closed; run `connect` to open a new one";
                 Err(Failure::Usage(what.into()))
             }
             ShellCommand::Verb(verb) => verb.run(session).await,
@@ -284,7 +284,7 @@ impl Shell {
             ShellCommand::Close => {
                 session.close().await;
                 self.closed = true;
-                eprintln!("the session is closed; `connect` opens another");
+                eprintln!("the session is closed; run `connect` to open a new one");
                 Ok(())
             }
             ShellCommand::Version => {
@@ -307,7 +307,7 @@ impl Shell {
             Ok(SessionEvent::WatchOverflow { path }) => session.missed_text(&path),
             Ok(SessionEvent::Expired { session }) => {
                 format!(
-                    "session {:#x} has expired, and its ephemeral znodes are deleted",
+                    "session {:#x} has expired, and its ephemeral znodes have been deleted",
                     session.0
                 )
             }

@@ -159,8 +159,7 @@ impl FromArgMatches for Online {
     }
 }
 
-/// Moves the options for the connection behind the command if they stand before it, as zkCli's `-server`
-/// does.
+/// Moves connection options that precede the command, like zkCli's `-server`, to after it.
 pub(crate) fn behind_the_command(mut words: Vec<String>, cli: &Command) -> Vec<String> {
     let mut at = 1;
     while let Some(word) = words.get(at) {

@@ -8,7 +8,7 @@ use otterkeeper_server::security::login::schemes::Algorithm;
 use super::{get_acl, set_acl};
 use crate::cli::remote::Remote;
 
-/// Show or replace the ACL of a znode, which lists permissions.
+/// Show or replace a znode's access control list (ACL).
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -31,13 +31,12 @@ enum Command {
         #[command(flatten)]
         set: set_acl::Args,
     },
-    /// Print the id of USER:PASSWORD in the digest scheme, for ACLs and for --super-digest.
+    /// Print the digest ID for USER:PASSWORD, for use in ACLs and --super-digest.
     Digest {
-        /// The user with the password, or `-` to read both from standard input: other users of this machine can see the
-        /// arguments of a process.
+        /// User name and password. Pass `-` to read them from standard input, which keeps them out of the process list.
         #[arg(value_name = "USER:PASSWORD", value_parser = secret)]
         secret: String,
-        /// The hash function that the servers use.
+        /// Hash algorithm that the servers use.
         #[arg(
             long,
             value_name = "NAME",

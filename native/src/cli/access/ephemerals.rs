@@ -9,13 +9,13 @@ use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
 use crate::cli::remote::listing::subtree;
 
-/// List ephemeral znodes with the ids of their sessions. In the shell, list those of this session.
+/// List ephemeral znodes and their session IDs. In the shell, list only the current session's.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Show only the znodes of this session, such as 0x1f or 31.
     #[arg(long, value_name = "ID", value_parser = session_id)]
     session: Option<SessionId>,
-    /// Show only znodes whose paths begin with this text.
+    /// Show only znodes whose paths start with this prefix.
     #[arg(default_value = "/")]
     path: String,
 }

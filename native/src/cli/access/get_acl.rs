@@ -11,7 +11,7 @@ use crate::cli::remote::Session;
 /// Show the ACL of a znode.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Print the Stat of the znode too.
+    /// Also print the znode's metadata (Stat).
     #[arg(short = 's', long)]
     stat: bool,
     #[arg(value_parser = present_znode)]

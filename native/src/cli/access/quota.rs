@@ -22,21 +22,21 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Command {
-    /// Show the quota of a subtree and how much of it is used.
+    /// Show a subtree's quota and current usage.
     Get {
         #[command(flatten)]
         remote: Remote,
         #[command(flatten)]
         get: ListArgs,
     },
-    /// Set the quota of a subtree. Limits that are not given keep their values.
+    /// Set the quota of a subtree. Limits that you omit are left unchanged.
     Set {
         #[command(flatten)]
         remote: Remote,
         #[command(flatten)]
         set: SetArgs,
     },
-    /// Remove limits from the quota of a subtree. Without a flag, the whole quota is removed.
+    /// Remove limits from a subtree's quota. With no flags, remove the whole quota.
     Delete {
         #[command(flatten)]
         remote: Remote,
@@ -58,7 +58,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     }
 }
 
-/// Show the quota of a subtree and how much of it is used.
+/// Show a subtree's quota and current usage.
 #[derive(clap::Args)]
 pub(crate) struct ListArgs {
     #[arg(value_parser = present_znode)]
@@ -69,25 +69,24 @@ pub(crate) struct ListArgs {
 #[derive(clap::Args)]
 #[group(id = "limits", required = true, multiple = true)]
 pub(crate) struct SetLimits {
-    /// Soft limit on the number of znodes, including the root of the subtree. Exceeding it is only reported.
+    /// Soft limit on the number of znodes, including the root of the subtree. Exceeding it is reported, but writes
+    /// still succeed.
     #[arg(short = 'n', long, value_name = "COUNT", value_parser = clap::value_parser!(i64).range(0..))]
     count: Option<i64>,
-    /// Soft limit on the data of the subtree in bytes. Exceeding it is only reported.
+    /// Soft limit on the subtree's total data size, in bytes. Exceeding it is reported, but writes still succeed.
     #[arg(short = 'b', long, value_name = "BYTES", value_parser = clap::value_parser!(i64).range(0..))]
     bytes: Option<i64>,
-    /// Hard limit on the number of znodes, including the root of the subtree. Writes that exceed it are
-    /// refused.
+    /// Hard limit on the number of znodes, including the root of the subtree. Writes that would exceed it are rejected.
     #[arg(short = 'N', long, value_name = "COUNT", value_parser = clap::value_parser!(i64).range(0..))]
     hard_count: Option<i64>,
-    /// Hard limit on the data of the subtree in bytes. Writes that exceed it are refused.
+    /// Hard limit on the subtree's total data size, in bytes. Writes that would exceed it are rejected.
     #[arg(short = 'B', long, value_name = "BYTES", value_parser = clap::value_parser!(i64).range(0..))]
     hard_bytes: Option<i64>,
 }
 
-/// Set the quota of a subtree. Limits that are not given keep their values.
+/// Set the quota of a subtree. Limits that you omit are left unchanged.
 ///
-/// A subtree with a quota cannot be part of another one, because the servers count a znode only for the nearest
-/// quota.
+/// Quotas cannot be nested, because the servers count each znode only toward the nearest quota.
 #[derive(clap::Args)]
 pub(crate) struct SetArgs {
     #[command(flatten)]
@@ -96,7 +95,7 @@ pub(crate) struct SetArgs {
     path: String,
 }
 
-/// Remove limits from the quota of a subtree. Without a flag, the whole quota is removed.
+/// Remove limits from a subtree's quota. With no flags, remove the whole quota.
 #[derive(clap::Args)]
 pub(crate) struct DeleteArgs {
     /// Remove the soft limit on the number of znodes.
@@ -153,8 +152,8 @@ pub(crate) async fn list(args: ListArgs, session: &mut Session<'_>) -> Result<()
     }
     if !others.is_empty() {
         lines.push_str(&format!(
-            "\nthe usage may be wrong, because these subtrees overlap and have a quota too: {}; \
-             delete all but one of the quotas, and set that one anew",
+            "\nthe usage may be wrong, because these overlapping subtrees also have quotas: {}; \
+             delete all but one of the quotas, then set that one again",
             others.join(", ")
         ));
     }
@@ -174,7 +173,7 @@ pub(crate) async fn set(args: SetArgs, session: &mut Session<'_>) -> Result<(), 
             false => "below",
         };
         return Err(Failure::Usage(format!(
-            "{other} {place} {path} has a quota, and a znode counts only for one: see `delquota {other}`"
+            "{other} {place} {path} has a quota, and quotas cannot be nested; remove it with `delquota {other}`"
         )));
     }
     let (mut all, version) = old.unwrap_or((Limits::default(), -1));

@@ -11,20 +11,19 @@ use crate::cli::remote::Session;
 /// Replace the ACL of a znode.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Print the Stat of the znode afterwards.
+    /// Print the znode's metadata (Stat) after the change.
     #[arg(short = 's', long)]
     stat: bool,
-    /// Replace only if the ACL has this version (aclVersion).
+    /// Replace the ACL only if its version (aclVersion) matches.
     #[arg(short = 'v', long, value_name = "VERSION", default_value_t = -1, allow_negative_numbers = true)]
     version: i32,
-    /// Replace the ACLs of everything below the znode too, one after the other.
+    /// Also replace the ACLs of all descendants, one at a time.
     #[arg(short = 'R', long, conflicts_with_all = ["stat", "version"])]
     recursive: bool,
     #[arg(value_parser = znode)]
     path: String,
-    /// The new ACL: entries SCHEME:ID:PERMISSIONS with commas between them, such as
-    /// `world:anyone:r,auth::cdrwa`. The letters stand for create, delete, read, write and admin; auth stands
-    /// for the users of --auth.
+    /// New ACL, as comma-separated SCHEME:ID:PERMISSIONS entries, such as `world:anyone:r,auth::cdrwa`. The permissions
+    /// are create, delete, read, write and admin. The auth scheme means the users given with --auth.
     #[arg(value_parser = list)]
     acl: AclList,
 }
@@ -35,10 +34,10 @@ pub(crate) struct AclList(pub(crate) Vec<Acl>);
 
 /// Parses an ACL in the format of zkCli.
 pub(crate) fn list(text: &str) -> Result<AclList, String> {
-    let parsed = acl::parse(text).ok_or("expected SCHEME:ID:cdrwa, with commas between entries")?;
+    let parsed = acl::parse(text).ok_or("expected SCHEME:ID:cdrwa entries, separated by commas")?;
     for entry in parsed.iter().filter(|entry| !may_match(entry)) {
         eprintln!(
-            "no client will match digest:{}, because an ACL names a password by its digest; \
+            "no client will match digest:{}, because an ACL needs the password's digest, not the password; \
              `otterkeeper acl digest USER:PASSWORD` prints it",
             entry.id
         );

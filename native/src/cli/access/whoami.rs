@@ -5,7 +5,7 @@ use otterkeeper_sim::request::{Request, Response};
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
 
-/// Print the identities that the servers give to this client, for use in ACLs.
+/// Print this client's authenticated identities, as used in ACLs.
 #[derive(clap::Args)]
 pub(crate) struct Args {}
 

@@ -51,7 +51,7 @@ pub(crate) fn in_a_line(
     let line = lines.collect::<Vec<_>>().join(" ");
     let mut what = line.strip_prefix("error: ").unwrap_or(&line).to_owned();
     if let Some(variable) = variable(error, root) {
-        what.push_str(&format!(" (from the variable {variable})"));
+        what.push_str(&format!(" (from the environment variable {variable})"));
     }
     let (words, command) = addressed(error, root);
     match meant(error, command) {
@@ -61,7 +61,7 @@ pub(crate) fn in_a_line(
     }
 }
 
-/// The command that the error is about, and the words that lead to it, each with a blank behind it.
+/// The command that the error is about, and the words that lead to it, each followed by a space.
 fn addressed<'a>(error: &clap::Error, root: &'a Command) -> (String, &'a Command) {
     let (mut words, mut command) = (String::new(), root);
     let usage = match error.get(ContextKind::Usage) {

@@ -19,10 +19,10 @@ const LIMIT: u64 = MAX_REQUEST_BYTES as u64;
 /// Where data comes from if it is not given as a text, and how it is encoded.
 #[derive(clap::Args, Default)]
 pub(crate) struct Source {
-    /// Take the data from this file, byte for byte, or from standard input if it is `-`.
+    /// Read the data from this file, byte for byte. Use `-` for standard input.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// The data is given in base64.
+    /// Decode the data from base64.
     #[arg(short = 'b', long)]
     base64: bool,
 }
@@ -72,7 +72,8 @@ pub(crate) fn refuse_commands(input: StandardInput) -> Result<(), Failure> {
     match input {
         StandardInput::Data => Ok(()),
         StandardInput::Commands => Err(Failure::Usage(
-            "standard input holds the commands, so data cannot come from it: name a file".into(),
+            "cannot read data from standard input, which is in use for commands; specify a file"
+                .into(),
         )),
     }
 }
@@ -92,11 +93,11 @@ pub(crate) fn contents(file: &Path, input: StandardInput) -> Result<Bytes, Failu
         true => io::stdin().take(LIMIT + 1).read_to_end(&mut bytes),
         false => File::open(file).and_then(|file| file.take(LIMIT + 1).read_to_end(&mut bytes)),
     };
-    read.map_err(|error| Failure::Usage(format!("{name} cannot be read: {error}")))?;
+    read.map_err(|error| Failure::Usage(format!("cannot read {name}: {error}")))?;
     match bytes.len() as u64 <= LIMIT {
         true => Ok(bytes.into()),
         false => Err(Failure::Usage(format!(
-            "{name} is longer than {LIMIT} bytes, and no server takes so much in one znode"
+            "{name} is larger than {LIMIT} bytes, more than any server accepts for one znode"
         ))),
     }
 }
@@ -107,11 +108,11 @@ pub(crate) fn is_text(data: &[u8]) -> bool {
     core::str::from_utf8(data).is_ok_and(|text| text.chars().all(is_shown))
 }
 
-/// Data within a line for people. A terminal could take other than text for commands.
+/// Data for display within a line. Binary data could hold terminal escape sequences.
 pub(crate) fn shown(data: &[u8]) -> Cow<'_, str> {
     match is_text(data) {
         true => String::from_utf8_lossy(data),
-        false => format!("({} bytes that are no text)", data.len()).into(),
+        false => format!("({} bytes of binary data)", data.len()).into(),
     }
 }
 
@@ -126,7 +127,7 @@ mod tests {
         ));
         for data in [&b"\x1b[31mred"[..], b"\0", b"\xff", b"\x07"] {
             assert!(!is_text(data), "{data:?}");
-            assert!(shown(data).ends_with("no text)"));
+            assert!(shown(data).ends_with("bytes of binary data)"));
         }
     }
 }

@@ -17,11 +17,11 @@ pub(crate) struct SettingsFiles {
     /// TOML file with the server's settings. Flags and environment variables take precedence.
     #[arg(long, env = "OTTERKEEPER_CONFIG", value_name = "FILE")]
     config: Option<PathBuf>,
-    /// File with which a ZooKeeper server is started. Its settings count where no other ones are given. Without the file,
-    /// the variables of ZooKeeper's container image count.
+    /// ZooKeeper configuration file (zoo.cfg). All other settings take precedence over it. If the file does not exist,
+    /// the environment variables of ZooKeeper's container image are used.
     #[arg(long, env = "OTTERKEEPER_ZOO_CFG", value_name = "FILE")]
     zoo_cfg: Option<PathBuf>,
-    /// Key of --zoo-cfg to leave out, such as one that is refused. Give one for each key.
+    /// Key in --zoo-cfg to ignore, such as an unsupported one. Can be repeated.
     #[arg(
         long,
         env = "OTTERKEEPER_ZOO_CFG_IGNORE",
@@ -66,10 +66,10 @@ impl SettingsFiles {
 /// Options of the commands that write the data directory of a new cluster.
 #[derive(clap::Args)]
 pub(crate) struct PlaceArgs {
-    /// Number of the member.
+    /// Member ID.
     #[arg(long, env = "OTTERKEEPER_ID", value_name = "N", value_parser = clap::value_parser!(u64).range(..=NodeId::MAX_SERVER_ID))]
     id: Option<u64>,
-    /// Data directory to write, which must hold no member's data.
+    /// Data directory to write. It must not already contain a member's data.
     #[arg(long, env = "OTTERKEEPER_DATA", value_name = "DIR")]
     data: Option<PathBuf>,
     #[command(flatten)]
@@ -101,7 +101,7 @@ impl PlaceArgs {
                 id: NodeId::of_server(id),
                 data,
             }),
-            _ => misused("give the server's --config, or --id and --data"),
+            _ => misused("specify either the server's --config, or --id and --data"),
         }
     }
 }
@@ -109,7 +109,12 @@ impl PlaceArgs {
 impl Place {
     /// Writes a new cluster of this one member.
     pub(crate) fn found(&self, inheritance: Inheritance) -> anyhow::Result<()> {
-        let owner = || format!("cannot continue as the owner of {}", self.data.display());
+        let owner = || {
+            format!(
+                "cannot switch to the user that owns {}",
+                self.data.display()
+            )
+        };
         os::become_owner_of(&self.data).with_context(owner)?;
         new_cluster::write(&self.data, self.id, inheritance)
     }

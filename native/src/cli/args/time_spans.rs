@@ -18,7 +18,7 @@ fn parse(text: &str, unit: f64) -> Result<Duration, String> {
     let plain = number.and_then(|number| Duration::try_from_secs_f64(number * unit).ok());
     plain
         .or_else(|| humantime::parse_duration(text).ok())
-        .ok_or_else(|| "expected a time such as 10s, 500ms or 2m".to_owned())
+        .ok_or_else(|| "expected a duration such as 10s, 500ms or 2m".to_owned())
 }
 
 #[cfg(test)]

@@ -43,5 +43,5 @@ pub(crate) fn session_id(text: &str) -> Result<SessionId, String> {
     };
     number
         .map(SessionId)
-        .map_err(|_| "expected a number, such as 0x1f or 31".into())
+        .map_err(|_| "expected a session ID, such as 0x1f or 31".into())
 }

@@ -15,15 +15,15 @@ pub(crate) fn is_standard(path: &Path) -> bool {
 pub(crate) fn read(path: &Path) -> anyhow::Result<(String, Vec<u8>)> {
     if !is_standard(path) {
         let name = path.display().to_string();
-        let bytes = fs::read(path).with_context(|| format!("{name} cannot be read"))?;
+        let bytes = fs::read(path).with_context(|| format!("cannot read {name}"))?;
         return Ok((name, bytes));
     }
     if io::stdin().is_terminal() {
-        bail!("standard input is a terminal: pipe the file in, or name it");
+        bail!("standard input is a terminal: pipe the file in, or specify its path");
     }
     let mut bytes = Vec::new();
     let read = io::stdin().read_to_end(&mut bytes);
-    read.context("standard input cannot be read")?;
+    read.context("cannot read standard input")?;
     Ok(("standard input".to_owned(), bytes))
 }
 
@@ -42,14 +42,14 @@ impl Output {
             return Ok(Self { name, file: None });
         }
         let name = path.display().to_string();
-        let file = AtomicFile::create(path).with_context(|| format!("{name} cannot be written"))?;
+        let file = AtomicFile::create(path).with_context(|| format!("cannot write to {name}"))?;
         let file = Some(file);
         Ok(Self { name, file })
     }
 
     /// Writes the bytes, and then a summary for people, which stays out of a pipe.
     pub(crate) fn finish(self, bytes: &[u8], summary: &str) -> anyhow::Result<()> {
-        let unusable = || format!("{} cannot be written", self.name);
+        let unusable = || format!("cannot write to {}", self.name);
         match self.file {
             Some(mut new) => {
                 let written = new.file.write_all(bytes).and_then(|()| new.keep());
@@ -70,7 +70,7 @@ impl Output {
 pub(crate) fn refuse_terminal() -> anyhow::Result<()> {
     if io::stdout().is_terminal() {
         bail!(
-            "standard output is a terminal, and this is binary data: redirect it, or name a file"
+            "standard output is a terminal, and the output is binary; redirect it or specify a file"
         );
     }
     Ok(())

@@ -9,15 +9,15 @@ use otterkeeper_sim::recipe::lock::{Kind, Lock};
 use super::lock::{Guarded, name, place};
 use crate::cli::remote::Remote;
 
-/// Run a command only on the machine that leads an election.
+/// Join a leader election, and run a command while elected.
 ///
-/// Waits until this candidate leads, then runs the command until it ends or the leadership is lost (exit code
-/// 125). Use a loop or a supervisor to become a candidate again.
+/// Waits until this candidate is elected, then runs the command until it exits or leadership is lost (exit code 125).
+/// To rejoin the election, use a loop or a supervisor.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
     remote: Remote,
-    /// The election: a path, or a name below /elections.
+    /// Election name (under /elections) or absolute path.
     #[arg(value_name = "NAME", value_parser = |text: &str| place("/elections", text))]
     path: String,
     // These arguments follow the name, as on the command line.

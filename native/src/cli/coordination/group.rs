@@ -15,7 +15,7 @@ use crate::cli::console::signals::ended;
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Remote;
 
-/// Show the members of a group, or join it.
+/// List the members of a group, or join it.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -31,7 +31,7 @@ enum Command {
         /// Print the members again after each change, until Ctrl-C.
         #[arg(short, long)]
         follow: bool,
-        /// The group: a path, or a name below /groups.
+        /// Group name (under /groups) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/groups", text))]
         path: String,
     },
@@ -39,15 +39,15 @@ enum Command {
     Join {
         #[command(flatten)]
         remote: Remote,
-        /// The group: a path, or a name below /groups.
+        /// Group name (under /groups) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/groups", text))]
         path: String,
-        /// What the other members see, for example an address.
+        /// Data to show to the other members, such as an address.
         text: String,
     },
 }
 
-/// Print the members of a group. This is the earlier form of `group list` and `group join`.
+/// Print the members of a group. This is the legacy form of `group list` and `group join`.
 #[derive(clap::Args)]
 pub(crate) struct MembersArgs {
     #[command(flatten)]
@@ -55,10 +55,10 @@ pub(crate) struct MembersArgs {
     /// Print the members again after each change, until Ctrl-C.
     #[arg(short, long)]
     follow: bool,
-    /// Join the group while this command runs. Other members see this text, for example an address.
+    /// Join the group while this command runs. Other members see this string, such as an address.
     #[arg(long, value_name = "TEXT", requires = "follow")]
     join: Option<String>,
-    /// The group: a path, or a name below /groups.
+    /// Group name (under /groups) or absolute path.
     #[arg(value_name = "NAME", value_parser = |text: &str| place("/groups", text))]
     path: Option<String>,
 }
@@ -76,7 +76,9 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
 
 pub(crate) fn members(args: MembersArgs) -> anyhow::Result<ExitCode> {
     let Some(path) = args.path else {
-        print_error("name a group; the members of the cluster are in `otterkeeper cluster status`");
+        print_error(
+            "specify a group; to list the cluster's members, run `otterkeeper cluster status`",
+        );
         return Ok(ExitCode::from(MISUSED));
     };
     show(args.remote, path, args.follow, args.join)
@@ -122,7 +124,7 @@ fn show(
                 },
                 event = member.next_event() => match event {
                     Some(MemberEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
-                    Some(MemberEvent::Lost) => eprintln!("the session has expired; joining the group again"),
+                    Some(MemberEvent::Lost) => eprintln!("the session has expired; rejoining the group"),
                     Some(_) => {}
                     None => return Err(CLOSED.into()),
                 },

@@ -132,7 +132,7 @@ impl Job {
             self.report_at = None;
             let left: Vec<String> = left.iter().map(i32::to_string).collect();
             eprintln!(
-                "the command has ended; waiting for processes that it has started: {}",
+                "the command has exited; waiting for the processes it started: {}",
                 left.join(", ")
             );
         }

@@ -35,33 +35,33 @@ const SILENCE: Duration = Duration::from_secs(1);
 /// Arguments of the commands that run another command under a lock.
 #[derive(clap::Args)]
 pub(crate) struct Guarded {
-    /// Give up if the lock cannot be acquired within this time, as 10s or in seconds.
+    /// Give up if the lock cannot be acquired within this time, such as 10s. A plain number is in seconds.
     #[arg(long, value_name = "TIME", value_parser = or_seconds)]
     wait: Option<Duration>,
-    /// Let the command run on if the session may have expired, and only warn. The command must then pass its
-    /// fencing token to every resource that it changes.
+    /// If the session may have expired, print a warning instead of stopping the command. The command must then pass its
+    /// fencing token to every resource it modifies.
     #[arg(long)]
     warn: bool,
-    /// The command and its arguments. The environment variable OTTERKEEPER_TOKEN contains the fencing token.
+    /// Command to run, with its arguments. It receives the fencing token in the environment variable OTTERKEEPER_TOKEN.
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }
 
 /// Run a command while holding a lock.
 ///
-/// The lock is released when the command and all that it has started have ended. Signals are passed on to all of them.
-/// The exit code is that of the command, or 125 if the lock was not acquired or was lost.
+/// The lock is released once the command and every process it started have exited. Signals are forwarded to all of
+/// them. Exits with the command's exit code, or with 125 if the lock was not acquired or was lost.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
     remote: Remote,
-    /// Share the lock with other clients that use --read.
+    /// Acquire a read lock, shared with other clients that use --read.
     #[arg(long, conflicts_with = "write")]
     read: bool,
-    /// Exclude clients that use --read, too.
+    /// Acquire a write lock, which also excludes clients that use --read.
     #[arg(long)]
     write: bool,
-    /// The lock: a path, or a name below /locks.
+    /// Lock name (under /locks) or absolute path.
     #[arg(value_name = "NAME", value_parser = |text: &str| place("/locks", text))]
     path: String,
     // These arguments follow the name, as on the command line.
@@ -101,7 +101,7 @@ pub(crate) fn place(parent: &str, text: &str) -> Result<String, String> {
         Ok(()) if path != "/" && !text.is_empty() => Ok(path),
         Err(why) if !text.is_empty() => Err(format!("{path:?} is not a valid path: {why}")),
         _ => Err(format!(
-            "expected a path such as {parent}/backup, or a name below {parent}"
+            "expected a path such as {parent}/backup, or a name under {parent}"
         )),
     }
 }
@@ -155,12 +155,12 @@ impl Guarded {
                     is_told = true;
                     let holder = holder(session, &path).await.unwrap_or_default();
                     let holder = crate::cli::console::terminal::for_stderr(&holder);
-                    eprintln!("waiting for {path}{holder}; Ctrl-C ends this command");
+                    eprintln!("waiting for {path}{holder}; press Ctrl-C to cancel");
                 }
                 () = sleep_until(limit.unwrap_or_else(Instant::now)), if limit.is_some() => {
                     release(lock).await;
                     print_error(&format!(
-                        "{path} is held by another client; `otterkeeper ls {path}` lists its waiting clients, and --wait sets a longer time"
+                        "{path} is held by another client; increase --wait, or run `otterkeeper ls {path}` to see who is waiting"
                     ));
                     return Err(Failure::Reported(NOT_HELD));
                 }
@@ -201,16 +201,16 @@ impl Guarded {
                 event = lock.next_event(), if !is_lost => match event {
                     Some(LockEvent::Suspended) if self.warn => print_error(&format!(
                         "the session may have expired, and another client may hold {path}; \
-                         token {token} belongs to this command"
+                         this command's fencing token is {token}"
                     )),
                     Some(LockEvent::Resumed) => eprintln!("{path} is still held by this command"),
                     Some(LockEvent::Lost) if self.warn => {
                         is_lost = true;
-                        print_error(&format!("{path} is lost, but the command runs on"));
+                        print_error(&format!("lost the lock {path}, but the command is still running"));
                     }
                     Some(LockEvent::Suspended | LockEvent::Lost) | None => {
                         is_lost = true;
-                        print_error(&format!("another client may hold {path}; ending the command"));
+                        print_error(&format!("another client may hold {path}; stopping the command"));
                         job.end();
                     }
                     Some(_) => {}

@@ -25,7 +25,7 @@ use crate::cli::console::terminal::print_error;
 use crate::cli::remote::listing::children;
 use crate::cli::remote::{Remote, Session};
 
-/// Add entries to a queue, or take them out.
+/// Add entries to a queue, or consume them.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -34,57 +34,57 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Verb {
-    /// Add a value at the end of a queue.
+    /// Append an entry to a queue.
     Put {
         #[command(flatten)]
         remote: Remote,
         /// Priority of the entry. Lower numbers are taken first.
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u16).range(0..=i64::from(LAST_PRIORITY)))]
         priority: u16,
-        /// The queue: a path, or a name below /queues.
+        /// Queue name (under /queues) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
         path: String,
-        /// Print the name of the entry and nothing else.
+        /// Print only the entry's name.
         #[arg(short = 'q', long)]
         quiet: bool,
         #[command(flatten)]
         source: Source,
-        /// Data of the entry.
+        /// Data to store in the entry.
         #[arg(required_unless_present = "file", conflicts_with = "file")]
         value: Option<String>,
     },
-    /// Print all entries in the order in which they are taken, with their names.
+    /// List all entries and their names, in the order they will be taken.
     List {
         #[command(flatten)]
         remote: Remote,
-        /// The queue: a path, or a name below /queues.
+        /// Queue name (under /queues) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
         path: String,
     },
-    /// Print the first entry, and leave it in the queue.
+    /// Print the first entry without removing it.
     Peek {
         #[command(flatten)]
         remote: Remote,
-        /// The queue: a path, or a name below /queues.
+        /// Queue name (under /queues) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
         path: String,
     },
     /// Take the first entry and print it. Waits if the queue is empty.
     ///
-    /// With a command, the entry is passed to its standard input, and deleted once the command succeeds. If
-    /// the command or this machine fails, another consumer takes the entry. SIGTERM and Ctrl-C end the command
-    /// and give the entry back. The exit code is that of the command.
+    /// If a command is given, it receives the entry on standard input, and the entry is deleted once the command
+    /// succeeds. If the command or this machine fails, another consumer takes the entry. SIGTERM and Ctrl-C stop the
+    /// command and return the entry to the queue. Exits with the command's exit code.
     Take {
         #[command(flatten)]
         remote: Remote,
-        /// Give up if there is no entry within this time, as 10s or in seconds.
+        /// Give up if no entry arrives within this time, such as 10s. A plain number is in seconds.
         #[arg(long, value_name = "TIME", value_parser = or_seconds)]
         wait: Option<Duration>,
-        /// The queue: a path, or a name below /queues.
+        /// Queue name (under /queues) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/queues", text))]
         path: String,
-        /// The command that processes the entry. The environment variable OTTERKEEPER_TOKEN contains the
-        /// fencing token.
+        /// Command that processes the entry. It receives the fencing token in the environment variable
+        /// OTTERKEEPER_TOKEN.
         #[arg(last = true, value_name = "COMMAND")]
         command: Vec<OsString>,
     },
@@ -240,7 +240,7 @@ async fn work(
     match job.ended(signals).await {
         // Many programs exit with 0 when they are asked to end.
         Ok(status) if job.is_ending() => {
-            let why = "it was ended before its work was done";
+            let why = "interrupted before it finished";
             Err((why.into(), exit_code(status).max(1)))
         }
         Ok(status) if status.success() => Ok(()),
@@ -266,7 +266,7 @@ async fn finish(
                 Some(_) => {}
                 None => return Err(CLOSED.into()),
             },
-            _ = signals.next() => break "this command was ended",
+            _ = signals.next() => break "this command was interrupted",
         }
     };
     print_error(&format!(

@@ -16,7 +16,7 @@ use crate::cli::console::signals::{Signals, ended};
 use crate::cli::remote::listing::print_names;
 use crate::cli::remote::{Remote, Session};
 
-/// Register the address of a service, or find the addresses of one.
+/// Register or discover service addresses.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -25,28 +25,28 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Verb {
-    /// Register an address of a service while a command runs, or until Ctrl-C.
+    /// Register a service address while a command runs, or until Ctrl-C.
     ///
-    /// If the session expires, for example because this machine was suspended, the address is registered
-    /// again. The exit code is that of the command. Signals are passed on to the command, and the address stays
-    /// registered until the command and all that it has started have ended.
+    /// If the session expires, for example because this machine was suspended, the address is registered again. Signals
+    /// are forwarded to the command, and the address stays registered until the command and every process it started
+    /// have exited. Exits with the command's exit code.
     Register {
         #[command(flatten)]
         remote: Remote,
-        /// The service: a path, or a name below /services.
+        /// Service name (under /services) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/services", text))]
         path: String,
         /// Address of the service, for example HOST:PORT.
         address: String,
-        /// The command and its arguments.
+        /// Command to run, with its arguments.
         #[arg(last = true, value_name = "COMMAND")]
         command: Vec<OsString>,
     },
-    /// Print the addresses of a service, or the names of all services below /services.
+    /// Print the addresses of a service, or the names of all services under /services.
     List {
         #[command(flatten)]
         remote: Remote,
-        /// The service: a path, or a name below /services.
+        /// Service name (under /services) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/services", text))]
         path: Option<String>,
     },
@@ -54,7 +54,7 @@ enum Verb {
     Watch {
         #[command(flatten)]
         remote: Remote,
-        /// The service: a path, or a name below /services.
+        /// Service name (under /services) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/services", text))]
         path: String,
     },

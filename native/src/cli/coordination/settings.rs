@@ -17,7 +17,7 @@ use crate::cli::console::signals::ended;
 use crate::cli::remote::listing::print_names;
 use crate::cli::remote::{Remote, Session};
 
-/// Read, change or watch a configuration with several keys.
+/// Read, update or watch a multi-key configuration.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -30,36 +30,35 @@ enum Verb {
     Get {
         #[command(flatten)]
         remote: Remote,
-        /// The configuration: a path, or a name below /config.
+        /// Configuration name (under /config) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/config", text))]
         path: String,
         /// Print only the value of this key.
         #[arg(value_parser = key)]
         key: Option<String>,
     },
-    /// Print the names of all configurations below /config.
+    /// List all configurations under /config.
     List {
         #[command(flatten)]
         remote: Remote,
     },
-    /// Change several keys atomically, and print the new version of the configuration.
+    /// Update several keys atomically, and print the configuration's new version.
     Set {
         #[command(flatten)]
         remote: Remote,
-        /// Change only if the configuration has this version, as get prints it.
+        /// Update only if the configuration's version, as printed by get, matches.
         #[arg(short = 'v', long, value_name = "VERSION")]
         version: Option<i32>,
-        /// Remove this key. Can be given several times.
+        /// Remove this key. Can be repeated.
         #[arg(long, value_name = "KEY", value_parser = key)]
         remove: Vec<String>,
-        /// Take the value of a key from a file, byte for byte, or from standard input if it is `-`. Can be given several
-        /// times.
+        /// Read a key's value from a file, byte for byte. Use `-` for standard input. Can be repeated.
         #[arg(long = "file", value_name = "KEY=FILE", value_parser = setting)]
         files: Vec<(String, String)>,
-        /// The configuration: a path, or a name below /config.
+        /// Configuration name (under /config) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/config", text))]
         path: String,
-        /// New values of keys.
+        /// Keys to set, with their new values.
         #[arg(value_name = "KEY=VALUE", value_parser = setting, required_unless_present_any = ["remove", "files"])]
         values: Vec<(String, String)>,
     },
@@ -67,10 +66,10 @@ enum Verb {
     Watch {
         #[command(flatten)]
         remote: Remote,
-        /// Exit after this many changes, the first output included.
+        /// Exit after this many updates, counting the initial output.
         #[arg(short = 'n', long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
         count: Option<u64>,
-        /// The configuration: a path, or a name below /config.
+        /// Configuration name (under /config) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/config", text))]
         path: String,
     },
@@ -138,13 +137,13 @@ async fn set_all(session: &Session<'_>, path: &str, update: Update) -> Result<()
         Written::Outdated { version } => {
             let wanted = wanted.unwrap_or_default();
             let what = format!(
-                "nothing was changed, because {path} has version {version}, not {wanted}: read it again, or leave out --version"
+                "nothing was changed, because {path} has version {version}, not {wanted}; read it again, or omit --version"
             );
             Err(session.refuse(Error::BadVersion, &what))
         }
         Written::Unknown | Written::Failed(_) => {
             let what = format!(
-                "the outcome of the change to {path} is unknown; read it before you repeat the command"
+                "the outcome of the change to {path} is unknown; check its current value before retrying"
             );
             Err(session.refuse(Error::OutcomeUnknown, &what))
         }

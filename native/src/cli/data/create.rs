@@ -17,48 +17,48 @@ use crate::cli::remote::Session;
 /// Create a znode.
 #[derive(clap::Args, Default)]
 pub(crate) struct Args {
-    /// Create missing parents too.
+    /// Create parent znodes as needed.
     #[arg(short = 'p', long)]
     parents: bool,
-    /// Replace the data if the znode exists.
+    /// If the znode already exists, replace its data.
     #[arg(long, conflicts_with_all = ["sequential", "ephemeral", "container", "ttl"])]
     or_set: bool,
-    /// Print the path of the new znode and nothing else.
+    /// Print only the new znode's path.
     #[arg(short = 'q', long)]
     quiet: bool,
-    /// Append a sequence number, which the parent znode counts.
+    /// Append a sequence number to the name. Each parent znode has its own counter.
     #[arg(short = 's', long)]
     sequential: bool,
-    /// Create an ephemeral znode. It is deleted with the session, so this command keeps running until Ctrl-C;
-    /// in the shell, the session ends with the shell.
+    /// Create an ephemeral znode. It is deleted when the session ends, so this command keeps running until Ctrl-C. In
+    /// the shell, it lasts as long as the shell's session.
     #[arg(short = 'e', long)]
     ephemeral: bool,
-    /// Create a container. It is deleted once its last child is deleted.
+    /// Create a container znode. It is deleted once its last child is deleted.
     #[arg(short = 'c', long, conflicts_with_all = ["sequential", "ephemeral"])]
     container: bool,
-    /// Create a TTL znode. It is deleted once it has no children and has not been changed for this time, as 10m or in
-    /// milliseconds.
+    /// Create a TTL znode. It is deleted once it has no children and has not been modified for this long, such as 10m.
+    /// A plain number is in milliseconds.
     #[arg(short = 't', long, value_name = "TIME", conflicts_with_all = ["container", "ephemeral"], value_parser = ttl)]
     ttl: Option<u64>,
     #[command(flatten)]
     source: Source,
     #[arg(value_parser = new_znode)]
     path: String,
-    /// Data of the znode.
+    /// Data to store in the znode.
     #[arg(conflicts_with = "file")]
     data: Option<String>,
     /// ACL of the znode, such as `world:anyone:r,auth::cdrwa` [default: `world:anyone:cdrwa`]
     #[arg(value_parser = list)]
     acl: Option<AclList>,
-    /// The same ACL, for a znode whose data comes from a file.
+    /// Same as the ACL argument, for use with --file.
     #[arg(long = "acl", value_name = "ACL", value_parser = list, conflicts_with = "acl")]
     named_acl: Option<AclList>,
 }
 
-/// Set the data of a znode, and create the znode if it does not exist.
+/// Set a znode's data, creating the znode if needed.
 #[derive(clap::Args)]
 pub(crate) struct PutArgs {
-    /// Create missing parents too.
+    /// Create parent znodes as needed.
     #[arg(short = 'p', long)]
     parents: bool,
     #[command(flatten)]
@@ -83,7 +83,7 @@ impl Args {
     /// The operation for a multi, in which each line is one change.
     pub(crate) fn single(self) -> Result<Op, Failure> {
         if self.parents || self.or_set {
-            let why = "-p and --or-set cannot be used in a multi, in which each line is one change";
+            let why = "-p and --or-set cannot be used in a multi, where each line must be a single operation";
             return Err(Failure::Usage(why.into()));
         }
         self.op(StandardInput::Commands)
@@ -144,7 +144,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         Err(failure) => return Err(failure),
     }
     if ephemeral && !session.is_shell() {
-        eprintln!("the znode is deleted when this command ends; press Ctrl-C to end it");
+        eprintln!("the znode will be deleted when this command exits; press Ctrl-C to exit");
         tokio::select! {
             () = stopped() => {}
             ended = session.expired() => {

@@ -20,26 +20,26 @@ const ATTEMPTS: u32 = 10;
 /// Delete a znode that has no children.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Delete everything below the znode too, as deleteall does.
+    /// Also delete all descendants, like deleteall.
     #[arg(short = 'r', long, conflicts_with = "version")]
     recursive: bool,
-    /// Succeed if the znode does not exist.
+    /// Succeed even if the znode does not exist.
     #[arg(long, alias = "ignore-not-found")]
     ignore_missing: bool,
-    /// Delete only if the data has this version.
+    /// Delete the znode only if its data version matches.
     #[arg(short = 'v', long, value_name = "VERSION", default_value_t = -1, allow_negative_numbers = true)]
     version: i32,
     #[arg(value_parser = znode)]
     path: String,
 }
 
-/// Delete a znode and everything below it.
+/// Delete a znode and all its descendants.
 #[derive(clap::Args)]
 pub(crate) struct AllArgs {
-    /// Number of znodes that are deleted in one transaction. Long paths make it smaller.
+    /// Maximum number of znodes to delete per transaction. Batches are smaller if paths are long.
     #[arg(short = 'b', long, value_name = "N", default_value_t = BATCH as u32, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     batch: u32,
-    /// Print the paths that would be deleted, and delete nothing.
+    /// Print the paths that would be deleted, without deleting them.
     #[arg(long)]
     dry_run: bool,
     #[arg(value_parser = znode)]
@@ -50,7 +50,7 @@ impl Args {
     /// The operation for a multi, in which each line is one change.
     pub(crate) fn single(self) -> Result<Op, Failure> {
         if self.recursive || self.ignore_missing {
-            let why = "-r and --ignore-missing cannot be used in a multi, in which each line is one change";
+            let why = "-r and --ignore-missing cannot be used in a multi, where each line must be a single operation";
             return Err(Failure::Usage(why.into()));
         }
         Ok(self.op())
@@ -103,7 +103,7 @@ pub(crate) async fn run_all(args: AllArgs, session: &mut Session<'_>) -> Result<
 async fn delete_all(session: &mut Session<'_>, path: &str, batch: usize) -> Result<(), Failure> {
     if path == "/" {
         return Err(Failure::Usage(
-            "the root / cannot be deleted: give a path below it".into(),
+            "the root / cannot be deleted; specify a path under it".into(),
         ));
     }
     let mut attempts = 0;

@@ -16,9 +16,10 @@ use crate::cli::console::signals::LeftToOthers;
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::Session;
 
-/// Edit the data of a znode, and store it if no other client has changed it meanwhile.
+/// Edit a znode's data in a text editor.
 ///
-/// The editor is that of the variable VISUAL or EDITOR, or else vi.
+/// The result is saved only if no other client has changed the znode in the meantime. Uses $VISUAL or $EDITOR, and
+/// falls back to vi.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[arg(value_parser = znode)]
@@ -39,7 +40,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let data = data.unwrap_or_default();
     let Ok(text) = core::str::from_utf8(&data) else {
         let why = format!(
-            "the data of {path} is no text: change it with `get --raw {path} > FILE` and `set --file FILE {path}`"
+            "the data of {path} is not UTF-8 text; edit it with `get --raw {path} > FILE` and `set --file FILE {path}`"
         );
         return Err(Failure::Usage(why));
     };
@@ -70,11 +71,11 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
             } = failure
             {
                 let why = format!(
-                    "another client has changed {path} meanwhile, so nothing was stored; your text is in {file}"
+                    "another client changed {path} while you were editing, so the znode was not updated; your edits are in {file}"
                 );
                 return Err(session.refuse(error, &why));
             }
-            eprintln!("your text is in {file}");
+            eprintln!("your edits are in {file}");
             Err(failure)
         }
     }
@@ -117,7 +118,9 @@ impl Draft {
         let _interrupts = LeftToOthers::begin();
         let ended = command.status().await;
         if !ended.as_ref().is_ok_and(ExitStatus::success) {
-            print_error(&format!("{editor:?} has failed, so nothing was stored"));
+            print_error(&format!(
+                "the editor {editor:?} failed, so the znode was not updated"
+            ));
             return Err(Failure::Reported(1));
         }
         fs::read_to_string(&self.file).map_err(|error| unusable(&self.file, &error))
@@ -134,5 +137,8 @@ impl Drop for Draft {
 }
 
 fn unusable(file: &std::path::Path, error: &io::Error) -> Failure {
-    Failure::Usage(format!("{} cannot be used: {error}", file.display()))
+    Failure::Usage(format!(
+        "cannot use the temporary file {}: {error}",
+        file.display()
+    ))
 }

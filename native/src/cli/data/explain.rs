@@ -14,14 +14,14 @@ use crate::cli::console::failure::Failure;
 use crate::cli::console::terminal::inline;
 use crate::cli::remote::Session;
 
-/// Show who changed a znode last and when, or why a session ended.
+/// Show who last changed a znode and when, or why a session ended.
 #[derive(clap::Args)]
 #[group(id = "subject", required = true, multiple = false, args = ["path", "session"])]
 pub(crate) struct Args {
-    /// Id of a session, such as 0x1f or 31.
+    /// Session ID, such as 0x1f or 31.
     #[arg(long, value_name = "ID", value_parser = session_id)]
     session: Option<SessionId>,
-    /// Path of a znode, which may have been deleted.
+    /// Path of an existing or deleted znode.
     #[arg(value_parser = present_znode)]
     path: Option<String>,
 }
@@ -129,11 +129,11 @@ fn session_status(name: &str, status: SessionStatus, since: Index) -> String {
             leader,
             silent_ms,
         } => format!(
-            "{name} expired {}: it had no activity for {silent_ms} ms, as the leader, member {leader}, saw",
+            "{name} expired {}: the leader, member {leader}, saw no activity for {silent_ms} ms",
             when(at)
         ),
         SessionStatus::Unknown => format!(
-            "{name} is not open, and did not end since zxid {:#x}; the server has no older records",
+            "{name} is not open, and has not ended since zxid {:#x}; the server has no older records",
             since.0
         ),
     }

@@ -15,13 +15,13 @@ use crate::cli::remote::Session;
 /// Print the data of a znode.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Print the Stat of the znode too.
+    /// Also print the znode's metadata (Stat).
     #[arg(short = 's', long)]
     stat: bool,
-    /// Wait for the next change of the data, print it and exit. In the shell: report the next change.
+    /// Wait for the data to change, print the event and exit. In the shell, set a one-time watch instead.
     #[arg(short = 'w', long)]
     watch: bool,
-    /// Read the latest data, which the leader confirms, and not what the server has at this moment.
+    /// Do a linearizable read, confirmed by the leader, instead of reading the server's possibly stale copy.
     #[arg(long, conflicts_with = "watch")]
     latest: bool,
     /// Print the data in base64.
@@ -30,7 +30,7 @@ pub(crate) struct Args {
     /// Print the data as a hex dump.
     #[arg(short = 'x', long, conflicts_with = "raw")]
     hex: bool,
-    /// Print the data without a line feed after it.
+    /// Print the data without a trailing newline.
     #[arg(long, conflicts_with = "stat")]
     raw: bool,
     #[arg(value_parser = present_znode)]
@@ -56,7 +56,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         } else if args.raw {
             session.print_raw(data)?;
         } else if session.shows_text() && !is_text(data) {
-            let why = "the data is binary, and a terminal could take it for commands: use -x, -b or --raw";
+            let why = "the data is binary and could garble your terminal; use -x, -b or --raw";
             print_error(why);
             return Err(Failure::Reported(1));
         } else {

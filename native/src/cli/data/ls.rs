@@ -13,26 +13,26 @@ use crate::cli::remote::Session;
 use crate::cli::remote::advice::explain;
 use crate::cli::remote::listing::children;
 
-/// List the children of a znode, one a line.
+/// List a znode's children, one per line.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Print the Stat of the znode too.
+    /// Also print the znode's metadata (Stat).
     #[arg(short = 's', long)]
     stat: bool,
-    /// Wait for the next change of the children, print it and exit. In the shell: report the next change.
+    /// Wait for the list of children to change, print the event and exit. In the shell, set a one-time watch instead.
     #[arg(short = 'w', long)]
     watch: bool,
-    /// List everything below the znode, with full paths.
+    /// List the whole subtree, with full paths.
     #[arg(short = 'R', long, conflicts_with_all = ["stat", "watch"])]
     recursive: bool,
-    /// Show for each child the size of its data, its version and the time of its last change.
+    /// Show each child's data size, version and modification time.
     #[arg(short = 'l', long, conflicts_with_all = ["stat", "watch", "recursive"])]
     long: bool,
     #[arg(value_parser = present_znode, default_value = "/")]
     path: String,
 }
 
-/// Count the znodes below a znode, at any depth.
+/// Count all descendants of a znode.
 #[derive(clap::Args)]
 pub(crate) struct CountArgs {
     #[arg(value_parser = present_znode)]

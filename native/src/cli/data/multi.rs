@@ -22,17 +22,17 @@ use crate::cli::console::whole_file::is_standard;
 use crate::cli::remote::Session;
 use crate::cli::remote::advice::explain;
 
-/// Make several changes in one transaction: all of them or none.
+/// Apply several changes atomically, in one transaction.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// File with one change a line. Without it and without CHANGE, the changes come from standard input.
+    /// File with one change per line. If neither a file nor CHANGE is given, changes are read from standard input.
     #[arg(short = 'f', long, value_name = "FILE", conflicts_with = "changes")]
     file: Option<PathBuf>,
-    /// Let the servers try the changes, and make none.
+    /// Check on the servers that the changes would succeed, without applying them.
     #[arg(long)]
     dry_run: bool,
-    /// A change in quotes, such as 'create /a x', 'set -v 3 /b y', 'delete /c', 'check -v 1 /d' or
-    /// 'setAcl /e auth::cdrwa'.
+    /// A quoted change, such as 'create /a x', 'set -v 3 /b y', 'delete /c', 'check -v 1 /d' or 'setAcl /e
+    /// auth::cdrwa'.
     #[arg(value_name = "CHANGE")]
     changes: Vec<String>,
 }
@@ -104,7 +104,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 
 /// The lines with changes. Blank lines and those that begin with `#` are skipped.
 fn lines(args: &Args) -> Result<Vec<String>, Failure> {
-    let unreadable = |what: &str, error| Failure::Usage(format!("{what} cannot be read: {error}"));
+    let unreadable = |what: &str, error| Failure::Usage(format!("cannot read {what}: {error}"));
     let text = match &args.file {
         _ if !args.changes.is_empty() => args.changes.join("\n"),
         Some(file) if !is_standard(file) => {
@@ -112,7 +112,7 @@ fn lines(args: &Args) -> Result<Vec<String>, Failure> {
         }
         _ => {
             if std::io::stdin().is_terminal() {
-                eprintln!("type one change a line; Ctrl-D ends the list, and Ctrl-C gives up");
+                eprintln!("enter one change per line; press Ctrl-D to finish or Ctrl-C to cancel");
             }
             let mut bytes = Vec::new();
             let read = std::io::stdin().read_to_end(&mut bytes);
@@ -131,7 +131,7 @@ fn op(line: &str) -> Result<Op, Failure> {
     let change = Change::try_parse_from(split(line).map_err(Failure::Usage)?);
     let change = change.map_err(|error| {
         let why = in_a_line(&error, &Change::command(), |_| {
-            "a multi consists of create, set, delete, setAcl and check".into()
+            "a multi supports only create, set, delete, setAcl and check".into()
         });
         Failure::Usage(format!("{line:?} cannot be used in a multi: {why}"))
     })?;

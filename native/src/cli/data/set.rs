@@ -7,13 +7,13 @@ use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
 
-/// Replace the data of a znode.
+/// Replace the data of an existing znode.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Print the Stat of the znode afterwards.
+    /// Print the znode's metadata (Stat) after the change.
     #[arg(short = 's', long)]
     stat: bool,
-    /// Replace only if the data has this version.
+    /// Replace the data only if its version matches.
     #[arg(short = 'v', long, value_name = "VERSION", default_value_t = -1, allow_negative_numbers = true)]
     version: i32,
     #[command(flatten)]

@@ -6,11 +6,11 @@ use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
 
-/// Print the Stat of a znode.
+/// Print a znode's metadata (Stat).
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Wait for the next change, print it and exit. In the shell: report the next change. The znode need not
-    /// exist yet.
+    /// Wait for the next change, print the event and exit. In the shell, set a one-time watch instead. The znode need
+    /// not exist yet.
     #[arg(short = 'w', long)]
     watch: bool,
     #[arg(value_parser = present_znode)]

@@ -9,13 +9,13 @@ use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
 use crate::cli::remote::listing::{Found, subtree};
 
-/// Draw a znode and everything below it, with the size of the data.
+/// Show a subtree as a tree diagram, with data sizes.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Draw at most this many levels below the znode.
+    /// Show at most this many levels below the znode.
     #[arg(short = 'L', long, value_name = "LEVELS", default_value_t = u32::MAX, hide_default_value = true)]
     depth: u32,
-    /// Root of the drawing.
+    /// Root of the subtree.
     #[arg(value_parser = present_znode, default_value = "/")]
     path: String,
 }
@@ -54,14 +54,14 @@ fn in_json(znode: &Found) -> serde_json::Value {
     })
 }
 
-/// What stands behind a name.
+/// The details shown after a name.
 fn about(znode: &Found) -> String {
     let mut text = format!("  {} B", znode.stat.data_length);
     if znode.stat.ephemeral_owner != SessionId(0) {
         text.push_str(", ephemeral");
     }
     if znode.is_closed {
-        text.push_str(", its children may not be listed");
+        text.push_str(", no permission to list its children");
     }
     text
 }

@@ -21,28 +21,28 @@ use crate::cli::console::terminal::print_error;
 use crate::cli::coordination::job::{self, cannot_run};
 use crate::cli::remote::{Remote, Session, name};
 
-/// Print the changes of a znode's data and children, until Ctrl-C.
+/// Print changes to a znode's data and children until Ctrl-C.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
     remote: Remote,
-    /// Print the changes of everything below the znode too, each with its own path.
+    /// Also print changes to all descendants, each with its own path.
     #[arg(short = 'r', long, visible_short_alias = 'R')]
     recursive: bool,
-    /// First print the changes after this zxid, which earlier output shows.
+    /// Start by replaying the changes after this zxid, taken from earlier output.
     #[arg(long, value_name = "ZXID", value_parser = zxid)]
     since: Option<Index>,
     /// Exit after this many events.
     #[arg(short = 'n', long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     count: Option<u64>,
-    /// Print the data of the znode too, as it is after the change.
+    /// Also print the znode's data, read after the change.
     #[arg(long, conflicts_with = "command")]
     data: bool,
     /// Path of the znode, which need not exist yet.
     #[arg(value_parser = present_znode)]
     path: String,
-    /// A command that runs after each change instead of the output. Its standard input is the data of the znode, and the
-    /// variables OTTERKEEPER_EVENT, OTTERKEEPER_PATH and OTTERKEEPER_ZXID name the change.
+    /// Command to run after each change, instead of printing it. It receives the znode's data on standard input, and
+    /// the event in the environment variables OTTERKEEPER_EVENT, OTTERKEEPER_PATH and OTTERKEEPER_ZXID.
     #[arg(last = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }
@@ -113,7 +113,7 @@ impl PersistentWatch {
                 SessionEvent::WatchOverflow { path } => session.print_missed(&path)?,
                 // The watch ended with the previous session.
                 SessionEvent::Connected { resumed: false, .. } => {
-                    eprintln!("opened a new session at {}", session.client.server());
+                    eprintln!("opened a new session on {}", session.client.server());
                     self.leave(session).await?;
                 }
                 event => session.report_connection(&event),

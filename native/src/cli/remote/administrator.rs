@@ -4,12 +4,12 @@ use super::Servers;
 
 #[derive(clap::Args)]
 pub(crate) struct Administrator {
-    /// Authenticate as an administrator by digest:USER:PASSWORD.
+    /// Administrator credentials, as digest:USER:PASSWORD.
     #[arg(
         long,
         env = "OTTERKEEPER_AUTH",
         hide_env_values = true,
-        value_name = "SCHEME:PROOF",
+        value_name = "SCHEME:CREDENTIALS",
         value_parser = digest_user
     )]
     auth: Vec<String>,

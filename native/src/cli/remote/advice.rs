@@ -10,21 +10,25 @@ pub(crate) fn explain(error: Error, path: &str) -> String {
 
 fn advise(text: String, error: Error, path: &str) -> String {
     let advice = match error {
-        Error::BadVersion => "read it again, or leave out -v",
-        Error::NotEmpty => &format!("or delete all with `deleteall {path}`"),
+        Error::BadVersion => "read it again, or omit -v",
+        Error::NotEmpty => &format!("or use `deleteall {path}` to delete the whole subtree"),
         Error::InvalidAcl => {
-            "write SCHEME:ID:cdrwa, with commas between entries; auth stands for the identities of --auth"
+            "use comma-separated SCHEME:ID:cdrwa entries; the auth scheme means the identities given with --auth"
         }
-        Error::NoAuth => &format!("see `acl get {path}`, and --auth"),
+        Error::NoAuth => {
+            &format!("check the ACL with `acl get {path}`, or authenticate with --auth")
+        }
         Error::SessionExpired => "run the command again",
         Error::ReconfigDisabled => {
             "start the servers with --reconfig, or use `otterkeeper cluster`"
         }
         Error::QuotaExceeded if text.contains("hard quota") => {
-            "see `otterkeeper quota get` of the znodes above it, and `otterkeeper doctor`"
+            "run `otterkeeper quota get` on its ancestors, or `otterkeeper doctor`"
         }
-        Error::MarshallingError => "see --request-bytes of `otterkeeper serve`",
-        Error::SessionClosedRequireSaslAuth => "the servers have --enforce-auth: see --auth",
+        Error::MarshallingError => "see `otterkeeper serve --request-bytes`",
+        Error::SessionClosedRequireSaslAuth => {
+            "the servers run with --enforce-auth, so pass credentials with --auth"
+        }
         _ => return text,
     };
     format!("{text}; {advice}")
@@ -43,7 +47,7 @@ pub(crate) fn explain_client(error: &ClientError) -> String {
     match error {
         ClientError::Unreachable(_) if error.is_answered() => error.to_string(),
         ClientError::Unreachable(_) => format!(
-            "{error}: start one with `otterkeeper dev`, or name one with --server HOST:PORT"
+            "{error}; start one with `otterkeeper dev`, or specify one with --server HOST:PORT"
         ),
         ClientError::Leaderless(_) => format!("{error}; see `otterkeeper cluster status`"),
         _ => error.to_string(),

@@ -119,12 +119,14 @@ fn plain_refusal(code: StatusCode, body: &[u8]) -> String {
     let text = String::from_utf8_lossy(body);
     match (code, text.lines().next()) {
         (StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED, _) => {
-            format!("it answers {code}: it may be of an older version, so use its own otterkeeper")
+            format!(
+                "it responded with {code}; it may be running an older version, so use the matching otterkeeper binary"
+            )
         }
         // A proxy may answer with a page.
         (_, Some(line)) if !line.is_empty() && !line.starts_with('<') => {
-            format!("it answers: {line}")
+            format!("it responded: {line}")
         }
-        _ => format!("it answers {code}"),
+        _ => format!("it responded with {code}"),
     }
 }

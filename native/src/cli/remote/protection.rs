@@ -6,19 +6,19 @@ use otterkeeper_client::Tls;
 use otterkeeper_server::security::Secret;
 use otterkeeper_server::settings::Settings;
 
-const HEADING: &str = "Protected servers";
+const HEADING: &str = "Security options";
 
 /// Options of all commands that talk to servers. On the machine of a server they have the same variables as its
 /// settings.
 #[derive(clap::Args, Clone, Default, Debug)]
 pub(crate) struct Access {
-    /// Connect with TLS to servers that this system trusts.
+    /// Connect with TLS, verifying servers against the system's trusted CAs.
     #[arg(long, help_heading = HEADING)]
     tls: bool,
-    /// Connect with TLS to servers that the authorities in this PEM file vouch for.
+    /// Connect with TLS, verifying servers against the CA certificates in this PEM file.
     #[arg(long, env = "OTTERKEEPER_TLS_CA", value_name = "FILE", help_heading = HEADING)]
     tls_ca: Option<PathBuf>,
-    /// Connect with TLS, and show the certificate in this PEM file.
+    /// Connect with TLS, and present the client certificate in this PEM file.
     #[arg(
         long,
         env = "OTTERKEEPER_TLS_CERT",
@@ -27,7 +27,7 @@ pub(crate) struct Access {
         help_heading = HEADING
     )]
     tls_cert: Option<PathBuf>,
-    /// Private key of --tls-cert.
+    /// Private key for --tls-cert.
     #[arg(
         long,
         env = "OTTERKEEPER_TLS_KEY",
@@ -36,7 +36,7 @@ pub(crate) struct Access {
         help_heading = HEADING
     )]
     tls_key: Option<PathBuf>,
-    /// Token of an administrator, as the servers have it: the text, or @FILE for a file that holds it.
+    /// Admin token configured on the servers: either the token itself, or @FILE to read it from a file.
     #[arg(
         long,
         env = "OTTERKEEPER_ADMIN_TOKEN",

@@ -342,7 +342,7 @@ impl<'a> Session<'a> {
             {
                 let cause = self.client.disconnect_cause();
                 let why = for_stderr(cause.as_deref().unwrap_or(why(*reason)));
-                eprintln!("the connection was lost: {why}; connecting again");
+                eprintln!("the connection was lost: {why}; reconnecting");
             }
             SessionEvent::Connected { .. } if core::mem::take(&mut self.is_lost) => {
                 eprintln!("connected to {}", self.client.server());

@@ -112,7 +112,7 @@ fn edit(
         .and_then(Editor::<Words, FileHistory>::with_config);
     let mut editor = match editor {
         Ok(editor) => editor,
-        Err(error) => return eprintln!("this terminal cannot be used: {error}"),
+        Err(error) => return eprintln!("cannot use this terminal: {error}"),
     };
     editor.set_helper(Some(Words {
         verbs,
