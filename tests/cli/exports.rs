@@ -161,10 +161,10 @@ fn files_are_imported_whole() {
     refused(half.as_bytes(), "incomplete");
     refused(
         whole.replace("\u{C218}\u{B2EC}", "otter").as_bytes(),
-        "was changed",
+        "was modified",
     );
     refused(b"", "is empty");
-    refused(b"{}", "no file of export");
+    refused(b"{}", "not an export file");
     let (code, ..) = line.feed(
         &["import", "--unverified", "--to", "/half", "-"],
         half.as_bytes(),

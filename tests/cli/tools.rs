@@ -210,7 +210,7 @@ fn small_things_of_every_day() {
     assert!(run(&["quota", "get", "/a"]).contains("soft limit 5"));
     run(&["quota", "delete", "/a"]);
     assert!(run(&["cluster", "config"]).contains("version="));
-    assert!(line.run(&["doctor"]).contains("there is one voter"));
+    assert!(line.run(&["doctor"]).contains("there is only one voter"));
 
     let scratch = temp_folder();
     let file = file_in(&scratch, "key");
@@ -240,7 +240,7 @@ fn small_things_of_every_day() {
     assert!(refused.starts_with("{\"error\":\"REFUSED\""), "{refused}");
     assert_eq!(
         run(&["cluster", "transfer", "1"]),
-        "member 1 leads already\n"
+        "member 1 is already the leader\n"
     );
 
     // The session of a command has no ephemeral znodes, so it shows those of others.
@@ -343,7 +343,7 @@ fn a_measurement_says_what_it_leaves() {
         .expect("it starts");
     let complaint = String::from_utf8(output.stderr).expect("text");
     assert!(
-        complaint.contains("10 znodes stay below /bench"),
+        complaint.contains("10 znodes remain under /bench"),
         "{complaint}"
     );
 }

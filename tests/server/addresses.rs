@@ -69,7 +69,7 @@ fn a_server_says_that_a_variable_has_no_effect_and_that_it_is_alone() {
     cluster.set_variable("OTTERKEEPER_PEERS", "1=ws://127.0.0.1:1,2=ws://127.0.0.1:2");
     cluster.run(0);
     for warning in [
-        "OTTERKEEPER_PEERS has no effect: the nearest one that has is OTTERKEEPER_PEER",
+        "OTTERKEEPER_PEERS has no effect: did you mean OTTERKEEPER_PEER?",
         "forms a cluster of its own",
     ] {
         let warns = |line: &str| line.contains("WARN") && line.contains(warning);

@@ -215,7 +215,7 @@ fn a_full_disk_stops_writes_and_nothing_else() {
     assert!(run(&["get", "/first"]).status.success());
     assert!(run(&["delete", "/first"]).status.success());
     let doctor = String::from_utf8(run(&["doctor"]).stdout).unwrap();
-    assert!(doctor.contains("may only read and delete"), "{doctor}");
+    assert!(doctor.contains("can only read and delete"), "{doctor}");
     std::fs::remove_file(other).unwrap();
     drop(file);
     wait_for_success(&["create", "/first", "--server", server]);

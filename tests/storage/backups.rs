@@ -64,11 +64,11 @@ fn whole_files_go_through_pipes_and_stay_private() {
         ("exec 3> >(:); wait $!; $ok export / >&3", "Broken pipe"),
         (
             "head -c 100 a | $ok backup verify -",
-            "standard input is not a whole backup",
+            "standard input is not an intact backup",
         ),
         (
             "head -c 100 a | $ok restore - --id 1 --data half",
-            "not a whole backup",
+            "not an intact backup",
         ),
         ("$ok backup a", "exists"),
     ] {

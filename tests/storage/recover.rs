@@ -47,7 +47,7 @@ fn one_directory_makes_a_new_cluster() {
 
     let data = cluster.data(0).display().to_string();
     let recover = ["recover", "--id", "1", "--data", &data];
-    fails(&recover, "member 3 answers at");
+    fails(&recover, "member 3 is reachable at");
     let used = cluster.data(2).display().to_string();
     fails(
         &["recover", "--id", "3", "--data", &used],
@@ -55,8 +55,8 @@ fn one_directory_makes_a_new_cluster() {
     );
     cluster.kill(2);
     let (done, _) = does(&recover);
-    assert!(done.contains("a new cluster of its own"), "{done}");
-    fails(&recover, "a cluster of its own already");
+    assert!(done.contains("a new single-member cluster"), "{done}");
+    fails(&recover, "already a single-member cluster");
 
     cluster.run(0);
     cluster.wait_until_up(0);
@@ -266,8 +266,8 @@ fn a_protected_member_counts_as_alive() {
     cluster.stop(0);
     let data = format!("--data={}", cluster.data(0).display());
     let authority = format!("--tls-ca={}", credentials.path("authority.pem"));
-    fails(&["recover", &data], "member 2 answers at");
-    fails(&["recover", &data, &authority], "member 2 answers at");
+    fails(&["recover", &data], "member 2 is reachable at");
+    fails(&["recover", &data, &authority], "member 2 is reachable at");
 }
 
 #[test]

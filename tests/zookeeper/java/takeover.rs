@@ -167,7 +167,7 @@ fn doctor_says_whether_a_mirror_is_fed() {
     wait_until("the mirror is fed", doctor, |said| said.contains(&fed));
     (0..3).for_each(|at| zookeeper.kill(at));
     wait_until("nothing feeds it", doctor, |said| {
-        said.contains("no member that answers feeds it")
+        said.contains("no reachable member is feeding it")
     });
 }
 

@@ -280,7 +280,7 @@ fn a_command_that_times_out_withdraws_its_request() {
     says(&mirror, "transactions behind");
     let mut command = site.take_over("1s");
     assert_eq!(command.ends().code(), Some(1));
-    says(&command, "The request is withdrawn");
+    says(&command, "The request was withdrawn");
     drop(port);
     let reports = || mirror.log().matches("transactions behind\n").count();
     let before = reports();

@@ -21,7 +21,7 @@ use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::console::terminal::print_error;
 use crate::cli::remote::{Remote, Servers};
 
-/// Show the state of the cluster, transfer the leadership, or change the members.
+/// Show cluster status, transfer leadership, or change the membership.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -39,19 +39,19 @@ enum Command {
         #[command(flatten)]
         config: config::Args,
     },
-    /// Transfer the leadership to another member.
+    /// Transfer leadership to another member.
     Transfer(transfer::Args),
-    /// Add the empty servers that wait, or one of them. Each votes once it has caught up with the log.
+    /// Add one or all of the empty servers waiting to join. Each becomes a voter once it has caught up with the log.
     Add(members::Add),
-    /// Swap in the empty server that waits under the number of a member whose disk was lost.
+    /// Replace a member that lost its disk with the empty server waiting under the same ID.
     Replace(members::Replace),
-    /// Turn a learner into a voter.
+    /// Promote a learner to voter.
     Promote(members::One),
-    /// Remove a member. A leader that is removed first completes the change.
+    /// Remove a member. If it is the leader, it completes the change before stepping down.
     Remove(members::One),
     /// Raise the feature level after all members are upgraded. Older versions cannot rejoin afterwards.
     RaiseLevel(operator::Operator),
-    /// Have a mirror take ZooKeeper's place: wait until its client ports are closed and every write is here, then switch.
+    /// Make a mirror take over from ZooKeeper once ZooKeeper's client ports are closed and every write is copied.
     TakeOver(take_over::Args),
 }
 
@@ -59,7 +59,7 @@ enum Command {
 pub(crate) struct Status {
     #[command(flatten)]
     servers: Servers,
-    /// Print one JSON object that contains the status of each member unchanged.
+    /// Print one JSON object with each member's raw status.
     #[arg(long)]
     json: bool,
 }
@@ -195,7 +195,7 @@ pub(crate) fn verdict(answers: &Answers) -> Option<String> {
             statuses(answers).find_map(|(server, it)| Some((server, it.waits_for.as_ref()?)));
         let empty = empty.map_or_else(String::new, |(server, why)| format!(". {server}: {why}"));
         return Some(format!(
-            "there is no leader: a majority of the members must run and reach each other{empty}"
+            "there is no leader: a majority of the members must be running and able to reach each other{empty}"
         ));
     }
     let down = answers
@@ -232,7 +232,7 @@ mod tests {
         check(&[of("a"), of("a")], None);
         check(
             &[of("a"), of("b"), of("a")],
-            Some("2 clusters, and not one (h:1, h:3: serving clients; h:2: serving clients)"),
+            Some("2 separate clusters (h:1, h:3: serving clients; h:2: serving clients)"),
         );
         check(&[of("a"), Value::Null], Some("cannot be reached (h:2)"));
         check(

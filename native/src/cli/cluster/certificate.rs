@@ -28,10 +28,10 @@ const AUTHORITY_DAYS: u32 = 3_650;
 const DAYS: u32 = 365;
 /// The name of the authority's files.
 const AUTHORITY: &str = "authority";
-/// Clocks of other machines may be so much behind.
+/// How far the clocks of other machines may lag.
 const GRACE: Duration = Duration::from_secs(60 * 60);
 
-/// Make certificates for TLS: an authority first, then one for each server and client.
+/// Create TLS certificates: first a certificate authority, then a certificate for each server and client.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -40,28 +40,28 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Command {
-    /// Make an authority: authority.pem and authority-key.pem.
+    /// Create a certificate authority: authority.pem and authority-key.pem.
     Authority {
-        /// Directory for the files.
+        /// Output directory.
         #[arg(value_name = "DIR")]
         directory: PathBuf,
     },
-    /// Make a certificate of the authority: NAME.pem and NAME-key.pem.
+    /// Issue a certificate signed by the authority: NAME.pem and NAME-key.pem.
     Issue {
-        /// Directory that holds the authority, and gets the files.
+        /// Directory that contains the authority. The new files are written there too.
         #[arg(value_name = "DIR")]
         directory: PathBuf,
-        /// Name of the server or the client.
+        /// Name of the server or client.
         #[arg(value_name = "NAME")]
         name: String,
-        /// Host names and IP addresses under which others reach the server. Without any, NAME is one.
+        /// Host names and IP addresses at which the server is reached. Defaults to NAME.
         #[arg(value_name = "HOST")]
         hosts: Vec<String>,
-        /// Days until it expires.
+        /// Days until the certificate expires.
         #[arg(long, default_value_t = DAYS, value_parser = clap::value_parser!(u32).range(1..=3_650))]
         days: u32,
     },
-    /// Extend certificates, keeping their subjects, host names and keys. Running servers pick up the new files.
+    /// Renew certificates, keeping their subjects, host names and keys. Running servers pick up the new files.
     Renew {
         /// Directory that holds the authority and the certificates.
         #[arg(value_name = "DIR")]
@@ -69,7 +69,7 @@ enum Command {
         /// Names of servers or clients, or `authority` for the authority itself.
         #[arg(value_name = "NAME", required = true)]
         names: Vec<String>,
-        /// Days from now until they expire [default: 365, and 3650 for the authority]
+        /// Days from now until the certificates expire [default: 365, or 3650 for the authority]
         #[arg(long, value_parser = clap::value_parser!(u32).range(1..=3_650))]
         days: Option<u32>,
     },
@@ -106,7 +106,7 @@ fn authority(directory: &Path) -> anyhow::Result<()> {
 
 fn issue(directory: &Path, name: &str, hosts: &[String], days: u32) -> anyhow::Result<()> {
     if name.is_empty() || name.contains('/') || name == AUTHORITY {
-        bail!("{name:?} cannot be the name of a certificate");
+        bail!("{name:?} is not a valid certificate name");
     }
     let (_, issuer) = read_authority(directory)?;
     let own = [name.to_owned()];
@@ -132,7 +132,7 @@ fn read_authority(
         directory.join("authority-key.pem"),
     );
     let read = |file| {
-        let advice = "the authority cannot be read; `otterkeeper certificate authority` makes one";
+        let advice = "cannot read the certificate authority; create one with `otterkeeper certificate authority`";
         pem::read(file).context(advice)
     };
     let certificate = pem::certificates(&read(&file)?, &file)?.swap_remove(0);
@@ -143,7 +143,7 @@ fn read_authority(
 
 fn params(name: &str, hosts: &[String], days: u32) -> anyhow::Result<CertificateParams> {
     let mut params = CertificateParams::new(hosts)
-        .with_context(|| format!("{} cannot stand in a certificate", hosts.join(", ")))?;
+        .with_context(|| format!("{} cannot be used in a certificate", hosts.join(", ")))?;
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
     let now = SystemTime::UNIX_EPOCH.elapsed()?;
@@ -166,7 +166,7 @@ fn store(directory: &Path, name: &str, certificate: &str, key: &KeyPair) -> anyh
         if path.exists() {
             let (path, directory) = (path.display(), directory.display());
             bail!(
-                "{path} exists already: `otterkeeper certificate renew {directory} {name}` extends the certificate"
+                "{path} already exists: to renew the certificate, run `otterkeeper certificate renew {directory} {name}`"
             );
         }
         let unusable = || format!("{} cannot be written", path.display());

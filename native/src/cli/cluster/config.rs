@@ -9,13 +9,13 @@ use crate::cli::remote::Session;
 /// Print the members of the cluster in the format of /zookeeper/config.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Print only the version and the addresses for clients.
+    /// Print only the version and the client addresses.
     #[arg(short = 'c', long)]
     clients: bool,
     /// Wait for the next change, print it and exit. In the shell: report the next change.
     #[arg(short = 'w', long)]
     watch: bool,
-    /// Print the Stat of /zookeeper/config too.
+    /// Also print the Stat of /zookeeper/config.
     #[arg(short = 's', long)]
     stat: bool,
 }

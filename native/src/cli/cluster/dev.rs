@@ -40,7 +40,7 @@ const PAGE_PORT: u16 = 8079;
 
 /// Run a temporary cluster on this machine, and kill, pause or split its nodes.
 ///
-/// Without a command, this starts the cluster and prints the address of its page. The commands act on a cluster that is
+/// Without a subcommand, starts the cluster and prints the URL of its web page. The subcommands act on a cluster that is
 /// already running.
 #[derive(clap::Args)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -50,18 +50,18 @@ pub(crate) struct Args {
     /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: u8,
-    /// HTTP address of node 1. Each further node uses the next port.
+    /// HTTP address of node 1. Each additional node uses the next port.
     #[arg(long, default_value = "127.0.0.1:8080", value_name = "ADDRESS")]
     http: SocketAddr,
-    /// Address of node 1 for ZooKeeper's clients. Each further node uses the next port.
+    /// ZooKeeper client address of node 1. Each additional node uses the next port.
     #[arg(long, default_value = "127.0.0.1:2181", value_name = "ADDRESS")]
     zk: SocketAddr,
-    /// Directory for the data, with one subdirectory for each node. Without it, the data is deleted when the
+    /// Data directory, with one subdirectory per node. If omitted, the data is deleted when the
     /// cluster stops.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Port of the page and its controls, always on 127.0.0.1. The default is 8079 if that is free and --http has port
-    /// 8080, and any free port otherwise.
+    /// Port of the web page and its controls, always on 127.0.0.1. Defaults to 8079 if that is free and --http uses port
+    /// 8080, otherwise to any free port.
     #[arg(long, value_name = "PORT")]
     page_port: Option<u16>,
 }
@@ -97,10 +97,7 @@ fn temporary_directory() -> anyhow::Result<PathBuf> {
             }
         }
     }
-    bail!(
-        "{} and all others of this name exist already",
-        base.display()
-    )
+    bail!("{} and all alternative names already exist", base.display())
 }
 
 async fn supervise(args: &Args, data: &Path) -> anyhow::Result<()> {
@@ -171,7 +168,7 @@ async fn run_nodes(supervisor: &Supervisor, page: SocketAddr) -> anyhow::Result<
     }
     let exited = |cluster: &Cluster| cluster.ids().find(|id| cluster.node(*id).has_exited());
     tokio::select! {
-        id = wait_for(shared, exited) => bail!("node {id} could not start; its last lines above give the reason"),
+        id = wait_for(shared, exited) => bail!("node {id} could not start; see its log output above for the reason"),
         () = probe::ready(shared) => update(shared, |cluster| cluster.phase = Phase::Ready),
     }
     announce(&shared.borrow(), page);

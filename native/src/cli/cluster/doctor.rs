@@ -15,10 +15,10 @@ use super::admin::verdict;
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::remote::Servers;
 
-/// Entries of the log by which a follower may be behind before that is worth a line.
+/// How many log entries a follower may lag before it is reported.
 const USUAL_LAG: u64 = 1_000;
 
-/// Examine the cluster, and say what to do about what is found.
+/// Diagnose the cluster and suggest how to fix any problems.
 ///
 /// The exit code is 1 if clients are affected, and 3 if no server can be reached.
 #[derive(clap::Args)]
@@ -77,7 +77,7 @@ fn examine(answers: &Answers) -> Vec<Finding> {
         let servers: Vec<&str> = answers.keys().map(String::as_str).collect();
         let text = refusals(answers).unwrap_or_else(|| {
             format!(
-                "no server can be reached ({}): start one, or name one with --server HOST:PORT",
+                "no server can be reached ({}): start one, or specify one with --server HOST:PORT",
                 servers.join(", ")
             )
         });
@@ -99,7 +99,7 @@ fn examine(answers: &Answers) -> Vec<Finding> {
         findings.push((
             Level::Good,
             format!(
-                "member {} at {server} leads",
+                "member {} at {server} is the leader",
                 status.summary.id.unwrap_or_default()
             ),
         ));
@@ -116,7 +116,7 @@ fn examine(answers: &Answers) -> Vec<Finding> {
     for (server, status) in &running {
         if status.summary.state == State::Removed {
             let text = format!(
-                "{server} was removed from the cluster, and serves no clients: stop it, and take its address out of the clients' lists"
+                "{server} was removed from the cluster and serves no clients: stop it and remove its address from the clients' connection strings"
             );
             findings.push((Level::Warning, text));
         }
@@ -135,7 +135,7 @@ fn examine(answers: &Answers) -> Vec<Finding> {
 fn cut_off((server, status): (&String, &Status)) -> Option<Finding> {
     (status.summary.state == State::Running && status.summary.leader.is_none()).then(|| {
         let text = format!(
-            "{server} runs but is not in touch with the leader: check its network, its version and its log"
+            "{server} is running but has no contact with the leader: check its network, its version and its log"
         );
         (Level::Problem, text)
     })
@@ -152,13 +152,14 @@ fn quorum(leader: &Status, running: &[(&String, &Status)]) -> Vec<Finding> {
         .count();
     let spare = up.saturating_sub(voters.len() / 2 + 1);
     let text = format!(
-        "{up} of {} voters run, and {spare} more may fail",
+        "{up} of {} voters are running, and the cluster can tolerate losing {spare} more",
         voters.len()
     );
     let mut findings = vec![match (spare, voters.len()) {
         (0, 1) => (
             Level::Warning,
-            "there is one voter: if it fails, so does the cluster, so add two more members".into(),
+            "there is only one voter, which is a single point of failure: add two more members"
+                .into(),
         ),
         (0, all) if up == all => (Level::Warning, text),
         (0, _) => (
@@ -171,7 +172,7 @@ fn quorum(leader: &Status, running: &[(&String, &Status)]) -> Vec<Finding> {
         findings.push((
             Level::Warning,
             format!(
-                "{} voters survive no more failures than {}: add or remove one",
+                "{} voters tolerate no more failures than {}: add or remove one",
                 voters.len(),
                 voters.len() - 1
             ),
@@ -187,7 +188,7 @@ fn lag(leader: &Status, (server, status): (&String, &Status)) -> Option<Finding>
     let behind = leader.commit.0.saturating_sub(status.summary.applied.0);
     (USUAL_LAG < behind).then(|| {
         let text = format!(
-            "{server} is {behind} entries behind the leader: if that does not shrink, look at its disk and its network"
+            "{server} is {behind} entries behind the leader: if the lag does not shrink, check its disk and network"
         );
         (Level::Warning, text)
     })
@@ -197,12 +198,12 @@ fn lag(leader: &Status, (server, status): (&String, &Status)) -> Option<Finding>
 fn disk((server, status): (&String, &Status)) -> Option<Finding> {
     if status.summary.only_deletes {
         let text = format!(
-            "clients of {server} may only read and delete, because the disks of too many members are nearly full: make room"
+            "clients of {server} can only read and delete because the disks of too many members are nearly full: free up disk space"
         );
         return Some((Level::Problem, text));
     }
     status.summary.disk_nearly_full.then(|| {
-        let text = format!("the disk of {server} is nearly full: make room");
+        let text = format!("the disk of {server} is nearly full: free up disk space");
         (Level::Warning, text)
     })
 }
@@ -239,7 +240,7 @@ fn versions(running: &[(&String, &Status)]) -> Option<Finding> {
     (1 < versions.len()).then(|| {
         let versions: Vec<&str> = versions.into_iter().collect();
         let text = format!(
-            "the servers have several versions ({}): finish the upgrade",
+            "the servers run different versions ({}): finish the upgrade",
             versions.join(", ")
         );
         (Level::Warning, text)
@@ -260,7 +261,7 @@ fn mirror(running: &[(&String, &Status)]) -> Option<Finding> {
         true => (
             Level::Warning,
             format!(
-                "{text}, and no member that answers feeds it: run one with `otterkeeper mirror`, and check that it reaches ZooKeeper's leader"
+                "{text}, and no reachable member is feeding it: run one with `otterkeeper mirror`, and check that it reaches ZooKeeper's leader"
             ),
         ),
     })
@@ -279,7 +280,7 @@ fn quotas(leader: &Status) -> Option<Finding> {
     let over = &leader.summary.quotas_exceeded;
     (!over.is_empty()).then(|| {
         let text = format!(
-            "more than their quotas is in {}: see `otterkeeper quota get`, and delete something or raise the quota",
+            "quota exceeded in {}: check `otterkeeper quota get`, then delete data or raise the quota",
             over.join(", ")
         );
         (Level::Warning, text)
@@ -310,19 +311,19 @@ mod tests {
 
     #[test]
     fn each_finding_has_its_level() {
-        let leads = (Level::Good, "member 1 at h:1 leads");
+        let leads = (Level::Good, "member 1 at h:1 is the leader");
         let all = [
             member(1, "leader"),
             member(2, "follower"),
             member(3, "follower"),
         ];
-        check(&all, &[leads, (Level::Good, "1 more may fail")]);
+        check(&all, &[leads, (Level::Good, "tolerate losing 1 more")]);
         check(
             &[all[0].clone(), all[1].clone(), Value::Null],
             &[
                 (Level::Problem, "h:3"),
                 leads,
-                (Level::Warning, "0 more may fail"),
+                (Level::Warning, "tolerate losing 0 more"),
             ],
         );
         let mut cut_off = all.clone();
@@ -331,8 +332,8 @@ mod tests {
             &cut_off,
             &[
                 leads,
-                (Level::Problem, "h:3 runs but is not in touch"),
-                (Level::Warning, "0 more may fail"),
+                (Level::Problem, "h:3 is running but has no contact"),
+                (Level::Warning, "tolerate losing 0 more"),
             ],
         );
         let mut late = all.clone();
@@ -361,14 +362,14 @@ mod tests {
             member(2, "follower"),
             member(3, "follower"),
         ];
-        let (leads, spare) = ((Level::Good, "leads"), (Level::Good, "1 more"));
+        let (leads, spare) = ((Level::Good, "is the leader"), (Level::Good, "1 more"));
         all[0]["mirror"] = json!({ "feeding": false });
         check(
             &all,
             &[
                 leads,
                 spare,
-                (Level::Warning, "no member that answers feeds it"),
+                (Level::Warning, "no reachable member is feeding it"),
             ],
         );
         all[1]["mirror"] = json!({ "feeding": true });
@@ -395,7 +396,7 @@ mod tests {
         ];
         all[0]["members"] = json!([{ "id": 1 }, { "id": 2 }, { "id": 3 }]);
         all[0]["feature_level"] = 1.into();
-        let usual = [(Level::Good, "leads"), (Level::Good, "1 more")];
+        let usual = [(Level::Good, "is the leader"), (Level::Good, "1 more")];
         for upgraded in 0..3 {
             check(&all, &usual);
             all[upgraded]["newest_feature_level"] = 3.into();

@@ -27,7 +27,7 @@ use crate::cli::remote::http::{NoStream, stream_of};
 /// A member that sends nothing for this time counts as down.
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// Save what the members' flight recorders have: the last minutes of elections, messages and indexes.
+/// Save the members' flight recordings: the last few minutes of elections, messages and indexes.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(subcommand)]
@@ -36,7 +36,7 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Command {
-    /// Gather the recordings of all members that answer into one file, which the page opens.
+    /// Collect the recordings of all reachable members into one file that the web page can open.
     Save(Box<Save>),
 }
 
@@ -45,8 +45,8 @@ struct Save {
     /// File to write, which must not exist yet, or - for standard output.
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Add the snapshot and the log of one member, so that the page can apply them again. The file then holds what a
-    /// backup holds.
+    /// Include one member's snapshot and log so that the web page can replay them. The file then contains the same
+    /// data as a backup.
     #[arg(long)]
     with_data: bool,
     #[command(flatten)]
@@ -62,7 +62,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         .build()?;
     let (saved, silent) = runtime.block_on(gather(args, &mut bytes))?;
     for (server, why) in &silent {
-        print_error(&format!("{server} gives no recording: {why}"));
+        print_error(&format!("cannot get a recording from {server}: {why}"));
     }
     if saved.is_empty() {
         return Ok(ExitCode::from(UNREACHABLE));
@@ -128,7 +128,7 @@ async fn recording_of(args: &Save, server: &str, with_data: bool) -> anyhow::Res
         Request::get(path),
         users,
     );
-    let late = || anyhow!("no reply in time");
+    let late = || anyhow!("timed out waiting for a reply");
     let answer = timeout(LIMIT, request).await.map_err(|_| late())?;
     let mut body = answer.map_err(|no| match no {
         NoStream::Lost(why) => anyhow!(why),
@@ -170,7 +170,7 @@ fn check(bytes: &[u8]) -> anyhow::Result<Saved> {
     }
     match recorder.filter(|_| is_whole) {
         Some(recorder) => Ok(Saved { recorder, first }),
-        None => Err(anyhow!("the answer ended early")),
+        None => Err(anyhow!("the response was truncated")),
     }
 }
 

@@ -10,16 +10,16 @@ use crate::cli::args::payload::contents;
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
 
-/// Change the members of the cluster. The servers must have been started with --reconfig.
+/// Change the cluster membership. The servers must have been started with --reconfig.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Print the Stat of /zookeeper/config too.
+    /// Also print the Stat of /zookeeper/config.
     #[arg(short = 's', long)]
     stat: bool,
-    /// Change only if the configuration has this version, in hexadecimal digits as `config` prints it.
+    /// Apply the change only if the configuration has this version, in hexadecimal as printed by `config`.
     #[arg(short = 'v', long, value_name = "VERSION", value_parser = version)]
     version: Option<Index>,
-    /// Members to add or change, such as server.3=host:2888:3888:participant;2181, with commas between them.
+    /// Comma-separated members to add or change, such as server.3=host:2888:3888:participant;2181.
     #[arg(
         long,
         value_name = "SERVERS",
@@ -27,7 +27,7 @@ pub(crate) struct Args {
         hide_default_value = true
     )]
     add: String,
-    /// Numbers of the members to remove, with commas between them.
+    /// Comma-separated IDs of the members to remove.
     #[arg(
         long,
         value_name = "IDS",
@@ -35,10 +35,10 @@ pub(crate) struct Args {
         hide_default_value = true
     )]
     remove: String,
-    /// The complete new list of members, with commas between them.
+    /// The complete new list of members, comma-separated.
     #[arg(long, value_name = "SERVERS", conflicts_with_all = ["add", "remove", "file"], default_value = "", hide_default_value = true)]
     members: String,
-    /// File with the complete new list of members, one a line.
+    /// File with the complete new list of members, one per line.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["add", "remove"])]
     file: Option<PathBuf>,
 }
@@ -56,7 +56,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         }
     };
     if args.add.is_empty() && args.remove.is_empty() && members.is_empty() {
-        let what = "give members to add (-add) or to remove (-remove), or the complete list (-members, -file)";
+        let what = "specify members to add (-add) or to remove (-remove), or the complete list (-members, -file)";
         return Err(Failure::Usage(what.into()));
     }
     let request = Request::Reconfig(Reconfig {

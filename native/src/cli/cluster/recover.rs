@@ -33,26 +33,26 @@ use crate::cli::remote::protection::Access;
 /// A member that accepts no connection within this time counts as lost.
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 
-/// Make a new cluster of one from the data directory of a member, after the majority was lost for good.
+/// Create a new single-member cluster from a member's data directory after quorum is permanently lost.
 ///
-/// The server must be stopped. Writes that only the lost members had are missing afterwards, and all sessions expire.
+/// The server must be stopped. Writes that only the lost members had are lost, and all sessions expire.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Data directory of the member. With --check, repeat it to compare several.
     #[arg(long, env = "OTTERKEEPER_DATA", value_name = "DIR")]
     data: Vec<PathBuf>,
-    /// Number of the member, as a safeguard against a wrong directory.
+    /// Expected member ID, as a safeguard against using the wrong directory.
     #[arg(long, value_name = "N")]
     id: Option<u64>,
     #[command(flatten)]
     files: SettingsFiles,
-    /// Change nothing: say how far each directory has come, and which one to recover.
+    /// Change nothing: report the last log entry in each directory, and which one to recover.
     #[arg(long)]
     check: bool,
     /// Change nothing: save the directory's znodes as `export` would, to compare or import them.
     #[arg(long, value_name = "FILE", conflicts_with = "check")]
     export: Option<PathBuf>,
-    /// Go on even if other members of the old cluster answer.
+    /// Proceed even if other members of the old cluster are reachable.
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -66,10 +66,10 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         paths.extend(settings.given("data").map(PathBuf::from));
     }
     let path = match &paths[..] {
-        [] => misused("give the server's --config, or --data"),
+        [] => misused("specify the server's --config or --data"),
         _ if args.check => return compare(&paths),
         [path] => path,
-        _ => misused("only --check takes several directories"),
+        _ => misused("only --check accepts multiple directories"),
     };
     let survivor = Survivor::read(path)?;
     let id = survivor.identity.node;
@@ -89,7 +89,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let znodes = found(path, own).with_context(|| unusable(path))?;
     writeln!(
         io::stdout(),
-        "member {id} is a new cluster of its own, with {znodes} znodes, as of {last}. Writes that the others \
+        "member {id} is now a new single-member cluster with {znodes} znodes, as of {last}. Writes that the others \
          acknowledged without this member are missing.\n{NEXT_STEPS}"
     )?;
     Ok(ExitCode::SUCCESS)
@@ -159,11 +159,11 @@ fn compare(paths: &[PathBuf]) -> anyhow::Result<ExitCode> {
     match paths.len() {
         1 => writeln!(
             out,
-            "Recover the member with the highest term, and among those the highest entry."
+            "Recover the member with the highest term, and among those the highest entry index."
         )?,
         _ => writeln!(
             out,
-            "Recover {}: none has a more recent log.",
+            "Recover {}: no other directory has a more recent log.",
             best.display()
         )?,
     }
@@ -209,8 +209,8 @@ fn refuse_if_others_answer(access: &Access, survivor: &Survivor) -> anyhow::Resu
     for Member { id, address, .. } in members.filter(|it| it.id != survivor.identity.node) {
         if let Some(answer) = runtime.block_on(sign_of_life(access, address)) {
             bail!(
-                "member {id} answers at {address}{answer}: start this member too if that makes a majority, or stop the other \
-                 one and move its data directory aside. --force goes on without that, and its writes are lost to the new cluster"
+                "member {id} is reachable at {address}{answer}: start this member too if that restores a majority, or stop the other \
+                 one and move its data directory aside. --force proceeds anyway, but the new cluster will not have that member's writes"
             );
         }
     }
@@ -224,6 +224,6 @@ async fn sign_of_life(access: &Access, address: &str) -> Option<String> {
     match status_of(access, address).await {
         Ok(status) if status["state"] == "joining" || status["state"] == "forming" => None,
         Ok(_) => Some(String::new()),
-        Err(why) => Some(format!(", and does not say that it is empty ({why})")),
+        Err(why) => Some(format!(" and did not confirm that it is empty ({why})")),
     }
 }

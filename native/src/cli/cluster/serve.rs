@@ -21,7 +21,7 @@ use crate::cli::console::terminal::{colours, print_error};
 pub(crate) struct Args {
     #[command(flatten)]
     files: SettingsFiles,
-    /// Only check the settings and the files that they name, and print the settings as a TOML file without secrets.
+    /// Validate the settings and the files they refer to, print the settings as TOML without secrets, and exit.
     #[arg(long)]
     pub(crate) check: bool,
     /// Set by `otterkeeper dev`: the proxy for all connections to other members.
@@ -70,9 +70,7 @@ pub(crate) fn server_of(args: Args) -> anyhow::Result<Server> {
 /// Warnings about environment variables that are probably misspelt settings.
 fn misspelt_variables() -> Vec<String> {
     let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-    let warning = |(name, near)| {
-        format!("the variable {name} has no effect: the nearest one that has is {near}")
-    };
+    let warning = |(name, near)| format!("the variable {name} has no effect: did you mean {near}?");
     let unknown = unknown_variables(&Cli::command(), names);
     unknown.into_iter().map(warning).collect()
 }

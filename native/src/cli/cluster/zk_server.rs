@@ -15,7 +15,7 @@ use otterkeeper_server::api::zookeeper::four_letter_words::VERSION;
 use self::layout::Layout;
 use crate::cli::remote::protection::Access;
 
-/// Start, stop or query a server as ZooKeeper's zkServer.sh does.
+/// Start, stop or query a server like ZooKeeper's zkServer.sh.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Directory with zoo.cfg, zookeeper-env.sh and java.env.
@@ -24,9 +24,9 @@ pub(crate) struct Args {
     /// Set by zkServer.sh: the path by which it was called.
     #[arg(long, hide = true, value_name = "FILE")]
     script: Option<PathBuf>,
-    /// What to do.
+    /// Action to perform.
     action: Action,
-    /// A name in the directory of --config, or a path. The default is $ZOOCFG, or zoo.cfg.
+    /// Configuration file: a name in the --config directory, or a path. Defaults to $ZOOCFG, or else zoo.cfg.
     file: Option<PathBuf>,
     #[command(flatten)]
     access: Access,
@@ -61,7 +61,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         Action::StartForeground => {
             let layout = layout()?;
             layout.check_data_dir()?;
-            return Err(layout.server()?.exec()).context("the server cannot be run");
+            return Err(layout.server()?.exec()).context("cannot run the server");
         }
         Action::Status => status::show(&layout()?, args.access.clone())?,
         Action::PrintCmd => {

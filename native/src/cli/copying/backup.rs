@@ -23,9 +23,9 @@ use crate::cli::console::whole_file::{self, Output};
 use crate::cli::remote::administrator::Administrator;
 use crate::cli::remote::http::{NoStream, stream};
 
-/// Save the whole state of a cluster as of one moment, for restore.
+/// Save a point-in-time backup of the entire cluster state, for use with `restore`.
 ///
-/// The file holds everything, whatever access control lists say. It is verified before it is written, and only its owner
+/// The file contains all data, regardless of ACLs. It is verified before it is written, and only its owner
 /// may read it.
 #[derive(clap::Args)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -35,7 +35,7 @@ pub(crate) struct Args {
     /// File to write, which must not exist yet, or - for standard output.
     #[arg(value_name = "FILE", required = true)]
     file: Option<PathBuf>,
-    /// Take what the first server has, even if that may be old because there is no leader.
+    /// Back up the first server's state, even if it may be stale because there is no leader.
     #[arg(long)]
     old: bool,
     #[command(flatten)]
@@ -44,9 +44,9 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Command {
-    /// Check a backup, and say what it holds.
+    /// Verify a backup and summarize its contents.
     Verify {
-        /// The backup, or - for standard input.
+        /// Backup file, or - for standard input.
         #[arg(value_name = "FILE")]
         file: PathBuf,
     },
@@ -58,7 +58,10 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         writeln!(io::stdout(), "{}", contents(&meta, &machine))?;
         return Ok(ExitCode::SUCCESS);
     }
-    let path = args.file.as_deref().ok_or_else(|| anyhow!("name a file"))?;
+    let path = args
+        .file
+        .as_deref()
+        .ok_or_else(|| anyhow!("specify a file"))?;
     let output = Output::open(path)?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -67,7 +70,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         Ok(bytes) => bytes,
         Err(code) => return Ok(ExitCode::from(code)),
     };
-    let (meta, machine) = parse("the server's answer", bytes.clone())?;
+    let (meta, machine) = parse("the server's response", bytes.clone())?;
     output.finish(&bytes, &contents(&meta, &machine))?;
     Ok(ExitCode::SUCCESS)
 }
@@ -106,7 +109,7 @@ async fn fetch(args: &Args) -> anyhow::Result<Result<Bytes, u8>> {
         return Ok(Ok(bytes.into()));
     }
     print_error(&format!(
-        "no server makes a backup ({})",
+        "no server could provide a backup ({})",
         reasons.join("; ")
     ));
     Ok(Err(UNREACHABLE))
@@ -127,15 +130,15 @@ pub(crate) fn parse(
     let image = match file::read(&bytes) {
         Ok(image) => image,
         Err(_) if bytes.starts_with(&[0x1F, 0x8B]) => {
-            bail!("{name} is compressed: pipe it through `gunzip`, and give `-` as the file")
+            bail!("{name} is compressed: pipe it through `gunzip`, and pass `-` as the file")
         }
-        Err(flaw) => bail!("{name} is not a whole backup: {flaw}"),
+        Err(flaw) => bail!("{name} is not an intact backup: {flaw}"),
     };
     let mut rebuild = Rebuild::new();
     let added = image.parts.iter().try_for_each(|part| rebuild.add(part));
     let machine = added.and_then(|()| rebuild.finish());
     let machine =
-        machine.map_err(|error| anyhow!("{name} holds no state of a cluster: {error}"))?;
+        machine.map_err(|error| anyhow!("{name} does not contain valid cluster state: {error}"))?;
     Ok((image.meta, machine))
 }
 

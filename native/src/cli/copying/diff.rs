@@ -15,14 +15,14 @@ use crate::cli::console::failure::Failure;
 use crate::cli::console::terminal::inline;
 use crate::cli::remote::Session;
 
-/// Compare data, ACLs and kinds of the znodes in two subtrees. The exit code is 1 if they differ.
+/// Compare the data, ACLs and types of the znodes in two subtrees. The exit code is 1 if they differ.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Root of a subtree.
     #[arg(value_parser = present_znode)]
     path: String,
-    /// What it is compared with: the root of another subtree if it begins with a slash, and otherwise a file that export
-    /// wrote, or `-` for standard input.
+    /// What to compare it with: the root of another subtree (starting with a slash), a file written by
+    /// `export`, or `-` for standard input.
     #[arg(value_name = "PATH|FILE")]
     other: String,
 }

@@ -32,16 +32,16 @@ To go back to ZooKeeper:
 1. Stop all clients. If any could still write during this export, export again into an empty directory.
 2. Stop this cluster and every ZooKeeper server. Move the members' data directories away, so that none starts again by mistake.
 3. On every ZooKeeper server, move version-2 out of dataDir and out of dataLogDir. Keep myid.
-4. Copy the exported version-2 into every server's dataDir, and give it to ZooKeeper's user.
+4. Copy the exported version-2 into every server's dataDir, and make ZooKeeper's user its owner.
 5. Start ZooKeeper, then the clients.";
 
-/// Save a subtree as of one moment, as lines of JSON for import.
+/// Save a point-in-time copy of a subtree as JSON Lines, for use with `import`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// File to write. It must not exist yet. Without it, or with -, the lines go to standard output.
+    /// File to write. It must not exist yet. If omitted or -, the export goes to standard output.
     #[arg(short = 'o', long, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Write everything as a data directory that ZooKeeper 3.5 and later opens. It must hold no data of ZooKeeper.
+    /// Write everything as a data directory for ZooKeeper 3.5 or later. It must not already contain ZooKeeper data.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["output", "path"])]
     zookeeper: Option<PathBuf>,
     #[arg(value_parser = present_znode, default_value = "/")]
@@ -96,7 +96,7 @@ async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Fa
         }
     }
     bar.finish_and_clear();
-    let parsed = backup::parse("the answer", bytes);
+    let parsed = backup::parse("the server's response", bytes);
     let (meta, machine) = parsed.map_err(|error| cut_off(&error.to_string()))?;
     let write = || {
         fs::create_dir_all(&place)?;
@@ -124,7 +124,7 @@ async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Fa
 fn refuse_used(directory: &Path, place: &Path) -> Result<(), Failure> {
     let why = match fs::read_dir(place).map(|mut files| files.next()) {
         _ if directory.ends_with("version-2") => {
-            "name ZooKeeper's dataDir, in which the export creates version-2".to_owned()
+            "specify ZooKeeper's dataDir itself: the export creates version-2 inside it".to_owned()
         }
         Ok(Some(_)) => format!(
             "{} is not empty: export into an empty directory, and move the old files away on every ZooKeeper server",
@@ -191,7 +191,7 @@ pub(crate) async fn lines_of(
 
 fn cut_off(why: &str) -> Failure {
     failed(&format!(
-        "the export was cut off, and what there is of it is incomplete: {why}"
+        "the export was interrupted and its output is incomplete: {why}"
     ))
 }
 
@@ -205,7 +205,7 @@ fn failed(why: &str) -> Failure {
 async fn ask(session: &Session<'_>, path: &str) -> Result<Incoming, Failure> {
     let server = session.client.server();
     let answer = stream(session.access(), &server, path, session.digests()).await;
-    let lost = |why: &str| failed(&format!("{server} exports nothing: {why}"));
+    let lost = |why: &str| failed(&format!("cannot export from {server}: {why}"));
     answer.map_err(|why| match why {
         NoStream::Lost(why) => lost(&why),
         NoStream::Refused { error, message } => {

@@ -58,10 +58,10 @@ impl ExportFile {
         let mut sum = Checksum::default();
         sum.add(head.as_bytes());
         let head: Head = serde_json::from_str(&head)
-            .map_err(|error| self.wrong(first, &format!("this is no file of export: {error}")))?;
+            .map_err(|error| self.wrong(first, &format!("not an export file: {error}")))?;
         if !(FORMAT_1..=FORMAT).contains(&head.otterkeeper_export) {
             let why = format!(
-                "the file has format {}, and this program reads the formats up to {FORMAT}: import it with a newer one",
+                "the file has format {}, but this version only reads formats up to {FORMAT}: import it with a newer version",
                 head.otterkeeper_export
             );
             return Err(self.wrong(first, &why));
@@ -71,7 +71,7 @@ impl ExportFile {
         for line in lines {
             let NumberedText { number, text } = line?;
             if end.is_some() {
-                return Err(self.wrong(number, "the file goes on after its last line"));
+                return Err(self.wrong(number, "unexpected data after the end of the export"));
             }
             let parsed = Line::parse(&text).map_err(|why| self.wrong(number, &why))?;
             let at = match &parsed {
@@ -114,16 +114,16 @@ impl ExportFile {
                 found.znodes
             ),
             Some(end) if (end.znodes, end.quotas) != (found.znodes, found.quotas) => format!(
-                "{name} is not whole: it has {} znodes and {} quotas of {} and {}",
+                "{name} is not intact: it has {} znodes and {} quotas, expected {} and {}",
                 found.znodes, found.quotas, end.znodes, end.quotas
             ),
             Some(end) if end.crc32c != sum.text() => {
-                format!("{name} was changed since it was exported: its checksum is wrong")
+                format!("{name} was modified after it was exported: its checksum does not match")
             }
             Some(_) => return Ok(()),
         };
         Err(Failure::Usage(format!(
-            "{why}; nothing was imported, and --unverified imports what is there"
+            "{why}; nothing was imported; pass --unverified to import it anyway"
         )))
     }
 

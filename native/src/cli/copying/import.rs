@@ -24,23 +24,23 @@ use crate::cli::console::progress::progress;
 use crate::cli::console::signals::Signals;
 use crate::cli::remote::Session;
 
-/// Create the znodes that export saved.
+/// Create znodes from a file written by `export`.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Path below which the znodes are created, instead of their original path.
+    /// Path under which the znodes are created, instead of their original path.
     #[arg(long, value_name = "PATH", value_parser = znode)]
     to: Option<String>,
-    /// Replace data and ACLs of existing znodes instead of stopping. Their kind stays, such as persistent or
-    /// container.
+    /// Replace the data and ACLs of existing znodes instead of stopping. Their type, such as persistent or
+    /// container, does not change.
     #[arg(long)]
     overwrite: bool,
-    /// Import the file even if its end is missing, or if it was changed since the export.
+    /// Import the file even if it is truncated or was modified after the export.
     #[arg(long)]
     unverified: bool,
     /// Check the file, and print how many znodes it would create and replace.
     #[arg(long)]
     dry_run: bool,
-    /// File that export wrote, or `-` for standard input.
+    /// File written by `export`, or `-` for standard input.
     file: PathBuf,
 }
 
@@ -112,7 +112,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
             Err(session.refuse(error, &format!("{why}; {rest}")))
         }
         Err(failure) => {
-            eprintln!("the import has ended early: {rest}");
+            eprintln!("the import stopped early: {rest}");
             Err(failure)
         }
     }
@@ -225,7 +225,7 @@ fn report(session: &Session<'_>, tally: &Tally) -> Result<(), Failure> {
     let json = serde_json::to_value(tally).map_err(|error| Failure::Output(error.into()))?;
     let mut text = format!(
         "{} znodes created, {} overwritten, {} sequence counters and the versions of {} znodes restored\n\
-         not restored: zxids and times, which are those of this import",
+         not restored: zxids and times, which now reflect this import",
         tally.made, tally.overwritten, tally.counters, tally.versions
     );
     if tally.quotas != 0 {
@@ -238,7 +238,7 @@ fn report(session: &Session<'_>, tally: &Tally) -> Result<(), Failure> {
         ),
         (
             tally.of_system,
-            "znodes below /zookeeper, which belong to a whole tree",
+            "znodes below /zookeeper, which belong only in an import of the whole tree",
         ),
         (
             tally.counters_lost,
@@ -246,7 +246,7 @@ fn report(session: &Session<'_>, tally: &Tally) -> Result<(), Failure> {
         ),
         (
             tally.versions_lost,
-            "znodes' versions, which are below the present ones or too far ahead, or whose znode's ACL does not permit changes",
+            "znode versions, which are lower than the current ones or too far ahead, or whose znode's ACL does not permit changes",
         ),
     ];
     for (number, what) in lost.into_iter().filter(|(number, _)| *number != 0) {

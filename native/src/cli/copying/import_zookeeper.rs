@@ -13,20 +13,20 @@ use otterkeeper_server::storage::{identity, new_cluster};
 use crate::cli::args::place::PlaceArgs;
 use crate::cli::console::progress::progress;
 
-/// Make the data directory of a new cluster of one member from those of ZooKeeper's servers.
+/// Create the data directory of a new single-member cluster from ZooKeeper's data directories.
 ///
-/// Znodes keep everything: data, Stat, access control lists, sequence counters, quotas. Clients that reconnect within their
-/// timeout keep their sessions and ephemeral znodes. Stop ZooKeeper first, or later writes are missing.
+/// Znodes keep everything: data, Stat, ACLs, sequence counters, quotas. Clients that reconnect within their
+/// timeout keep their sessions and ephemeral znodes. Stop ZooKeeper first, or later writes will be missing.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Directories that zoo.cfg calls dataDir, each followed by its dataLogDir if it has one. The server with the newest
-    /// state counts.
+    /// Each server's dataDir from zoo.cfg, followed by its dataLogDir if it has one. The server with the newest
+    /// state is imported.
     #[arg(value_name = "DIR", required = true)]
     directories: Vec<PathBuf>,
-    /// Only say what would be imported.
+    /// Only report what would be imported.
     #[arg(long)]
     check: bool,
-    /// Import even if acknowledged writes may be missing: logs are absent or damaged, or too few servers are named.
+    /// Import even if acknowledged writes may be missing: logs are missing or corrupt, or too few servers are given.
     #[arg(long)]
     allow_incomplete: bool,
     #[command(flatten)]
@@ -37,7 +37,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let place = (!args.check).then(|| args.place.place()).transpose()?;
     let mut out = io::stdout();
     let servers = directory::servers(&args.directories)?;
-    let bar = progress(None, "bytes of ZooKeeper's files read");
+    let bar = progress(None, "bytes of ZooKeeper data read");
     let mut doubts = Vec::new();
     let (server, found) = newest(&servers, &bar, &mut out, &mut doubts)?;
     let Found {
@@ -55,7 +55,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     // Only a majority is sure to include a server that has logged the last acknowledged write.
     if servers.len() <= voters / 2 {
         doubts.push(format!(
-            "the ensemble has {voters} voters: name the directories of at least {}",
+            "the ensemble has {voters} voters: specify the directories of at least {}",
             voters / 2 + 1
         ));
     }
@@ -66,12 +66,12 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         "{} holds {znodes} znodes as of zxid {zxid:#x}, from {transactions} transactions{}.\n\
          {sessions}.",
         server.directory.display(),
-        snapshot.map_or_else(String::new, |path| format!(" behind {}", path.display())),
+        snapshot.map_or_else(String::new, |path| format!(" after {}", path.display())),
     )?;
     let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
     if !args.allow_incomplete && !doubts.is_empty() {
         bail!(
-            "acknowledged writes may be missing:\n  {}\nPass --allow-incomplete to accept that",
+            "acknowledged writes may be missing:\n  {}\nPass --allow-incomplete to import anyway",
             doubts.join("\n  ")
         );
     }
@@ -101,7 +101,7 @@ fn newest<'a>(
             Ok(reach) => {
                 if !reach.has_current_log {
                     doubts.push(format!(
-                        "{name} has no transaction log that reaches its newest snapshot: if zoo.cfg has a dataLogDir, name \
+                        "{name} has no transaction log that reaches its newest snapshot: if zoo.cfg has a dataLogDir, pass \
                          that directory after it"
                     ));
                 }
@@ -114,7 +114,7 @@ fn newest<'a>(
     known.sort_by_key(|(zxid, _)| core::cmp::Reverse(*zxid));
     if 1 < known.len() {
         for (zxid, server) in &known {
-            writeln!(out, "{} goes to zxid {zxid:#x}", server.directory.display())?;
+            writeln!(out, "{} ends at zxid {zxid:#x}", server.directory.display())?;
         }
     }
     let highest = known.first().map_or(0, |(zxid, _)| *zxid);
@@ -125,7 +125,7 @@ fn newest<'a>(
                 let zxid = found.tree.zxid();
                 if zxid < highest {
                     doubts.push(format!(
-                        "the files go to zxid {highest:#x}, but can be read only up to {zxid:#x}"
+                        "the files end at zxid {highest:#x}, but can be read only up to {zxid:#x}"
                     ));
                 }
                 return Ok((server, found));

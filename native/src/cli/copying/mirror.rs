@@ -12,24 +12,25 @@ use crate::cli::cluster::serve;
 use crate::cli::console::failure::MISUSED;
 use crate::cli::console::terminal::print_error;
 
-/// Copy a running ZooKeeper, follow its changes, and take its place without losing a write.
+/// Copy a running ZooKeeper, follow its changes, and take over from it without losing a write.
 ///
-/// It joins as an observer, which has no vote. The copy is a cluster, which the servers of the peer list join; clients can only
-/// read it. `otterkeeper cluster take-over`, SIGUSR1 or --take-over starts the change: once every client port of every server was
-/// seen open and now refuses connections, and nothing is missing, the copy becomes independent and serves all clients.
+/// The mirror joins ZooKeeper as a non-voting observer. The copy is a read-only cluster, which the servers in the peer list
+/// join. `otterkeeper cluster take-over`, SIGUSR1 or --take-over starts the take-over: once every client port of every
+/// server has been seen open and now refuses connections, and nothing is missing, the copy becomes
+/// independent and serves all clients.
 #[derive(clap::Args)]
 #[group(skip)]
 pub(crate) struct Args {
-    /// The zoo.cfg of the running ZooKeeper, which names its servers and their key stores.
+    /// The zoo.cfg of the running ZooKeeper, which lists its servers and their key stores.
     #[arg(long, value_name = "FILE")]
     from: PathBuf,
-    /// Take its place as soon as its ports for clients are closed.
+    /// Take over as soon as ZooKeeper's client ports are closed.
     #[arg(long)]
     take_over: bool,
-    /// A client address of ZooKeeper's server ID, needed unless that answers `conf`. Give one for each port of that server.
+    /// Client address of the ZooKeeper server with this ID, required unless it answers `conf`. Repeat for each of its ports.
     #[arg(long, value_name = "ID=HOST:PORT", value_parser = server_address, value_delimiter = ',')]
     client_address: Vec<(u64, String)>,
-    /// A ZooKeeper server that is down for good, so that the take-over does not wait for its ports to refuse connections.
+    /// A ZooKeeper server that is permanently down, so that the take-over does not wait for its ports to refuse connections.
     #[arg(long, value_name = "ID", value_delimiter = ',')]
     dead: Vec<u64>,
     #[command(flatten)]
@@ -40,7 +41,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let servers = ZooCfg::servers(&args.from)?;
     if servers.is_empty() {
         bail!(
-            "{} names no servers: a ZooKeeper without server.N has no leader to follow. Stop it, and use \
+            "{} lists no servers: a ZooKeeper without server.N has no leader to follow. Stop it, and use \
              `otterkeeper import-zookeeper`",
             args.from.display()
         );

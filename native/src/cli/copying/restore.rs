@@ -10,13 +10,13 @@ use otterkeeper_sim::node::Inheritance;
 use super::backup::{contents, read};
 use crate::cli::args::place::PlaceArgs;
 
-/// Make the data directory of a new cluster of one member from a backup.
+/// Create the data directory of a new single-member cluster from a backup.
 ///
-/// Run it on one machine only. Clients of the old cluster are told that their sessions have expired. Their ephemeral znodes stay for one session
-/// timeout.
+/// Run it on one machine only. Clients of the old cluster are told that their sessions have expired. Their
+/// ephemeral znodes remain for one session timeout.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// The backup, or `-` for standard input.
+    /// Backup file, or `-` for standard input.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     #[command(flatten)]

@@ -40,10 +40,10 @@ const SETUP_SILENCE: Duration = Duration::from_secs(10);
 /// Number of outstanding requests while the znodes are created.
 const SETUP_WINDOW: u32 = 100;
 
-/// Measure one server, or several servers of a cluster, over ZooKeeper's protocol.
+/// Benchmark one or more servers of a cluster over the ZooKeeper protocol.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
-    /// Addresses of the servers for ZooKeeper's clients. Connections are distributed over them in this order.
+    /// ZooKeeper client addresses of the servers. Connections are distributed across them in this order.
     #[arg(
         long = "zk",
         alias = "servers",
@@ -52,7 +52,7 @@ pub(crate) struct Args {
         default_value = "127.0.0.1:2181"
     )]
     servers: Vec<String>,
-    /// Number of connections, each with a session of its own.
+    /// Number of connections, each with its own session.
     #[arg(long, short, default_value_t = 16, value_parser = within(1..=100_000))]
     connections: u32,
     /// Number of outstanding requests on each connection.
@@ -64,7 +64,7 @@ pub(crate) struct Args {
     /// Make a tenth of all requests creates, and another tenth deletes. --reads applies to the rest.
     #[arg(long, conflicts_with_all = ["floor", "failover"])]
     churn: bool,
-    /// Send this many requests a second in all, whether or not earlier ones are answered.
+    /// Send this many requests per second in total, whether or not earlier ones have been answered.
     #[arg(long, value_parser = within(1..=100_000_000), conflicts_with_all = ["window", "failover"])]
     rate: Option<u32>,
     /// Size of each value in bytes.
@@ -76,22 +76,22 @@ pub(crate) struct Args {
     /// Parent of these znodes. It is created if it is missing.
     #[arg(long, default_value = "/bench")]
     root: String,
-    /// Seconds of load before the measurement.
+    /// Seconds of warm-up before the measurement.
     #[arg(long, value_name = "SECONDS", default_value = "0.7", value_parser = seconds)]
     warm_up: Duration,
-    /// Length of the measurement in seconds.
+    /// Duration of the measurement in seconds.
     #[arg(long, value_name = "SECONDS", default_value = "3", value_parser = seconds)]
     seconds: Duration,
     /// Seed for the random choices.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Process id of a server on this machine, whose CPU time is reported. Can be given several times.
+    /// PID of a server on this machine whose CPU time is reported. Can be repeated.
     #[arg(long, value_name = "PID")]
     server_pid: Vec<u32>,
     /// Measure the longest gap in the writes of one client, which first connects to a follower.
     #[arg(long, conflicts_with_all = ["fsync_probe", "reads", "connections", "window"])]
     failover: bool,
-    /// With --failover: process to kill during the measurement, by SIGKILL.
+    /// With --failover: process to kill with SIGKILL during the measurement.
     #[arg(long, value_name = "PID", requires = "failover")]
     kill_pid: Option<u32>,
     /// With --kill-pid: seconds until the process is killed.
@@ -103,15 +103,15 @@ pub(crate) struct Args {
     )]
     #[arg(value_parser = seconds)]
     after: Duration,
-    /// Measure how often 512 bytes can be written durably to a file in this directory.
+    /// Measure the rate of durable 512-byte writes to a file in this directory.
     #[arg(long, value_name = "DIRECTORY")]
     fsync_probe: Option<PathBuf>,
-    /// Measure this machine instead of a server: the same load on three servers that only parse, sync in this directory,
-    /// copy and answer.
+    /// Measure this machine instead of a server: run the same load on three minimal servers that only parse, sync to this
+    /// directory, replicate and reply.
     #[arg(long, value_name = "DIRECTORY", conflicts_with_all = ["servers", "server_pid", "failover", "fsync_probe"])]
     floor: Option<PathBuf>,
-    /// Measure how long all connections take to resume their sessions at once over TLS. The file has the authority of the
-    /// servers' certificates.
+    /// Measure how long all connections take to resume their sessions at once over TLS. The file contains the certificate
+    /// authority that signed the servers' certificates.
     #[cfg(feature = "tls")]
     #[arg(long, value_name = "FILE", conflicts_with_all = ["floor", "failover", "fsync_probe", "reads", "window", "churn", "rate"])]
     tls_reconnect: Option<PathBuf>,
@@ -189,11 +189,12 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
         seed: args.seed,
     };
     let bar = progress_bar(args.seconds);
-    let figures = load::run(&plan, &mut |stage| show(&bar, &stage)).context("the load failed")?;
+    let figures =
+        load::run(&plan, &mut |stage| show(&bar, &stage)).context("the benchmark failed")?;
     bar.finish_and_clear();
     if floor.is_none() {
         eprintln!(
-            "{}{} znodes stay below {}: `otterkeeper deleteall {}` deletes them",
+            "{}{} znodes remain under {}: delete them with `otterkeeper deleteall {}`",
             if args.churn { "more than " } else { "" },
             args.keys,
             args.root,
@@ -256,7 +257,7 @@ fn measure_failover(args: &Args) -> anyhow::Result<Value> {
         span: args.seconds,
         kill: args.kill_pid.map(|pid| (pid, args.after)),
     };
-    let figures = failover::run(&plan).context("the failover cannot be measured")?;
+    let figures = failover::run(&plan).context("cannot measure the failover")?;
     let ms = |span: Duration| round(span.as_secs_f64() * 1_000.0);
     Ok(json!({
         "kind": "failover",
@@ -276,7 +277,7 @@ fn set_up(args: &Args, servers: &[SocketAddr], value: &[u8]) -> anyhow::Result<(
     const NODE_EXISTS: i32 = -110;
     if !args.root.starts_with('/') || args.root.ends_with('/') {
         bail!(
-            "--root {} must begin with a slash and must not end with one",
+            "--root {} must start with a slash and must not end with one",
             args.root
         );
     }
@@ -327,7 +328,7 @@ fn set_up(args: &Args, servers: &[SocketAddr], value: &[u8]) -> anyhow::Result<(
 fn open(server: SocketAddr, name: &str) -> anyhow::Result<Link> {
     Link::open(server, Session::default(), SETUP_SILENCE).with_context(|| {
         format!(
-            "cannot open a session at {name}: check that a server listens there for ZooKeeper's clients and has a leader, or name one with --zk"
+            "cannot open a session at {name}: check that a server is listening there for ZooKeeper clients and has a leader, or specify one with --zk"
         )
     })
 }
@@ -385,7 +386,7 @@ fn show(bar: &ProgressBar, stage: &Stage) {
         } => {
             bar.set_position(elapsed.as_millis() as u64);
             bar.set_message(format!(
-                "{:.0} operations a second",
+                "{:.0} operations per second",
                 *operations as f64 / elapsed.as_secs_f64()
             ));
         }

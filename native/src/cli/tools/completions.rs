@@ -38,10 +38,10 @@ const PLACES: [(&str, &str); 7] = [
     ("settings", "/config"),
 ];
 
-/// Print what makes a shell complete commands, options, and the paths of the cluster.
+/// Print a shell completion script for commands, options and znode paths.
 ///
-/// For bash, put `source <(otterkeeper completions bash)` into ~/.bashrc; for zsh, the same with zsh into ~/.zshrc, behind
-/// `compinit`. For fish, write the output into ~/.config/fish/completions/otterkeeper.fish.
+/// For bash, add `source <(otterkeeper completions bash)` to ~/.bashrc. For zsh, add the same line with `zsh` to ~/.zshrc, after
+/// `compinit`. For fish, write the output to ~/.config/fish/completions/otterkeeper.fish.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[arg(value_parser = ["bash", "zsh", "fish"])]

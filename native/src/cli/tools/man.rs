@@ -11,7 +11,7 @@ use clap::Command;
 /// `man` finds them in a directory such as ~/.local/share/man/man1.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// The directory, which is created if it is absent.
+    /// Output directory. It is created if it does not exist.
     directory: PathBuf,
 }
 
@@ -19,9 +19,9 @@ pub(crate) fn run(args: &Args, commands: Command) -> anyhow::Result<ExitCode> {
     let directory = &args.directory;
     std::fs::create_dir_all(directory)
         .and_then(|()| clap_mangen::generate_to(commands, directory))
-        .with_context(|| format!("cannot write into {}", directory.display()))?;
+        .with_context(|| format!("cannot write to {}", directory.display()))?;
     eprintln!(
-        "see `man -M DIRECTORY otterkeeper`, with the directory above {}",
+        "to read them, run `man -M DIRECTORY otterkeeper`, where DIRECTORY is the parent of {}",
         directory.display()
     );
     Ok(ExitCode::SUCCESS)

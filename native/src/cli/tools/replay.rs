@@ -21,22 +21,22 @@ use crate::cli::console::whole_file::{self, is_standard, refuse_terminal};
 /// Number of events between two checks whether an export is complete.
 const SLICE: u64 = 4_096;
 
-/// Run a trace or a script again and compare digests.
+/// Replay a trace or a script and compare digests.
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Run only the steps of this member.
+    /// Replay only this member's steps.
     #[arg(long, value_name = "ID", conflicts_with = "export")]
     node: Option<u64>,
     /// Export the run of a script in this format, to standard output unless --output is given.
     #[arg(long, value_name = "FORM")]
     export: Option<Form>,
-    /// File for the export.
+    /// File to write the export to.
     #[arg(long, value_name = "FILE", requires = "export")]
     output: Option<PathBuf>,
     file: PathBuf,
 }
 
-/// Formats of an export.
+/// Export formats.
 #[derive(Clone, Copy, ValueEnum)]
 enum Form {
     /// A script with every event and the digest.
@@ -47,7 +47,7 @@ enum Form {
     Perfetto,
     /// A log with vector clocks, for ShiViz.
     Shiviz,
-    /// A picture of all messages, as SVG.
+    /// A diagram of all messages, as SVG.
     Svg,
     /// A trace of all nodes, for this command.
     Trace,
@@ -65,7 +65,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     }
     let trace = decode_trace(&bytes).map_err(|error| {
         anyhow!(
-            "{file} is neither a script nor a trace that can be read: {}",
+            "{file} is neither a script nor a readable trace: {}",
             TRACE.describe(error)
         )
     })?;
@@ -162,7 +162,7 @@ fn written(form: Form, sim: &Sim) -> anyhow::Result<Vec<u8>> {
     while !export.advance(SLICE) {}
     if export.sim().digest() != sim.digest() {
         return Err(anyhow!(
-            "the run differs when it is repeated; this is a bug of the simulator, please report it"
+            "the run is not deterministic; this is a bug in the simulator, please report it"
         ));
     }
     Ok(match form {

@@ -24,7 +24,7 @@ use serde_json::{Map, Value, json};
 use self::progress::progress;
 use crate::cli::console::terminal::print_error;
 
-/// Run simulated clusters in virtual time, under faults drawn from seeds, and check invariants.
+/// Run simulated clusters in virtual time, with random faults derived from seeds, and check invariants.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Number of seeds.
@@ -33,23 +33,23 @@ pub(crate) struct Args {
     /// The first seed.
     #[arg(long, default_value_t = 1)]
     from: u64,
-    /// Number of members. Without it, each seed draws 1 to 7.
+    /// Number of members. If omitted, each seed picks from 1 to 7.
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: Option<u8>,
-    /// Kinds of faults. With mixed, each seed draws them. With regions, measure what distance costs three members in
-    /// three regions instead.
+    /// Fault profile. With mixed, each seed picks its own kinds of faults. With regions, measure the latency of three
+    /// members in three regions instead.
     #[arg(long, default_value = "mixed", value_parser = profiles())]
     profile: String,
-    /// Number of seeds that run at the same time. Without it, one for each processor.
+    /// Number of seeds to run in parallel. Defaults to one per CPU.
     #[arg(long)]
     threads: Option<NonZero<usize>>,
-    /// File for a trace of the first failing run, or of the only run, for `otterkeeper replay`.
+    /// Write a trace of the first failing run, or of the only run, to this file, for `otterkeeper replay`.
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
-    /// File for a script of the first failing run, reduced to the faults that it needs.
+    /// Write a script of the first failing run to this file, reduced to the faults needed to reproduce it.
     #[arg(long, value_name = "FILE")]
     shrink: Option<PathBuf>,
-    /// Search for a run in which this happens, reduced to what it needs. --shrink names the file for its
+    /// Search for a run in which this happens, and minimize it. --shrink specifies the file for its
     /// script.
     #[arg(long, value_name = "WHAT", value_parser = find::names())]
     find: Option<String>,
@@ -70,7 +70,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let mut files = args.trace.iter().chain(&args.shrink);
     anyhow::ensure!(
         !files.any(|file| crate::cli::console::whole_file::is_standard(file)),
-        "standard output carries the results: name a file for --trace and --shrink"
+        "standard output is used for the results: specify a file for --trace and --shrink"
     );
     if args.speed {
         println!("{}", speed::measure());
@@ -113,7 +113,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
                     "seed {} ({}) violated {} after event {}: {}",
                     outcome.seed, outcome.plan, failure.name, failure.event, failure.text
                 ));
-                eprintln!("  to repeat it: {}", again(&args, outcome.seed));
+                eprintln!("  to reproduce it: {}", again(&args, outcome.seed));
             });
         }
         tally.add(&outcome);
@@ -195,7 +195,7 @@ fn record(seed: u64, options: &Options, path: &PathBuf) -> anyhow::Result<()> {
     std::fs::write(path, encode_trace(&trace))
         .with_context(|| format!("cannot write the trace to {}", path.display()))?;
     eprintln!(
-        "wrote seed {seed} to {}; run it again with: otterkeeper replay {}",
+        "wrote seed {seed} to {}; replay it with: otterkeeper replay {}",
         path.display(),
         path.display()
     );

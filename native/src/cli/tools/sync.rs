@@ -6,7 +6,7 @@ use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;
 
-/// Wait until the server has applied everything that was committed before.
+/// Wait until the server has applied everything committed so far.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[arg(value_parser = present_znode, default_value = "/")]

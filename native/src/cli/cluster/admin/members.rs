@@ -20,13 +20,13 @@ const ASK_EVERY: Duration = Duration::from_millis(100);
 pub(super) struct Add {
     #[command(flatten)]
     operator: Operator,
-    /// Number of the new member. Without it, all servers that wait are added.
+    /// ID of the new member. If omitted, all waiting servers are added.
     #[arg(value_name = "MEMBER")]
     id: Option<u64>,
-    /// Address of the new member for the other members, as ws://HOST:PORT. The default is the one that it advertises.
+    /// Peer address of the new member, as ws://HOST:PORT. Defaults to the address it advertises.
     #[arg(value_name = "URL")]
     url: Option<String>,
-    /// Add a learner, which receives the log but does not vote. A server that asks to be one needs no flag.
+    /// Add a learner, which receives the log but does not vote. Not needed if the server itself asks to be a learner.
     #[arg(long)]
     learner: bool,
     #[command(flatten)]
@@ -35,8 +35,8 @@ pub(super) struct Add {
 
 #[derive(clap::Args)]
 struct Force {
-    /// Make the change even if no majority of the voters after it can be reached. Until they are back, the
-    /// cluster then serves no clients.
+    /// Make the change even if a majority of the resulting voters is unreachable. The cluster cannot serve
+    /// clients until they are back.
     #[arg(long)]
     force: bool,
 }
@@ -45,7 +45,7 @@ struct Force {
 pub(super) struct One {
     #[command(flatten)]
     operator: Operator,
-    /// Number of the member.
+    /// Member ID.
     #[arg(value_name = "MEMBER")]
     id: u64,
     #[command(flatten)]
@@ -56,7 +56,7 @@ pub(super) struct One {
 pub(super) struct Replace {
     #[command(flatten)]
     operator: Operator,
-    /// Number of the member.
+    /// Member ID.
     #[arg(value_name = "MEMBER")]
     id: u64,
 }
@@ -70,7 +70,7 @@ pub(super) fn add(args: Add) -> anyhow::Result<ExitCode> {
     {
         return args
             .operator
-            .failed(MISUSED, &format!("{url} is not ws://HOST:PORT"));
+            .failed(MISUSED, &format!("{url} is not of the form ws://HOST:PORT"));
     }
     at_leader(&args.operator, async |leader| match (args.id, &args.url) {
         (Some(id), Some(url)) => {
@@ -134,11 +134,11 @@ impl Add {
     fn nobody_waits(&self, leader: &Leader<'_>) -> String {
         let who = self
             .id
-            .map_or_else(String::new, |id| format!(" with the number {id}"));
+            .map_or_else(String::new, |id| format!(" with ID {id}"));
         let advice = leader.waits_for.as_deref().unwrap_or(
-            "start one with an empty data directory and this cluster's --peer list, or give its number and address",
+            "start one with an empty data directory and this cluster's --peer list, or specify its ID and address",
         );
-        format!("no server{who} waits to be added: {advice}")
+        format!("no server{who} is waiting to be added: {advice}")
     }
 }
 
@@ -154,11 +154,11 @@ fn obstacle(
 ) -> Option<String> {
     if *replaces {
         Some(format!(
-            "server {id} has the number of a member: if that has lost its disk, run `otterkeeper cluster replace {id}`"
+            "server {id} has the ID of an existing member: if that member lost its disk, run `otterkeeper cluster replace {id}`"
         ))
     } else if 1 < all.iter().filter(|other| other.id == *id).count() {
         Some(format!(
-            "several servers wait under the number {id}: stop all but one"
+            "several servers are waiting with ID {id}: stop all but one"
         ))
     } else {
         let why = || {

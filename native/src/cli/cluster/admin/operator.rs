@@ -14,7 +14,7 @@ use crate::cli::remote::Servers;
 pub(super) struct Operator {
     #[command(flatten)]
     pub(super) servers: Servers,
-    /// Print the outcome as one JSON object.
+    /// Print the result as one JSON object.
     #[arg(long)]
     json: bool,
 }

@@ -104,11 +104,12 @@ pub(crate) async fn status_of(access: &Access, server: &str) -> Result<Value, No
         }
     };
     let reply = timeout(LIMIT, ask).await;
-    let (code, body) = reply.map_err(|_| NoStatus::Down("no reply in time".to_owned()))??;
+    let (code, body) =
+        reply.map_err(|_| NoStatus::Down("timed out waiting for a reply".to_owned()))??;
     let why = match code {
         200 => return serde_json::from_str(&body).map_err(not_otterkeeper),
-        _ if body.trim().is_empty() => format!("it replies with HTTP status {code}"),
-        _ => format!("it answers: {}", said(&body)),
+        _ if body.trim().is_empty() => format!("it replied with HTTP status {code}"),
+        _ => format!("it replied: {}", said(&body)),
     };
     Err(NoStatus::Refused(why))
 }
@@ -157,7 +158,7 @@ pub(crate) fn several_clusters(answers: &Answers) -> Option<String> {
     let clusters: Vec<String> = clusters.values().map(describe).collect();
     (1 < clusters.len()).then(|| {
         format!(
-            "these servers are {} clusters, and not one ({}): {KEEP_ONE_CLUSTER}",
+            "these servers form {} separate clusters ({}): {KEEP_ONE_CLUSTER}",
             clusters.len(),
             clusters.join("; ")
         )

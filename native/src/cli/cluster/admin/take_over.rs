@@ -19,7 +19,7 @@ const ASK_EVERY: Duration = Duration::from_millis(100);
 pub(super) struct Args {
     #[command(flatten)]
     operator: Operator,
-    /// How long to wait before the request is withdrawn, such as 90s.
+    /// How long to wait before withdrawing the request, such as 90s.
     #[arg(long, value_name = "TIME", default_value = "5m", value_parser = time_spans::or_seconds)]
     timeout: Duration,
 }
@@ -92,8 +92,8 @@ impl Args {
             _ => obstacles.join("; "),
         };
         let outcome = match is_requested {
-            true => "The mirror goes on trying, because of --take-over or SIGUSR1",
-            false => "The request is withdrawn, so ZooKeeper's ports may be opened again",
+            true => "The mirror keeps trying because of --take-over or SIGUSR1",
+            false => "The request was withdrawn, so ZooKeeper's ports may be opened again",
         };
         format!("no take-over within {:?}: {cause}. {outcome}", self.timeout)
     }

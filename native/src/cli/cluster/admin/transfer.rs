@@ -12,10 +12,10 @@ use crate::cli::remote::http::exchange;
 pub(super) struct Args {
     #[command(flatten)]
     operator: Operator,
-    /// Number of the next leader. Without it, the leader selects the member whose log is most complete.
+    /// ID of the new leader. If omitted, the leader picks the member with the most up-to-date log.
     #[arg(value_name = "MEMBER")]
     to: Option<u64>,
-    /// Cancel the transfer that is in progress.
+    /// Cancel the transfer in progress.
     #[arg(long, conflicts_with = "to")]
     cancel: bool,
 }
@@ -42,7 +42,7 @@ async fn ask(
     if let Some(to) = to
         && answer.is_some_and(|answer| answer.status.summary.id == Some(to))
     {
-        return operator.done(&format!("member {to} leads already"));
+        return operator.done(&format!("member {to} is already the leader"));
     }
     let path = match to {
         Some(to) => format!("/api/transfer?to={to}"),

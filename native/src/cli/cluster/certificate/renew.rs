@@ -37,7 +37,7 @@ pub(super) fn renew(directory: &Path, names: &[String], days: Option<u32>) -> an
             let mut file = AtomicFile::replace(&path)?;
             let text = with_first_replaced(&String::from_utf8_lossy(&text), &new.pem());
             file.file
-                .write_all(text.context("its PEM is damaged")?.as_bytes())?;
+                .write_all(text.context("its PEM encoding is corrupt")?.as_bytes())?;
             anyhow::Ok(file)
         };
         let file = prepare().with_context(|| format!("{} cannot be renewed", path.display()))?;
@@ -98,7 +98,7 @@ fn extended(
     };
     ensure!(
         keeps_subject && new.issuer().as_raw() == old.issuer().as_raw(),
-        "its names cannot be copied exactly: renew it with the tool that made it"
+        "its names cannot be copied exactly: renew it with the tool that issued it"
     );
     Ok(certificate)
 }

@@ -87,7 +87,7 @@ impl Cluster {
     /// Checks an id from a request.
     pub(super) fn check_id(&self, id: usize) -> Result<usize, Refusal> {
         let count = self.nodes.len();
-        let why = || format!("there is no node {id}: the ids run from 1 to {count}");
+        let why = || format!("there is no node {id}: node IDs range from 1 to {count}");
         let known = self.ids().find(|known| *known == id);
         known.ok_or_else(|| Refusal::bad_request(why()))
     }

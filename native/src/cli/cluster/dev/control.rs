@@ -31,22 +31,22 @@ pub(super) enum Control {
     Status(Supervisor),
     /// Kill a node with SIGKILL.
     Kill(OneNode),
-    /// Start a node again with its data. If it is still running, it is killed first.
+    /// Restart a node, keeping its data. If it is still running, it is killed first.
     Restart(OneNode),
     /// Freeze a node with SIGSTOP.
     Pause(OneNode),
-    /// Let a paused node continue.
+    /// Resume a paused node.
     Resume(OneNode),
     /// Cut the links between groups of nodes. Clients can still reach every node.
     Split {
-        /// Node ids with commas between them, such as 2,3. The nodes that are left out form one more group. Without
-        /// any group, the leader ends up in the minority.
+        /// Comma-separated node IDs, such as 2,3. Unlisted nodes form one more group. If no group
+        /// is given, the leader ends up in the minority.
         #[arg(value_name = "GROUP", value_parser = group)]
         groups: Vec<Group>,
         #[command(flatten)]
         supervisor: Supervisor,
     },
-    /// Rejoin the network, resume paused nodes and restart killed ones.
+    /// Heal the network, resume paused nodes and restart killed ones.
     Heal(Supervisor),
 }
 
@@ -68,7 +68,7 @@ pub(super) struct Supervisor {
 
 #[derive(clap::Args)]
 pub(super) struct OneNode {
-    /// The id of the node, or `leader`.
+    /// Node ID, or `leader`.
     #[arg(value_parser = target)]
     node: Target,
     #[command(flatten)]
@@ -90,13 +90,13 @@ type Failure = (u8, String);
 fn target(text: &str) -> Result<Target, &'static str> {
     match text {
         "leader" => Ok(Target::Leader),
-        id => (id.parse().map(Target::Id)).map_err(|_| "expected a node id or `leader`"),
+        id => (id.parse().map(Target::Id)).map_err(|_| "expected a node ID or `leader`"),
     }
 }
 
 fn group(text: &str) -> Result<Group, &'static str> {
     let ids: Result<Group, _> = text.split(',').map(str::parse).collect();
-    ids.map_err(|_| "expected node ids with commas between them, such as 2,3")
+    ids.map_err(|_| "expected comma-separated node IDs, such as 2,3")
 }
 
 pub(super) async fn run(control: Control) -> anyhow::Result<ExitCode> {
@@ -148,7 +148,7 @@ impl Supervisor {
             }
             sleep(ELECTION_POLL).await;
         }
-        let why = "there is no leader: name a node by its id, or run `otterkeeper dev heal`";
+        let why = "there is no leader: specify a node by its ID, or run `otterkeeper dev heal`";
         Err((FAILED, why.to_owned()))
     }
 
@@ -173,7 +173,9 @@ impl Supervisor {
         }
         let refusal = serde_json::from_slice::<ErrorReply>(&body).ok();
         Err(match (code, refusal.map(|refusal| refusal.message)) {
-            (StatusCode::NOT_FOUND, _) | (_, None) => absent("another server replies".to_owned()),
+            (StatusCode::NOT_FOUND, _) | (_, None) => {
+                absent("a different kind of server replied".to_owned())
+            }
             (StatusCode::BAD_REQUEST, Some(why)) => (MISUSED, why),
             (_, Some(why)) => (FAILED, why),
         })

@@ -106,7 +106,8 @@ impl Demo {
         let Some((root, last)) = stopped else {
             return Ok(());
         };
-        let mut why = "no majority of the nodes replies; heal the cluster and try again".to_owned();
+        let mut why =
+            "no majority of the nodes is responding; heal the cluster and try again".to_owned();
         let attempts = async {
             loop {
                 match remove_once(&self.shared, &root, last).await {
@@ -127,7 +128,8 @@ impl Demo {
                 node.status.value = None;
             }
         });
-        let why = || format!("{root} stays, because it has znodes that the demo did not create");
+        let why =
+            || format!("{root} was kept because it contains znodes that the demo did not create");
         is_gone
             .then_some(())
             .ok_or_else(|| Refusal::conflict(why()))
@@ -139,7 +141,7 @@ fn new_root() -> Result<String, Refusal> {
     match RandomId::draw() {
         Ok(id) => Ok(format!("/demo-{:.8}", id.to_string())),
         Err(error) => Err(Refusal::unavailable(format!(
-            "cannot draw a random path for the demo: {error}"
+            "cannot generate a random path for the demo: {error}"
         ))),
     }
 }

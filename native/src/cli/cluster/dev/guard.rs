@@ -30,7 +30,9 @@ pub(super) fn check_origin(headers: &HeaderMap) -> Result<(), Refusal> {
         && sites.all(|site| site == "same-origin" || site == "none");
     match is_own {
         true => Ok(()),
-        false => Err(refused("pages of other sites may not use this port")),
+        false => Err(refused(
+            "cross-origin requests are not allowed on this port",
+        )),
     }
 }
 

@@ -33,7 +33,7 @@ pub(super) struct Processes {
 impl Processes {
     pub(super) async fn new(shared: Shared, data: &Path) -> anyhow::Result<Self> {
         let binary = std::env::current_exe();
-        let binary = binary.context("the path of this program cannot be determined")?;
+        let binary = binary.context("cannot determine the path of this executable")?;
         let ids = shared.borrow().ids();
         let mut proxies = Vec::new();
         for id in ids {
@@ -150,7 +150,7 @@ impl Processes {
         let seconds = STOP_TIME.as_secs();
         ensure!(
             in_time.is_ok(),
-            "a node did not stop in {seconds} s and was killed"
+            "a node did not stop within {seconds} s and was killed"
         );
         Ok(())
     }
@@ -187,7 +187,7 @@ async fn reap(shared: Shared, id: usize, mut child: Child) {
     if is_unexpected {
         let _ = writeln!(
             io::stderr(),
-            "node {id} has stopped; its last lines above may give the reason. To start it again, run:\n  \
+            "node {id} has stopped; its log output above may show why. To restart it, run:\n  \
              otterkeeper dev restart {id}"
         );
     }

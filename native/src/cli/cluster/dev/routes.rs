@@ -126,7 +126,7 @@ async fn split(own: Own, body: Bytes) -> Reply {
         None => {
             let minority = |cluster: &Cluster| Some(cluster.minority_with(cluster.leader()?));
             let minority = timeout(ELECTION_TIME, wait_for(&own.shared, minority)).await;
-            let why = "there is no leader to cut off: name the groups, or heal the cluster";
+            let why = "there is no leader to cut off: specify the groups, or heal the cluster";
             vec![minority.map_err(|_| Refusal::conflict(why))?]
         }
     };

@@ -28,7 +28,7 @@ pub(super) async fn examine(access: &Access, answers: &Answers) -> Vec<Finding> 
     match ask(access, server).await {
         Ok(plain) => findings(&plain),
         Err(why) => {
-            let text = format!("{server} does not say who still connects without TLS: {why}");
+            let text = format!("{server} did not report who still connects without TLS: {why}");
             vec![(Level::Warning, text)]
         }
     }
@@ -72,7 +72,7 @@ fn findings(plain: &Sessions) -> Vec<Finding> {
     if !plain.missing.is_empty() {
         let missing = list(&plain.missing);
         texts.push(format!(
-            "connections without TLS are not known for {missing} (down, or an older version)"
+            "connections without TLS are unknown for {missing} (down, or an older version)"
         ));
     }
     if texts.is_empty() {
@@ -98,7 +98,7 @@ mod tests {
             panic!("one finding is expected")
         };
         assert!(
-            *level == Level::Warning && text.contains("not known for member 3"),
+            *level == Level::Warning && text.contains("unknown for member 3"),
             "{text}"
         );
     }

@@ -31,7 +31,7 @@ impl Survivor {
         let read = || {
             let identity = Identity::of_stopped(path)?;
             if identity.cluster.is_none() {
-                bail!("it is empty, and never belonged to a cluster");
+                bail!("it is empty and never belonged to a cluster");
             }
             let boot = Store::read(path, &identity)?;
             let members = configuration_of(&boot)
@@ -48,12 +48,12 @@ impl Survivor {
     pub(super) fn check_recoverable(&self) -> anyhow::Result<()> {
         let id = self.identity.node;
         if self.members.member(id).is_none() {
-            bail!(
-                "member {id} was removed from its cluster: recover from a member that belongs to it"
-            );
+            bail!("member {id} was removed from its cluster: recover from a current member");
         }
         if self.members.members().len() == 1 {
-            bail!("member {id} is a cluster of its own already: start it with `otterkeeper serve`");
+            bail!(
+                "member {id} is already a single-member cluster: start it with `otterkeeper serve`"
+            );
         }
         Ok(())
     }

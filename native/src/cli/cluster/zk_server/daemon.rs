@@ -73,7 +73,7 @@ fn launch(layout: &Layout, pid_file: &PidFile, pid_path: &Path) -> anyhow::Resul
     let said = io::read_to_string(log)?;
     let (status, log) = (server.wait()?, log_path.display());
     bail!(
-        "the server ended ({status}) and wrote to {log}:\n{}",
+        "the server exited ({status}) and wrote to {log}:\n{}",
         said.trim_end()
     )
 }
@@ -144,9 +144,9 @@ fn end(path: &Path) -> anyhow::Result<()> {
     let pid_file = PidFile::open(path).with_context(unreadable)?;
     match pid_file.owner()? {
         Owner::Nobody => {}
-        Owner::Starting => bail!("the server is just being started: try again"),
+        Owner::Starting => bail!("the server is still starting: try again"),
         Owner::ZooKeeper(pid) => bail!(
-            "process {pid} is not Otterkeeper: stop ZooKeeper with its own zkServer.sh, or remove {} if it has ended",
+            "process {pid} is not Otterkeeper: stop ZooKeeper with its own zkServer.sh, or remove {} if it has exited",
             path.display()
         ),
         Owner::Server(pid) => {
@@ -157,7 +157,9 @@ fn end(path: &Path) -> anyhow::Result<()> {
             let began = Instant::now();
             while pid_file.owner()? == Owner::Server(pid) {
                 if STOP_LIMIT < began.elapsed() {
-                    bail!("process {pid} is still running: a second stop ends it at once");
+                    bail!(
+                        "process {pid} is still running: run stop again to terminate it immediately"
+                    );
                 }
                 sleep(POLL);
             }

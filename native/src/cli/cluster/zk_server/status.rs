@@ -44,7 +44,7 @@ pub(super) fn show(layout: &Layout, access: Access) -> anyhow::Result<bool> {
     let asked = async { timeout(LIMIT, mode(&address, tls.as_ref())).await };
     let answer = tokio::runtime::LocalRuntime::new()?.block_on(asked);
     match answer
-        .context("no reply in time")
+        .context("timed out waiting for a reply")
         .and_then(|mode| Ok(mode?))
     {
         Ok(mode) => {
@@ -65,7 +65,7 @@ async fn mode(address: &str, tls: Option<&Tls>) -> io::Result<String> {
     stream.write_all(b"srvr").await?;
     stream.flush().await?;
     let mut lines = BufReader::new(stream.take(ANSWER_BYTES)).lines();
-    let mut last = "the connection was closed without an answer".to_owned();
+    let mut last = "the connection was closed without a reply".to_owned();
     while let Some(line) = lines.next_line().await? {
         if line.starts_with("Mode: ") {
             return Ok(line);

@@ -209,7 +209,7 @@ struct Leader {
     clients: BTreeMap<Token, Client>,
     followers: Followers,
     log: Log,
-    /// Writes for the next sync, behind their length.
+    /// Writes for the next sync, after a length prefix.
     batch: Vec<u8>,
     /// Requests that are answered after it. A client's answers come in the order of its requests.
     waiting: Vec<(Token, wire::Asked)>,

@@ -84,7 +84,8 @@ async fn connect_all(
         let connector = connector.clone();
         tasks.spawn(async move {
             let client = connect(&connector, server, session).await;
-            let client = client.with_context(|| format!("no session over TLS at {server}"))?;
+            let client =
+                client.with_context(|| format!("cannot open a TLS session at {server}"))?;
             Ok((client, begun.elapsed()))
         });
     }

@@ -26,7 +26,10 @@ pub(super) fn find(
 ) -> anyhow::Result<ExitCode> {
     let wanted: Wanted = wanted.parse().map_err(|wrong: String| anyhow!(wrong))?;
     let mut search = Search::new(wanted, nodes, from);
-    let bar = progress(wanted.seeds(), "{bar:40} {pos}/{len} seeds, {elapsed} gone");
+    let bar = progress(
+        wanted.seeds(),
+        "{bar:40} {pos}/{len} seeds, {elapsed} elapsed",
+    );
     while !search.advance(SLICE) {
         bar.set_position(search.progress().0);
     }

@@ -20,7 +20,7 @@ const KILLS: usize = 200;
 /// How long the cluster is watched while no member fails.
 const CALM: Span = Span::from_ms(3_600_000);
 /// Time between two packets that a line loses. TCP repeats each after this time and a round trip, and holds back all that
-/// comes behind it.
+/// comes after it.
 const LOSS_EVERY: Span = Span::from_ms(10_000);
 const REPEATED_AFTER_MS: u64 = 200;
 /// The limit on the time for a request or an election. Beyond it, something hangs.
