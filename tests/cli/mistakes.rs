@@ -164,18 +164,18 @@ fn of_a_server() {
     check(&["--config", file_name], 2, "`id` must be a number");
     let two = ["--peer", "1=ws://a:1", "--peer", "2=ws://a:1"];
     let two = [&["--id", "1", "--data", &data], &two[..]].concat();
-    check(&two, 2, "a:1 for members 1 and 2");
+    check(&two, 2, "a:1 for both members 1 and 2");
 
     // A directory without a member's data, or with another member's, stays as it is.
     check(
         &["--id", "1", "--data", file_name],
         1,
-        "it is a file, and must be a directory",
+        "it is a file, not a directory",
     );
     check(
         &["--id", "1", "--data", of_zookeeper],
         1,
-        "it is not empty (version-2): name an empty directory",
+        "it is not empty (version-2): specify an empty directory",
     );
     let left = fs::read_dir(of_zookeeper).expect("it is there").count();
     assert_eq!(left, 1, "nothing was put there");
@@ -183,8 +183,8 @@ fn of_a_server() {
     fs::create_dir_all(&damaged).expect("a directory");
     fs::write(damaged.join("identity"), "{").expect("a file");
     let damaged = damaged.to_str().expect("its name is text");
-    let part = "its file identity is damaged";
+    let part = "its identity file is damaged";
     check(&["--id", "1", "--data", damaged], 1, part);
     let port = ["serve", "--id", "1", "--data", &data, "--listen", &taken];
-    self::check(&port, 1, "cannot be listened on");
+    self::check(&port, 1, "cannot listen on");
 }

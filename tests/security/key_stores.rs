@@ -160,7 +160,7 @@ fn members_have_their_own_stores_and_must_be_named_by_their_certificates() {
     site.configure(2, &[TWO_MEMBERS, file].concat());
     let refusal = site.command(2).arg("--check").output().unwrap().stderr;
     let refusal = String::from_utf8_lossy(&refusal);
-    assert!(refusal.contains("is not for 127.0.0.1"), "{refusal}");
+    assert!(refusal.contains("is not valid for 127.0.0.1"), "{refusal}");
 
     // As in ZooKeeper's guide: only a common name, which reverse DNS confirms.
     let _second = start_member(&site, 2, ("/CN=localhost", ""), "");
@@ -206,7 +206,7 @@ fn the_ports_for_monitoring_serve_nothing_else() {
 
     site.configure(2, &[TWO_MEMBERS, PLAIN, admin].concat());
     let second = site.start(2);
-    wait_for_line(&second, "the server runs without this port");
+    wait_for_line(&second, "continuing without this port");
     site.wait("127.0.0.1:{0}");
     wait_until(
         "it answers",

@@ -70,7 +70,7 @@ fn a_server_says_that_a_variable_has_no_effect_and_that_it_is_alone() {
     cluster.run(0);
     for warning in [
         "OTTERKEEPER_PEERS has no effect: did you mean OTTERKEEPER_PEER?",
-        "forms a cluster of its own",
+        "forms a single-member cluster",
     ] {
         let warns = |line: &str| line.contains("WARN") && line.contains(warning);
         let what = format!("the server warns: {warning}");

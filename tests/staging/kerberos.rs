@@ -121,7 +121,7 @@ fn an_unusable_keytab_or_library_ends_the_start_and_the_check() {
     for last in ["--check", "--listen=127.0.0.1:0"] {
         let serve = ["serve", "--id=1", &data, "--zk-listen=off", last];
         for (flags, why) in [
-            (&[keytab, config][..], "belong together"),
+            (&[keytab, config][..], "must be set together"),
             (&["--kerberos-keytab=/none", principal], "No such file"),
             (
                 &[keytab, principal, "--kerberos-config=/none"],

@@ -51,7 +51,7 @@ fn one_directory_makes_a_new_cluster() {
     let used = cluster.data(2).display().to_string();
     fails(
         &["recover", "--id", "3", "--data", &used],
-        "another process uses it",
+        "another process is using it",
     );
     cluster.kill(2);
     let (done, _) = does(&recover);
@@ -165,7 +165,7 @@ async fn a_backup_makes_a_new_cluster() {
     does(&[&restore[..], &[&file]].concat());
     fails(
         &[&restore[..], &[&file]].concat(),
-        "name an empty directory",
+        "specify an empty directory",
     );
     grow_from_first(&mut cluster, &addresses);
 
@@ -217,7 +217,7 @@ fn a_check_compares_directories_and_changes_nothing() {
         [0, 1, 2].map(|at| format!("--data={}", cluster.data(at).display()));
     let before = [0, 1].map(|number| files(&cluster.data(number)));
     let (said, _) = does(&["recover", "--check", &first, &second, &third]);
-    assert!(said.contains("another process uses it"), "{said}");
+    assert!(said.contains("another process is using it"), "{said}");
     assert!(
         said.contains(&format!("Recover {}:", cluster.data(1).display())),
         "{said}"

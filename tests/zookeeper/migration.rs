@@ -300,7 +300,7 @@ fn files_with_damage_are_named() {
     );
     check(
         &|_| edit("snapshot.20", &|file| file[900] ^= 1),
-        "snapshot.20 was left out",
+        "snapshot.20 was skipped",
     );
     let remove = |name: &str| fs::remove_file(copy.join(name)).expect("it is there");
     let lose = |_: &Path| ["snapshot.20", "log.1"].into_iter().for_each(remove);

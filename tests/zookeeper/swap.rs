@@ -148,7 +148,10 @@ fn damage_blocks_the_import_until_that_voter_is_emptied() {
     site.damage(2, zxid(1, 1));
     let mut servers = site.start_all();
     for server in &servers {
-        says(server, "unknown how far ZooKeeper got on member 2");
+        says(
+            server,
+            "cannot determine ZooKeeper's last transaction on member 2",
+        );
     }
     assert!(importers(&servers).is_empty());
     drop(servers.remove(1));

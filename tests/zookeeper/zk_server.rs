@@ -170,7 +170,7 @@ fn a_failed_start_names_its_cause() {
     fails(&["start"], "tickTime must be a number");
     machine.configure("");
     let taken = TcpListener::bind(("127.0.0.1", machine.ports[0])).unwrap();
-    assert!(!fails(&["start"], "cannot be listened on").contains("tickTime"));
+    assert!(!fails(&["start"], "cannot listen on").contains("tickTime"));
     drop(taken);
 
     // Java's flags come from the configuration directory, even for a file elsewhere.

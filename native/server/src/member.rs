@@ -223,7 +223,7 @@ fn start_node(
 /// Follows a ZooKeeper until this cluster has taken its place, and then opens the port for ZooKeeper's clients.
 async fn take_over(follower: Follower, hub: NodeHandle, ports: ClientPorts, monitor: Monitor) {
     if let Err(error) = follower.feed(&hub).await {
-        return tracing::error!("ZooKeeper is not followed: {error:#}");
+        return tracing::error!("cannot follow ZooKeeper: {error:#}");
     }
     ports.serve(monitor).await;
 }
@@ -272,8 +272,9 @@ fn make_room_for_clients(connections: u32) {
     let room = open_files::room_for(Purpose::Session);
     if room < connections.into() {
         tracing::warn!(
-            "about {room} clients can be served instead of the {connections} of --connections, because this process may \
-             open only {} files: raise LimitNOFILE of the systemd unit, or `ulimit -n`",
+            "this process may open only {} files, enough for about {room} clients instead of the \
+             {connections} allowed by --connections: raise LimitNOFILE in the systemd unit, or \
+             `ulimit -n`",
             open_files::limit()
         );
     }

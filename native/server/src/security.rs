@@ -105,10 +105,12 @@ impl Unprotected {
     pub(crate) const fn sentence(self) -> &'static str {
         match self {
             Self::Administration => {
-                "every program that reaches this server can remove members: set --admin-token, or --admin-listen"
+                "anyone who can reach this server can remove members: set --admin-token or \
+                 --admin-listen"
             }
             Self::Membership => {
-                "every program that reaches this server can pose as a member: set --member-secret, or --member-ca"
+                "anyone who can reach this server can impersonate a member: set --member-secret \
+                 or --member-ca"
             }
         }
     }
@@ -182,7 +184,8 @@ impl Secret {
         match self.text().bytes().all(is_allowed) {
             true => Ok(self.text()),
             false => Err(
-                "must be one line of ASCII, because it travels in an HTTP header: `openssl rand -hex 32` makes one",
+                "must be one line of ASCII, because it is sent in an HTTP header: generate one \
+                 with `openssl rand -hex 32`",
             ),
         }
     }
@@ -223,7 +226,7 @@ impl Security {
         ids
     }
 
-    /// Whether a certificate with this subject is an administrator's. Blanks behind commas do not count.
+    /// Whether a certificate with this subject is an administrator's. Spaces after commas are ignored.
     pub(crate) fn is_admin_certificate(&self, subject: &str) -> bool {
         let short = |subject: &str| subject.replace(", ", ",");
         let mut known = self.admin_certificates.iter();
@@ -256,7 +259,7 @@ impl Security {
         };
         demand(
             has_tls == self.key.is_some(),
-            "--tls-cert and --tls-key belong together: give both or neither",
+            "--tls-cert and --tls-key must be set together",
         );
         demand(
             has_tls || self.authorities.is_none(),
@@ -284,7 +287,7 @@ impl Security {
             self.authorities.is_some()
                 || is_for_members
                 || self.client_certificates != ClientCertificates::Need,
-            "--tls-client-auth need needs --tls-ca, or no client can connect",
+            "--tls-client-auth=need requires --tls-ca; otherwise no client can connect",
         );
         demand(
             self.authorities.is_some() || self.admin_certificates.is_empty(),

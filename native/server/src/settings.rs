@@ -193,7 +193,8 @@ fn check_together(server: &Setup, wrong: &mut Vec<String>) {
         node.id != NodeId(0) && !members.is_empty() && !members.contains_key(&node.id);
     if is_unlisted && server.advertise.is_none() && is_any(&server.listen) {
         wrong.push(format!(
-            "member {} is not in --peer, so the others cannot know its address: list it, or set --advertise",
+            "member {} is not in --peer, so the other members cannot find its address: add it, or \
+             set --advertise",
             node.id
         ));
     }
@@ -201,13 +202,13 @@ fn check_together(server: &Setup, wrong: &mut Vec<String>) {
         && (!server.security.guards_members() || server.security.allows_plain_members)
     {
         wrong.push(
-            "--auto-join needs --member-secret or --member-ca, without --allow-plain members: any program could \
-             become a voter otherwise"
+            "--auto-join needs --member-secret or --member-ca, and cannot be used with \
+             --allow-plain members: otherwise anyone could become a voter"
                 .into(),
         );
     }
     if server.zk_advertise.is_some() && server.zk_listen.is_none() {
-        wrong.push("--zk-advertise names an address for a port that --zk-listen turns off".into());
+        wrong.push("--zk-advertise cannot be used when --zk-listen is off".into());
     }
     if server.zk_tls_listen.is_some()
         && (server.security.certificate.is_none() || server.zk_listen.is_none())
@@ -221,20 +222,20 @@ fn check_together(server: &Setup, wrong: &mut Vec<String>) {
     wrong.extend(server.backups.conflict(&server.data));
     if node.election_min < node.heartbeat.times(2) {
         wrong.push(
-            "--election-min-ms must be at least twice --heartbeat-ms, or followers start elections \
-             while their leader is well"
+            "--election-min-ms must be at least twice --heartbeat-ms, or followers will start \
+             elections while the leader is healthy"
                 .into(),
         );
     }
     if node.session_max < node.session_min {
-        wrong.push("--session-max-ms is below --session-min-ms".into());
+        wrong.push("--session-max-ms must be at least --session-min-ms".into());
     }
     let least_reserve = 2 * u64::from(node.request_bytes);
     if SHORT_REQUEST_BYTES < node.request_bytes && (1..least_reserve).contains(&server.disk_reserve)
     {
         wrong.push(format!(
-            "--disk-reserve-bytes must be at least {least_reserve}, twice --request-bytes, or one write and its snapshot \
-             can fill the disk"
+            "--disk-reserve-bytes must be at least {least_reserve} (twice --request-bytes), or a \
+             single write and its snapshot could fill the disk"
         ));
     }
 }
@@ -245,7 +246,7 @@ impl TryFrom<toml::Table> for Settings {
     fn try_from(table: toml::Table) -> Result<Self, String> {
         let values = table.into_iter().map(|(key, value)| {
             let setting = SETTINGS.iter().find(|setting| setting.name == key);
-            let setting = setting.ok_or_else(|| format!("there is no setting `{key}`"))?;
+            let setting = setting.ok_or_else(|| format!("unknown setting `{key}`"))?;
             let values = texts(&setting.value, value)
                 .ok_or_else(|| format!("`{key}` must be {}", type_name(&setting.value)))?;
             Ok((setting.name, values))
@@ -380,7 +381,7 @@ mod tests {
         );
         check(
             "id = 1\ndata = 'x'\npeer = ['1=ws://a:1', '2=ws://a:1/peer']",
-            &["a:1 for members 1 and 2"],
+            &["a:1 for both members 1 and 2"],
         );
         check(
             "id = 1\ndata = 'x'\nheartbeat-ms = 150\nsession-min-ms = 50000",
@@ -410,7 +411,7 @@ mod tests {
         );
         check(
             "id = 1\ndata = 'x'\nzk-advertise = 'a:2181'\nzk-listen = 'off'",
-            &["--zk-listen turns off"],
+            &["when --zk-listen is off"],
         );
         check(
             "id = 3\ndata = 'x'\nlisten = '0.0.0.0:1'\npeer = ['1=ws://a:1', '2=ws://b:1']",
@@ -511,7 +512,7 @@ mod tests {
     #[test]
     fn files_have_known_keys_and_the_right_types() {
         for (file, part) in [
-            ("heartbeat = 50", "there is no setting `heartbeat`"),
+            ("heartbeat = 50", "unknown setting `heartbeat`"),
             ("heartbeat-ms = '50'", "`heartbeat-ms` must be a number"),
             ("peer = '1=ws://a:1'", "`peer` must be an array of strings"),
             ("join = 'true'", "`join` must be true or false"),

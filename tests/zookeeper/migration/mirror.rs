@@ -120,7 +120,7 @@ fn a_port_that_only_the_server_knows_must_close() {
     drop(plain);
     waits_for(&site.mirror(&["--take-over"]), &secure);
     drop(secure);
-    let why = "server 1 has a plain and a secure port";
+    let why = "server 1 has both a plaintext and a secure port";
     waits_because(&site.mirror(&["--take-over", &only_plain]), why);
     says(&site.mirror(&["--take-over"]), "Taking over");
 }
@@ -349,7 +349,7 @@ fn an_ensemble_that_it_cannot_join_is_refused_with_the_cause() {
     for (keys, why) in [
         (
             "quorum.auth.enableSasl=true\nquorum.auth.serverRequireSasl=true",
-            "zoo.cfg:3: quorum.auth.serverRequireSasl makes the leader demand SASL",
+            "zoo.cfg:3: quorum.auth.serverRequireSasl makes the leader require SASL",
         ),
         (
             "sslQuorum=true",

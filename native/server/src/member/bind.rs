@@ -6,7 +6,7 @@ use tokio::net::TcpListener;
 pub(super) async fn bind(flag: &str, address: &str) -> anyhow::Result<TcpListener> {
     TcpListener::bind(address)
         .await
-        .with_context(|| format!("{flag} {address} cannot be listened on"))
+        .with_context(|| format!("cannot listen on {flag} {address}"))
 }
 
 /// Opens a port that need not be set. With `may_fail`, the server warns and does without one that cannot be opened.
@@ -20,7 +20,7 @@ pub(super) async fn bind_optional(
     };
     match bind(flag, address).await {
         Err(error) if may_fail => {
-            tracing::warn!("{error:#}: the server runs without this port");
+            tracing::warn!("{error:#}; continuing without this port");
             Ok(None)
         }
         bound => bound.map(Some),

@@ -54,8 +54,9 @@ fn misnamed(server: &Setup, tls: &Tls) -> Option<String> {
     let is_checked = server.security.verifies_member_hosts && !is_any(host);
     (is_checked && !tls.is_for(host)).then(|| {
         format!(
-            "--tls-cert is not for {host}, which --member-verify-host requires: issue one that is, or turn the check off \
-             on all servers, in zoo.cfg with ssl.quorum.hostnameVerification=false"
+            "--tls-cert is not valid for {host}, which --member-verify-host requires: issue a \
+             certificate for that host, or disable the check on all servers (in zoo.cfg, set \
+             ssl.quorum.hostnameVerification=false)"
         )
     })
 }

@@ -87,7 +87,7 @@ impl Port {
             match bind(self.flag, &self.address).await {
                 Ok(listener) => self.listener = Some(listener),
                 Err(error) => {
-                    tracing::warn!("{error:#}: trying again");
+                    tracing::warn!("{error:#}; retrying");
                     sleep(Duration::from_secs(1)).await;
                 }
             }

@@ -139,7 +139,7 @@ impl Swap {
         peers.found(record, state)?;
         tracing::info!("imported ZooKeeper's data as of zxid {zxid:#x}");
         let identity = Identity::for_start(&server.data, server.node.id)?;
-        let identity = identity.context("the import has left no identity")?;
+        let identity = identity.context("the import did not create an identity file")?;
         let store = Store::open(&server.data, &identity, patience)?;
         Ok((peers.formed().await.map_err(|why| anyhow!(why))?, store))
     }
@@ -163,8 +163,9 @@ fn advice_beside_zookeeper(data: &Path) -> Option<String> {
     let has_data = names.any(|name| name.starts_with("snapshot.") || name.starts_with("log."));
     has_data.then(|| {
         format!(
-            "{0} holds ZooKeeper's data, and this server is empty: start it with ZooKeeper's --zoo-cfg, import the data \
-             on one machine with `otterkeeper import-zookeeper {0}`, or move {0}/version-2 away",
+            "{0} holds ZooKeeper's data, but this server is empty: start it with --zoo-cfg, \
+             import the data on one machine with `otterkeeper import-zookeeper {0}`, or move \
+             {0}/version-2 elsewhere",
             above.display()
         )
     })
@@ -172,8 +173,8 @@ fn advice_beside_zookeeper(data: &Path) -> Option<String> {
 
 fn warn_of_lone_start(data: &Path) {
     tracing::warn!(
-        "this server forms a cluster of its own, because neither --peer nor --join is set: for a cluster of \
-         several, stop it, remove {}, and start every member with the same --peer list",
+        "this server forms a single-member cluster because neither --peer nor --join is set. For \
+         a larger cluster, stop it, remove {}, and start every member with the same --peer list",
         data.display()
     );
 }

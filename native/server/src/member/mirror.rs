@@ -33,7 +33,7 @@ impl Source {
             tls.map(|it| QuorumConnector::load(&it.key_store, &it.trust_store, it.verifies_host));
         let tls = tls
             .transpose()
-            .context("the stores of sslQuorum cannot be used")?;
+            .context("cannot load the key store or trust store for sslQuorum")?;
         if self.take_over {
             mirror_state::order();
         }

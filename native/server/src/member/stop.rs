@@ -52,14 +52,14 @@ pub(super) async fn leave(hub: &NodeHandle) {
     if hub.with_view(leads_others) {
         let transfer = hub.admin(Admin::Transfer { to: None });
         match timeout(TRANSFER_LIMIT, transfer).await {
-            Ok(Ok(())) => tracing::info!("handed over the leadership"),
-            Ok(Err(why)) => tracing::warn!("no other member has taken the leadership over: {why}"),
-            Err(_) => tracing::warn!("no other member has taken the leadership over in time"),
+            Ok(Ok(())) => tracing::info!("transferred leadership"),
+            Ok(Err(why)) => tracing::warn!("leadership transfer failed: {why}"),
+            Err(_) => tracing::warn!("leadership transfer timed out"),
         }
     }
     let clients = hub.send_clients_away().await;
     if 0 < clients {
-        tracing::info!("sent {clients} clients to the other members");
+        tracing::info!("disconnected {clients} clients so that they reconnect to other members");
     }
     let applied = hub.with_view(|view| view.applied());
     let synced = async {
@@ -68,6 +68,8 @@ pub(super) async fn leave(hub: &NodeHandle) {
         }
     };
     if timeout(DISK_LIMIT, synced).await.is_err() {
-        tracing::warn!("the disk is behind: the last writes may be on the other members only");
+        tracing::warn!(
+            "timed out waiting for the disk: the latest writes may be stored only on the other members"
+        );
     }
 }

@@ -51,8 +51,8 @@ pub fn servers(directories: &[PathBuf]) -> anyhow::Result<Vec<Server>> {
         match servers.last_mut() {
             Some(before) if found.is_log_dir_of(before) => before.add_logs_of(found),
             _ if found.snapshots.is_empty() && found.logs.is_empty() => bail!(
-                "{} holds neither snapshots nor logs of ZooKeeper: name the directory that zoo.cfg calls dataDir, and \
-                 behind it the one that it calls dataLogDir",
+                "{} contains no ZooKeeper snapshots or logs: pass the dataDir from zoo.cfg, \
+                 followed by the dataLogDir",
                 directory.display()
             ),
             _ => servers.push(found),
@@ -147,7 +147,7 @@ impl Server {
         })
     }
 
-    /// Reads the newest snapshot that is whole, and the transactions behind it.
+    /// Reads the newest intact snapshot and the transactions after it.
     pub fn read(&self, bar: &ProgressBar) -> anyhow::Result<Found> {
         let mut remarks = Vec::new();
         if self.snapshots.is_empty() {
@@ -173,17 +173,17 @@ impl Server {
                         remarks,
                     });
                 }
-                // ZooKeeper goes on with an older one too.
-                Err(error) => remarks.push(format!("{} was left out: {error}", path.display())),
+                // Like ZooKeeper, fall back to an older snapshot.
+                Err(error) => remarks.push(format!("{} was skipped: {error}", path.display())),
             }
         }
-        bail!("no snapshot is whole: {}", remarks.join("; "))
+        bail!("no snapshot is intact: {}", remarks.join("; "))
     }
 
-    /// Applies the transactions behind a snapshot, and returns their number.
+    /// Applies the transactions after a snapshot, and returns their number.
     fn follow(&self, tree: &mut Tree, bar: &ProgressBar) -> anyhow::Result<u64> {
         let begin = tree.zxid();
-        // The last log that begins before the snapshot goes on behind it.
+        // The last log that starts before the snapshot continues after it.
         let first = self.logs.partition_point(|(zxid, _)| *zxid <= begin + 1);
         let (mut count, mut gap) = (0, None);
         for (at, (_, path)) in self.logs.iter().enumerate().skip(first.saturating_sub(1)) {
@@ -202,7 +202,7 @@ impl Server {
         }
         if let Some((before, next, path)) = gap {
             bail!(
-                "transactions are missing between {before:#x} and {next:#x}, with which {} goes on",
+                "transactions are missing between {before:#x} and {next:#x}, where {} resumes",
                 path.display()
             );
         }

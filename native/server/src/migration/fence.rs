@@ -157,7 +157,7 @@ impl Fence {
                  --dead {id})"
             )),
             State::Silent => Some(format!(
-                "{address} does not answer (make it refuse connections, or pass --dead {id})"
+                "{address} does not respond (make it refuse connections, or pass --dead {id})"
             )),
             State::Refused => None,
         }
@@ -203,9 +203,13 @@ impl Fence {
         let named = self.declared.addresses.iter().filter(|(of, _)| *of == id);
         let named: BTreeMap<_, _> = named.map(|(_, at)| (at.clone(), Kind::Plain)).collect();
         match (named.len(), reported.iter().flatten().count()) {
-            (0, 0) => return Err(format!("no client port of server {id} is configured")),
+            (0, 0) => return Err(format!("no client port is configured for server {id}")),
             (0, _) => {}
-            (1, 2) => return Err(format!("server {id} has a plain and a secure port")),
+            (1, 2) => {
+                return Err(format!(
+                    "server {id} has both a plaintext and a secure port"
+                ));
+            }
             _ => return Ok(named),
         }
 

@@ -129,7 +129,7 @@ impl Follower {
         tree.remove_mark();
         cluster.bring_up(tree)?;
         say(&format!(
-            "everything is here: {} znodes as of zxid {zxid:#x}. {sessions}. Taking over after {:.1?}",
+            "fully synced: {} znodes as of zxid {zxid:#x}. {sessions}. Taking over after {:.1?}",
             znodes - 1,
             begun.elapsed()
         ))?;
@@ -224,9 +224,9 @@ fn follow(
             mirror_state::set_feeding(false);
         }
         if mirror_state::has_ended() {
-            return Err(io::Error::other("the cluster is no mirror any more"));
+            return Err(io::Error::other("the cluster is no longer a mirror"));
         }
-        let trouble = format!("no server can be followed ({})", reasons.join("; "));
+        let trouble = format!("cannot follow any server ({})", reasons.join("; "));
         say(&trouble)?;
         mirror_state::wait_for(vec![trouble]);
         thread::sleep(PAUSE);
@@ -326,14 +326,14 @@ impl Cluster {
         }
         if self.own <= tree.zxid() {
             bail!(
-                "its zxids have come up to those of this cluster, because it has elected many leaders since: begin a mirror \
-                 in an empty directory"
+                "ZooKeeper has held so many elections that its zxids have caught up with this \
+                 cluster's: start a new mirror in an empty directory"
             );
         }
         loop {
             let request = tree.next_request(&mut changed, self.version)?;
             let taken = self.ask(|answer| Question::Take(request, answer))?;
-            taken.map_err(|reason| anyhow!("the mirror refuses the changes: {reason}"))?;
+            taken.map_err(|reason| anyhow!("the mirror rejected the changes: {reason}"))?;
             self.version = self.version.wrapping_add(1);
             if changed.is_empty() {
                 break;

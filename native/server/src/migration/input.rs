@@ -73,7 +73,7 @@ impl<R: Read> Decode for Input<R> {
 
     fn raw_text(&mut self, len: usize) -> io::Result<String> {
         let bytes = self.raw_bytes(len)?;
-        String::from_utf8(bytes.into()).map_err(|_| malformed("a text that is not UTF-8"))
+        String::from_utf8(bytes.into()).map_err(|_| malformed("a string that is not valid UTF-8"))
     }
 
     fn check_length(&self, length: i32, _: usize) -> io::Result<usize> {

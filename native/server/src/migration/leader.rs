@@ -111,7 +111,7 @@ impl Mirror {
             } => {
                 self.tree = snapshot::read_state(&mut leader.input)?;
                 if leader.input.text()? != "BenWasHere" {
-                    return Err(malformed("no end of the snapshot"));
+                    return Err(malformed("no end marker after the snapshot"));
                 }
                 self.tree.set_zxid(zxid);
             }
@@ -123,9 +123,11 @@ impl Mirror {
             } => {
                 // This copy has what the new leader never had. The next attempt gets a snapshot.
                 self.tree = Tree::new();
-                return Err(malformed("another history than this copy"));
+                return Err(malformed("a history that diverges from this copy"));
             }
-            Packet { kind, .. } => return Err(malformed(&format!("an unknown packet {kind}"))),
+            Packet { kind, .. } => {
+                return Err(malformed(&format!("an unknown packet type {kind}")));
+            }
         }
         loop {
             let packet = leader.read()?;
@@ -223,7 +225,7 @@ impl Leader {
         self.send(kind::OBSERVER_INFO, last >> 32 << 32, Some(&own))?;
         let answer = self.read()?;
         if answer.kind != kind::LEADER_INFO {
-            return Err(malformed("another answer than that of a leader"));
+            return Err(malformed("sent a reply that a leader would not send"));
         }
         // The epoch before, or -1, which counts for nothing.
         self.send(kind::ACK_EPOCH, last, Some(&(-1_i32).to_be_bytes()))?;

@@ -106,7 +106,7 @@ fn read(server: &Server, position: Position) -> anyhow::Result<Tree> {
     }
     let (reached, read) = (position.zxid, found.tree.zxid());
     if read < reached {
-        bail!("the files go to zxid {reached:#x}, but can be read only up to {read:#x}");
+        bail!("the files reach zxid {reached:#x}, but can be read only up to {read:#x}");
     }
     Ok(found.tree)
 }

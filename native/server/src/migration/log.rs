@@ -30,7 +30,7 @@ impl Log {
             // The server ended before it had written anything.
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {}
             Ok(0) => {}
-            Ok(_) => return Err(malformed("another beginning than a transaction log")),
+            Ok(_) => return Err(malformed("no transaction log header")),
             Err(error) => return Err(error),
         }
         Ok(Self { input })

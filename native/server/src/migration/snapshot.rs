@@ -40,7 +40,7 @@ pub(super) fn read(path: &Path, bar: &ProgressBar) -> io::Result<Tree> {
 fn read_file(file: impl Read) -> io::Result<Tree> {
     let mut input = Input::new(file);
     if input.int()?.to_be_bytes() != *b"ZKSN" {
-        return Err(malformed("another beginning than a snapshot"));
+        return Err(malformed("no snapshot header"));
     }
     let _version_and_database = (input.int()?, input.long()?);
     let tree = read_state(&mut input).map_err(|error| {
@@ -51,7 +51,7 @@ fn read_file(file: impl Read) -> io::Result<Tree> {
     // A digest may follow, which ZooKeeper compares among its own servers.
     match input.number()? == u64::from(sum) {
         true => Ok(tree),
-        false => Err(malformed("a wrong checksum")),
+        false => Err(malformed("an incorrect checksum")),
     }
 }
 
@@ -92,7 +92,7 @@ pub(super) fn read_state(input: &mut Input<impl Read>) -> io::Result<Tree> {
             num_children: 0,
         };
         if !tree.add(path, Znode { data, acl, stat }) {
-            return Err(malformed(&format!("no parent of {path}")));
+            return Err(malformed(&format!("no parent for {path}")));
         }
     }
 }
@@ -185,7 +185,7 @@ impl<R: Read> Snappy<R> {
         let mut head = [0; 16];
         from.read_exact(&mut head)?;
         if !head.starts_with(b"\x82SNAPPY\0") {
-            return Err(malformed("no beginning of a Snappy file"));
+            return Err(malformed("no Snappy header"));
         }
         Ok(Self {
             from,

@@ -135,7 +135,7 @@ impl Change {
             14 => Self::read_all(input, session)?,
             // error, check
             -1 | 13 => Self::Nothing,
-            _ => return Err(malformed(&format!("a change of the unknown kind {kind}"))),
+            _ => return Err(malformed(&format!("a transaction of unknown type {kind}"))),
         })
     }
 

@@ -14,7 +14,9 @@ pub fn host_port(address: &str) -> Result<String, String> {
     match valid {
         Some((host, port)) if host.parse::<Ipv6Addr>().is_ok() => Ok(format!("[{host}]:{port}")),
         Some(_) => Ok(address.to_owned()),
-        None => Err(format!("{address} is not HOST:PORT, as 127.0.0.1:8080")),
+        None => Err(format!(
+            "{address} is not HOST:PORT, such as 127.0.0.1:8080"
+        )),
     }
 }
 

@@ -27,12 +27,11 @@ pub fn decode(bytes: &[u8]) -> io::Result<String> {
 /// What the bytes are instead, and how to save them.
 pub fn text_of(bytes: &[u8]) -> Result<&str, &'static str> {
     if bytes.starts_with(&[0xFF, 0xFE]) || bytes.starts_with(&[0xFE, 0xFF]) {
-        return Err("this is UTF-16: save it as UTF-8");
+        return Err("the file is encoded as UTF-16: save it as UTF-8");
     }
     let bytes = bytes.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(bytes);
-    core::str::from_utf8(bytes).map_err(
-        |_| "this is no text in UTF-8, but in an older encoding or binary: save it as UTF-8",
-    )
+    core::str::from_utf8(bytes)
+        .map_err(|_| "the file is binary or uses an older encoding: save it as UTF-8")
 }
 
 #[cfg(test)]

@@ -35,8 +35,7 @@ impl Logins {
     /// Adds to `wrong` what does not fit together.
     pub(crate) fn check(&self, wrong: &mut Vec<String>) {
         if self.keytab.is_some() != self.principal.is_some() {
-            let why =
-                "--kerberos-keytab and --kerberos-principal belong together: give both or neither";
+            let why = "--kerberos-keytab and --kerberos-principal must be set together";
             wrong.push(why.into());
         }
     }

@@ -10,7 +10,7 @@ pub(super) fn parse(text: &str) -> BTreeMap<String, String> {
 
 /// The keys and values of a file in their order, each with the number of the line on which it begins.
 ///
-/// Unlike Java, this leaves out a comment behind a value: ZooKeeper would take it for a part of the number or the path.
+/// Unlike Java, this strips a comment after a value, which ZooKeeper would treat as part of the number or the path.
 pub(super) fn numbered(text: &str) -> Vec<(usize, String, String)> {
     let mut values = Vec::new();
     let text = text.replace("\r\n", "\n");

@@ -68,7 +68,7 @@ pub(crate) fn patiently<F: Files, T>(
         match work() {
             Err(error) if is_full(&error) && (may_wait || files.waits_for_room()) => {
                 note(Incident::DiskFull, || {
-                    format!("the disk is full, and this server waits for room ({error})")
+                    format!("the disk is full; waiting for free space ({error})")
                 });
                 files.pause();
             }

@@ -128,7 +128,7 @@ fn refuse_nested(path: &Path) -> io::Result<()> {
     match near.find_map(|other| Some((Identity::read(&other).ok()?.node, other))) {
         None => Ok(()),
         Some((node, other)) => Err(io::Error::other(format!(
-            "{} holds the data of member {node}: use that directory, or move it away",
+            "{} holds the data of member {node}: use that directory, or move it elsewhere",
             other.display()
         ))),
     }
@@ -141,13 +141,13 @@ fn has_interrupted_swap(path: &Path) -> bool {
 
 /// Names the file in an error of the operating system.
 fn of_file(name: &str) -> impl Fn(io::Error) -> io::Error {
-    move |error| io::Error::new(error.kind(), format!("its file {name}: {error}"))
+    move |error| io::Error::new(error.kind(), format!("its {name} file: {error}"))
 }
 
 fn in_use(error: fs::TryLockError) -> io::Error {
     match error {
         fs::TryLockError::WouldBlock => {
-            io::Error::other("another process uses it; stop that server first")
+            io::Error::other("another process is using it; stop that server first")
         }
         fs::TryLockError::Error(error) => error,
     }
@@ -215,14 +215,15 @@ impl Identity {
         let text = fs::read_to_string(path.join("identity")).map_err(of_file("identity"))?;
         let damaged = |error: serde_json::Error| {
             io::Error::other(format!(
-                "its file identity is damaged ({error}): {START_ANEW}"
+                "its identity file is damaged ({error}): {START_ANEW}"
             ))
         };
         // The version comes first, because another version may have other fields.
         let Version { format } = serde_json::from_str(&text).map_err(damaged)?;
         if format != VERSION {
             return Err(io::Error::other(format!(
-                "its file identity has format version {format}, and this program reads version {VERSION}"
+                "its identity file has format version {format}, but this program reads version \
+                 {VERSION}"
             )));
         }
         serde_json::from_str(&text).map_err(damaged)
@@ -249,18 +250,20 @@ impl DataDir {
     /// If the directory cannot be created, holds files of another program, or is used by another process.
     pub fn lock(path: &Path) -> io::Result<Self> {
         if path.exists() && !path.is_dir() {
-            return Err(io::Error::other("it is a file, and must be a directory"));
+            return Err(io::Error::other("it is a file, not a directory"));
         }
         refuse_nested(path)?;
         create_directory(path)?;
         if let Some(name @ ("log" | "snapshots")) = foreign(path)?.as_deref() {
             return Err(io::Error::other(format!(
-                "its file identity is missing, and without it the {name} of this member cannot be read: {START_ANEW}"
+                "its identity file is missing, and this member's {name} cannot be read without \
+                 it: {START_ANEW}"
             )));
         }
         if let Some(name) = foreign(path)? {
             return Err(io::Error::other(format!(
-                "it is not empty ({name}): name an empty directory, or one that a member has used"
+                "it is not empty ({name}): specify an empty directory or an existing data \
+                 directory"
             )));
         }
         let lock = create_file(&path.join("lock")).map_err(of_file("lock"))?;
@@ -333,7 +336,7 @@ impl DataDir {
         let is_used = !self.path.join(UNFINISHED).exists() && self.path.join("identity").exists();
         if is_used && Identity::read(&self.path)?.cluster.is_some() {
             let sentence =
-                "it belongs to a member already: move it aside, or name an empty directory";
+                "it already belongs to a member: move it aside, or specify an empty directory";
             return Err(io::Error::other(sentence));
         }
         self.put(UNFINISHED, awaited)?;
@@ -448,7 +451,7 @@ mod tests {
             begin()
                 .unwrap_err()
                 .to_string()
-                .contains("a member already")
+                .contains("already belongs to a member")
         );
     }
 
@@ -460,7 +463,7 @@ mod tests {
             fs::create_dir_all(path.join(file)).unwrap();
             DataDir::lock(&path).map(drop).unwrap_err().to_string()
         };
-        assert!(refusal("log").starts_with("its file identity is missing"));
+        assert!(refusal("log").starts_with("its identity file is missing"));
         assert!(refusal("snapshots").contains("otterkeeper cluster replace"));
         assert!(refusal("version-2").starts_with("it is not empty (version-2)"));
     }

@@ -7,9 +7,10 @@ use otterkeeper_node::base::id::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// The two ways on after ZooKeeper has run again.
-pub(crate) const AFTER_A_RERUN: &str = "To keep Otterkeeper's data and drop what ZooKeeper wrote since, move version-2 out \
-    of dataDir and dataLogDir on this server. To keep ZooKeeper's data and drop what Otterkeeper wrote since, stop all \
-    servers, move Otterkeeper's data directory away on each of them, and start them again";
+pub(crate) const AFTER_A_RERUN: &str = "To keep Otterkeeper's data and discard what ZooKeeper has written since, move version-2 out \
+    of dataDir and dataLogDir on this server. To keep ZooKeeper's data and discard what \
+    Otterkeeper has written since, stop all servers, move Otterkeeper's data directory aside on \
+    each one, and restart them";
 
 const IMPORT_BY_HAND: &str = "stop this server, import with `otterkeeper import-zookeeper --allow-incomplete`, and \
     follow the steps that it prints";
@@ -90,7 +91,7 @@ impl Fingerprint {
     /// What has been written since `earlier`. Deleted files do not count.
     pub(crate) fn change_since(&self, earlier: &Self) -> Option<String> {
         if let Some((name, _)) = self.files.difference(&earlier.files).next() {
-            return Some(format!("{name} is new or has another size"));
+            return Some(format!("{name} is new or has changed size"));
         }
         let (Position { epoch, zxid }, _) = self
             .position
@@ -124,7 +125,8 @@ pub(crate) fn choose(reports: &BTreeMap<NodeId, &Report>) -> Result<(NodeId, Pos
                     }
                 };
                 return Err(format!(
-                    "it is unknown how far ZooKeeper got on member {id}: {why}. {remedy}, then restart that member"
+                    "cannot determine ZooKeeper's last transaction on member {id}: {why}. \
+                     {remedy}, then restart that member"
                 ));
             }
             Report::Empty => doubtful.push(format!("member {id} has no data")),

@@ -32,8 +32,9 @@ pub fn of_zookeeper(state: Machine, mut last: LogId, stamp: Time) -> Inheritance
 }
 
 /// What an operator does once a new cluster of one has its directory.
-pub const NEXT_STEPS: &str = "Start this server, and the others with empty data directories, all with their usual settings. Then run \
-    `otterkeeper cluster add`. Clients are served once a majority of the peer list has joined.";
+pub const NEXT_STEPS: &str = "Start this server, then start the others with empty data directories, all with their usual \
+    settings. Then run `otterkeeper cluster add`. Clients are served once a majority of the peer \
+    list has joined.";
 
 /// Writes the directory of member `id` at `path`, which must hold no member's data.
 pub fn write(path: &Path, id: NodeId, inheritance: Inheritance) -> anyhow::Result<()> {

@@ -28,7 +28,7 @@
 //!
 //! The first record of a segment is its opening, which repeats the state of the log so far, so that older
 //! segments can be deleted. Each group names the end of the last group that was synced before it. An
-//! unreadable group is therefore *damage* if a later group names a position behind it: the server refuses to
+//! unreadable group is therefore *damage* if a later group names a position after it: the server refuses to
 //! start. Otherwise it is a *torn tail*: zeroes overwrite it before anything is appended. A log that
 //! ends before the position in its `mark`, a file beside the segments, is refused too.
 //!

@@ -84,10 +84,12 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             // The text may quote names that the client chose.
-            Self::Library(error) => write!(f, "Kerberos says {:?}", error.to_string()),
+            Self::Library(error) => write!(f, "Kerberos reported {:?}", error.to_string()),
             Self::Anonymous => f.write_str("its Kerberos ticket is anonymous"),
-            Self::SecurityLayer => f.write_str("it demands a SASL security layer: use TLS instead"),
-            Self::Interrupted => f.write_str("the check of its Kerberos ticket was interrupted"),
+            Self::SecurityLayer => {
+                f.write_str("it requires a SASL security layer: use TLS instead")
+            }
+            Self::Interrupted => f.write_str("verification of its Kerberos ticket was interrupted"),
         }
     }
 }

@@ -88,7 +88,9 @@ impl FromStr for Rules {
                 )
             })?;
             let rule = Rule::new(|group| found.get(group).map(|part| part.as_str()));
-            rules.push(rule.map_err(|why| format!("has the rule {}: {why}", found[0].trim()))?);
+            rules.push(
+                rule.map_err(|why| format!("has an invalid rule {}: {why}", found[0].trim()))?,
+            );
             rest = &rest[found[0].len()..];
         }
         Ok(Self(rules))

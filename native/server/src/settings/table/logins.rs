@@ -10,9 +10,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "digest-algorithm",
         placeholder: "NAME",
         default: Preset::Is("SHA-1"),
-        purpose: "Hash function of the digest scheme, such as SHA-256 or SHA3-256.",
-        caution: "Give all members the same one. ACLs with hashes of another function match \
-                  nobody.",
+        purpose: "Hash function for the digest scheme, such as SHA-256 or SHA3-256.",
+        caution: "Use the same value on all members. ACL entries hashed with a different function \
+                  never match.",
         value: Value::Text(|server, name| {
             server.security.logins.schemes.algorithm = name.parse()?;
             Ok(())
@@ -22,14 +22,16 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "super-digest",
         placeholder: "USER:HASH",
         default: Preset::Off,
-        purpose: "A user that no ACL restricts, in the form that `otterkeeper acl digest \
-                  USER:PASSWORD` prints.",
-        caution: "The user may read and change everything on this server.",
+        purpose: "Superuser that bypasses all ACLs, in the format printed by `otterkeeper acl \
+                  digest USER:PASSWORD`.",
+        caution: "This user can read and modify everything on this server.",
         value: Value::Text(|server, digest| {
             let schemes = &mut server.security.logins.schemes;
             if !schemes.algorithm.fits(digest) {
                 return Err(
-                    "is not USER:HASH by --digest-algorithm; `otterkeeper acl digest USER:PASSWORD` makes one".into(),
+                    "is not USER:HASH for this --digest-algorithm; generate one with `otterkeeper \
+                     acl digest USER:PASSWORD`"
+                        .into(),
                 );
             }
             schemes.super_digest = Some(digest.to_owned());
@@ -41,7 +43,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "reconfig",
         placeholder: "",
         default: Preset::Is("false"),
-        purpose: "Let ZooKeeper's clients change the members of the cluster through this server, \
+        purpose: "Allow ZooKeeper clients to change the cluster membership through this server, \
                   if the ACL of /zookeeper/config permits it.",
         caution: "A client with that permission can remove members.",
         value: Value::Flag(|server, on| server.node.reconfig = on),
@@ -50,9 +52,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "sasl-user",
         placeholder: "USER:PASSWORD",
         default: Preset::Off,
-        purpose: "A user who can authenticate by SASL with DIGEST-MD5. Give one for each user.",
-        caution: "Prefer the variable or `@FILE`, a file with one user a line: other users of the \
-                  machine may see the arguments of a process before it has hidden them.",
+        purpose: "User who can authenticate with SASL DIGEST-MD5. Repeat for each user.",
+        caution: "Prefer the environment variable or `@FILE`, with one user per line: other users \
+                  of the machine may see the command line before the process hides it.",
         value: Value::List(|server, user| match user.starts_with('@') {
             true => {
                 let users = Secret::read(user)?;
@@ -66,8 +68,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "sasl-super-user",
         placeholder: "NAME",
         default: Preset::Off,
-        purpose: "A SASL identity that no ACL restricts, as `whoAmI` shows it.",
-        caution: "The user may read and change everything on this server.",
+        purpose: "SASL identity that bypasses all ACLs, as reported by `whoAmI`.",
+        caution: "This user can read and modify everything on this server.",
         value: Value::List(|server, name| {
             if name.is_empty() {
                 return Err("is empty".into());
@@ -80,18 +82,18 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "sasl-allow-failed",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Keep a client whose SASL login fails connected, without a SASL identity.",
-        caution: "It has no effect if --enforce-auth lists sasl.",
+        purpose: "Keep a client connected, without a SASL identity, if its SASL login fails.",
+        caution: "Has no effect if --enforce-auth includes sasl.",
         value: Value::Switch(|server, on| server.security.logins.keeps_failed = on),
     },
     Setting {
         name: "kerberos-keytab",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Keytab with the key of --kerberos-principal. With it, clients can log in by SASL \
-                  with Kerberos.",
-        caution: "The server then needs MIT's library libgssapi_krb5.so.2. It reads the keytab \
-                  again for each login.",
+        purpose: "Keytab that contains the key for --kerberos-principal. Enables SASL \
+                  authentication with Kerberos.",
+        caution: "Requires the MIT Kerberos library libgssapi_krb5.so.2. The keytab is reread for \
+                  each login.",
         value: Value::Text(|server, file| {
             server.security.logins.keytab = Some(file.into());
             Ok(())
@@ -102,8 +104,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NAME",
         default: Preset::Off,
         purpose: "Kerberos principal of this server, usually zookeeper/HOST@REALM.",
-        caution: "Clients ask for a ticket for the host name that they connect to, and tickets for \
-                  other principals are refused.",
+        caution: "Clients request a ticket for the host name they connect to; tickets for other \
+                  principals are refused.",
         value: Value::Text(|server, name| {
             server.security.logins.principal = Some(name.to_owned());
             Ok(())
@@ -113,8 +115,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "kerberos-config",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "The krb5.conf to read instead of KRB5_CONFIG or /etc/krb5.conf.",
-        caution: "Its default realm decides which principals the rule DEFAULT maps.",
+        purpose: "Path of the krb5.conf to use instead of KRB5_CONFIG or /etc/krb5.conf.",
+        caution: "Its default realm determines which principals the DEFAULT rule maps.",
         value: Value::Text(|server, file| {
             server.security.logins.krb5_conf = Some(file.into());
             Ok(())
@@ -124,9 +126,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "kerberos-rules",
         placeholder: "RULES",
         default: Preset::Is("DEFAULT"),
-        purpose: "Rules that give Kerberos principals their short names, in the form of \
-                  ZooKeeper's auth_to_local.",
-        caution: "A principal that no rule maps keeps its full name.",
+        purpose: "Rules that map Kerberos principals to short names, in ZooKeeper's auth_to_local \
+                  format.",
+        caution: "A principal that matches no rule keeps its full name.",
         value: Value::Text(|server, rules| {
             server.security.logins.naming.rules = rules.parse()?;
             Ok(())
@@ -136,25 +138,25 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "kerberos-remove-host",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Leave the host out of the identity of a Kerberos client.",
-        caution: "A service then has the same rights from all hosts.",
+        purpose: "Remove the host from a Kerberos client's identity.",
+        caution: "A service then has the same permissions from every host.",
         value: Value::Switch(|server, on| server.security.logins.naming.removes_host = on),
     },
     Setting {
         name: "kerberos-remove-realm",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Leave the realm out of the identity of a Kerberos client.",
-        caution: "A principal then has the rights of a --sasl-user with the same name.",
+        purpose: "Remove the realm from a Kerberos client's identity.",
+        caution: "A principal then has the same permissions as a --sasl-user with the same name.",
         value: Value::Switch(|server, on| server.security.logins.naming.removes_realm = on),
     },
     Setting {
         name: "ensemble-name",
         placeholder: "NAME",
         default: Preset::Off,
-        purpose: "A name of this cluster for the ensemble scheme, or `*` for any.",
-        caution: "A client that names another cluster is disconnected. One that names none is \
-                  served.",
+        purpose: "Name of this cluster for the ensemble scheme, or `*` to accept any name.",
+        caution: "A client that specifies a different name is disconnected. Clients that specify \
+                  no name are accepted.",
         value: Value::List(|server, name| {
             server
                 .security
@@ -169,9 +171,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "enforce-auth",
         placeholder: "SCHEME",
         default: Preset::Off,
-        purpose: "Serve only clients that have authenticated by this scheme: digest, sasl, x509 \
-                  or ip. With several schemes, one of them is enough.",
-        caution: "The connection of a client is closed if it sends requests before it has authenticated.",
+        purpose: "Serve only clients that have authenticated with this scheme: digest, sasl, x509 \
+                  or ip. If several schemes are listed, any one is sufficient.",
+        caution: "A client that sends requests before authenticating is disconnected.",
         value: Value::List(|server, scheme| {
             if !["digest", "sasl", "x509", "ip"].contains(&scheme) {
                 return Err(format!("{scheme} is not digest, sasl, x509 or ip"));

@@ -16,9 +16,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "id",
         placeholder: "NUMBER",
         default: Preset::Required,
-        purpose: "Number of this member, different from that of every other member.",
-        caution: "A data directory belongs to one number: the server does not start with another \
-                  one.",
+        purpose: "ID of this member, unique within the cluster.",
+        caution: "A data directory belongs to one ID; the server refuses to start with a \
+                  different one.",
         value: Value::Number(&(0..=NodeId::MAX_SERVER_ID), |server, id| {
             server.node.id = NodeId::of_server(id)
         }),
@@ -27,10 +27,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "data",
         placeholder: "DIR",
         default: Preset::Required,
-        purpose: "Directory for the log, the snapshots and the identity of this member. It is \
-                  created if it is absent.",
-        caution: "The server does not start if the directory holds other files or belongs to \
-                  another member.",
+        purpose: "Directory for this member's log, snapshots and identity. Created if it does not \
+                  exist.",
+        caution: "The server refuses to start if the directory contains unrelated files or \
+                  belongs to another member.",
         value: Value::Text(|server, path| {
             server.data = path.into();
             Ok(())
@@ -40,7 +40,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "listen",
         placeholder: "HOST:PORT",
         default: Preset::Is("127.0.0.1:8080"),
-        purpose: "Address for HTTP, WebSockets and the other members.",
+        purpose: "Address to listen on for HTTP, WebSockets and the other members.",
         caution: "With a loopback address, members and clients on other machines cannot connect.",
         value: Value::Text(|server, address| {
             server.listen = host_port(address)?;
@@ -51,7 +51,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-listen",
         placeholder: "HOST:PORT",
         default: Preset::Is("127.0.0.1:2181"),
-        purpose: "Address for clients that speak ZooKeeper's protocol, or `off`.",
+        purpose: "Address to listen on for ZooKeeper clients, or `off`.",
         caution: "With a loopback address, clients on other machines cannot connect.",
         value: Value::Text(|server, address| {
             server.zk_listen = match address {
@@ -65,9 +65,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-tls",
         placeholder: "WORD",
         default: Preset::Off,
-        purpose: "Whether --zk-listen takes TLS: off, optional or required. By default a server with \
-                  a certificate requires it, unless --allow-plain has `clients`.",
-        caution: "What connections without TLS carry can be read and changed on its way.",
+        purpose: "TLS mode of --zk-listen: off, optional or required. A server with a certificate \
+                  requires TLS by default, unless --allow-plain includes `clients`.",
+        caution: "Plaintext traffic can be read and modified in transit.",
         value: Value::Text(|server, word| {
             server.security.zk_tls = Some(match word {
                 "off" => PortTls::Off,
@@ -82,9 +82,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-tls-listen",
         placeholder: "HOST:PORT",
         default: Preset::Off,
-        purpose: "Address of a second port for ZooKeeper's clients, which always requires TLS, like \
-                  ZooKeeper's secureClientPort.",
-        caution: "It needs --tls-cert and --tls-key.",
+        purpose: "Address of a second, TLS-only port for ZooKeeper clients, like ZooKeeper's \
+                  secureClientPort.",
+        caution: "Requires --tls-cert and --tls-key.",
         value: Value::Text(|server, address| {
             server.zk_tls_listen = Some(host_port(address)?);
             Ok(())
@@ -94,16 +94,15 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-advertise",
         placeholder: "HOST:PORT",
         default: Preset::Off,
-        purpose: "Address at which ZooKeeper's clients reach this server. They find it in \
-                  /zookeeper/config, and some connect to the addresses there instead of their own \
-                  list.",
-        caution: "The addresses are listed once every voter has one. If clients cannot reach them, \
-                  those that follow the list lose the cluster.",
+        purpose: "Address to advertise to ZooKeeper clients in /zookeeper/config. Some clients \
+                  use the addresses listed there instead of their own connection string.",
+        caution: "Addresses are published once every voter has one. If they are unreachable, \
+                  clients that use them lose access to the cluster.",
         value: Value::Text(|server, address| {
             let address = host_port(address)?;
             if is_any(&address) {
                 return Err(format!(
-                    "{address} is an address of every machine: name the one that clients connect to"
+                    "{address} is a wildcard address: specify the address that clients connect to"
                 ));
             }
             server.zk_advertise = Some(address);
@@ -114,9 +113,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-config-entry",
         placeholder: "PORT;HOST:PORT",
         default: Preset::Off,
-        purpose: "Election port and client address that /zookeeper/config shows for this server. \
-                  --zoo-cfg takes them from its server.N line.",
-        caution: "It works like --zk-advertise, which takes precedence.",
+        purpose: "Election port and client address to publish for this server in \
+                  /zookeeper/config. With --zoo-cfg, they come from the server.N line.",
+        caution: "Works like --zk-advertise, which takes precedence.",
         value: Value::Text(|server, entry| {
             let parts = entry.split_once(';');
             let parts = parts.and_then(|(port, address)| Some((port.parse().ok()?, address)));
@@ -131,16 +130,17 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "peer",
         placeholder: "ID=URL",
         default: Preset::Off,
-        purpose: "A member of the cluster as ID=ws://HOST:PORT. Give one for every member. Without \
-                  any, the cluster consists of this member alone. An empty server that is not \
-                  listed, or finds that the cluster exists, waits to be added.",
-        caution: "A new cluster forms only when all listed servers run, are empty, and have the \
-                  same list.",
+        purpose: "A cluster member, as ID=ws://HOST:PORT. Repeat for every member, or omit for a \
+                  single-member cluster. An empty server waits to be added if it is not listed or \
+                  the cluster already exists.",
+        caution: "A new cluster forms only when all listed servers are running, are empty and \
+                  have the same list.",
         value: Value::List(|server, peer| {
             let (id, address) =
                 parse_peer(peer).ok_or_else(|| format!("{peer} is not ID=ws://HOST:PORT"))?;
             let same = server.members.iter().find(|(_, other)| **other == address);
-            let same = same.map(|(other, _)| format!("has {address} for members {other} and {id}"));
+            let same =
+                same.map(|(other, _)| format!("lists {address} for both members {other} and {id}"));
             if server.members.insert(id, address).is_some() {
                 return Err(format!("names member {id} twice"));
             }
@@ -151,8 +151,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "join",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Never form a new cluster: wait until `otterkeeper cluster add` adds this server.",
-        caution: "Without --peer the server cannot announce itself, so `cluster add` needs its \
+        purpose: "Never form a new cluster; wait to be added with `otterkeeper cluster add`.",
+        caution: "Without --peer, the server cannot announce itself, so `cluster add` needs its \
                   address.",
         value: Value::Switch(|server, joins| server.joins = joins),
     },
@@ -160,8 +160,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "learner",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Like --join, but ask to be added as a learner, which does not vote.",
-        caution: "It does not change the role of a server that is a member already.",
+        purpose: "Like --join, but ask to be added as a learner (a non-voting member).",
+        caution: "Does not change the role of an existing member.",
         value: Value::Switch(|server, is_on| {
             server.is_learner = is_on;
             server.joins |= is_on;
@@ -171,14 +171,14 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "advertise",
         placeholder: "HOST:PORT",
         default: Preset::Off,
-        purpose: "Address at which the other members reach this server. It takes precedence over \
-                  this member's --peer, and over --listen.",
-        caution: "A server that is not in --peer needs it if --listen is 0.0.0.0.",
+        purpose: "Address to advertise to the other members. Takes precedence over this member's \
+                  --peer entry and over --listen.",
+        caution: "Required if --listen is 0.0.0.0 and this server is not in --peer.",
         value: Value::Text(|server, address| {
             let address = host_port(address)?;
             if is_any(&address) {
                 return Err(format!(
-                    "{address} is an address of every machine: name the one that members connect to"
+                    "{address} is a wildcard address: specify the address that members connect to"
                 ));
             }
             server.advertise = Some(address);
@@ -189,18 +189,19 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "auto-join",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Add empty servers and replace lost disks without an operator. The leader and \
-                  the empty server must both have it.",
-        caution: "It needs --member-secret or --member-ca: whoever has those can add voters.",
+        purpose: "Automatically add empty servers and replace members that have lost their disks. \
+                  Must be set on both the leader and the empty server.",
+        caution: "Requires --member-secret or --member-ca. Anyone with those credentials can add \
+                  voters.",
         value: Value::Switch(|server, is_on| server.auto_join = is_on),
     },
     Setting {
         name: "replace-after-ms",
         placeholder: "MS",
         default: Preset::Is("30000"),
-        purpose: "How long a member must be silent before --auto-join replaces it by an empty \
-                  server with its number.",
-        caution: "If it is too short, a server that was given a wrong --id can displace a member \
+        purpose: "How long a member must be unreachable, in milliseconds, before --auto-join \
+                  replaces it with an empty server that has the same ID.",
+        caution: "If it is too short, a server started with the wrong --id can displace a member \
                   that is only restarting.",
         value: Value::Number(&(1_000..=DAY_MS), |server, ms| {
             server.replace_after = Duration::from_millis(ms);
@@ -210,11 +211,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "host-name",
         placeholder: "NAME",
         default: Preset::Off,
-        purpose: "Another host name under which browsers may reach this server. IP addresses, \
-                  localhost and the names in --listen and in this member's --peer are always \
+        purpose: "Additional host name that browsers may use to reach this server. IP addresses, \
+                  localhost, and the names in --listen and this member's --peer entry are always \
                   allowed.",
-        caution: "Requests of browsers under other names are refused, as a protection against DNS \
-                  rebinding. Other programs may use any name.",
+        caution: "Browser requests for other names are refused, to prevent DNS rebinding. Other \
+                  clients may use any name.",
         value: Value::List(|server, name| {
             server.host_names.push(name.to_owned());
             Ok(())
@@ -224,10 +225,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "four-letter-words",
         placeholder: "LIST",
         default: Preset::Is("envi,isro,mntr,ruok,srvr,stat"),
-        purpose: "ZooKeeper's four-letter words that the server answers, with commas between \
-                  them, or `*` for all.",
-        caution: "Some other words list sessions and paths, or reset statistics, for every client \
-                  that can connect.",
+        purpose: "Comma-separated list of ZooKeeper four-letter words to enable, or `*` for all.",
+        caution: "Some words outside the default list let any client that can connect list \
+                  sessions and paths, or reset statistics.",
         value: Value::Text(|server, list| {
             server.words = four_letter_words::Allowed::parse(list);
             Ok(())
@@ -238,9 +238,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "open-commands",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Answer all read-only /commands as ZooKeeper's AdminServer does, whatever \
-                  --four-letter-words allows.",
-        caution: "Some list sessions and paths. --admin-only still applies.",
+        purpose: "Serve all read-only /commands regardless of --four-letter-words, as ZooKeeper's \
+                  AdminServer does.",
+        caution: "Some commands list sessions and paths. --admin-only still applies.",
         value: Value::Switch(|server, on| server.words.open_commands(on)),
     },
 ];

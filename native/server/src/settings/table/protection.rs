@@ -9,10 +9,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "tls-cert",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Certificate of this server in PEM, followed by those that lead to its authority. \
-                  With it, both ports take TLS, and members connect to each other with TLS.",
-        caution: "Clients refuse a server whose certificate does not have the name or the address \
-                  that they connect to. The server reads the file again when it changes.",
+        purpose: "This server's certificate in PEM format, followed by any intermediate \
+                  certificates. Enables TLS on both ports and between members.",
+        caution: "Clients reject a certificate that does not cover the host name or address they \
+                  connect to. The file is reloaded when it changes.",
         value: Value::Text(|server, file| {
             server.security.certificate = Some(file.into());
             Ok(())
@@ -22,9 +22,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "tls-key",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Private key of --tls-cert in PEM. For a key store in PKCS12 or JKS, name it in both \
-                  settings.",
-        caution: "A program that can read it can pose as this server.",
+        purpose: "Private key for --tls-cert, in PEM format. To use a PKCS12 or JKS key store, \
+                  pass it to both settings.",
+        caution: "Anyone who can read the key can impersonate this server.",
         value: Value::Text(|server, file| {
             server.security.key = Some(file.into());
             Ok(())
@@ -34,17 +34,18 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "tls-key-password",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Password of --tls-key and --tls-cert, for a key store or an encrypted key.",
-        caution: "It is read once, at the start.",
+        purpose: "Password for --tls-key and --tls-cert, if they are a key store or the key is \
+                  encrypted.",
+        caution: "Read once, at startup.",
         value: Value::Secret(|server, secret| server.security.passwords.key = Some(secret)),
     },
     Setting {
         name: "zk-key-store",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Certificate and key that the ports for ZooKeeper's clients show in place of \
-                  --tls-cert, in one file: PEM, PKCS12 or JKS.",
-        caution: "It must hold exactly one key.",
+        purpose: "Certificate and key to present on the ZooKeeper client ports instead of \
+                  --tls-cert, in a single PEM, PKCS12 or JKS file.",
+        caution: "The file must contain exactly one key.",
         value: Value::Text(|server, file| {
             server.security.zk_key_store = Some(file.into());
             Ok(())
@@ -54,8 +55,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "zk-key-store-password",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Password of --zk-key-store.",
-        caution: "It is read once, at the start.",
+        purpose: "Password for --zk-key-store.",
+        caution: "Read once, at startup.",
         value: Value::Secret(|server, secret| {
             server.security.passwords.zk_key_store = Some(secret)
         }),
@@ -64,9 +65,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "tls-ca",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Authorities in PEM whose certificates clients may show. The subject of the \
-                  certificate is then an identity of the client in the scheme x509.",
-        caution: "These authorities decide which names clients have.",
+        purpose: "CA certificates for verifying clients, in PEM format. The subject of a client's \
+                  certificate becomes its identity in the x509 scheme.",
+        caution: "These CAs control which identities clients can claim.",
         value: Value::Text(|server, file| {
             server.security.authorities = Some(file.into());
             Ok(())
@@ -76,17 +77,16 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "tls-ca-password",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Password of --tls-ca, if that is a trust store in PKCS12 or JKS.",
-        caution: "It is read once, at the start.",
+        purpose: "Password for --tls-ca, if it is a PKCS12 or JKS trust store.",
+        caution: "Read once, at startup.",
         value: Value::Secret(|server, secret| server.security.passwords.authorities = Some(secret)),
     },
     Setting {
         name: "tls-client-auth",
         placeholder: "WORD",
         default: Preset::Is("want"),
-        purpose: "Whether clients are asked for a certificate, in ZooKeeper's words: none, want or \
-                  need.",
-        caution: "With `need`, clients without a certificate get no answer but that of /healthz and \
+        purpose: "Whether to ask clients for a certificate: none, want or need, as in ZooKeeper.",
+        caution: "With `need`, clients without a certificate can access only /healthz and \
                   /readyz.",
         value: Value::Text(|server, word| {
             server.security.client_certificates = match word {
@@ -102,11 +102,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "allow-plain",
         placeholder: "WORD",
         default: Preset::Off,
-        purpose: "Programs that may connect without TLS although this server has a certificate: \
-                  clients, members or both. With `members`, members need no secret and no certificate \
+        purpose: "Who may connect without TLS even though this server has a certificate: clients, \
+                  members or both. With `members`, members do not need a secret or a certificate \
                   either.",
-        caution: "It is for the time in which a running cluster changes over to TLS. What such \
-                  connections carry can be read and changed on its way.",
+        caution: "Intended for migrating a running cluster to TLS. Plaintext traffic can be read \
+                  and modified in transit.",
         value: Value::List(|server, word| {
             match word {
                 "clients" => server.security.allows_plain_clients = true,
@@ -120,19 +120,19 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "member-secret",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Text by which the members recognise each other, the same on all of them. `@FILE` \
-                  names a file that holds it.",
-        caution: "Without it or --member-ca, every program that reaches --listen can pose as a \
-                  member and change all data.",
+        purpose: "Shared secret that members use to authenticate each other. Must be the same on \
+                  all members. `@FILE` reads it from a file.",
+        caution: "Without this or --member-ca, anyone who can reach --listen can impersonate a \
+                  member and modify any data.",
         value: Value::Secret(|server, secret| server.security.member_secret = Some(secret)),
     },
     Setting {
         name: "member-ca",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "Authorities in PEM whose certificates only members have. The members then recognise \
-                  each other by their --tls-cert.",
-        caution: "Every program with a certificate of these authorities can pose as a member.",
+        purpose: "CA certificates, in PEM format, of authorities that issue certificates only to \
+                  members. Members then authenticate each other with their --tls-cert.",
+        caution: "Anyone with a certificate from these CAs can impersonate a member.",
         value: Value::Text(|server, file| {
             server.security.member_authorities = Some(file.into());
             Ok(())
@@ -142,8 +142,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "member-ca-password",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Password of --member-ca, if that is a trust store in PKCS12 or JKS.",
-        caution: "It is read once, at the start.",
+        purpose: "Password for --member-ca, if it is a PKCS12 or JKS trust store.",
+        caution: "Read once, at startup.",
         value: Value::Secret(|server, secret| {
             server.security.passwords.member_authorities = Some(secret)
         }),
@@ -152,20 +152,20 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "member-verify-host",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Accept a member's certificate only if it names the member's IP address or host \
-                  name, like ZooKeeper's ssl.quorum.hostnameVerification.",
-        caution: "The name of a member that connects comes from reverse DNS, so members behind NAT \
-                  are refused.",
+        purpose: "Accept a member's certificate only if it matches the member's IP address or \
+                  host name, like ZooKeeper's ssl.quorum.hostnameVerification.",
+        caution: "The name of a connecting member is looked up by reverse DNS, so members behind \
+                  NAT are refused.",
         value: Value::Switch(|server, is_on| server.security.verifies_member_hosts = is_on),
     },
     Setting {
         name: "admin-token",
         placeholder: "@FILE",
         default: Preset::Off,
-        purpose: "Text that an HTTP request needs to change the members, or to get a backup or a recording. `@FILE` \
-                  names a file that holds it. The command line has an option and a variable of the \
-                  same name.",
-        caution: "Without it, --admin-cert or --admin-listen, every program that reaches --listen can \
+        purpose: "Token that HTTP requests must present to change the membership or download a \
+                  backup or recording. `@FILE` reads it from a file. Client commands accept a \
+                  flag and a variable of the same name.",
+        caution: "Without this, --admin-cert or --admin-listen, anyone who can reach --listen can \
                   remove members.",
         value: Value::Secret(|server, secret| server.security.admin_token = Some(secret)),
     },
@@ -173,10 +173,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "admin-cert",
         placeholder: "SUBJECT",
         default: Preset::Off,
-        purpose: "Subject of a client's certificate that makes the client an administrator, whom no ACL \
-                  restricts.",
-        caution: "Write it as `otterkeeper whoami` shows it, as CN=ann,O=otter. In the variable, commas \
-                  separate subjects: use the file for one with several parts.",
+        purpose: "Subject of a client certificate that grants administrator access, which \
+                  bypasses all ACLs.",
+        caution: "Write it as `otterkeeper whoami` prints it, for example CN=ann,O=otter. In the \
+                  environment variable, commas separate subjects, so put a subject that contains \
+                  commas in the configuration file.",
         value: Value::List(|server, subject| {
             server.security.admin_certificates.push(subject.to_owned());
             Ok(())
@@ -186,9 +187,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "admin-listen",
         placeholder: "HOST:PORT",
         default: Preset::Off,
-        purpose: "Address of a second HTTP port, which alone takes what administrators do. All \
-                  members need one.",
-        caution: "Without --admin-token and --admin-cert, every program that reaches it is an \
+        purpose: "Address of a second HTTP port. Administrative requests are then accepted only \
+                  on this port. Set it on all members.",
+        caution: "Without --admin-token or --admin-cert, anyone who can reach this port is an \
                   administrator.",
         value: Value::Text(|server, address| {
             server.security.admin_listen = Some(host_port(address)?);
@@ -200,7 +201,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "HOST:PORT",
         default: Preset::Off,
         purpose: "Address of a port that serves only /commands, like ZooKeeper's AdminServer.",
-        caution: "It needs no TLS. If the port is taken, the server warns and runs without it.",
+        caution: "This port does not require TLS. If it is already in use, the server logs a \
+                  warning and runs without it.",
         value: Value::Text(|server, address| {
             server.commands_listen = Some(host_port(address)?);
             Ok(())
@@ -211,7 +213,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "HOST:PORT",
         default: Preset::Off,
         purpose: "Address of a port that serves only /metrics, like ZooKeeper's Prometheus provider.",
-        caution: "It needs no TLS.",
+        caution: "This port does not require TLS.",
         value: Value::Text(|server, address| {
             server.metrics_listen = Some(host_port(address)?);
             Ok(())
@@ -221,8 +223,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "admin-only",
         placeholder: "WORD",
         default: Preset::Off,
-        purpose: "What only administrators see, over HTTP and by four-letter words: metrics, page or status.",
-        caution: "Monitoring then needs the token too.",
+        purpose: "Information to restrict to administrators, both over HTTP and through \
+                  four-letter words: metrics, page or status.",
+        caution: "Monitoring systems then need the token too.",
         value: Value::List(|server, word| {
             server.security.closed.push(match word {
                 "metrics" => Part::Metrics,

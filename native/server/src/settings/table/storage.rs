@@ -7,11 +7,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "compact-bytes",
         placeholder: "BYTES",
         default: Preset::Is("33554432"),
-        purpose: "Size of the log in bytes at which the server takes a snapshot, if the log is \
-                  also larger than the last snapshot and than twice --keep-bytes. While writes \
-                  are rare, a quarter of this size can be enough.",
-        caution: "If it is low, the disk is busy with snapshots; if it is high, the log needs \
-                  memory and a start takes longer.",
+        purpose: "Log size in bytes that triggers a snapshot, provided that the log is also \
+                  larger than both the last snapshot and twice --keep-bytes. When writes are \
+                  infrequent, a quarter of this size can trigger one.",
+        caution: "Low values keep the disk busy with snapshots; high values use more memory and \
+                  slow down startup.",
         value: Value::Number(&(0..=u64::MAX), |server, bytes| {
             server.node.compact_bytes = bytes
         }),
@@ -20,10 +20,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "compact-entries",
         placeholder: "NUMBER",
         default: Preset::Is("1000000"),
-        purpose: "Number of log entries at which the server takes a snapshot, whatever their \
-                  size.",
-        caution: "If it is low, the disk is busy with snapshots; if it is high, a start takes \
-                  longer.",
+        purpose: "Number of log entries that triggers a snapshot, regardless of their size.",
+        caution: "Low values keep the disk busy with snapshots; high values slow down startup.",
         value: Value::Number(&(0..=u64::MAX), |server, number| {
             server.node.compact_entries = number
         }),
@@ -32,8 +30,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "keep-entries",
         placeholder: "NUMBER",
         default: Preset::Is("10000"),
-        purpose: "Number of log entries before a snapshot that are kept for slow followers.",
-        caution: "A follower that needs older entries is sent the whole snapshot.",
+        purpose: "Number of log entries to retain from before a snapshot, so that slow followers \
+                  can catch up.",
+        caution: "A follower that needs older entries is sent the full snapshot.",
         value: Value::Number(&(0..=u64::MAX), |server, number| {
             server.node.keep_entries = number
         }),
@@ -42,9 +41,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "keep-bytes",
         placeholder: "BYTES",
         default: Preset::Is("12582912"),
-        purpose: "Limit in bytes on the log entries that --keep-entries keeps.",
-        caution: "If it is low, slow followers are sent whole snapshots; if it is high, the log \
-                  needs memory.",
+        purpose: "Maximum total size in bytes of the log entries retained by --keep-entries.",
+        caution: "With low values, slow followers are sent full snapshots; high values use more \
+                  memory.",
         value: Value::Number(&(0..=u64::MAX), |server, bytes| {
             server.node.keep_bytes = bytes
         }),
@@ -53,19 +52,22 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "disk-reserve-bytes",
         placeholder: "BYTES",
         default: Preset::Is("134217728"),
-        purpose: "Room that stays free on the disk beside the next snapshot. When fewer than a majority \
-                  of the voters have that much, clients may only read and delete, until there is room again.",
-        caution: "If it is low, the disk can fill up with what sessions and snapshots need, and the \
-                  server then waits for room.",
+        purpose: "Disk space to keep free in addition to what the next snapshot needs. While \
+                  fewer than a majority of the voters have that much, clients can only read and \
+                  delete.",
+        caution: "If it is too low, sessions and snapshots can fill the disk, and the server then \
+                  waits for free space.",
         value: Value::Number(&(0..=u64::MAX), |server, bytes| server.disk_reserve = bytes),
     },
     Setting {
         name: "flight-bytes",
         placeholder: "BYTES",
         default: Preset::Is("67108864"),
-        purpose: "Memory for the flight recorder, which keeps the last minutes of elections, messages \
-                  and indexes without their data. `otterkeeper flight save` gathers them. 0 turns it off.",
-        caution: "If it is low, a busy server keeps only the last seconds before an incident.",
+        purpose: "Memory for the flight recorder, which keeps the last few minutes of elections, \
+                  messages and log indexes, without their data. `otterkeeper flight save` \
+                  collects the recordings. 0 disables the recorder.",
+        caution: "If it is too low, a busy server keeps only the last few seconds before an \
+                  incident.",
         value: Value::Number(&(0..=u64::MAX), |server, bytes| {
             server.flight_bytes = bytes;
             server.node.notes = bytes != 0;
@@ -75,10 +77,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "backup-dir",
         placeholder: "DIR",
         default: Preset::Off,
-        purpose: "Directory in which this member saves a backup every --backup-interval. It is created \
-                  if it is absent.",
-        caution: "It must be outside --data, and should be on another disk. Backups hold all data, \
-                  whatever the ACLs say.",
+        purpose: "Directory where this member saves a backup every --backup-interval. Created if \
+                  it does not exist.",
+        caution: "Must be outside --data, and should be on a different disk. Backups contain all \
+                  data, regardless of ACLs.",
         value: Value::Text(|server, path| {
             server.backups.directory = Some(path.into());
             Ok(())
@@ -88,17 +90,17 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "backup-interval",
         placeholder: "DURATION",
         default: Preset::Is("24h"),
-        purpose: "Time between two backups in --backup-dir, such as `30m` or `6h`.",
-        caution: "A restore loses what was written since the last backup.",
+        purpose: "Interval between backups to --backup-dir, such as `30m` or `6h`.",
+        caution: "A restore loses everything written since the last backup.",
         value: Value::Text(|server, text| server.backups.set_interval(text)),
     },
     Setting {
         name: "backup-keep",
         placeholder: "NUMBER",
         default: Preset::Is("7"),
-        purpose: "Number of its own backups that this member keeps in --backup-dir.",
-        caution: "The directory needs room for one more, because the oldest is deleted only after a \
-                  new one is verified.",
+        purpose: "Number of this member's backups to keep in --backup-dir.",
+        caution: "The directory needs space for one extra backup, because the oldest is deleted \
+                  only after a new one has been verified.",
         value: Value::Number(&(1..=100_000), |server, number| {
             server.backups.keep = number as usize
         }),
@@ -107,10 +109,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "audit-log",
         placeholder: "FILE",
         default: Preset::Off,
-        purpose: "File that gets a line for each change of a client and each request of an \
-                  administrator, in ZooKeeper's form. After SIGHUP the server opens it again, for \
-                  programs that move old logs away.",
-        caution: "Each write makes a line. Lines that the disk does not take in time are lost, and \
+        purpose: "File that logs every client write and administrative request, in ZooKeeper's \
+                  audit format. The server reopens it on SIGHUP, for log rotation.",
+        caution: "Every write adds a line. If the disk cannot keep up, lines are dropped and \
                   counted.",
         value: Value::Text(|server, file| {
             server.audit_log = Some(file.into());
@@ -121,8 +122,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "log-level",
         placeholder: "LEVEL",
         default: Preset::Is("info"),
-        purpose: "The least serious lines of the log: error, warn, info, debug or trace.",
-        caution: "With debug, the log has a line for many steps of the node.",
+        purpose: "Minimum severity to log: error, warn, info, debug or trace.",
+        caution: "The debug level is verbose: it logs many of the node's internal steps.",
         value: Value::Text(|server, level| {
             let known = ["error", "warn", "info", "debug", "trace"];
             let level = known.contains(&level).then(|| level.parse().ok()).flatten();
@@ -134,8 +135,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "log-format",
         placeholder: "FORMAT",
         default: Preset::Is("text"),
-        purpose: "The form of the log on standard error: text, or json with one object a line.",
-        caution: "Programs that read the text must expect other words in another version.",
+        purpose: "Format of the log on standard error: text, or json for one object per line.",
+        caution: "The wording of text logs may change between versions.",
         value: Value::Text(|server, format| {
             server.log_json = match format {
                 "text" => false,

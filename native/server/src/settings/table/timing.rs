@@ -10,11 +10,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "election-min-ms",
         placeholder: "MS",
         default: Preset::Is("200"),
-        purpose: "Shortest election timeout in milliseconds: how long a follower waits for its \
-                  leader before it starts an election.",
-        caution: "It must be at least twice --heartbeat-ms. If it is too short, slow networks and \
-                  disks cause elections; if it is too long, the cluster notices late that its \
-                  leader failed.",
+        purpose: "Minimum election timeout in milliseconds: how long a follower waits to hear \
+                  from the leader before it starts an election.",
+        caution: "Must be at least twice --heartbeat-ms. If it is too short, slow networks and \
+                  disks trigger elections; if it is too long, failover is slow.",
         value: Value::Number(&(1..=DAY_MS), |server, ms| {
             server.node.election_min = Span::from_ms(ms);
         }),
@@ -23,9 +22,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "election-spread-ms",
         placeholder: "MS",
         default: Preset::Is("200"),
-        purpose: "Longest random time in milliseconds that is added to each election timeout.",
-        caution: "If it is too short, several followers start elections at once and split the \
-                  votes.",
+        purpose: "Maximum random jitter added to each election timeout, in milliseconds.",
+        caution: "If it is too small, several followers start elections at the same time and \
+                  split the vote.",
         value: Value::Number(&(1..=DAY_MS), |server, ms| {
             server.node.election_spread = Span::from_ms(ms);
         }),
@@ -34,8 +33,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "heartbeat-ms",
         placeholder: "MS",
         default: Preset::Is("50"),
-        purpose: "Time between two heartbeats of the leader in milliseconds.",
-        caution: "If it is too long, a single lost heartbeat causes an election; if it is too \
+        purpose: "Interval between the leader's heartbeats, in milliseconds.",
+        caution: "If it is too long, a single lost heartbeat triggers an election; if it is too \
                   short, an idle cluster sends many messages.",
         value: Value::Number(&(1..=DAY_MS), |server, ms| {
             server.node.heartbeat = Span::from_ms(ms)
@@ -45,10 +44,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "batch-wait-ms",
         placeholder: "MS",
         default: Preset::Is("2"),
-        purpose: "Longest time in milliseconds for which a server lets writes wait for those of \
-                  other busy clients, so that they share one sync. 0 turns it off.",
-        caution: "If it is shorter than a write takes, busy clients need more syncs; if it is \
-                  long, a few writes are that much slower.",
+        purpose: "Maximum time to delay writes, in milliseconds, so that they share a disk sync \
+                  with writes from other busy clients. 0 disables the delay.",
+        caution: "If it is shorter than the write latency, busy clients cause more syncs; if it \
+                  is long, a few writes are that much slower.",
         value: Value::Number(&(0..=50), |server, ms| {
             server.node.batch_wait = Span::from_ms(ms)
         }),
@@ -57,11 +56,11 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "reserve-wait-ms",
         placeholder: "MS",
         default: Preset::Is("10"),
-        purpose: "Longest time in milliseconds for which a follower postpones the sync of writes \
-                  that a majority has on disk already. With 0, each member syncs a write at \
-                  once, and before its clients see it.",
-        caution: "If it is shorter than a write takes, it saves no syncs; if it is long, the \
-                  copies beyond a majority are that much behind.",
+        purpose: "Maximum time, in milliseconds, that a follower defers syncing writes that are \
+                  already durable on a majority. With 0, every member syncs each write \
+                  immediately, before its own clients see it.",
+        caution: "If it is shorter than the write latency, it saves no syncs; if it is long, the \
+                  copies outside the majority lag by that much.",
         value: Value::Number(&(0..=50), |server, ms| {
             server.node.reserve_wait = Span::from_ms(ms)
         }),
@@ -70,20 +69,19 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "lease-reads",
         placeholder: "BOOL",
         default: Preset::Is("false"),
-        purpose: "Let the leader answer linearizable reads under a lease, without a round trip to \
-                  its followers. It takes effect once a majority of the members has this setting.",
-        caution: "If clocks differ by more than --clock-drift-per-mille, a read can return old \
-                  data.",
+        purpose: "Let the leader serve linearizable reads under a lease, without a round trip to \
+                  its followers. Takes effect once it is set on a majority of the members.",
+        caution: "If clock drift exceeds --clock-drift-per-mille, a read can return stale data.",
         value: Value::Switch(|server, on| server.node.lease_reads = on),
     },
     Setting {
         name: "clock-drift-per-mille",
         placeholder: "PER MILLE",
         default: Preset::Is("100"),
-        purpose: "How much faster the clock of one member may run than that of another, for \
-                  --lease-reads.",
-        caution: "If it is too low, a read under a lease can return old data; if it is high, \
-                  leases are short.",
+        purpose: "Maximum difference in clock rate between members that --lease-reads tolerates, \
+                  in parts per thousand.",
+        caution: "If it is too low, a lease read can return stale data; higher values shorten the \
+                  lease.",
         value: Value::Number(&(0..=MAX_U32), |server, drift| {
             server.node.clock_drift_per_mille = drift as u32;
         }),
@@ -92,9 +90,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "session-min-ms",
         placeholder: "MS",
         default: Preset::Is("4000"),
-        purpose: "Shortest session timeout in milliseconds. A client that asks for less gets \
-                  this.",
-        caution: "If it is too short, sessions expire during short interruptions of the network.",
+        purpose: "Minimum session timeout in milliseconds. Shorter timeouts requested by clients \
+                  are raised to this value.",
+        caution: "If it is too short, sessions expire during brief network outages.",
         value: Value::Number(&(1..=DAY_MS), |server, ms| {
             server.node.session_min = Span::from_ms(ms);
         }),
@@ -103,9 +101,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "session-max-ms",
         placeholder: "MS",
         default: Preset::Is("40000"),
-        purpose: "Longest session timeout in milliseconds. A client that asks for more gets this.",
-        caution: "It must not be below --session-min-ms. If it is too long, locks and ephemeral \
-                  znodes of a client that failed stay for long.",
+        purpose: "Maximum session timeout in milliseconds. Longer timeouts requested by clients \
+                  are lowered to this value.",
+        caution: "Must be at least --session-min-ms. If it is too long, a failed client's locks \
+                  and ephemeral znodes linger.",
         value: Value::Number(&(1..=DAY_MS), |server, ms| {
             server.node.session_max = Span::from_ms(ms);
         }),
@@ -114,9 +113,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "container-check-ms",
         placeholder: "MS",
         default: Preset::Is("60000"),
-        purpose: "Time in milliseconds between two searches of the leader for empty containers \
-                  and expired TTL znodes.",
-        caution: "If it is long, such znodes are deleted late.",
+        purpose: "Interval between the leader's checks for empty containers and expired TTL \
+                  znodes, in milliseconds.",
+        caution: "A longer interval delays their deletion.",
         value: Value::Number(&(1..=DAY_MS), |server, ms| {
             server.node.container_check = Span::from_ms(ms);
         }),

@@ -36,7 +36,7 @@ impl ScriptVariables {
         let value = self.0.values.get(name).map_or("", String::as_str);
         if value.contains(UNKNOWN) {
             let origin = self.0.origins.get(name).map_or("", String::as_str);
-            anyhow::bail!("{origin}: {name} is computed by the shell: write its value out");
+            anyhow::bail!("{origin}: {name} is computed by the shell: use a literal value");
         }
         Ok(Some(value).filter(|value| !value.is_empty()))
     }

@@ -77,7 +77,7 @@ impl<'a> Draft<'a> {
     /// Adds an entry in place of an earlier one with its key.
     pub(super) fn add(&mut self, entry: Entry) {
         if self.is_ignored(&entry.key) {
-            return self.note(&entry, "is left out by --zoo-cfg-ignore");
+            return self.note(&entry, "is ignored because of --zoo-cfg-ignore");
         }
         self.entries.insert(entry.key.clone(), entry);
     }

@@ -145,7 +145,7 @@ fn add_pairs(draft: &mut Draft, list: Option<Entry>) {
         match word.split_once('=') {
             Some((key, value)) => draft.add(Entry::new(key, value, &list.origin)),
             None if draft.is_ignored(&list.key) => {}
-            None => draft.refuse(&list, "has a word that is not KEY=VALUE"),
+            None => draft.refuse(&list, "has an item that is not KEY=VALUE"),
         }
     }
 }
@@ -193,7 +193,10 @@ fn add_users(draft: &mut Draft, variables: &mut Variables) {
     };
     let passwords = passwords.map(|entry| entry.value).unwrap_or_default();
     if items(&users.value).count() != items(&passwords).count() {
-        draft.refuse(&users, "needs one password each in ZOO_SERVER_PASSWORDS");
+        draft.refuse(
+            &users,
+            "needs one password per user in ZOO_SERVER_PASSWORDS",
+        );
     }
     for (name, password) in items(&users.value).zip(items(&passwords)) {
         jaas::add_user(draft, &users, name, password);

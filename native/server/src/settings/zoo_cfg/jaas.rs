@@ -35,7 +35,10 @@ pub(super) fn translate(draft: &mut Draft) {
         Err(error) => return draft.refuse(&file, format_args!("is not usable: {error:#}")),
     };
     let Some(mut modules) = tokens(&text).as_deref().and_then(modules) else {
-        return draft.refuse(&file, format_args!("names {path}, which is no JAAS file"));
+        return draft.refuse(
+            &file,
+            format_args!("refers to {path}, which is not a JAAS file"),
+        );
     };
     modules.retain(|module| module.section == section);
     if modules.is_empty() {
@@ -55,11 +58,11 @@ pub(super) fn translate(draft: &mut Draft) {
             match option.strip_prefix("user_") {
                 Some(name) if uses_kerberos => draft.note(
                     &file,
-                    format_args!("has the user {name}, whom ZooKeeper ignores beside Kerberos: see --sasl-user"),
+                    format_args!("defines the user {name}, which ZooKeeper ignores when Kerberos is configured: see --sasl-user"),
                 ),
                 Some(name) if password.contains("${") => draft.refuse(
                     &file,
-                    format_args!("takes the password of {name} from a property: write it out"),
+                    format_args!("reads the password for {name} from a property: use a literal value"),
                 ),
                 Some(name) => add_user(draft, &file, name, &password),
                 None => {}
@@ -71,11 +74,13 @@ pub(super) fn translate(draft: &mut Draft) {
 pub(super) fn add_user(draft: &mut Draft, source: &Entry, name: &str, password: &str) {
     // In `--sasl-user`, these would name a file or begin the password.
     if name.is_empty() || name.starts_with('@') || name.contains([':', '"', '\\']) {
-        let why = format_args!("has the user {name:?}, whose name is not supported: rename it");
+        let why =
+            format_args!("defines the user {name:?}, whose name is not supported: rename the user");
         return draft.refuse(source, why);
     }
     if name == "super" {
-        let why = "has the user super, who has no special rights here: see --sasl-super-user";
+        let why =
+            "defines the user super, which has no special privileges here: see --sasl-super-user";
         draft.note(source, why);
     }
     draft.push("sasl-user", format_args!("{name}:{password}"));

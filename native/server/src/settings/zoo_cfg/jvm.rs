@@ -55,7 +55,7 @@ pub(super) fn add_properties(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Resul
                 property.split_once('=').unwrap_or((property, ""))
             });
             if flag.starts_with([UNKNOWN, '@']) || key.contains(UNKNOWN) {
-                let why = "has flags that only a shell or Java could work out: write them out";
+                let why = "has flags that only a shell or Java can expand: use literal values";
                 draft.refuse(&Entry::new(name, "", origin), why);
             } else {
                 properties.insert(key, (value, origin));
@@ -78,7 +78,7 @@ pub(super) fn add_properties(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Resul
         } else if key != name && draft.has(key) {
             draft.note(&entry, "has no effect: zoo.cfg overrides it");
         } else if value.contains(UNKNOWN) && !draft.is_ignored(key) {
-            draft.refuse(&entry, "is computed by the shell: write its value out");
+            draft.refuse(&entry, "is computed by the shell: use a literal value");
         } else {
             draft.add(entry);
         }
@@ -108,7 +108,7 @@ fn follow_scripts(draft: &mut Draft, zoo_cfg: &Path) -> anyhow::Result<Shell> {
         if let Err(line) = shell.follow(&script, &file) {
             draft.refuse(
                 &Entry::new(name, "", &format!("{file}:{line}")),
-                "runs other code, which may set Java's flags: assign them here or in SERVER_JVMFLAGS",
+                "runs other code, which may set JVM flags: assign them here or in SERVER_JVMFLAGS",
             );
         }
     }

@@ -25,7 +25,8 @@ pub(super) fn add_keytab(draft: &mut Draft, file: &Entry, options: &[(String, St
             None => draft.refuse(
                 file,
                 format_args!(
-                    "needs {needed} for Kerberos, written out: add that, or set --{setting}"
+                    "needs {needed} for Kerberos, without property references: add that, or set \
+                     --{setting}"
                 ),
             ),
         }
@@ -51,7 +52,7 @@ pub(super) fn translate(draft: &mut Draft) {
     ] {
         match draft.take_on(key) {
             Some(entry) if entry.value == "true" => draft.set(setting, true),
-            Some(entry) => draft.note(&entry, "is off: ZooKeeper takes only `true` in lower case"),
+            Some(entry) => draft.note(&entry, "is off: ZooKeeper accepts only lowercase `true`"),
             None => {}
         }
     }

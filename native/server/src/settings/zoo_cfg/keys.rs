@@ -47,26 +47,28 @@ const KEYS: &[(&str, Verdict)] = &[
         "group* weight* oraclePath",
         Refused(
             Always,
-            "a majority of the voters decides, with one vote each, so remove it",
+            "a quorum is always a majority of the voters, with one vote each, so remove this key",
         ),
     ),
     (
         "skipACL",
         Refused(
             Unless(|value| value != "yes"),
-            "ACLs always apply, so remove it, and set --super-digest if one user must pass them",
+            "ACLs always apply, so remove this key, and set --super-digest if a user must bypass \
+             them",
         ),
     ),
     (
         "kerberos.canonicalizeHostNames kerberos.minReLoginTimeMs kinit requireKerberosConfig java.security.krb5.kdc \
          sun.security.jgss.native sun.security.jgss.lib sun.security.jgss.debug",
-        Harmless("the server checks tickets with its keytab alone, and never asks a KDC"),
+        Harmless("the server verifies tickets with its keytab alone and never contacts a KDC"),
     ),
     (
         "SASLAuthenticationProvider.superPassword",
         Refused(
             Always,
-            "the SASL user super has no special rights, so use --sasl-user with --sasl-super-user",
+            "the SASL user super has no special privileges, so use --sasl-user with \
+             --sasl-super-user",
         ),
     ),
     (
@@ -80,7 +82,8 @@ const KEYS: &[(&str, Verdict)] = &[
         "DigestAuthenticationProvider.enabled",
         Refused(
             Off,
-            "the digest scheme is always on, so use --enforce-auth to demand another one",
+            "the digest scheme is always enabled, so use --enforce-auth to require a different \
+             one",
         ),
     ),
     (
@@ -95,29 +98,29 @@ const KEYS: &[(&str, Verdict)] = &[
         "audit.enable",
         Refused(
             NotGiven("audit-log"),
-            "Java's logging is not read, so name the file with --audit-log",
+            "Java's logging configuration is not read, so specify the file with --audit-log",
         ),
     ),
     (
         "ZOO_ENABLE_AUTH",
         Refused(
             NotGiven("enforce-auth"),
-            "the image restricts the ACL of / at its first start, which this server does not, so set \
-             --enforce-auth sasl, or ignore this key once / has its ACL",
+            "the image restricts the ACL of / on first start, but this server does not, so set \
+             --enforce-auth sasl, or ignore this key once the ACL of / is set",
         ),
     ),
     (
         "ssl.crl ssl.ocsp ssl.quorum.crl ssl.quorum.ocsp com.sun.net.ssl.checkRevocation",
         Refused(
             On,
-            "revoked certificates are not recognised, so use short-lived ones",
+            "certificate revocation is not checked, so use short-lived certificates",
         ),
     ),
     (
         "ssl.protocol ssl.enabledProtocols ssl.quorum.protocol ssl.quorum.enabledProtocols",
         Refused(
             Unless(|value| value.contains("TLSv1.2") || !value.contains("TLSv1.3")),
-            "TLS 1.2 is always accepted beside 1.3, so ignore this key if that is acceptable",
+            "TLS 1.2 and 1.3 are always both enabled, so ignore this key if that is acceptable",
         ),
     ),
     (
@@ -131,14 +134,16 @@ const KEYS: &[(&str, Verdict)] = &[
         "ssl.clientHostnameVerification",
         Refused(
             On,
-            "a client's certificate is not compared with its address, so restrict addresses with ip ACLs",
+            "client certificates are not checked against the client's address, so restrict \
+             addresses with ip ACLs",
         ),
     ),
     (
         "admin.forceHttps admin.needClientAuth",
         Refused(
             On,
-            "the AdminServer's port also answers without TLS, so protect it with --admin-only and ignore this key",
+            "the AdminServer port also accepts plaintext connections, so protect it with \
+             --admin-only and ignore this key",
         ),
     ),
     (
@@ -150,7 +155,9 @@ const KEYS: &[(&str, Verdict)] = &[
     ),
     (
         "portUnification ssl.quorum.clientAuth",
-        Harmless("with TLS, members always need a certificate, unless --allow-plain names them"),
+        Harmless(
+            "with TLS, members always need a certificate, unless --allow-plain includes members",
+        ),
     ),
     (
         "sslQuorumReloadCertFiles client.certReload",
@@ -158,15 +165,15 @@ const KEYS: &[(&str, Verdict)] = &[
     ),
     (
         "quorum.auth.*",
-        Harmless("members recognise each other by --member-secret or --member-ca"),
+        Harmless("members authenticate each other with --member-secret or --member-ca"),
     ),
     (
         "requireClientAuthScheme jaasLoginRenew",
-        Harmless("ZooKeeper does not read it either; --enforce-auth demands a login"),
+        Harmless("ZooKeeper does not read it either; use --enforce-auth to require authentication"),
     ),
     (
         "client.secure clientCnxnSocket sasl.client* disableAutoWatchReset request.timeout",
-        Harmless("it concerns ZooKeeper's client"),
+        Harmless("it is a ZooKeeper client setting"),
     ),
     (
         "initLimit syncLimit connectToLearnerMasterLimit electionAlg electionPortBindRetry cnxTimeout fastleader.* \
@@ -181,7 +188,7 @@ const KEYS: &[(&str, Verdict)] = &[
     ),
     (
         "peerType multiAddress.*",
-        Harmless("the line server.N gives each member its role and its only address"),
+        Harmless("the server.N line defines each member's role and its only address"),
     ),
     ("leaderServes", Harmless("every member serves clients")),
     (
@@ -192,30 +199,32 @@ const KEYS: &[(&str, Verdict)] = &[
         "dataLogDir snapCount preAllocSize txnLogSizeLimitInKb snapSizeLimitInKb snapshot.* snapshotSizeFactor \
          commitLogCount datadir.autocreate db.autocreate",
         Harmless(
-            "log and snapshots are in --data, and --compact-bytes says when to take a snapshot",
+            "the log and snapshots are stored in --data, and --compact-bytes controls when \
+             snapshots are taken",
         ),
     ),
     (
         "forceSync fsync.* flushDelay maxBatchSize maxWriteQueuePollTime",
-        Harmless("every write is on the disks of a majority before it is acknowledged"),
+        Harmless("every write is synced to disk on a majority before it is acknowledged"),
     ),
     (
         "admin.commandURL admin.httpVersion admin.idleTimeout admin.portUnification admin.rateLimiterIntervalInMS \
          admin.snapshot.enabled admin.restore.enabled IPAuthenticationProvider.usexforwardedfor",
-        Harmless("the AdminServer's commands are at /commands of --commands-listen"),
+        Harmless("AdminServer commands are served at /commands on --commands-listen"),
     ),
     (
         "metricsProvider.* jvm.pause.* jmx.* pathStats.*",
-        Harmless("the metrics are at /metrics of --listen and --metrics-listen"),
+        Harmless("metrics are served at /metrics on --listen and --metrics-listen"),
     ),
     (
         "log.* root.logger console.threshold tracelog.* audit.impl.class",
-        Harmless("logging is set by --log-level and --audit-log"),
+        Harmless("logging is configured with --log-level and --audit-log"),
     ),
     (
         "extendedTypesEnabled emulate353TTLNodes enforceQuota enableEagerACLCheck localSessions* znode.container.*",
         Harmless(
-            "TTL znodes, containers, hard quotas and ACLs always work, and all sessions are global",
+            "TTL znodes, containers, hard quotas and ACLs are always enabled, and all sessions \
+             are global",
         ),
     ),
     (
@@ -229,7 +238,8 @@ const KEYS: &[(&str, Verdict)] = &[
         Harmless("it tunes ZooKeeper's threads and caches"),
     ),
 ];
-const ONLY_BUILT_IN: &str = "only the schemes digest, ensemble, ip, sasl and x509 exist, so move the clients to one of them";
+const ONLY_BUILT_IN: &str = "only the digest, ensemble, ip, sasl and x509 schemes are available, so move the clients to \
+    one of them";
 /// Parts of an unknown key which suggest that it concerns security, addresses or membership.
 const SENSITIVE: &str = "acl addr admin allow audit auth bind cert cipher client cnxn crypt deny digest dynamic \
                          enforce ensemble host jaas kerberos key krb list login member observer pass peer port \
@@ -248,7 +258,7 @@ pub(super) fn judge_rest(draft: &mut Draft) {
             Some(Refused(..)) => {}
             None if is_sensitive(&entry.key) => draft.refuse(
                 &entry,
-                "is unknown, and may concern security, addresses or membership: check its spelling",
+                "is unknown, and may affect security, addresses or membership: check its spelling",
             ),
             None => draft.note(&entry, "has no effect: ZooKeeper 3.9 has no such key"),
         }

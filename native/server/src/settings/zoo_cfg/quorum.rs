@@ -33,8 +33,9 @@ impl QuorumTls {
         // A leader that only offers SASL also accepts an observer without it.
         if let Some(entry) = draft.take_on("quorum.auth.serverRequireSasl") {
             bail!(
-                "{}: {} makes the leader demand SASL of its observers, which the mirror does not speak: turn it off with a \
-                 rolling restart, or swap the program with `otterkeeper serve --zoo-cfg`",
+                "{}: {} makes the leader require SASL from its observers, which the mirror does \
+                 not support: turn it off with a rolling restart, or replace ZooKeeper in place \
+                 with `otterkeeper serve --zoo-cfg`",
                 entry.origin,
                 entry.key
             );

@@ -10,7 +10,7 @@ pub(super) struct ServerLine {
     pub(super) is_observer: bool,
     pub(super) client_host: Option<String>,
     pub(super) client_port: Option<u16>,
-    /// Whether more addresses follow behind a `|`.
+    /// Whether more addresses follow a `|`.
     pub(super) has_more_addresses: bool,
 }
 

@@ -28,7 +28,7 @@ pub(super) fn collect<'a>(path: &Path, around: &'a Surroundings<'a>) -> anyhow::
 
 fn add_dynamic(draft: &mut Draft, path: &Path) -> anyhow::Result<()> {
     for entry in draft.take_all(is_membership) {
-        draft.refuse(&entry, "belongs in the file of dynamicConfigFile");
+        draft.refuse(&entry, "belongs in the file named by dynamicConfigFile");
     }
     for entry in entries(&latin1::read(path)?, path) {
         if is_membership(&entry.key) || draft.is_ignored(&entry.key) {

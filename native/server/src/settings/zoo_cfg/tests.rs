@@ -189,8 +189,14 @@ fn refusals_name_the_line_and_can_be_overridden_by_key() {
         ("skipACL=yes", "ACLs always apply"),
         ("weight.1=2", "one vote each"),
         ("letAnySaslUserDoX=anyone", "matches one identity"),
-        ("DigestAuthenticationProvider.enabled=false", "always on"),
-        ("authProvider.1=com.example.Provider", "only the schemes"),
+        (
+            "DigestAuthenticationProvider.enabled=false",
+            "always enabled",
+        ),
+        (
+            "authProvider.1=com.example.Provider",
+            "x509 schemes are available",
+        ),
         ("audit.enable=true", "--audit-log"),
         ("enforce.auth.enabled=true", "needs enforce.auth.schemes"),
         ("quorum.auth.enableSasl=true", "--member-secret"),
@@ -200,7 +206,7 @@ fn refusals_name_the_line_and_can_be_overridden_by_key() {
         ("clientPort=65536", "must be a port"),
         ("tickTime=soon", "must be a number"),
         ("jute.maxbuffer=0x7fffffff", "--request-bytes 2147483647"),
-        ("server.-1=d:1:2", "not negative"),
+        ("server.-1=d:1:2", "non-negative"),
         ("server.4=0.0.0.0:1:2", "wildcard"),
         ("server.4=d:1:2|e:1:2", "several addresses"),
         ("server.4=d:1:2;;2281", "must be HOST:PORT:PORT"),
@@ -212,7 +218,7 @@ fn refusals_name_the_line_and_can_be_overridden_by_key() {
             .refuses(why)
             .ignoring(key)
             .gives("id=2")
-            .notes("is left out by --zoo-cfg-ignore");
+            .notes("is ignored because of --zoo-cfg-ignore");
     }
 }
 
@@ -412,7 +418,7 @@ fn the_variables_of_the_bitnami_image_count_without_a_file() {
         .gives("listen=a:1 peer=2=ws://a:1,5=ws://[::1]:1")
         .variable("ZOO_ENABLE_AUTH", "yes")
         .variable("ZOO_SERVER_USERS", "ann,bob")
-        .refuses("one password each")
+        .refuses("one password per user")
         .file("passwords", "x,y\n")
         .variable("ZOO_SERVER_PASSWORDS_FILE", "DIR/passwords")
         .refuses("the ACL of /")
@@ -445,10 +451,10 @@ fn the_flags_of_java_count() {
             "DIR/java.env:2: skipACL",
         ),
         ("JVMFLAGS=-Djava.security.krb5.other=x", "is unknown"),
-        ("JVMFLAGS=$(cat flags)", "write them out"),
+        ("JVMFLAGS=$(cat flags)", "use literal values"),
         (
             "JVMFLAGS=-Djute.maxbuffer=`cat size`",
-            "write its value out",
+            "use a literal value",
         ),
         ("source other", "runs other code"),
     ] {
@@ -483,7 +489,7 @@ fn users_come_from_the_jaas_file() {
         ),
         (
             "Server { a.DigestLoginModule required user_a=\"otter\" };",
-            "no JAAS file",
+            "not a JAAS file",
         ),
     ] {
         let error = with(jaas).run(ZooCfg::read).unwrap_err();

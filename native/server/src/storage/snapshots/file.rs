@@ -30,13 +30,13 @@ pub enum Flaw {
 impl fmt::Display for Flaw {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Foreign => f.write_str("it is no snapshot"),
+            Self::Foreign => f.write_str("it is not a snapshot"),
             Self::Version(found) => write!(
                 f,
-                "it has format version {found}, and this program reads version {}",
+                "it has format version {found}, but this program reads version {}",
                 char::from(MAGIC[7])
             ),
-            Self::Damaged(at) => write!(f, "it is damaged or incomplete from byte {at} on"),
+            Self::Damaged(at) => write!(f, "it is damaged or incomplete starting at byte {at}"),
         }
     }
 }

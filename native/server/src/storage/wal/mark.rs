@@ -23,12 +23,12 @@ pub(super) fn read<F: Files>(files: &F, salt: u64) -> Option<Place> {
     let why = match files.open(NAME).and_then(|file| file.read_all()) {
         Ok(bytes) => match decode(&bytes, salt) {
             Some(place) => return Some(place),
-            None => "it is damaged, or of another version".to_owned(),
+            None => "it is damaged or has a different format version".to_owned(),
         },
         Err(error) if error.kind() == io::ErrorKind::NotFound => return None,
         Err(error) => error.to_string(),
     };
-    tracing::warn!("ignoring {NAME} ({why}): this start cannot check that the log is complete");
+    tracing::warn!("ignoring {NAME} ({why}): cannot verify on this start that the log is complete");
     None
 }
 
@@ -106,7 +106,8 @@ impl<F: Files> Mark<F> {
             && !self.is_failing
         {
             tracing::warn!(
-                "cannot write {NAME} ({error}): until it can be written, a lost end of the log may go unnoticed"
+                "cannot write {NAME} ({error}): until it can be written, a truncated log may go \
+                 undetected"
             );
         }
         self.is_failing = outcome.is_err();

@@ -30,9 +30,9 @@ impl fmt::Display for WalError {
             Self::Io(error) => write!(f, "the log cannot be read: {error}"),
             Self::Damaged(what) => write!(
                 f,
-                "the log is damaged ({what}); nothing was changed. Do not delete single files: this member could \
-                 forget a vote or an entry that it acknowledged. To replace this member, {START_ANEW}. \
-                 If there is no other member, restore a backup"
+                "the log is damaged ({what}); nothing was changed. Do not delete individual \
+                 files: this member could forget a vote or an entry that it acknowledged. To \
+                 replace this member, {START_ANEW}. If there is no other member, restore a backup"
             ),
         }
     }
@@ -161,7 +161,7 @@ fn read_segments<F: Files>(
         // A segment gets its name when it has its whole length on the disk.
         if length < segment_bytes {
             return Err(WalError::Damaged(format!(
-                "segment {} is shorter than it was made: {length} of {segment_bytes} bytes",
+                "segment {} is shorter than its original size: {length} of {segment_bytes} bytes",
                 segment_name(generation)
             )));
         }
@@ -246,7 +246,7 @@ impl<F: File> Segments<F> {
 
     /// Writes and syncs everything that no group names as synced. A sync that failed may have left it in memory,
     /// where it looks written, and so may one that failed in an earlier recovery and should have cut a tail. Only
-    /// a log that was closed has nothing of this kind behind its end.
+    /// a log that was closed has nothing of this kind past its end.
     fn write_again(&mut self, replay: &Replay, torn: bool) -> io::Result<()> {
         let end = self.end;
         let known = match replay.synced {
@@ -363,8 +363,9 @@ fn cut<F>(segment: &mut Segment<F>, from: u64, survivors: &Survivors) -> bool {
     let length = usize::try_from(bytes).unwrap_or(usize::MAX).min(rest.len());
     rest[..length].fill(0);
     tracing::warn!(
-        "cut {bytes} bytes off the end of the log, at byte {from} of {}: the last write there is incomplete or \
-         damaged. A power cut leaves such an end; without one, look at the disk",
+        "truncated {bytes} bytes from the end of the log, at byte {from} of {}: the last write \
+         there is incomplete or damaged. This is expected after a power failure; otherwise, check \
+         the disk",
         segment_name(segment.generation)
     );
     true
@@ -413,7 +414,7 @@ impl Replay {
             if end.offset == 0 {
                 if end_before.is_some_and(|before| before != group.synced) {
                     return Err(damaged(
-                        "the segment before does not end where this one says",
+                        "the previous segment does not end where this one expects",
                     ));
                 }
                 self.highest_before = core::mem::take(&mut self.highest);
@@ -422,7 +423,7 @@ impl Replay {
                 && version != layout::VERSION
             {
                 return Err(WalError::Io(io::Error::other(format!(
-                    "it has format version {version}, and this program reads version {}",
+                    "it has format version {version}, but this program reads version {}",
                     layout::VERSION
                 ))));
             }
@@ -441,11 +442,11 @@ impl Replay {
         match &record {
             Record::Opening(state) => {
                 if self.begun && *state != self.state {
-                    return Err("the segment does not continue the one before".into());
+                    return Err("the segment does not continue from the previous one".into());
                 }
                 self.begun = true;
             }
-            _ if !self.begun => return Err("the segment's opening is missing".into()),
+            _ if !self.begun => return Err("the segment's opening record is missing".into()),
             Record::Entry(entry) => {
                 let index = entry.id.index;
                 self.highest = self.highest.max(index);

@@ -45,7 +45,7 @@ fn set_number(draft: &mut Draft, name: &'static str, (number, entry): (i64, Entr
         && !draft.is_given(name)
     {
         let (least, most) = (range.start(), range.end());
-        let why = format_args!("makes --{name} {number}, which must be from {least} to {most}");
+        let why = format_args!("sets --{name} to {number}, but it must be from {least} to {most}");
         draft.refuse(&entry, why);
     }
     draft.set(name, number);

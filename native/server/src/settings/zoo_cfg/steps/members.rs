@@ -34,7 +34,7 @@ pub(in crate::settings::zoo_cfg) fn identify(draft: &mut Draft) -> anyhow::Resul
         Some(entry) => {
             let id = parse_id(&entry.value);
             match id {
-                None => draft.refuse(&entry, "must be a number, and not negative"),
+                None => draft.refuse(&entry, "must be a non-negative number"),
                 Some(id) if !servers.is_empty() && !servers.contains_key(&id) && !has_others => {
                     let remedy = "correct it, or set --join for a new member";
                     let why = format_args!("is {id}, but there is no server.{id}: {remedy}");
@@ -46,7 +46,7 @@ pub(in crate::settings::zoo_cfg) fn identify(draft: &mut Draft) -> anyhow::Resul
         }
         None if 1 < servers.len() => {
             let file = directory.unwrap_or_default().join("myid");
-            let why = format!("{} is missing: write it, or set --id", file.display());
+            let why = format!("{} is missing: create it, or set --id", file.display());
             draft.wrong.push(why);
             None
         }
@@ -91,11 +91,11 @@ fn servers(draft: &mut Draft) -> BTreeMap<u64, (ServerLine, Entry)> {
     for entry in draft.take_all(|key| key.starts_with("server.")) {
         let id = parse_id(entry.key.trim_start_matches("server."));
         let why = match (id, ServerLine::parse(&entry.value)) {
-            (None, _) => "needs a number that is not negative",
-            (Some(id), _) if servers.contains_key(&id) => "has the number of another server",
+            (None, _) => "needs a non-negative server ID",
+            (Some(id), _) if servers.contains_key(&id) => "has the same ID as another server",
             (_, None) => "must be HOST:PORT:PORT[:ROLE][;[HOST:]PORT]",
             (_, Some(line)) if line.has_more_addresses => {
-                "has several addresses, but a member has only one here: keep one"
+                "has several addresses, but only one per member is supported: keep one"
             }
             (Some(id), Some(line)) => {
                 servers.insert(id, (line, entry));
@@ -109,7 +109,7 @@ fn servers(draft: &mut Draft) -> BTreeMap<u64, (ServerLine, Entry)> {
 
 /// The number from `--id`, else from `myid`, else from the variables of an image.
 fn own_id(draft: &Draft, directory: Option<&Path>) -> anyhow::Result<Option<Entry>> {
-    let entry = |text: &str, origin: &str| Entry::new("the server's number", text.trim(), origin);
+    let entry = |text: &str, origin: &str| Entry::new("the server ID", text.trim(), origin);
     if let Some(id) = draft.given("id") {
         return Ok(Some(entry(&id, "--id")));
     }
@@ -149,14 +149,14 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, ensemble: &Ense
             continue;
         }
         if is_other && is_any(&line.address()) && !draft.is_given("peer") {
-            let why = "has a wildcard address, which this server cannot reach: name the machine";
+            let why = "has a wildcard address, which this server cannot connect to: use the machine's host name or address";
             draft.refuse(entry, why);
         }
         draft.push("peer", format_args!("{id}=ws://{}", line.address()));
     }
 }
 
-/// Like ZooKeeper, shows clients the address behind the semicolon, but never `clientPort`: clients that follow
+/// Like ZooKeeper, shows clients the address after the semicolon, but never `clientPort`: clients that follow
 /// `/zookeeper/config` would leave the addresses that work for them.
 fn publish_client_address(draft: &mut Draft, line: &ServerLine) {
     let Some(port) = line.client_port else { return };

@@ -25,8 +25,8 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft) {
                 key == "metricsProvider.httpsPort" || key.starts_with("metricsProvider.ssl.")
             };
             for entry in draft.take_all(asks_for_tls) {
-                let why = "is not supported: the metrics' port also answers without TLS, so set --admin-only metrics \
-                           and ignore this key";
+                let why = "is not supported: the metrics port also accepts plaintext connections, so set \
+                    --admin-only metrics and ignore this key";
                 draft.refuse(&entry, why);
             }
             open(
@@ -38,7 +38,7 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft) {
         }
         Some(class) => draft.note(
             &class,
-            "has no effect: the metrics are at /metrics of --listen",
+            "has no effect: metrics are served at /metrics on --listen",
         ),
         None => {}
     }
@@ -57,7 +57,9 @@ fn open(
     }
     let listen = draft.value("listen").unwrap_or_default();
     if port != 0 && listen.ends_with(&format!(":{port}")) {
-        let note = format!("--listen has the port of {port_key}, and serves all of HTTP there");
+        let note = format!(
+            "--listen uses the same port as {port_key}, and serves the full HTTP API there"
+        );
         return draft.notes.push(note);
     }
     // A single server has the page and the API at the AdminServer's port, but on loopback only.
