@@ -1,4 +1,4 @@
-# A cluster of three members. First make the secrets that its members and its administrators know:
+# A cluster of three members. First create the secrets for its members and administrators:
 #
 #   kubectl create secret generic otterkeeper \
 #     --from-literal=admin-token="$(openssl rand -hex 32)" \
@@ -15,7 +15,7 @@ spec:
     - { name: zookeeper, port: 2181 }
     - { name: http, port: 8080 }
 ---
-# Gives each member a name, before it is ready too: members form the cluster together.
+# Gives each member a DNS name even before it is ready, because the members form the cluster together.
 apiVersion: v1
 kind: Service
 metadata:
@@ -28,7 +28,7 @@ spec:
   ports:
     - { name: http, port: 8080 }
 ---
-# Machines are emptied one after the other.
+# Nodes are drained one at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -67,7 +67,7 @@ spec:
         runAsUser: 10001
         runAsGroup: 10001
         fsGroup: 10001
-        # Otherwise each start opens the private files to the group.
+        # Otherwise every start makes the private files accessible to the group.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       containers:
@@ -99,7 +99,7 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
             - { name: zookeeper, containerPort: 2181 }
-          # Both probes are answered without TLS, whatever the settings.
+          # Both probes are answered without TLS, regardless of the settings.
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10

@@ -7,97 +7,97 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: No server knows a leader, so nothing can be written.
-          action: Start the members that are down. `otterkeeper cluster status` names them.
+          summary: The cluster has no leader and cannot accept writes.
+          action: Start the members that are down. `otterkeeper cluster status` lists them.
       - alert: OtterkeeperOnlyDeletes
         expr: max by (job) (otterkeeper_only_deletes) == 1
         labels: { severity: critical }
         annotations:
           summary: Clients may only read and delete, because the disks of too many members are nearly full.
-          action: Make room on the disks.
+          action: Free up space on the disks.
       - alert: OtterkeeperMemberDown
         expr: up{job="otterkeeper"} == 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer."
-          action: Look at its process and its network. The cluster serves as long as a majority runs.
+          summary: "{{ $labels.instance }} is not responding."
+          action: Check its process and its network. The cluster stays available as long as a majority is running.
       - alert: OtterkeeperMemberLost
         expr: otterkeeper_peers_reached < otterkeeper_voters - 1
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not reach all other voters."
-          action: Look at the members that are down, and at the network between them.
+          summary: "{{ $labels.instance }} cannot reach all other voters."
+          action: Check for members that are down, and check the network between the members.
       - alert: OtterkeeperMemberBehind
         expr: scalar(max(otterkeeper_commit_index)) - otterkeeper_applied_index > 10000
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is {{ $value }} entries behind."
-          action: Look at its disk and its network.
+          action: Check its disk and its network.
       - alert: OtterkeeperElections
         expr: increase(otterkeeper_leaderless_seconds_count[10m]) > 3
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has lost its leader several times."
-          action: Look at slow disks and networks. Over long distances, raise election-min-ms.
+          action: Check for slow disks and networks. On high-latency links, raise election-min-ms.
       - alert: OtterkeeperDiskNearlyFull
         expr: otterkeeper_disk_nearly_full == 1
         labels: { severity: warning }
         annotations:
           summary: The disk of {{ $labels.instance }} is nearly full.
-          action: Make room before the other members run short too.
+          action: Free up space before the other members run low too.
       - alert: OtterkeeperSlowDisk
         expr: histogram_quantile(0.99, rate(otterkeeper_log_write_seconds_bucket[5m])) > 0.5
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: One in a hundred writes to the disk of {{ $labels.instance }} takes half a second.
-          action: Give the log a disk of its own.
+          summary: The p99 log write latency on {{ $labels.instance }} is above 500 ms.
+          action: Put the log on a dedicated disk.
       - alert: OtterkeeperSessionsExpire
         expr: increase(otterkeeper_sessions_expired_total[5m]) > 20
         labels: { severity: warning }
         annotations:
-          summary: Sessions expire, because their clients are silent.
-          action: Look at the clients' machines. `otterkeeper explain --session ID` tells when each was heard last.
+          summary: Sessions are expiring because their clients have stopped sending heartbeats.
+          action: Check the client machines. `otterkeeper explain --session ID` shows when each client was last heard from.
       - alert: OtterkeeperClientsTurnedAway
         expr: increase(otterkeeper_connections_closed_total{reason=~"too_many.*"}[5m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} turns clients away: {{ $labels.reason }}."
-          action: Raise `connections` or LimitNOFILE, or find the client that opens too many.
+          summary: "{{ $labels.instance }} is rejecting clients: {{ $labels.reason }}."
+          action: Raise `connections` or LimitNOFILE, or find the client that opens too many connections.
       - alert: OtterkeeperOpenFiles
         expr: otterkeeper_open_files > 0.8 * otterkeeper_open_files_limit
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has nearly as many open files as it may have."
+          summary: "{{ $labels.instance }} is close to its open file limit."
           action: Raise LimitNOFILE.
       - alert: OtterkeeperQuotaExceeded
         expr: otterkeeper_quota_exceeded == 1
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.path }} holds more than its quota."
-          action: Delete something, or raise the quota.
+          summary: "{{ $labels.path }} exceeds its quota."
+          action: Delete data, or raise the quota.
       - alert: OtterkeeperWrongClock
         expr: otterkeeper_stamp_ahead_seconds > 60
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The times in the log are ahead of the clock of {{ $labels.instance }}.
-          action: Compare the clocks of all members. Znodes with a time to live are deleted late.
+          summary: The log's timestamps are ahead of the clock on {{ $labels.instance }}.
+          action: Compare the clocks of all members. TTL znodes will be deleted late.
       - alert: OtterkeeperLogLost
         expr: increase(otterkeeper_log_lines_lost_total[5m]) + increase(otterkeeper_audit_lines_lost_total[5m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} cannot write its log."
-          action: Look at the disk of the log, or at the program that reads standard error.
+          summary: "{{ $labels.instance }} is dropping log or audit log lines."
+          action: Check the disk that holds the log file, or the program that reads standard error.
       - alert: OtterkeeperCertificateExpires
         expr: otterkeeper_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "A certificate in {{ $labels.setting }} of {{ $labels.instance }} has less than 30 days left."
+          summary: "A certificate in {{ $labels.setting }} of {{ $labels.instance }} expires in less than 30 days."
           action: Renew it, for example with `otterkeeper certificate renew`. The server's log names it.
       - alert: OtterkeeperCertificateLastDays
         expr: otterkeeper_certificate_expiry_timestamp_seconds - time() < 3 * 86400
@@ -110,12 +110,12 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has no good backup from the last two intervals."
-          action: Check its log, and the room and permissions in `backup-dir`.
+          summary: "{{ $labels.instance }} has had no successful backup in the last two intervals."
+          action: Check its log, and the free space and permissions in `backup-dir`.
       - alert: OtterkeeperUnprotected
         expr: otterkeeper_unprotected == 1
         for: 1h
         labels: { severity: info }
         annotations:
-          summary: "Every program that reaches {{ $labels.instance }} has {{ $labels.what }}."
+          summary: "Anyone who can reach {{ $labels.instance }} has {{ $labels.what }} rights without authentication."
           action: Set member-secret and admin-token.

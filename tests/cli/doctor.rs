@@ -29,7 +29,7 @@ fn a_server_that_refuses_is_not_called_absent() {
         strangers.path("authority.pem"),
     );
     for (access, cause) in [
-        (&[][..], "takes TLS alone"),
+        (&[][..], "port requires TLS"),
         (&["--tls-ca", &untrusted], "certificate"),
         (&["--tls-ca", &trusted], "--admin-token"),
     ] {

@@ -181,7 +181,7 @@ fn members_have_their_own_stores_and_must_be_named_by_their_certificates() {
             "curl -sk --noproxy '*' {options}://127.0.0.1:{{3}}/api/v1/znodes/"
         ))
     };
-    assert!(read("http").contains("TLS alone"));
+    assert!(read("http").contains("requires TLS"));
     assert!(read("https").contains("asks for the certificate"));
     assert!(!read("--cert member1.pem https").contains("asks for the certificate"));
 }

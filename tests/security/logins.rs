@@ -69,7 +69,7 @@ fn the_users_of_a_jaas_file_log_in() {
         assert_eq!(sasl("ann", "p\u{e4}ssword", "utf-8"), "sasl:ann");
         assert_eq!(sasl("bob", "x", "utf-8"), "sasl:bob super:");
         assert_eq!(sasl("bob", "y", "utf-8"), failure, "{lines}");
-        logs(&cluster, "fits no --sasl-user");
+        logs(&cluster, "matches no --sasl-user");
     }
 }
 

@@ -26,11 +26,11 @@ fn all_ports_take_tls_and_only_administrators_change_members() {
     // Without TLS there is a clear answer, and no data.
     let plain = http(&first, "GET", "/api/v1/znodes/").expect("it answers");
     assert_eq!(plain.0, 400);
-    assert!(plain.1.contains("takes TLS alone"), "{}", plain.1);
+    assert!(plain.1.contains("port requires TLS"), "{}", plain.1);
     assert_eq!(word(&cluster.member(0).zk, "ruok"), "");
     let refused = otterkeeper(&["get", "/", "--server", &first]);
     let refused = String::from_utf8_lossy(&refused.stderr).into_owned();
-    assert!(refused.contains("takes TLS alone"), "{refused}");
+    assert!(refused.contains("port requires TLS"), "{refused}");
 
     // The certificate of a client is its identity.
     let (own, key) = (credentials.path("ann.pem"), credentials.path("ann-key.pem"));

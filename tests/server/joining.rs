@@ -107,7 +107,7 @@ fn an_empty_server_does_not_displace_a_member_that_runs() {
         &cluster.servers(),
     ]);
     assert!(
-        String::from_utf8_lossy(&refused.stderr).contains("still runs"),
+        String::from_utf8_lossy(&refused.stderr).contains("is still running"),
         "{refused:?}"
     );
     assert_eq!(status(&cluster, 2)["configuration"], before);
@@ -252,7 +252,7 @@ fn a_restored_cluster_does_not_grow_beside_the_old_one() {
     let server = &cluster.member(0).http;
     let (code, why) = http(server, "POST", &format!("/api/members/2?url={url}")).expect("it runs");
     assert!(
-        code == 409 && why.contains("has served clients still run"),
+        code == 409 && why.contains("has served clients are still running"),
         "{why}"
     );
     // Asked at the old cluster, no command changes the new one.

@@ -97,7 +97,11 @@ fn members_come_and_go() {
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_lost_disk_waits_until_it_is_swapped_in() {
     let mut cluster = Cluster::start(3);
-    says(&cluster, &["replace", "2"], Err("member 2 still runs"));
+    says(
+        &cluster,
+        &["replace", "2"],
+        Err("member 2 is still running"),
+    );
     // The other members connect to the lowest number, and the highest connects to the others.
     cluster.kill(0);
     cluster.wipe(0, false);
@@ -145,7 +149,7 @@ fn a_change_needs_a_majority_of_the_new_voters() {
     cluster.kill(fourth);
 
     cluster.kill(2);
-    let away = "member 3 is away";
+    let away = "member 3 is down";
     (0..2).for_each(|member| cluster.wait_for_peers(member, 1));
     wait_for_leader(&cluster, &[0, 1]);
     says(&cluster, &["remove", "2"], Err(away));

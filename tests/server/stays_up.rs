@@ -87,7 +87,7 @@ fn the_log_names_clients_that_are_cut_off() {
         let address = client.local_addr().unwrap();
         // What lies unread at the server resets the connection.
         let _ = client.read_to_end(&mut Vec::new());
-        format!("closed the connection of {address}: ")
+        format!("closed the connection from {address}: ")
     };
     let ahead = send(&hello(0x5_0000_0000, 30_000))
         + "the client has seen zxid 0x500000000, and this server has 0x";

@@ -35,6 +35,6 @@ fn members_of_0_1_0_are_shown() {
     assert!(
         refused["message"]
             .as_str()
-            .is_some_and(|why| why.contains("earlier version"))
+            .is_some_and(|why| why.contains("older version"))
     );
 }

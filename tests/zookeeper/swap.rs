@@ -133,7 +133,7 @@ fn a_voter_with_another_secret_is_not_compared() {
     let site = ensemble();
     let start = |id, secret| site.start_with(id, &["--member-secret", secret]);
     let mut servers = vec![start(1, "otter"), start(2, "otter"), start(3, "beaver")];
-    let missing = format!("{} (it has another --member-secret)", site.quorum(3));
+    let missing = format!("{} (it has a different --member-secret)", site.quorum(3));
     says(&servers[0], &missing);
     assert!(importers(&servers).is_empty());
     servers.pop();

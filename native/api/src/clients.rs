@@ -16,11 +16,11 @@ const fn usual_limit() -> usize {
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SessionsQuery {
-    /// The most items to list.
+    /// The maximum number of items to return.
     #[serde(default = "usual_limit")]
     #[cfg_attr(feature = "openapi", schemars(range(min = 1, max = LONGEST_LIST)))]
     pub limit: usize,
-    /// Only sessions with a higher id than this one.
+    /// Only sessions with a higher ID than this one.
     pub after: Option<String>,
     /// Only clients at this IP address or IP:PORT.
     pub address: Option<String>,
@@ -35,7 +35,7 @@ pub struct SessionsQuery {
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct WatchesQuery {
-    /// The most items to list.
+    /// The maximum number of items to return.
     #[serde(default = "usual_limit")]
     #[cfg_attr(feature = "openapi", schemars(range(min = 1, max = LONGEST_LIST)))]
     pub limit: usize,
@@ -54,11 +54,11 @@ pub struct WatchesQuery {
 #[serde(default)]
 pub struct Sessions {
     pub sessions: Vec<Session>,
-    /// Whether the limit cut the list short.
+    /// Whether the list was truncated by the limit.
     pub more: bool,
-    /// If there is more: the `after` of the next page.
+    /// If the list was truncated, the `after` value for the next page.
     pub next: Option<String>,
-    /// The members whose clients are not known.
+    /// The members whose clients could not be listed.
     pub missing: Vec<u64>,
     /// With `plain`: the members that are connected to another member only because it has `--allow-plain members`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -73,7 +73,7 @@ pub struct Session {
     pub timeout_ms: u32,
     /// How many ephemeral znodes the session has.
     pub ephemerals: u64,
-    /// The member that serves the client. Absent if the client is away or the member does not answer.
+    /// The member that serves the client. Absent if the client is disconnected or the member does not answer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub member: Option<u64>,
     /// IP:PORT of the client.
@@ -89,11 +89,11 @@ pub struct Session {
 #[serde(default)]
 pub struct Watches {
     pub watches: Vec<Watch>,
-    /// Whether the limit cut the list short.
+    /// Whether the list was truncated by the limit.
     pub more: bool,
-    /// If there is more: the `after` of the next page.
+    /// If the list was truncated, the `after` value for the next page.
     pub next: Option<String>,
-    /// The members whose clients are not known.
+    /// The members whose clients could not be listed.
     pub missing: Vec<u64>,
 }
 

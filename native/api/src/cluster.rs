@@ -17,7 +17,7 @@ pub struct Cluster {
     /// The server that was asked.
     pub id: u64,
     pub version: String,
-    /// When this was gathered, in milliseconds since 1970.
+    /// When this was collected, in milliseconds since the Unix epoch.
     pub at_ms: u64,
     /// What is missing before the cluster can be formed.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -31,10 +31,10 @@ pub struct Cluster {
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Settings {
-    /// Shortest and longest.
+    /// Minimum and maximum.
     pub election_timeout_ms: [u64; 2],
     pub heartbeat_ms: u64,
-    /// Shortest and longest.
+    /// Minimum and maximum.
     pub session_timeout_ms: [u64; 2],
 }
 
@@ -74,19 +74,19 @@ pub struct Report {
     pub voted_for: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<u64>,
-    /// The last entry that a quorum has.
+    /// The index of the last committed entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub committed: Option<Decimal>,
-    /// The last entry in the state that clients see.
+    /// The index of the last entry applied to the state that clients see.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub applied: Option<Decimal>,
-    /// The last entry on the member's disk.
+    /// The index of the last entry on the member's disk.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub durable: Option<Decimal>,
-    /// The first entry in memory.
+    /// The index of the first entry in memory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub first: Option<Decimal>,
-    /// The last entry of the log.
+    /// The index of the last entry of the log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last: Option<Decimal>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -94,7 +94,7 @@ pub struct Report {
     /// The size of the entries in memory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_bytes: Option<u64>,
-    /// The last entry in the latest snapshot.
+    /// The index of the last entry in the latest snapshot.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshot: Option<Decimal>,
     /// The checksum of the state at `applied`. Members with the same `applied` have the same checksum.
@@ -104,21 +104,21 @@ pub struct Report {
     pub znodes: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data_bytes: Option<u64>,
-    /// Sessions of the whole cluster.
+    /// Sessions in the whole cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sessions: Option<u64>,
-    /// Connections of this member's clients.
+    /// Client connections to this member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub connections: Option<u64>,
-    /// Watches of this member's clients.
+    /// Watches set by this member's clients.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub watches: Option<u64>,
-    /// Writes of this member's clients that have not been applied yet.
+    /// Writes from this member's clients that have not been applied yet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pending: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
-    /// Processor time since the server started.
+    /// CPU time since the server started.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cpu_ms: Option<u64>,
     /// Reads since the server started.
@@ -148,7 +148,7 @@ pub struct Link {
     pub to: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub up: Option<bool>,
-    /// The round trip of the last ping, in microseconds.
+    /// The round-trip time of the last ping, in microseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub round_trip_us: Option<u64>,
     /// Bytes of messages since the server started.
@@ -174,7 +174,7 @@ pub struct Link {
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct RoleChange {
-    /// When it happened, in milliseconds since 1970.
+    /// When it happened, in milliseconds since the Unix epoch.
     pub at_ms: u64,
     pub role: Role,
     pub term: u64,

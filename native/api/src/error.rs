@@ -10,6 +10,6 @@ pub struct ErrorReply {
     /// The name of the error, such as `NO_NODE`.
     #[serde(default)]
     pub error: String,
-    /// A sentence for people.
+    /// A human-readable message.
     pub message: String,
 }

@@ -23,26 +23,26 @@ pub struct Figures {
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Samples {
-    /// Seconds between two values.
+    /// The sampling interval, in seconds.
     pub every_s: u64,
-    /// The time of the newest value, in milliseconds since 1970.
+    /// The time of the newest value, in milliseconds since the Unix epoch.
     pub until_ms: u64,
     /// Writes per second.
     pub writes: Vec<Option<f64>>,
     /// Reads per second.
     pub reads: Vec<Option<f64>>,
-    /// The median time from a write to its reply.
+    /// Median write latency.
     pub write_ms: Vec<Option<f64>>,
-    /// The 99th percentile of that time.
+    /// The 99th percentile of the same latency.
     pub write_p99_ms: Vec<Option<f64>>,
-    /// The median time from a read to its reply.
+    /// Median read latency.
     pub read_ms: Vec<Option<f64>>,
-    /// The median time until a log write was on the disk.
+    /// Median log sync latency.
     pub sync_ms: Vec<Option<f64>>,
-    /// The 99th percentile of that time.
+    /// The 99th percentile of the same latency.
     pub sync_p99_ms: Vec<Option<f64>>,
-    /// Sessions of the whole cluster.
+    /// Sessions in the whole cluster.
     pub sessions: Vec<Option<u64>>,
-    /// The server's memory.
+    /// The server's memory usage.
     pub memory_bytes: Vec<Option<u64>>,
 }

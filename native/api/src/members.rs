@@ -22,7 +22,7 @@ pub struct Applicant {
     pub id: u64,
     /// The HOST:PORT that it advertises; empty if it has none.
     pub address: String,
-    /// Whether a member has its number, as after a lost disk.
+    /// Whether a member already has its ID, as after a lost disk.
     pub replaces: bool,
     /// Whether it asks to be a learner, as an observer of `zoo.cfg` does.
     pub learner: bool,

@@ -83,7 +83,7 @@ names! {
 }
 
 names! {
-    /// A member's role in the configuration. The last three occur only while the members change.
+    /// A member's role in the configuration. The last three occur only during a membership change.
     MemberRole {
         Voter = "voter",
         Learner = "learner",

@@ -16,18 +16,15 @@ use crate::znodes::{Changed, ExportQuery, GetQuery, PutQuery, Znode};
 const BYTES: &str = "application/octet-stream";
 
 const AT_LEADER: Outcome = (307, "The Location header has the leader's address.");
-const INVALID: Outcome = (
-    400,
-    "The request is invalid; the message names the mistake.",
-);
+const INVALID: Outcome = (400, "The request is invalid; the message says why.");
 const BAD_CREDENTIALS: Outcome = (
     401,
-    "The credentials are wrong, or the server requires some.",
+    "The credentials are wrong, or are required and missing.",
 );
 const NO_ADMINISTRATOR: Outcome = (401, "Only administrators may do this.");
 const FORBIDDEN: Outcome = (
     403,
-    "The client is not permitted to do this, or the request comes from a page of another site.",
+    "The client is not permitted to do this, or the request comes from a page on another site.",
 );
 const HIDDEN: Outcome = (
     403,
@@ -39,10 +36,10 @@ const NO_CHANGE: Outcome = (
     409,
     "The cluster cannot make this change; the message says why.",
 );
-const CONDITION_FAILED: Outcome = (412, "The condition does not hold, and nothing was changed.");
+const CONDITION_FAILED: Outcome = (412, "The precondition failed, and nothing was changed.");
 const UNAVAILABLE: Outcome = (
     503,
-    "The server serves no clients at the moment; the message says why.",
+    "The server is not currently serving clients; the message says why.",
 );
 
 /// The errors of every request that only administrators may make.
@@ -55,8 +52,8 @@ const ACCESS: &[Outcome] = &[INVALID, BAD_CREDENTIALS, FORBIDDEN, UNAVAILABLE];
 pub fn description() -> Value {
     let mut api = Document::new();
     for request in ["get", "get /openapi.json"] {
-        api.add(request, "This description")
-            .raw((200, "The description."), "application/json");
+        api.add(request, "This OpenAPI document")
+            .raw((200, "The OpenAPI document."), "application/json");
     }
     for part in [monitoring, members, leader, take_over, znodes, files] {
         part(&mut api);
@@ -77,13 +74,12 @@ fn monitoring(api: &mut Document) {
     let cluster = (200, "The cluster.");
     api.add("get /cluster", "All members and their reports")
         .details(
-            "With `Accept: text/event-stream`, the same JSON is sent as the `data:` of an event, at once and then twice \
-             a second, until the client closes the connection.",
+            "With `Accept: text/event-stream`, the same JSON is sent as the `data:` of an event, immediately and then twice per second, until the client closes the connection.",
         )
         .json::<Cluster>(cluster)
         .raw(cluster, "text/event-stream")
-        .errors(&[(503, "The server is stopping, or has as many viewers as it accepts.")]);
-    api.add("get /figures", "The last hour of a member in numbers")
+        .errors(&[(503, "The server is stopping, or has reached its limit of viewers.")]);
+    api.add("get /figures", "A member's metrics for the last hour")
         .query::<FiguresQuery>()
         .json::<Figures>((
             200,
@@ -94,11 +90,11 @@ fn monitoring(api: &mut Document) {
             NO_MEMBER,
             (503, "The member does not answer; the message says why."),
         ]);
-    api.add("get /sessions", "The sessions of the cluster")
+    api.add("get /sessions", "All sessions in the cluster")
         .query::<SessionsQuery>()
-        .json::<Sessions>((200, "The sessions, ordered by id."))
+        .json::<Sessions>((200, "The sessions, ordered by ID."))
         .errors(&[INVALID, HIDDEN, NO_MEMBER, UNAVAILABLE]);
-    api.add("get /watches", "Who watches what in the cluster")
+    api.add("get /watches", "All watches in the cluster")
         .query::<WatchesQuery>()
         .json::<Watches>((200, "The watches, ordered by path."))
         .errors(&[INVALID, HIDDEN, UNAVAILABLE]);
@@ -108,7 +104,7 @@ fn members(api: &mut Document) {
     fn of_member(operation: Operation<'_>) -> Operation<'_> {
         let id = json!({ "type": "integer", "minimum": 0, "maximum": i64::MAX });
         operation
-            .parameter("path", "id", &id, "The member's number.")
+            .parameter("path", "id", &id, "The member ID.")
             .errors(&[INVALID])
     }
     api.add("get /members", "All members")
@@ -119,7 +115,7 @@ fn members(api: &mut Document) {
         .errors(&[NO_MEMBER, UNAVAILABLE]);
     of_member(api.add("put /members/{id}", "Add a member"))
         .details(
-            "The new server must be empty, and wait to be added. The reply comes when the change is complete: a voter \
+            "The new server must be empty and waiting to be added. The response is sent when the change is complete: a voter \
              must catch up with the log first.",
         )
         .body::<NewMember>(true)
@@ -127,20 +123,19 @@ fn members(api: &mut Document) {
         .errors(ADMINISTRATION)
         .errors(&[NO_CHANGE]);
     of_member(api.add("delete /members/{id}", "Remove a member"))
-        .details("A leader that is removed leads until the change is complete.")
+        .details("A leader that is being removed remains the leader until the change is complete.")
         .query::<ForceQuery>()
         .empty((204, "The member was removed."))
         .errors(ADMINISTRATION)
         .errors(&[NO_MEMBER, NO_CHANGE]);
-    of_member(api.add("post /members/{id}/replace", "Swap in a member's new disk"))
+    of_member(api.add("post /members/{id}/replace", "Replace a member that has lost its disk"))
         .details(
-            "The old server must be gone, and an empty one with its number must wait to be added. The reply comes when \
-             that one has caught up and has the old one's role.",
+            "The old server must be gone, and an empty one with the same ID must be waiting to be added. The response is sent when the new server has caught up and has the old one's role.",
         )
         .json::<Member>((200, "The member."))
         .errors(ADMINISTRATION)
         .errors(&[NO_MEMBER, NO_CHANGE]);
-    of_member(api.add("post /members/{id}/promote", "Turn a learner into a voter"))
+    of_member(api.add("post /members/{id}/promote", "Promote a learner to voter"))
         .query::<ForceQuery>()
         .json::<Member>((200, "The member."))
         .errors(ADMINISTRATION)
@@ -148,7 +143,7 @@ fn members(api: &mut Document) {
             NO_MEMBER,
             (
                 409,
-                "The member already votes, or the cluster cannot make this change.",
+                "The member is already a voter, or the cluster cannot make this change.",
             ),
         ]);
 }
@@ -157,13 +152,12 @@ fn leader(api: &mut Document) {
     api.add("get /leader", "The leader")
         .json::<Member>((200, "The leader."))
         .errors(&[UNAVAILABLE]);
-    api.add("post /leader", "Transfer the leadership")
+    api.add("post /leader", "Transfer leadership")
         .details(
-            "The reply comes when the transfer has ended. A member that does not lead redirects to the leader: let your \
-             client follow, as `curl --location` does.",
+            "The response is sent when the transfer has ended. Other members redirect to the leader, so your client must follow redirects, as `curl --location` does.",
         )
         .body::<NextLeader>(false)
-        .empty((204, "The other member leads."))
+        .empty((204, "Leadership was transferred."))
         .empty(AT_LEADER)
         .errors(ADMINISTRATION)
         .errors(&[INVALID, (409, "The transfer failed; the message says why.")]);
@@ -171,7 +165,7 @@ fn leader(api: &mut Document) {
         .empty((204, "The transfer was cancelled."))
         .empty(AT_LEADER)
         .errors(ADMINISTRATION)
-        .errors(&[(409, "There is no transfer.")]);
+        .errors(&[(409, "No transfer is in progress.")]);
     api.add("post /feature-level", "Raise the feature level")
         .details(
             "Raises the cluster's feature level to the newest that the leader supports. Every member must be running and \
@@ -185,23 +179,22 @@ fn leader(api: &mut Document) {
 
 fn take_over(api: &mut Document) {
     let no_mirror = (409, "This server does not run `otterkeeper mirror`.");
-    api.add("post /take-over", "Have a mirror take ZooKeeper's place")
+    api.add("post /take-over", "Ask a mirror to take over from ZooKeeper")
         .details(
-            "The mirror takes over once ZooKeeper's client ports are closed and it has every write. The reply comes at \
-             once: repeat the request until it has `done`.",
+            "The mirror takes over once ZooKeeper's client ports are closed and it has every write. The response is sent immediately: repeat the request until the response contains `done`.",
         )
-        .json::<TakeOver>((200, "How far the take-over is."))
+        .json::<TakeOver>((200, "The progress of the take-over."))
         .errors(ADMINISTRATION)
         .errors(&[no_mirror]);
     api.add("delete /take-over", "Withdraw the request to take over")
-        .json::<TakeOver>((200, "With `switching` or `done`, it was too late."))
+        .json::<TakeOver>((200, "The progress of the take-over. If it shows `switching` or `done`, it was too late to withdraw."))
         .errors(ADMINISTRATION)
         .errors(&[no_mirror]);
 }
 
 fn znodes(api: &mut Document) {
     fn of_znode(operation: Operation<'_>) -> Operation<'_> {
-        let text = "The path of the znode without its first slash, such as app/db. Slashes are not escaped. The root is /api/v1/znodes.";
+        let text = "The path of the znode without its leading slash, such as app/db. Slashes are not escaped. The root is /api/v1/znodes.";
         operation
             .parameter("path", "path", &json!({ "type": "string" }), text)
             .errors(ACCESS)
@@ -218,7 +211,7 @@ fn znodes(api: &mut Document) {
         .reply_header(200, "ETag")
         .errors(&[NO_ZNODE]);
     let matches =
-        "Store only if the data has this version, given as an ETag; `*` stands for any version.";
+        "Store only if the data has this version, given as an ETag; `*` matches any version.";
     let is_absent = "`*`: store only if the znode does not exist.";
     of_znode(api.add("put /znodes/{path}", "Store the data of a znode"))
         .details("The body is the data. The znode is created if it does not exist.")
@@ -244,32 +237,33 @@ fn znodes(api: &mut Document) {
 
 fn files(api: &mut Document) {
     let boolean = &json!({ "type": "boolean" });
-    api.add("post /export", "A subtree as of one moment")
-        .details("The lines are a file for `otterkeeper import`. The request changes nothing.")
+    api.add("post /export", "Export a point-in-time copy of a subtree")
+        .details("The response is a file for `otterkeeper import`. The request changes nothing.")
         .query::<ExportQuery>()
-        .raw((200, "The lines."), "application/x-ndjson")
+        .raw((200, "The export, as JSON lines."), "application/x-ndjson")
         .errors(ACCESS)
         .errors(&[NO_ZNODE]);
-    let old =
-        "Take what this server has, even if it may be out of date because there is no leader.";
-    api.add("post /backup", "The whole state as of one moment")
-        .details(
-            "A file for `otterkeeper restore`. It holds everything, whatever the access control lists say. The request \
+    let old = "Use this server's local state, even if it may be stale because there is no leader.";
+    api.add(
+        "post /backup",
+        "Take a point-in-time backup of the whole state",
+    )
+    .details(
+        "A file for `otterkeeper restore`. It contains all data, regardless of ACLs. The request \
              changes nothing.",
-        )
-        .parameter("query", "old", boolean, old)
-        .raw((200, "The backup."), BYTES)
-        .errors(ADMINISTRATION)
-        .errors(&[INVALID]);
-    let data =
-        "Add the snapshot and the committed entries after it, which hold what a backup holds.";
-    api.add("get /flight", "The last minutes of this server")
+    )
+    .parameter("query", "old", boolean, old)
+    .raw((200, "The backup."), BYTES)
+    .errors(ADMINISTRATION)
+    .errors(&[INVALID]);
+    let data = "Include the snapshot and the committed entries after it. These contain the same data as a backup.";
+    api.add("get /flight", "This server's flight recording of the last few minutes")
         .details(
-            "A file for the page: message headers, roles, terms, indexes and notes, without clients' data. \
+            "A file to open in the web page: message headers, roles, terms, indexes and notes, without client data. \
              `otterkeeper flight save` gathers the recordings of all members.",
         )
         .parameter("query", "data", boolean, data)
         .raw((200, "The recording."), BYTES)
         .errors(ADMINISTRATION)
-        .errors(&[INVALID, (404, "This server records nothing.")]);
+        .errors(&[INVALID, (404, "This server's flight recorder is disabled.")]);
 }

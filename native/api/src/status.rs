@@ -6,7 +6,7 @@ use crate::Decimal;
 use crate::members::Member;
 use crate::names::{Role, State};
 
-/// The state of a server, which says less until it is part of a cluster.
+/// The state of a server, with fewer fields until it is part of a cluster.
 #[derive(Clone, Debug, Serialize)]
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(untagged)]
@@ -40,7 +40,7 @@ pub struct MemberStatus {
     pub summary: Summary,
     pub term: u64,
     pub members: Vec<Member>,
-    /// The last log entry that a quorum has.
+    /// The index of the last committed entry.
     pub committed: Decimal,
 }
 
@@ -64,25 +64,25 @@ pub struct Summary {
     pub id: Option<u64>,
     pub role: Role,
     pub leader: Option<u64>,
-    /// Whether a change of the members is under way.
+    /// Whether a membership change is in progress.
     pub change_pending: bool,
     /// How many other members this server is connected to.
     pub peers_reached: usize,
-    /// The last log entry in the state that clients see.
+    /// The index of the last entry applied to the state that clients see.
     pub applied: Decimal,
-    /// The last log entry on this member's disk.
+    /// The index of the last entry on this member's disk.
     pub durable: Decimal,
     pub znodes: u64,
     pub data_bytes: u64,
-    /// Sessions of the whole cluster.
+    /// Sessions in the whole cluster.
     pub sessions: u64,
-    /// Connections of this member's clients.
+    /// Client connections to this member.
     pub connections: usize,
-    /// Watches of this member's clients.
+    /// Watches set by this member's clients.
     pub watches: usize,
-    /// Subtrees that hold more than their quota.
+    /// Subtrees that exceed their quota.
     pub quotas_exceeded: Vec<String>,
-    /// Whether the disk has less room than the setting `disk-reserve-bytes`.
+    /// Whether free disk space is below the `disk-reserve-bytes` setting.
     pub disk_nearly_full: bool,
     /// Whether clients may only read and delete, because the disks of too many members are nearly full.
     pub only_deletes: bool,
@@ -106,9 +106,9 @@ pub struct Mirror {
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Warning {
-    /// A fixed name for programs, such as `allow_plain`.
+    /// A stable, machine-readable name, such as `allow_plain`.
     pub kind: String,
-    /// What is wrong and what to do, for people.
+    /// A human-readable description of the problem and its remedy.
     pub message: String,
 }
 

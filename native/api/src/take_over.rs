@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Decimal;
 
-/// How far a take-over is.
+/// The progress of a take-over.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(default)]
@@ -15,7 +15,7 @@ pub struct TakeOver {
     pub obstacles: Vec<String>,
     /// Whether the mirror has everything and is switching, which cannot be cancelled.
     pub switching: bool,
-    /// Present once the cluster has taken ZooKeeper's place.
+    /// Present once the cluster has taken over from ZooKeeper.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub done: Option<Switch>,
 }
@@ -28,7 +28,7 @@ pub struct Switch {
     /// ZooKeeper's last zxid.
     pub zxid: Decimal,
     pub znodes: u64,
-    /// Milliseconds from when a client port of ZooKeeper was last seen open until the cluster took writes. Null if this
-    /// process never saw one open.
+    /// Milliseconds from when a client port of ZooKeeper was last seen open until the cluster accepted writes.
+    /// Null if this process never saw one open.
     pub gap_ms: Option<u64>,
 }

@@ -15,7 +15,7 @@ pub struct GetQuery {
     /// List the children instead of the data.
     #[serde(default, deserialize_with = "flag")]
     pub children: bool,
-    /// Reply with the data alone, byte for byte.
+    /// Return only the raw data, byte for byte.
     #[serde(default, deserialize_with = "flag")]
     pub raw: bool,
     /// Read linearizably: the reply includes everything that any client wrote before this request.
@@ -55,7 +55,7 @@ fn root() -> String {
 #[serde(default)]
 pub struct Znode {
     pub path: String,
-    /// The state that the reply was made from.
+    /// The zxid of the state that was read.
     pub zxid: Decimal,
     pub stat: Stat,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -149,7 +149,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
             self.gather();
             if let Some(ahead) = self.clock.follow() {
                 tracing::warn!(
-                    "the date of this machine was set {} s {}: this server follows slowly; start it again to follow at once",
+                    "the system clock was set {} s {}: this server adjusts gradually; restart it to adopt the new time immediately",
                     ahead.unsigned_abs() / 1_000_000,
                     if 0 < ahead { "forward" } else { "back" },
                 );
@@ -273,7 +273,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
                     }
                 }
                 Output::Note(Note::Raft(RaftNote::ClockBehind { by })) => tracing::warn!(
-                    "the times in the log are {} s ahead of the clock of this machine: its clock is behind, or that of an earlier leader was ahead",
+                    "the log's timestamps are {} s ahead of this machine's clock: either this clock is slow, or an earlier leader's clock was fast",
                     by.as_ms() / 1_000
                 ),
                 Output::Note(Note::Raft(RaftNote::Role { role, term, why })) => {
@@ -283,7 +283,9 @@ impl<S: Storage, N: Network> Driver<S, N> {
                     session,
                     expired: true,
                 }) => note(Incident::SessionExpired, || {
-                    format!("session {session} has expired, because its client was silent")
+                    format!(
+                        "session {session} has expired: its client was not heard from within the timeout"
+                    )
                 }),
                 Output::Note(_) => {}
                 Output::Halt(why) => return Err(why.to_string()),
@@ -348,7 +350,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
         let own = view.id();
         if configuration.member(own).is_none() && self.configuration.member(own).is_some() {
             tracing::warn!(
-                "member {own} is being removed from the cluster: after that it serves no clients"
+                "member {own} is being removed from the cluster: it will then stop serving clients"
             );
         }
         self.configuration = configuration.clone();

@@ -329,7 +329,7 @@ fn listed_servers_join_by_themselves_and_the_command_waits_for_them() {
     let _restarted = (site.mirror(&peers), serve(2, &listed));
     let ask = || http(&site.http, "POST", "/api/v1/take-over").unwrap_or_default();
     wait_until("it knows", ask, |(_, body)| {
-        body.contains("follows no ZooKeeper")
+        body.contains("is not mirroring ZooKeeper")
     });
 }
 
@@ -340,7 +340,7 @@ fn a_cluster_that_is_no_mirror_says_so() {
     let done = otterkeeper(&["cluster", "take-over", "--server", &cluster.member(0).http]);
     let said = String::from_utf8_lossy(&done.stderr);
     assert_eq!(done.status.code(), Some(1), "{said}");
-    assert!(said.contains("follows no ZooKeeper"), "{said}");
+    assert!(said.contains("is not mirroring ZooKeeper"), "{said}");
 }
 
 #[test]

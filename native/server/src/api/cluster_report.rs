@@ -96,7 +96,7 @@ async fn answer(peers: Peers, figures: Rc<RefCell<Figures>>, question: Value) ->
 pub(crate) async fn figures(peers: &Peers, of: NodeId) -> Result<api::Figures, String> {
     let answer = ask(peers, of, &Question::Figures).await?;
     let samples = serde_json::from_value(answer)
-        .map_err(|error| format!("the figures of member {of} cannot be read: {error}"))?;
+        .map_err(|error| format!("cannot read the metrics of member {of}: {error}"))?;
     Ok(api::Figures {
         id: of.server_id(),
         samples,
@@ -123,7 +123,7 @@ async fn ask(peers: &Peers, id: NodeId, question: &Question) -> Result<Value, St
     let no_answer = || format!("member {id} does not answer");
     let answer = peers.ask(id, json!(question)).map_err(|why| match why {
         NotAsked::Away => format!("there is no connection to member {id}"),
-        NotAsked::Older => format!("member {id} is of an earlier version, which does not tell"),
+        NotAsked::Older => format!("member {id} runs an older version, which does not report this"),
         NotAsked::Busy => no_answer(),
     })?;
     match timeout(ANSWER_LIMIT, answer).await {

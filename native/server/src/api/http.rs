@@ -216,14 +216,15 @@ async fn client(
     headers: HeaderMap,
 ) -> Response {
     let Ok(upgrade) = upgrade else {
-        let why = "/ws is a WebSocket for clients, such as ws://127.0.0.1:8080/ws; GET /api/v1 lists what plain HTTP has\n";
+        let why = "/ws is a WebSocket for clients, such as ws://127.0.0.1:8080/ws; GET /api/v1 describes the HTTP API\n";
         let wanted = [(header::UPGRADE, "websocket")];
         return (StatusCode::UPGRADE_REQUIRED, wanted, why).into_response();
     };
     let address = arrival.address.to_string();
     if !arrival.may_stay {
         turned_away(&address);
-        let why = "this server has no open files left for another client: see LimitNOFILE\n";
+        let why =
+            "this server has no file descriptors left for another client: raise LimitNOFILE\n";
         return (StatusCode::SERVICE_UNAVAILABLE, why).into_response();
     }
     let (host, origin) = (

@@ -9,11 +9,10 @@ use crate::driver::NodeHandle;
 use crate::storage::wal::waits_for_room;
 
 /// Why a connection beyond the limit is refused.
-pub(crate) const TOO_MANY_CLIENTS: &str =
-    "this server has as many clients as --connections permits";
+pub(crate) const TOO_MANY_CLIENTS: &str = "this server has reached its --connections limit";
 
 /// Why a restored, recovered or imported cluster refuses clients.
-const PROVISIONAL: &str = "this new cluster serves once a majority of its peer list has joined; after a restore, a recovery or an import by hand, run \
+const PROVISIONAL: &str = "this new cluster serves clients once a majority of its peer list has joined; after a restore, a recovery or a manual import, run \
      `otterkeeper cluster add`";
 
 /// What must be remembered of a request to explain its refusal.
@@ -82,7 +81,7 @@ impl Asked {
                     config.watches_per_connection
                 ),
                 (Error::ThrottledOp, _) if self.refused_by_rate < view.refused_by_rate() => format!(
-                    "this client's identity or address may send {} requests a second, the limit of --requests-per-second",
+                    "this client's identity or address may send {} requests per second, the limit of --requests-per-second",
                     config.requests_per_second
                 ),
                 (Error::ThrottledOp, _) => {
@@ -113,7 +112,7 @@ pub(crate) fn of_close(hub: &NodeHandle, reason: CloseReason) -> Option<&'static
     hub.with_view(|view| match view.outage() {
         Some(_) if waits_for_room() => Some("this server's disk is full"),
         Some(Outage::Provisional) => Some(PROVISIONAL),
-        Some(Outage::DiskStalled) => Some("this server's disk does not complete writes"),
+        Some(Outage::DiskStalled) => Some("this server's disk is not completing writes"),
         _ if reason == CloseReason::Leaderless && view.machine().is_mirror() => Some(MIRROR),
         _ => None,
     })

@@ -107,10 +107,9 @@ pub(crate) async fn serve_known(
     let _served = hub.serving();
     let request_bytes = hub.with_view(|view| view.config().request_bytes);
     if hub.is_crowded(&address) {
-        let why =
-            "the client's address has as many connections as --connections-per-address permits";
+        let why = "the client's address has reached the --connections-per-address limit";
         note(Incident::CrowdedAddress, || {
-            format!("turned away {address}: {why}")
+            format!("rejected a connection from {address}: {why}")
         });
         return part(&mut socket, close_code::AGAIN, why.into()).await;
     }
@@ -128,7 +127,9 @@ pub(crate) async fn serve_known(
     });
     let Ok(id) = hub.open(address.clone(), sink) else {
         note(Incident::TooManyConnections, || {
-            format!("turned away {address}: there are as many clients as --connections permits")
+            format!(
+                "rejected a connection from {address}: the server has reached its --connections limit"
+            )
         });
         return part(&mut socket, close_code::AGAIN, TOO_MANY_CLIENTS.into()).await;
     };
@@ -250,7 +251,7 @@ impl Client {
             }
             End::Late => true,
             End::Closed => {
-                let why = "the frame before gives the reason";
+                let why = "see the previous frame for the reason";
                 let limit = if is_abrupt {
                     ABRUPT_LIMIT
                 } else {
@@ -260,13 +261,13 @@ impl Client {
                 timeout(limit, farewell).await.is_err() && is_abrupt
             }
             End::SentAway => {
-                let why = "the server stops: try another server";
+                let why = "the server is stopping: try another server";
                 part(socket, close_code::AWAY, why.into()).await;
                 false
             }
             End::CutOff(incident, why) => {
                 note(incident, || {
-                    format!("closed the connection of {address}: {why}")
+                    format!("closed the connection from {address}: {why}")
                 });
                 part(socket, code_of(incident), why).await;
                 matches!(incident, Incident::SlowReader)
@@ -313,7 +314,7 @@ impl Client {
                 () = tokio::time::sleep_until(deadline) => match session_ms {
                     None => {
                         let login = self.hub.limits().login;
-                        let why = format!("no session was opened on it within {login:?}");
+                        let why = format!("no session was opened within {login:?}");
                         return End::CutOff(Incident::NoSession, why.into());
                     }
                     Some(ms) => {
@@ -423,7 +424,7 @@ impl Client {
         if is_first && out.encoding == Encoding::Json && out.closing.is_none() {
             let error = JsonError {
                 id: Some(id),
-                message: "the first request opens a session: {\"id\": 1, \"op\": \"connect\"}"
+                message: "the first request must open a session: {\"id\": 1, \"op\": \"connect\"}"
                     .into(),
             };
             drop(out);

@@ -177,7 +177,7 @@ pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor:
             };
             if let Err(why) = gate.admit_client(&proof) {
                 return note(Incident::NoTls, || {
-                    format!("closed the connection of {address}: {why}")
+                    format!("closed the connection from {address}: {why}")
                 });
             }
             let ids = gate.security().identities(proof.subject.as_deref());

@@ -43,15 +43,17 @@ impl Schedule {
     pub(crate) fn set_interval(&mut self, text: &str) -> Result<(), String> {
         let interval = humantime::parse_duration(text).ok();
         let interval = interval.filter(|interval| (TICK..=LONGEST_INTERVAL).contains(interval));
-        self.interval = interval
-            .ok_or_else(|| format!("{text} is not a time from 1s to 366d, such as 30m or 6h"))?;
+        self.interval = interval.ok_or_else(|| {
+            format!("{text} is not a duration from 1s to 366d, such as 30m or 6h")
+        })?;
         Ok(())
     }
 
     /// Why the schedule does not go with this data directory, if it does not.
     pub(crate) fn conflict(&self, data: &Path) -> Option<String> {
         let directory = absolute(self.directory.as_ref()?).ok()?;
-        let why = "--backup-dir must be outside --data, which may hold nothing but the member's own files";
+        let why =
+            "--backup-dir must be outside --data, which must contain only the member's own files";
         let is_inside = directory.starts_with(absolute(data).ok()?);
         is_inside.then(|| why.to_owned())
     }
@@ -80,7 +82,7 @@ impl Progress {
             Some(error) => format!("the scheduled backup failed ({error})"),
             None if waited? <= 2 * self.interval => return None,
             None => format!(
-                "the backup that is scheduled every {} is overdue",
+                "the backup scheduled every {} is overdue",
                 format_duration(self.interval)
             ),
         };
@@ -196,7 +198,7 @@ mod tests {
         assert_eq!(progress.warning(at(1_020)), None);
         assert_eq!(
             progress.warning(at(1_021)).unwrap(),
-            "the backup that is scheduled every 1m is overdue; the last good one is from 1970-01-01T00:15:00Z"
+            "the backup scheduled every 1m is overdue; the last good one is from 1970-01-01T00:15:00Z"
         );
         progress.error = Some("no room".into());
         assert!(

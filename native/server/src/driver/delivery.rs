@@ -38,7 +38,7 @@ impl Delivery<'_> {
                 if let (Some(deferred), Some(builder)) = (deferred, self.builder) {
                     if !builder.build((conn, deferred, client.sink.encoder(*tag))) {
                         return Err(
-                            "the thread for long replies panicked; that is a bug, please report it"
+                            "the thread for long replies panicked; this is a bug, please report it"
                                 .into(),
                         );
                     }
@@ -143,14 +143,14 @@ pub(super) fn too_long(node: &Node) -> String {
     let limit = config.request_bytes_at(level);
     if limit < config.request_bytes {
         format!(
-            "longer than {limit} bytes, as --request-bytes permits until the feature level is raised"
+            "longer than {limit} bytes, the most that --request-bytes permits until the feature level is raised"
         )
     } else if SHORT_REQUEST_BYTES < limit {
         format!(
-            "longer than {limit} bytes, or than {SHORT_REQUEST_BYTES} without its data, as --request-bytes permits"
+            "longer than {limit} bytes, or than {SHORT_REQUEST_BYTES} without its data, the most that --request-bytes permits"
         )
     } else {
-        format!("longer than {limit} bytes, as --request-bytes permits")
+        format!("longer than {limit} bytes, the most that --request-bytes permits")
     }
 }
 

@@ -111,7 +111,7 @@ fn spawn(
             Ok(Ok(())) => {}
             Ok(Err(error)) => signals.fail(sentence(name, &error)),
             Err(_) => signals.fail(format!(
-                "the {name} thread panicked; that is a bug, please report it"
+                "the {name} thread panicked; this is a bug, please report it"
             )),
         }
     })
@@ -191,11 +191,11 @@ fn write_snapshots<F: Files>(
 
 fn sentence(what: &str, error: &io::Error) -> String {
     let remedy = if is_full(error) {
-        "make room on that disk and start again"
+        "free up space on that disk and restart the server"
     } else if lacks_descriptors(error) {
-        "raise the limit of open files (LimitNOFILE of a systemd unit, or ulimit -n) and start again"
+        "raise the open file limit (LimitNOFILE in the systemd unit, or ulimit -n) and restart the server"
     } else {
-        "look at the disk and the kernel's log before starting again"
+        "check the disk and the kernel log before restarting the server"
     };
     format!(
         "writing to the {what} failed ({error}); nothing that was acknowledged is lost; {remedy}"
@@ -257,9 +257,9 @@ mod tests {
         for (code, remedy) in [
             (libc::EMFILE, "LimitNOFILE"),
             (libc::ENFILE, "LimitNOFILE"),
-            (libc::ENOSPC, "make room"),
-            (libc::EDQUOT, "make room"),
-            (libc::EIO, "look at the disk"),
+            (libc::ENOSPC, "free up space"),
+            (libc::EDQUOT, "free up space"),
+            (libc::EIO, "check the disk"),
         ] {
             let said = sentence("log", &io::Error::from_raw_os_error(code));
             assert!(said.contains(remedy), "{said}");

@@ -57,7 +57,7 @@ pub struct Counters {
     pub sent: u64,
     /// Messages to peers that were dropped because a queue was full or a link down.
     pub dropped: u64,
-    /// Writes handed to the disk.
+    /// Log writes submitted to the disk.
     pub writes: u64,
 }
 
@@ -412,7 +412,7 @@ impl NodeHandle {
         }
     }
 
-    /// Queues a reply that the connection has made itself, behind those to its earlier requests. The sink gets it
+    /// Queues a reply that the connection has made itself, after those to its earlier requests. The sink gets it
     /// back when it is due. With a reason in `close`, the connection is closed after this reply.
     pub fn ready_reply(&self, conn: ConnId, tag: u64, reply: Bytes, close: Option<CloseReason>) {
         let input = Input::ReadyReply {

@@ -83,7 +83,7 @@ impl Sample {
     }
 }
 
-/// Three digits behind the point are more than the buckets tell.
+/// Three decimal places already exceed the precision of the buckets.
 fn rounded(value: f64) -> f64 {
     (value * 1_000.0).round() / 1_000.0
 }

@@ -25,7 +25,7 @@ pub async fn next_connection(listener: &TcpListener, purpose: Purpose) -> (TcpSt
             Ok((_, address)) => turned_away(&address.to_string()),
             Err(error) if is_of_the_client(&error) => {}
             Err(error) => {
-                let text = || format!("no connection can be accepted for now: {error}");
+                let text = || format!("temporarily unable to accept connections: {error}");
                 note(Incident::TooManyFiles, text);
                 tokio::time::sleep(PAUSE).await;
             }
@@ -37,8 +37,7 @@ pub async fn next_connection(listener: &TcpListener, purpose: Purpose) -> (TcpSt
 pub(crate) fn turned_away(address: &str) {
     note(Incident::TooManyFiles, || {
         format!(
-            "turned away {address}: this process may open {} files, and the last are kept for the log, the members and \
-             monitoring; raise LimitNOFILE of the systemd unit, or `ulimit -n`",
+            "rejected a connection from {address}: this process may open {} files, and the remaining ones are reserved for the log, the members and monitoring; raise LimitNOFILE in the systemd unit, or `ulimit -n`",
             limit()
         )
     });

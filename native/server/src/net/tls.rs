@@ -161,7 +161,7 @@ impl Tls {
         let chain = session.peer_certificates().unwrap_or_default();
         if !self.fits_host(chain, socket, Some(host)).await {
             return Err(io::Error::other(format!(
-                "its certificate is not for {host}, which --member-verify-host demands; in zoo.cfg, \
+                "its certificate is not for {host}, as --member-verify-host requires; in zoo.cfg, \
                  ssl.quorum.hostnameVerification=false turns that off"
             )));
         }

@@ -120,7 +120,7 @@ impl Gate {
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => None,
             Err(error) => {
                 note(Incident::NoTls, || {
-                    format!("closed the connection of {address}: TLS failed: {error}")
+                    format!("closed the connection from {address}: TLS failed: {error}")
                 });
                 None
             }
@@ -136,7 +136,7 @@ impl Gate {
         match (proof.binding, &proof.subject) {
             _ if self.tls.is_none() => Ok(()),
             (None, _) if self.port_tls != PortTls::Required => Ok(()),
-            (None, _) => Err("this port takes TLS alone"),
+            (None, _) => Err("this port requires TLS"),
             (_, None) if needs => Err("this port asks for the certificate of a client"),
             _ => Ok(()),
         }

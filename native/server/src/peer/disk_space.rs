@@ -110,11 +110,11 @@ impl Peers {
             self.0.room.own_is_low.set(is_low);
             if is_low && !was_low {
                 tracing::warn!(
-                    "the disk of {} has less room than --disk-reserve-bytes: make some",
+                    "the disk of {} has less free space than --disk-reserve-bytes: free up space",
                     reserve.data.display()
                 );
             } else if was_low && !is_low {
-                tracing::info!("the disk has room again");
+                tracing::info!("the disk has enough free space again");
             }
             if reserve.is_snapshot_due(&hub, &mut saved) && is_low {
                 // The next check asks again if one is under way.
@@ -138,7 +138,7 @@ impl Peers {
                 && !is_closed
             {
                 tracing::warn!(
-                    "the disk of this leader is nearly full: member {to} is to lead instead"
+                    "this leader's disk is nearly full: transferring leadership to member {to}"
                 );
                 if let Err(why) = hub.admin(Admin::Transfer { to: Some(to) }).await {
                     tracing::warn!("the leadership was not transferred: {why}");

@@ -33,7 +33,7 @@ impl Peers {
     /// Waits until this member belongs to a cluster. The member with the lowest number forms the cluster.
     ///
     /// # Errors
-    /// Why the identity cannot be stored, or why this server must not join its cluster.
+    /// Why cannot store the member's identity, or why this server must not join its cluster.
     pub async fn formed(&self) -> Result<Cluster, String> {
         let mut reminder = interval(REMIND_EVERY);
         reminder.reset(); // The first tick would come at once.
@@ -100,7 +100,7 @@ impl Peers {
         let missing: Vec<String> = missing.collect();
         (!missing.is_empty()).then(|| {
             format!(
-                "the first start needs all members, and waits for {}",
+                "the first start needs all members: waiting for {}",
                 missing.join(" and ")
             )
         })
@@ -115,7 +115,7 @@ impl Peers {
         match &*self.0.why_it_joins.borrow() {
             _ if !identity.contacts.is_empty() => format!(
                 "this server is empty and its cluster exists, so it waits for `otterkeeper cluster add`, or for `otterkeeper \
-                 cluster replace {own}` if it has lost its disk. If a majority has lost theirs, see `otterkeeper recover`"
+                 cluster replace {own}` if it has lost its disk. If a majority of the members have lost their disks, see `otterkeeper recover`"
             ),
             Some(why) => why.clone(),
             None => "waiting to be added to a cluster by `otterkeeper cluster add`".into(),
@@ -177,7 +177,9 @@ impl Peers {
             self.store(identity)?;
             tracing::warn!("{}", self.waits_to_be_added());
         }
-        Err(format!("member {own} waits to be added to the cluster"))
+        Err(format!(
+            "member {own} is waiting to be added to the cluster"
+        ))
     }
 
     /// Finds out why members are missing.
@@ -189,7 +191,7 @@ impl Peers {
             }
             let address = peer.address.borrow().clone();
             let trouble = match listens(&address).await {
-                Ok(()) => "it answers: see its log".to_owned(),
+                Ok(()) => "it is reachable: check its log".to_owned(),
                 Err(error) => error,
             };
             peer.trouble.replace(trouble);
@@ -228,7 +230,7 @@ impl Peers {
     pub(super) async fn greet(&self, id: NodeId, address: &str) -> Result<Hello, String> {
         self.try_greet(id, address).await?.ok_or_else(|| {
             format!(
-                "no server answers at {address}: check the address, and whether the server runs"
+                "no server answers at {address}: check the address, and that the server is running"
             )
         })
     }
@@ -310,7 +312,7 @@ impl Peers {
         self.0
             .data
             .store(&identity)
-            .map_err(|error| format!("the identity cannot be stored: {error}"))?;
+            .map_err(|error| format!("cannot store the member's identity: {error}"))?;
         *self.0.identity.borrow_mut() = identity;
         for lane in self.0.peers.borrow().values().flat_map(|peer| &peer.lanes) {
             lane.replace();

@@ -67,8 +67,7 @@ impl Peers {
             return Ok(());
         }
         Err(format!(
-            "after this change there would be {voters} voters, and no majority of them could be reached, because \
-             member {} is away: start or remove that one first. --force makes the change all the same",
+            "after this change there would be {voters} voters, and no majority of them would be reachable, because member {} is down: start or remove it first, or use --force to make the change anyway",
             missing.join(" and member ")
         ))
     }
@@ -127,10 +126,10 @@ impl Peers {
             let side = if *ahead < 0 { "behind" } else { "ahead of" };
             let sentence = match have_majority {
                 true => format!(
-                    "the clock of member {id} is {seconds} s {side} those of the others: set the date of its machine"
+                    "the clock of member {id} is {seconds} s {side} the other members' clocks: correct the time on its machine"
                 ),
                 false => format!(
-                    "the clock of member {id} is {seconds} s {side} that of another member: set the one that is wrong"
+                    "the clock of member {id} is {seconds} s {side} that of another member: correct whichever is wrong"
                 ),
             };
             let subject = format!("the clock of member {id}");

@@ -197,11 +197,10 @@ impl Peers {
                 None => Err(NoReport::Silent),
                 Some(Err(refusal)) => Err(NoReport::Because(refusal)),
                 Some(Ok(hello)) if !hello.listed.iter().eq(self.0.listed.keys()) => {
-                    Err(NoReport::Because("it lists other voters: give all servers the newest server.N lines, which after a reconfig are in \
-                         the file of dynamicConfigFile, and restart those that differed"))
+                    Err(NoReport::Because("it lists different voters: give all servers the newest server.N lines, which after a reconfig are in the file named by dynamicConfigFile, and restart those that differed"))
                 }
                 Some(Ok(hello)) => hello.report.as_ref().ok_or(NoReport::Because(
-                    "it runs without --zoo-cfg, with --join or in an older version, or has met a cluster",
+                    "it runs without --zoo-cfg, with --join or on an older version, or has already contacted a cluster",
                 )),
             };
             match report {
@@ -368,7 +367,7 @@ impl Peers {
                 .is_some_and(|report| !import.is_behind(&report)),
         };
         if !fits {
-            return Err("it takes no part in this swap".into());
+            return Err("it is not part of this migration".into());
         }
         (server.replica, server.clients) = (hello.replica.number(), hello.clients);
         let _turn = self.0.swap.adding.lock().await;

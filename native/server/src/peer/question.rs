@@ -131,7 +131,7 @@ impl Peers {
                     let _ = asked.send(says);
                 }
             }
-            Err(error) => tracing::debug!(peer = %from, "a text is not understood: {error}"),
+            Err(error) => tracing::debug!(peer = %from, "cannot parse a text message: {error}"),
         }
     }
 }

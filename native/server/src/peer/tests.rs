@@ -157,13 +157,13 @@ fn the_first_start_says_what_is_wrong() {
         assert!(
             refusal
                 .sentence
-                .contains("both say that they are member 2: start one")
+                .contains("both claim to be member 2: start one")
         );
 
         one.look_for_missing().await;
         let waits = one.waits_for().unwrap();
         assert!(
-            waits.contains("waits for member 3 at 127.0.0.1:1 (Connection refused"),
+            waits.contains("waiting for member 3 at 127.0.0.1:1 (Connection refused"),
             "{waits}"
         );
     });

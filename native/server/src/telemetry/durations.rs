@@ -28,7 +28,7 @@ pub(crate) static LOG_WRITES: Durations = Durations::new();
 pub(crate) static COMMITS: Durations = Durations::new();
 /// Snapshots, from their first part until all is on the disk.
 pub(crate) static SNAPSHOTS: Durations = Durations::new();
-/// Times in which this member knew no leader.
+/// Duration of periods in which this member had no known leader.
 pub(crate) static LEADERLESS: Durations = Durations::new();
 /// Requests of clients, by operation, from the request to the reply.
 static REQUESTS: [Durations; Operation::ALL.len()] =

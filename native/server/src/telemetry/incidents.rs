@@ -26,7 +26,7 @@ pub(crate) enum Incident {
     LongRequest,
     /// A connection was closed: what came is no request.
     Malformed,
-    /// A connection was closed: it came without TLS or the certificate that it needs, or TLS failed.
+    /// A connection was closed: it connected without TLS or the certificate that it needs, or TLS failed.
     NoTls,
     /// A connection was closed: its address has too many.
     CrowdedAddress,
@@ -115,7 +115,7 @@ pub(crate) fn note(incident: Incident, sentence: impl FnOnce() -> String) {
     };
     let mut sentence = sentence();
     if 0 < unlogged {
-        sentence += &format!(" ({unlogged} more like it since the last such line)");
+        sentence += &format!(" ({unlogged} similar messages suppressed)");
     }
     match incident {
         Incident::SessionExpired => tracing::info!("{sentence}"),
@@ -131,7 +131,7 @@ pub(crate) fn client_is_ahead(address: &str, seen: Index, applied: Index) {
     }
     note(Incident::ClientAhead, || {
         format!(
-            "closed the connection of {address}: the client has seen zxid {:#x}, and this server has {:#x}; if the client \
+            "closed the connection from {address}: the client has seen zxid {:#x}, and this server has {:#x}; if the client \
              was connected to another cluster before, restart it",
             seen.0, applied.0
         )

@@ -129,7 +129,7 @@ fn write_lines(mut out: impl Write, queue: &Receiver<Vec<u8>>, counts: &Counts) 
         if told < lost {
             tracing::warn!(
                 lines = lost - told,
-                "lines of a log are missing, because they could not be written in time"
+                "log lines were dropped because they could not be written in time"
             );
             told = lost;
         }

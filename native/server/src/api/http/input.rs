@@ -35,8 +35,11 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequestParts<S> for Params<T> {
 /// The JSON of a request. No body is the same as an empty object.
 pub fn from_json<T: DeserializeOwned>(body: &Bytes) -> Result<T, Refusal> {
     let text: &[u8] = if body.is_empty() { b"{}" } else { body };
-    serde_json::from_slice(text)
-        .map_err(|error| Refusal::bad_request(format!("the body is not the JSON of this: {error}")))
+    serde_json::from_slice(text).map_err(|error| {
+        Refusal::bad_request(format!(
+            "the body is not valid JSON for this request: {error}"
+        ))
+    })
 }
 
 /// A body that may be very long. The node is told of it while it arrives.
@@ -104,7 +107,7 @@ impl Caller {
 /// The credentials of a request, each with its scheme: `Authorization: Basic` as of `curl --user`, or a scheme of
 /// ZooKeeper, such as `Authorization: digest USER:PASSWORD`. A client may send several.
 pub(super) fn credentials(headers: &HeaderMap) -> Result<Vec<(String, String)>, Refusal> {
-    const UNREADABLE: &str = "the header Authorization is not `digest USER:PASSWORD`, nor what `curl --user USER:PASSWORD` sends";
+    const UNREADABLE: &str = "the Authorization header must be `digest USER:PASSWORD` or Basic, as sent by `curl --user USER:PASSWORD`";
     let read = |value: &header::HeaderValue| {
         let (scheme, proof) = value.to_str().ok()?.split_once(' ')?;
         if !scheme.eq_ignore_ascii_case("basic") {

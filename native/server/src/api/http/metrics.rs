@@ -28,7 +28,7 @@ pub(super) fn metrics_of(site: &Site, monitor: &Monitor, security: &Security) ->
     let mut metrics = Metrics(String::new());
     let (name, help) = (
         "unprotected",
-        "1 for what every program can do that reaches this server, although only some should.",
+        "1 if this privileged action needs no authentication.",
     );
     metrics.head("gauge", name, help);
     for what in Unprotected::ALL {
@@ -111,55 +111,55 @@ fn process(site: &Site, metrics: &mut Metrics) {
         (
             "gauge",
             "peers_reached",
-            "Other members that this one is connected to.",
+            "Number of other members this member is connected to.",
             site.peers.reached() as u64,
         ),
         (
             "gauge",
             "open_files",
-            "Open files, connections included.",
+            "Open file descriptors, including connections.",
             open_files::count(),
         ),
         (
             "gauge",
             "open_files_limit",
-            "Limit on open files. Clients are turned away before it is reached.",
+            "Limit on open file descriptors. New clients are rejected before it is reached.",
             open_files::limit(),
         ),
         (
             "counter",
             "log_lines_lost_total",
-            "Lines that standard error did not take.",
+            "Log lines that could not be written to standard error.",
             logging::lost_lines(),
         ),
         (
             "counter",
             "audit_lines_lost_total",
-            "Lines that the file of the audit log did not take.",
+            "Lines that could not be written to the audit log.",
             audit::lost_lines(),
         ),
         (
             "counter",
             "writes_too_long_total",
-            "Writes that were refused because they are longer than --request-bytes.",
+            "Writes rejected for exceeding --request-bytes.",
             count(Incident::LongWrite),
         ),
         (
             "counter",
             "sessions_expired_total",
-            "Sessions of the cluster that expired since this server started.",
+            "Sessions that have expired in the cluster since this server started.",
             count(Incident::SessionExpired),
         ),
         (
             "counter",
             "slow_log_writes_total",
-            "Writes to the log that took longer than a second.",
+            "Log writes that took longer than one second.",
             count(Incident::SlowSync),
         ),
         (
             "gauge",
             "disk_nearly_full",
-            "1 while the disk has less room than --disk-reserve-bytes.",
+            "1 while free disk space is below --disk-reserve-bytes.",
             site.peers.lacks_room().0.into(),
         ),
         (
@@ -175,11 +175,11 @@ fn process(site: &Site, metrics: &mut Metrics) {
     metrics.head(
         "gauge",
         "build_info",
-        "Always 1; the label names the version.",
+        "Always 1; the label holds the version.",
     );
     metrics.sample("build_info", labels, 1);
     let name = "request_seconds";
-    let help = "Time from a client's request to its reply, by operation. Of the reads that need no step, one in 64 is timed.";
+    let help = "Client request latency, by operation. Fast-path reads are sampled at 1 in 64.";
     metrics.head("histogram", name, help);
     for operation in Operation::ALL {
         let label = format!("operation=\"{}\"", operation.name());
@@ -188,22 +188,22 @@ fn process(site: &Site, metrics: &mut Metrics) {
     for (name, help, durations) in [
         (
             "log_write_seconds",
-            "Time until a write to the log is on the disk.",
+            "Time to make a log write durable.",
             &LOG_WRITES,
         ),
         (
             "commit_seconds",
-            "Time until a quorum has what this leader has written to its log.",
+            "Time for a quorum to store the entries this leader has written to its log.",
             &COMMITS,
         ),
         (
             "snapshot_seconds",
-            "Time until a snapshot is on the disk.",
+            "Time to write a snapshot to disk.",
             &SNAPSHOTS,
         ),
         (
             "leaderless_seconds",
-            "Times in which this member knew no leader.",
+            "Duration of periods in which this member had no known leader.",
             &LEADERLESS,
         ),
     ] {
@@ -211,7 +211,7 @@ fn process(site: &Site, metrics: &mut Metrics) {
         metrics.histogram(name, "", durations);
     }
     let name = "connections_closed_total";
-    let help = "Client connections that this server closed, by reason.";
+    let help = "Client connections closed by this server, by reason.";
     metrics.head("counter", name, help);
     for incident in Incident::ALL {
         if let Some(reason) = incident.closing_reason() {
@@ -224,41 +224,45 @@ fn process(site: &Site, metrics: &mut Metrics) {
 fn counters(hub: &NodeHandle, metrics: &mut Metrics) {
     let counters = hub.counters();
     for (name, help, value) in [
-        ("steps_total", "Steps of the node.", counters.steps),
+        (
+            "steps_total",
+            "Steps executed by the node's event loop.",
+            counters.steps,
+        ),
         (
             "requests_total",
-            "Requests of clients that went through a step.",
+            "Client requests processed in a step of the event loop.",
             counters.requests,
         ),
         (
             "local_reads_total",
-            "Reads that were answered beside a step.",
+            "Reads served on the fast path, without a step of the event loop.",
             counters.reads,
         ),
         (
             "peer_messages_received_total",
-            "Messages from other members.",
+            "Messages received from other members.",
             counters.received,
         ),
         (
             "peer_messages_sent_total",
-            "Messages to other members.",
+            "Messages sent to other members.",
             counters.sent,
         ),
         (
             "peer_messages_dropped_total",
-            "Messages to other members that were dropped, because a queue was full or a connection down.",
+            "Messages to other members dropped because a queue was full or a connection was down.",
             counters.dropped,
         ),
         (
             "log_writes_total",
-            "Writes handed to the disk.",
+            "Log writes submitted to the disk.",
             counters.writes,
         ),
     ] {
         metrics.put("counter", name, help, value);
     }
-    let help = "Client connections.";
+    let help = "Open client connections.";
     metrics.put("gauge", "connections", help, hub.connections());
 }
 
@@ -271,96 +275,112 @@ fn state(view: View<'_>, metrics: &mut Metrics) {
     let has_lease = u64::from(view.lease().is_some());
     let sessions = view.machine().sessions().count() as u64;
     for (name, help, value) in [
-        ("is_leader", "1 while this member leads.", is_leader),
-        ("has_leader", "0 while no leader is known.", has_leader),
-        ("term", "Term of the last election.", view.term().0),
+        ("is_leader", "1 if this member is the leader.", is_leader),
+        (
+            "has_leader",
+            "1 if this member knows of a leader.",
+            has_leader,
+        ),
+        ("term", "Current Raft term.", view.term().0),
         (
             "commit_index",
-            "Last entry that a quorum has.",
+            "Index of the last committed entry.",
             view.commit().0,
         ),
         (
             "applied_index",
-            "Last entry in the state that clients see.",
+            "Index of the last entry applied to the state that clients see.",
             view.applied().0,
         ),
         (
             "durable_index",
-            "Last entry on this member's disk.",
+            "Index of the last entry on this member's disk.",
             view.durable().0,
         ),
         (
             "first_index",
-            "First entry in memory.",
+            "Index of the first entry in memory.",
             view.first_index().0,
         ),
-        ("last_index", "Last entry of the log.", view.last().index.0),
+        (
+            "last_index",
+            "Index of the last log entry.",
+            view.last().index.0,
+        ),
         (
             "stamp_ahead_ms",
             "The same as stamp_ahead_seconds, in milliseconds.",
             ahead,
         ),
-        ("znodes", "Znodes, the root included.", tree.count()),
+        (
+            "znodes",
+            "Number of znodes, including the root.",
+            tree.count(),
+        ),
         (
             "data_bytes",
-            "Bytes of all paths and data.",
+            "Total size of all paths and data, in bytes.",
             tree.data_bytes(),
         ),
-        ("sessions", "Open sessions of the cluster.", sessions),
+        ("sessions", "Open sessions in the cluster.", sessions),
         (
             "watches",
-            "Watches of this member's clients.",
+            "Watches set by this member's clients.",
             view.watches().len() as u64,
         ),
-        ("voters", "Members with a vote.", view.voters().len() as u64),
+        (
+            "voters",
+            "Number of voting members.",
+            view.voters().len() as u64,
+        ),
         (
             "has_lease",
-            "1 while this leader answers linearizable reads by its lease.",
+            "1 while this leader serves linearizable reads from its lease.",
             has_lease,
         ),
         (
             "log_bytes",
-            "Bytes of the entries in memory.",
+            "Bytes of log entries in memory.",
             view.log_bytes(),
         ),
         (
             "unapplied_bytes",
-            "Bytes of committed entries that wait for the disk.",
+            "Bytes of committed entries not yet durable on this member.",
             view.unapplied_bytes(),
         ),
         (
             "uncommitted_bytes",
-            "Bytes of entries behind the commit index.",
+            "Bytes of entries not yet committed.",
             view.uncommitted_bytes(),
         ),
         (
             "inflight_bytes",
-            "Bytes of entries on their way to other members.",
+            "Bytes of entries in flight to other members.",
             inflight,
         ),
         (
             "withheld_messages",
-            "Messages that wait for the disk.",
+            "Messages held back until a disk write completes.",
             view.withheld().len() as u64,
         ),
         (
             "withheld_bytes",
-            "Bytes of these messages.",
+            "Bytes of messages held back until a disk write completes.",
             view.withheld_bytes(),
         ),
         (
             "waiting_reads",
-            "Linearizable reads that wait at this leader.",
+            "Linearizable reads waiting on this leader.",
             view.waiting_reads() as u64,
         ),
         (
             "pending_commands",
-            "Writes of this member's clients that are not applied.",
+            "Writes from this member's clients that are not yet applied.",
             view.pending_commands() as u64,
         ),
         (
             "pending_bytes",
-            "Bytes of these writes.",
+            "Bytes of writes from this member's clients that are not yet applied.",
             view.pending_bytes(),
         ),
     ] {
@@ -369,11 +389,11 @@ fn state(view: View<'_>, metrics: &mut Metrics) {
     metrics.put(
         "counter",
         "requests_throttled_total",
-        "Requests that were refused because clients of one identity sent more than --requests-per-second.",
+        "Requests rejected because the clients of one identity exceeded --requests-per-second.",
         view.refused_by_rate(),
     );
     let seconds = format!("{}.{:03}", ahead / 1_000, ahead % 1_000);
-    let help = "How far the timestamps of the log are ahead of this machine's clock.";
+    let help = "How far the log's timestamps are ahead of this machine's clock.";
     metrics.put("gauge", "stamp_ahead_seconds", help, seconds);
 }
 
@@ -393,21 +413,17 @@ fn quotas(view: View<'_>, metrics: &mut Metrics) {
             metrics.sample(&name, &format!("{{path=\"{path}\"}}"), value(quota));
         }
     };
-    put("znodes", "Znodes below a path with a quota.", &|(
-        _,
-        _,
-        used,
-    )| {
-        used.count
-    });
-    put("bytes", "Bytes below a path with a quota.", &|(
-        _,
-        _,
-        used,
-    )| {
-        used.bytes
-    });
-    let help = "1 if a subtree holds more than its quota.";
+    put(
+        "znodes",
+        "Number of znodes in a subtree that has a quota.",
+        &|(_, _, used)| used.count,
+    );
+    put(
+        "bytes",
+        "Bytes stored in a subtree that has a quota.",
+        &|(_, _, used)| used.bytes,
+    );
+    let help = "1 if the subtree exceeds its quota.";
     put("exceeded", help, &|(_, limits, used)| {
         i64::from(limits.is_exceeded(*used))
     });

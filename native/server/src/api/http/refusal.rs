@@ -44,7 +44,7 @@ impl Refusal {
         };
         let message = match error {
             Error::MarshallingError => {
-                format!("{path}: the data is longer than --request-bytes of the servers permits")
+                format!("{path}: the data is longer than the servers' --request-bytes permits")
             }
             _ => format!("{path}: {error}"),
         };

@@ -158,7 +158,7 @@ pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
     }
     match hub.with_view(is_removed) {
         true => Err(Refusal::unavailable(
-            "this server was removed from its cluster: stop it, or move its data directory aside to add it anew",
+            "this server was removed from its cluster: stop it, or move its data directory aside to add it again",
         )),
         false => Ok(hub),
     }
@@ -192,7 +192,7 @@ pub(super) fn may_enter(
     origin: Option<&str>,
     names: &[String],
 ) -> Result<(), Refusal> {
-    let host = host.ok_or_else(|| Refusal::bad_request("a Host header is missing"))?;
+    let host = host.ok_or_else(|| Refusal::bad_request("the Host header is missing"))?;
     let Some(origin) = origin else {
         return Ok(());
     };
@@ -208,8 +208,7 @@ pub(super) fn may_enter(
     if !same(origin) {
         let why = format!(
             "pages of other sites may not connect to this server: the request has Origin {origin} but Host {host}. A \
-             proxy must pass the browser's Host on, in nginx by `proxy_set_header Host $http_host`, and --host-name \
-             must have that name"
+             proxy must forward the browser's Host header (in nginx, `proxy_set_header Host $http_host`), and --host-name must include that name"
         );
         return Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why));
     }
@@ -220,7 +219,7 @@ pub(super) fn may_enter(
 /// pages can neither change nor remove. A page that reaches this server by DNS rebinding has a public name.
 pub(super) fn may_read(headers: &HeaderMap, names: &[String]) -> Result<(), Refusal> {
     let host = text_of(headers, header::HOST);
-    let host = host.ok_or_else(|| Refusal::bad_request("a Host header is missing"))?;
+    let host = host.ok_or_else(|| Refusal::bad_request("the Host header is missing"))?;
     let may_be_browser = headers.contains_key(header::ACCEPT_ENCODING);
     match !may_be_browser || is_known(&host, names) || is_private(host_of(&host)) {
         true => Ok(()),
@@ -229,8 +228,7 @@ pub(super) fn may_read(headers: &HeaderMap, names: &[String]) -> Result<(), Refu
 }
 
 fn unknown_name() -> Refusal {
-    let why = "this server is not known by that name: add it with --host-name. A proxy must pass the browser's Host on, \
-               in nginx by `proxy_set_header Host $http_host`";
+    let why = "this server is not known by that name: add it with --host-name. A proxy must forward the browser's Host header (in nginx, `proxy_set_header Host $http_host`)";
     Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why)
 }
 

@@ -96,7 +96,7 @@ async fn describe() -> impl IntoResponse {
 
 pub async fn no_route(request: Request) -> Refusal {
     let why = format!(
-        "there is no {}: GET /api/v1 describes what there is",
+        "there is no {}: GET /api/v1 lists the available routes",
         request.uri().path()
     );
     Refusal::new(StatusCode::NOT_FOUND, "NO_ROUTE", why)

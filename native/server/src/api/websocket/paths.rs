@@ -38,7 +38,7 @@ fn path_of_read(read: &Read) -> Option<Cow<'_, str>> {
 
 fn path_of_change(op: &Op) -> Cow<'_, str> {
     match op {
-        // The number comes behind the path, so that this may end with a slash.
+        // The number comes after the path, so that this may end with a slash.
         Op::Create { path, mode, .. } if mode.is_sequential() && path.ends_with('/') => {
             format!("{path}0").into()
         }

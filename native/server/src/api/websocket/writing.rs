@@ -27,7 +27,7 @@ const PIECES: usize = 32;
 
 const SLOW: End = End::CutOff(
     Incident::SlowReader,
-    Cow::Borrowed("it does not take its replies"),
+    Cow::Borrowed("the client is not reading its replies"),
 );
 
 /// A step of writing to a WebSocket.

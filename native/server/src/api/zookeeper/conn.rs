@@ -77,7 +77,7 @@ impl From<crate::net::jute::Malformed> for End {
 /// The client gets no error, so that it tries its next server.
 impl From<WrongEnsemble> for End {
     fn from(WrongEnsemble(name): WrongEnsemble) -> Self {
-        let why = format!("it expects the ensemble {name:?}, which is no --ensemble-name");
+        let why = format!("it expects the ensemble {name:?}, which does not match --ensemble-name");
         Self::CutOff(Incident::WrongEnsemble, why)
     }
 }
@@ -129,7 +129,7 @@ pub(super) async fn run(
                 conn.socket().reset_on_close();
             }
             note(incident, || {
-                format!("closed the connection of {address}: {why}")
+                format!("closed the connection from {address}: {why}")
             });
         }
     }
@@ -371,7 +371,7 @@ impl Connection {
                 Err(End::CutOff(Incident::LongRequest, why))
             }
             Err(_) => {
-                let why = format!("a packet began with the length {length}");
+                let why = format!("a packet has the invalid length {length}");
                 Err(End::CutOff(Incident::Malformed, why))
             }
         }
@@ -402,13 +402,13 @@ impl Connection {
         RESUMED.add((hello.connect.session.0 != 0).into());
         self.seen = hello.connect.last_zxid;
         if self.server.hub.is_crowded(&self.address) {
-            let why = "its address has as many clients as --connections-per-address permits";
+            let why = "its address has reached the --connections-per-address limit";
             return Err(End::CutOff(Incident::CrowdedAddress, why.into()));
         }
         let sink = Box::new(Sink(Rc::clone(&self.out)));
         let opened = self.server.hub.open(self.address.clone(), sink);
         let id = opened.map_err(|_| {
-            let why = "there are as many clients as --connections permits";
+            let why = "the server has reached its --connections limit";
             End::CutOff(Incident::TooManyConnections, why.into())
         })?;
         self.stage = Stage::Open(id);

@@ -93,7 +93,7 @@ fn header(out: &mut Vec<u8>, xid: i32, zxid: Index, code: i32) {
     head(out, xid, zxid, code);
 }
 
-/// The rest of a refusal behind its xid and zxid.
+/// The rest of a refusal after its xid and zxid.
 pub(super) fn refusal(code: i32) -> Bytes {
     Bytes::copy_from_slice(&code.to_be_bytes())
 }

@@ -37,7 +37,7 @@ impl Archive {
         let is_good = |(time, path): &(SystemTime, PathBuf)| {
             let verified = || verify(BufReader::new(File::open(path)?));
             let warn =
-                |error: &_| tracing::warn!("{} is not a good backup: {error}", path.display());
+                |error: &_| tracing::warn!("{} is not a valid backup: {error}", path.display());
             *time <= now && verified().inspect_err(warn).is_ok()
         };
         let newest = self.list(str::is_empty)?.into_iter().find(is_good);
@@ -58,7 +58,7 @@ impl Archive {
         self.write(&path, pieces).map_err(named)?;
         if let Err(error) = self.prune(&path) {
             let directory = self.directory.display();
-            tracing::warn!("old backups in {directory} cannot be deleted: {error}");
+            tracing::warn!("cannot delete old backups in {directory}: {error}");
         }
         Ok(path)
     }

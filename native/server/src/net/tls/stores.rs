@@ -106,7 +106,8 @@ fn jks(bytes: &[u8], password: Option<&str>) -> Result<Vec<Entry>, String> {
         .chars()
         .map(u8::try_from)
         .collect();
-    let latin1 = latin1.map_err(|_| "the password of a JKS store must fit Latin-1")?;
+    let latin1 =
+        latin1.map_err(|_| "the password of a JKS store must contain only Latin-1 characters")?;
     if !is_intact(bytes, &latin1) {
         return Err(locked(password));
     }

@@ -115,7 +115,7 @@ impl Peers {
         self.compare_levels(hello).or_else(wait)?;
         match (&identity.cluster, &hello.cluster) {
             (Some(ours), Some(theirs)) if ours.id != theirs.id => wait(format!(
-                "members {from} and {own} belong to two clusters: {KEEP_ONE_CLUSTER}"
+                "members {from} and {own} belong to different clusters: {KEEP_ONE_CLUSTER}"
             )),
             (Some(ours), theirs) => {
                 self.refuse_twin(hello)?;
@@ -133,11 +133,11 @@ impl Peers {
             (None, None) if self.is_joining() || hello.joins => {
                 let waiting = if hello.joins { from } else { own };
                 wait(format!(
-                    "member {waiting} waits to be added to a cluster that exists"
+                    "member {waiting} is waiting to be added to an existing cluster"
                 ))
             }
             (None, None) if !hello.listed.iter().eq(self.0.listed.keys()) => wait(format!(
-                "members {from} and {own} have different lists of members: check --peer"
+                "members {from} and {own} have different member lists: check --peer"
             )),
             (None, None) => {
                 self.refuse_twin(hello)?;

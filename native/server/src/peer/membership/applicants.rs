@@ -34,7 +34,7 @@ pub(crate) struct Applicant {
 
 fn still_runs(id: NodeId) -> String {
     format!(
-        "member {id} still runs with its data directory: give the empty server another --id, unless you mean to retire that disk"
+        "member {id} is still running with its data directory: give the empty server a different --id, unless you mean to retire that disk"
     )
 }
 
@@ -99,7 +99,7 @@ impl Peers {
         let command = match self.0.members.borrow().member(*id) {
             Some(old) if self.runs(old) => {
                 return format!(
-                    "an empty server waits at {address}, but {}",
+                    "an empty server is waiting at {address}, but {}",
                     still_runs(*id)
                 );
             }
@@ -108,10 +108,11 @@ impl Peers {
         };
         let at = if address.is_empty() { "" } else { " at " };
         let obstacle = applicant.obstacle.as_ref();
-        let obstacle =
-            obstacle.map_or_else(String::new, |why| format!(" (auto-join does not: {why})"));
+        let obstacle = obstacle.map_or_else(String::new, |why| {
+            format!(" (auto-join has not added it: {why})")
+        });
         format!(
-            "the empty server {id}{at}{address} waits: `{command} --server {}` takes it in{obstacle}",
+            "the empty server {id}{at}{address} is waiting: add it with `{command} --server {}`{obstacle}",
             self.own_admin_address()
         )
     }
@@ -144,7 +145,7 @@ impl Peers {
             [one] => one.member.address.clone(),
             _ => {
                 return Err(format!(
-                    "several servers wait as member {id}: stop all but one"
+                    "several servers are waiting to join as member {id}: stop all but one"
                 ));
             }
         };
@@ -170,7 +171,7 @@ impl Peers {
                     let id = applicant.member.id;
                     self.0
                         .warnings
-                        .warn(&format!("server {id} waits to be added: {why}"));
+                        .warn(&format!("server {id} is waiting to be added: {why}"));
                 }
                 let mut applicants = self.0.applicants.borrow_mut();
                 if let Some(it) = applicants
@@ -214,7 +215,7 @@ impl Peers {
             .filter(|it| it.member.id == *id)
             .count()
         {
-            return Err("two servers have this number".into());
+            return Err("two servers have this ID".into());
         }
         if address.is_empty() {
             return Err("it advertises no address: set --advertise".into());
@@ -227,7 +228,7 @@ impl Peers {
         let Some(request) = decide()? else {
             return Ok(());
         };
-        tracing::info!("auto-join adds the empty server at {address} as member {id}");
+        tracing::info!("auto-join is adding the empty server at {address} as member {id}");
         hub.admin(Admin::Reconfigure(request)).await
     }
 }

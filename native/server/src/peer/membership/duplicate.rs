@@ -34,12 +34,10 @@ impl Peers {
         let is_copy = peer.replica.borrow().as_ref() == Some(&hello.replica);
         let remedy = match is_copy {
             true => "one uses a copy of the other's data directory. Stop the copy",
-            false => "start one of them with another --id",
+            false => "start one of them with a different --id",
         };
         Err(Refusal {
-            sentence: format!(
-                "{present} and {other} both say that they are member {from}: {remedy}"
-            ),
+            sentence: format!("{present} and {other} both claim to be member {from}: {remedy}"),
             // A member that is started again may be faster than the end of its old connections. An empty server
             // under the number of a member waits in vain.
             r#final: !is_copy && self.0.identity.borrow().cluster.is_some(),

@@ -25,7 +25,7 @@ impl Peers {
             for applicant in self.applicants() {
                 let id = applicant.member.id;
                 if let Err(why) = self.add_listed(&hub, applicant.member).await {
-                    let sentence = format!("server {id} waits to be added: {why}");
+                    let sentence = format!("server {id} is waiting to be added: {why}");
                     self.0.warnings.warn(&sentence);
                 }
             }
@@ -51,7 +51,7 @@ impl Peers {
         if self.meet(*id, address).await?.replica.number() != member.replica {
             return Err(format!("another server answers at {address}"));
         }
-        tracing::info!("the mirror adds the listed server at {address} as member {id}");
+        tracing::info!("the mirror is adding the listed server at {address} as member {id}");
         hub.admin(Admin::Reconfigure(request)).await
     }
 }

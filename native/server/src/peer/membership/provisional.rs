@@ -59,7 +59,7 @@ impl Peers {
                 sleep(CHECK_EVERY).await;
                 peers.establish_if_joined(&hub);
             }
-            tracing::info!("a majority of the peer list has joined: clients are served");
+            tracing::info!("a majority of the peer list has joined: now serving clients");
             hub.notify(Notice::Provisional(false));
         });
     }
@@ -80,7 +80,7 @@ impl Peers {
         if !self.0.awaited.take().is_empty()
             && let Err(error) = self.0.data.set_awaited(None)
         {
-            tracing::warn!("the file provisional in the data directory cannot be removed: {error}");
+            tracing::warn!("cannot remove the file `provisional` from the data directory: {error}");
         }
     }
 
@@ -139,7 +139,7 @@ impl Peers {
         }
         match self.rivals(|it| it.is_established) {
             running if self.is_provisional() && !running.is_empty() => Err(format!(
-                "members of a cluster that has served clients still run ({}), and this one is new: {KEEP_ONE_CLUSTER}",
+                "members of a cluster that has served clients are still running ({}), and this one is new: {KEEP_ONE_CLUSTER}",
                 list(&running)
             )),
             _ => Ok(()),
@@ -151,7 +151,7 @@ impl Peers {
         let (awaited, rivals) = (self.0.awaited.borrow(), self.rivals(|_| true));
         let remedy = match rivals.is_empty() {
             true if self.import().is_some() => {
-                "They are added automatically while they run".to_owned()
+                "They are added automatically once they are running".to_owned()
             }
             true => {
                 "Start the others with empty data directories, and run `otterkeeper cluster add`"

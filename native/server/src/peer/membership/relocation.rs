@@ -118,7 +118,7 @@ impl Peers {
             let differs = ![&member.address, ""].contains(&&*peer.listed);
             if differs && had != Some(&member.address) {
                 tracing::warn!(
-                    "member {} is at {} by --peer, and at {} by the configuration of the cluster: both are tried",
+                    "member {} is at {} according to --peer, but at {} according to the cluster configuration: trying both",
                     member.id,
                     peer.listed,
                     member.address
@@ -143,7 +143,7 @@ impl Peers {
                 *self.0.identity.borrow_mut() = identity;
                 said.has_new_clients = false;
             }
-            Err(error) => tracing::warn!("the identity cannot be stored: {error}"),
+            Err(error) => tracing::warn!("cannot store the member's identity: {error}"),
         }
     }
 
@@ -167,7 +167,7 @@ impl Peers {
             let request = Admin::Reconfigure(Reconfigure { version, change });
             // Another member may have been faster. What is left is found by the next comparison.
             if let Err(why) = hub.admin(request).await {
-                tracing::debug!("new addresses were not taken over: {why}");
+                tracing::debug!("the new addresses were not applied: {why}");
             }
         }
     }

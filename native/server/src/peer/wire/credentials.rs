@@ -118,15 +118,15 @@ impl Peers {
             (Some(_), None) if security.allows_plain_members => lacks_secret = true,
             (Some(_), None) => return refuse("it was started without --member-secret"),
             (Some(secret), Some(_)) if channel.is_proved(secret, end, &hello.proof) => {}
-            (Some(_), Some(_)) => return refuse("it has another --member-secret"),
+            (Some(_), Some(_)) => return refuse("it has a different --member-secret"),
         }
         let outcome = if security.member_authorities.is_some() && !channel.has_certificate {
             refuse(match security.verifies_member_hosts {
                 true => "it has no certificate for its host from an authority in --member-ca",
-                false => "it has no certificate of an authority in --member-ca",
+                false => "it has no certificate from an authority in --member-ca",
             })
         } else if security.certificate.is_some() && !channel.is_encrypted {
-            refuse("it came without TLS: see --allow-plain")
+            refuse("it connected without TLS: see --allow-plain")
         } else {
             Ok(())
         };

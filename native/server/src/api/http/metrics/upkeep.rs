@@ -11,7 +11,7 @@ use crate::telemetry::certificate_expiry;
 
 pub(super) fn put(metrics: &mut Metrics) {
     let name = "certificate_expiry_timestamp_seconds";
-    let help = "Unix time at which the first certificate in the file of this setting expires.";
+    let help = "Unix time at which the first certificate in this setting's file expires.";
     metrics.head("gauge", name, help);
     for (setting, end) in certificate_expiry::earliest() {
         let end = end
@@ -24,9 +24,12 @@ pub(super) fn put(metrics: &mut Metrics) {
     };
     let age = progress.age(SystemTime::now());
     let age = age.map_or("+Inf".to_owned(), |age| age.as_secs().to_string());
-    let help = "Age of this member's last good scheduled backup; +Inf if it has none.";
+    let help = "Age of this member's last successful scheduled backup; +Inf if it has none.";
     metrics.put("gauge", "backup_age_seconds", help, age);
-    let (help, interval) = ("The setting backup-interval.", progress.interval.as_secs());
+    let (help, interval) = (
+        "Value of the backup-interval setting.",
+        progress.interval.as_secs(),
+    );
     metrics.put("gauge", "backup_interval_seconds", help, interval);
     let help = "Scheduled backups that failed.";
     metrics.put("counter", "backup_failures_total", help, progress.failures);
@@ -34,9 +37,9 @@ pub(super) fn put(metrics: &mut Metrics) {
 
 pub(super) fn put_mirror(view: View<'_>, metrics: &mut Metrics) {
     let is_mirror = view.machine().is_mirror();
-    let help = "1 while the cluster mirrors a ZooKeeper, and takes no writes.";
+    let help = "1 while the cluster mirrors a ZooKeeper ensemble and accepts no writes.";
     metrics.put("gauge", "mirror", help, u8::from(is_mirror));
-    let help = "1 on the member that is bringing ZooKeeper's changes into a mirror.";
+    let help = "1 on the member that is copying ZooKeeper's changes into the mirror.";
     metrics.put(
         "gauge",
         "mirror_feeding",

@@ -16,17 +16,29 @@ pub(super) fn put(monitor: &Monitor, metrics: &mut Metrics) {
             || summaries.iter().any(|summary| key.ends_with(summary.name));
         // A version and a state are no numbers.
         if !follows && value.parse::<f64>().is_ok() {
-            metrics.head_of("gauge", &key, "As ZooKeeper's.");
+            metrics.head_of(
+                "gauge",
+                &key,
+                "Equivalent to the ZooKeeper metric of the same name.",
+            );
             metrics.sample_of(&key, "", value);
         }
     }
     for (name, value) in counters {
-        metrics.head_of("counter", name, "As ZooKeeper's.");
+        metrics.head_of(
+            "counter",
+            name,
+            "Equivalent to the ZooKeeper metric of the same name.",
+        );
         metrics.sample_of(name, "", value);
     }
     for summary in summaries {
         let name = summary.name;
-        metrics.head_of("summary", name, "As ZooKeeper's, in milliseconds.");
+        metrics.head_of(
+            "summary",
+            name,
+            "Equivalent to the ZooKeeper metric of the same name, in milliseconds.",
+        );
         for (part, text) in QUANTILES {
             let labels = format!("{{quantile=\"{text}\"}}");
             let quantile = Durations::quantile_ms(&summary.durations, part);

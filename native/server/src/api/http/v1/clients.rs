@@ -65,8 +65,11 @@ pub(in crate::api::http) async fn watches(
     }
     let after = query.after.map(|after| {
         let place = after.parse::<WatchPlace>();
-        place
-            .map_err(|()| Refusal::bad_request(format!("{after:?} is not the `next` of an answer")))
+        place.map_err(|()| {
+            Refusal::bad_request(format!(
+                "{after:?} is not the `next` value of an earlier response"
+            ))
+        })
     });
     let filter = WatchFilter {
         after: after.transpose()?,
@@ -90,7 +93,7 @@ async fn admit(
     let names = site.get(|site| site.host_names.clone()).await?;
     may_read(headers, &names)?;
     SEARCHES.try_acquire().map_err(|_| {
-        let why = "as many searches as this server makes at a time are under way: try again later";
+        let why = "too many searches are in progress on this server: try again later";
         Refusal::unavailable(why)
     })
 }
@@ -112,7 +115,7 @@ fn session_of(text: Option<String>) -> Result<Option<u64>, Refusal> {
         Some(digits) => u64::from_str_radix(digits, 16),
         None => text.parse(),
     };
-    let why = || format!("{text:?} is not the number of a session, such as 3 or 0x3");
+    let why = || format!("{text:?} is not a session ID, such as 3 or 0x3");
     number.map(Some).map_err(|_| Refusal::bad_request(why()))
 }
 

@@ -65,11 +65,12 @@ pub(in crate::api::http) async fn show(
 async fn follow(stage: Stage, arrival: &Arrival) -> Result<Response, Refusal> {
     if !arrival.may_stay {
         turned_away(&arrival.address.to_string());
-        let why = "this server has no open files left for another viewer: see LimitNOFILE";
+        let why = "this server has no file descriptors left for another viewer: raise LimitNOFILE";
         return Err(Refusal::unavailable(why));
     }
     let place = stage.places.try_acquire_owned().map_err(|_| {
-        let why = format!("{VIEWERS} viewers follow the cluster here: ask another server");
+        let why =
+            format!("this server has reached its limit of {VIEWERS} viewers: try another server");
         Refusal::unavailable(why)
     })?;
     let (states, unread) = mpsc::channel(UNREAD);

@@ -94,7 +94,7 @@ pub(in crate::api::http) async fn put(
 ) -> Result<Json<api::Member>, Refusal> {
     let wanted: NewMember = from_json(&body)?;
     if wanted.url.is_none() {
-        let why = "a new member needs its url, as ws://HOST:PORT";
+        let why = "a new member needs a url of the form ws://HOST:PORT";
         return Err(Refusal::bad_request(why));
     }
     on_node(&state.0, &headers, move |site, hub| {
@@ -247,7 +247,7 @@ async fn change(site: &Site, hub: &NodeHandle, change: Change, force: bool) -> R
         });
         if !is_same {
             return Err(format!(
-                "{why}: the members have changed meanwhile, see `otterkeeper cluster status`"
+                "{why}: the membership has changed in the meantime; see `otterkeeper cluster status`"
             ));
         }
         if !is_newer || until < Instant::now() {
@@ -279,12 +279,12 @@ async fn new_member(
     standing: MemberRole,
 ) -> Result<Member, Refusal> {
     if !id.is_valid() {
-        let why = format!("a member's number is at most {}", NodeId::MAX_SERVER_ID);
+        let why = format!("a member ID can be at most {}", NodeId::MAX_SERVER_ID);
         return Err(Refusal::bad_request(why));
     }
     if !hub.with_view(|view| view.machine().allows_member(id)) {
         return Err(Refusal::bad_request(format!(
-            "member number {id} is not between 1 and 255: run `otterkeeper cluster raise-level` first"
+            "member ID {id} is not between 1 and 255: run `otterkeeper cluster raise-level` first"
         )));
     }
     let address = host_port_of(url)
@@ -293,7 +293,7 @@ async fn new_member(
         let members = view.configuration().members();
         if members.iter().any(|member| member.id == id) {
             return Err(Refusal::conflict(format!(
-                "{id} is already a member: `otterkeeper cluster replace {id}` swaps in a new disk, and `cluster promote {id}` gives a learner its vote"
+                "{id} is already a member: `otterkeeper cluster replace {id}` swaps in a new disk, and `cluster promote {id}` makes a learner a voter"
             )));
         }
         match members.iter().find(|member| member.address == address) {

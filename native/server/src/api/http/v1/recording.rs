@@ -1,5 +1,5 @@
 //! `GET /api/v1/flight` answers with what this server's flight recorder has. With `?data` the file has the snapshot on the
-//! disk and the committed entries behind it too, so that the page can apply them again.
+//! disk and the committed entries after it too, so that the page can apply them again.
 //!
 //! The recording itself shows no data of clients, but which members there are and what each did when, so it is for
 //! administrators. With data it shows what a backup shows, and has the same demands.
@@ -74,12 +74,12 @@ pub(in crate::api::http) async fn flight(
         let kind = [(header::CONTENT_TYPE, "application/octet-stream")];
         return Ok((kind, body).into_response());
     }
-    let why = "the snapshot on the disk cannot be read, or others replace it: try again later";
+    let why = "the snapshot on disk cannot be read, or keeps being replaced by newer ones: try again later";
     Err(Refusal::unavailable(why))
 }
 
 fn nothing() -> Refusal {
-    let why = "this server has no flight recorder: see its setting --flight-bytes";
+    let why = "this server has no flight recorder: enable it with --flight-bytes";
     Refusal::new(StatusCode::NOT_FOUND, "NO_RECORDING", why)
 }
 

@@ -76,7 +76,7 @@ impl Visit {
             let reply = visit.call(Request::Auth { scheme, proof }).await?;
             reply
                 .result
-                .map_err(|error| Refusal::of(error, "the header Authorization"))?;
+                .map_err(|error| Refusal::of(error, "the Authorization header"))?;
         }
         Ok(visit)
     }
@@ -95,7 +95,7 @@ impl Visit {
                 Err(Refusal::unavailable(cause))
             }
             Ok(Some(Err(CloseReason::Leaderless))) => Err(Refusal::unavailable(
-                "there is no leader: a majority of the members must run and reach each other",
+                "there is no leader: a majority of the members must be running and able to reach each other",
             )),
             Ok(Some(Err(CloseReason::AuthFailed))) => Err(Refusal::new(
                 StatusCode::UNAUTHORIZED,
@@ -105,7 +105,7 @@ impl Visit {
             Ok(_) | Err(_) => Err(Refusal::new(
                 StatusCode::SERVICE_UNAVAILABLE,
                 Error::OutcomeUnknown.name(),
-                "the cluster did not answer in time: a change may have been made, so look before you repeat it",
+                "the cluster did not answer in time: a change may have been made, so check before you retry",
             )),
         }
     }

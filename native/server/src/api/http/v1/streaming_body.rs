@@ -37,7 +37,8 @@ impl Slot {
     pub(in crate::api::http) fn take() -> Result<Self, Refusal> {
         let slot = SLOTS.try_acquire();
         slot.map(Self).map_err(|_| {
-            let why = "as many exports and backups as this server makes at a time are under way: try again later";
+            let why =
+                "too many exports and backups are in progress on this server: try again later";
             Refusal::unavailable(why)
         })
     }

@@ -49,6 +49,7 @@ pub(in crate::api::http) async fn withdraw(
 }
 
 fn reply(report: Option<TakeOver>) -> Result<Json<TakeOver>, Refusal> {
-    let why = "this server follows no ZooKeeper: ask the member that runs `otterkeeper mirror`";
+    let why =
+        "this server is not mirroring ZooKeeper: ask the member that runs `otterkeeper mirror`";
     report.map(Json).ok_or_else(|| Refusal::conflict(why))
 }

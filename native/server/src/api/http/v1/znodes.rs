@@ -69,7 +69,7 @@ pub(in crate::api::http) async fn get(
             Some(outage) => Err(Refusal::unavailable(outage.to_string())),
             None => view
                 .identities(&caller.address, &caller.verified, &caller.proofs)
-                .map_err(|error| Refusal::of(error, "the header Authorization")),
+                .map_err(|error| Refusal::of(error, "the Authorization header")),
         })?;
         Ok(Some(hub.read(local, ids)))
     });
@@ -168,7 +168,7 @@ pub(in crate::api::http) async fn delete(
         Condition::Version(version) => version,
         Condition::None | Condition::Present => -1,
         Condition::Absent => {
-            let why = "If-None-Match has no meaning for a znode that is to be deleted";
+            let why = "If-None-Match is not supported when deleting a znode";
             return Err(Refusal::bad_request(why));
         }
     };
@@ -184,7 +184,7 @@ pub(in crate::api::http) async fn delete(
     }
 }
 
-/// The path of a request. The root has none behind `/api/v1/znodes`.
+/// The path of a request. The root has none after `/api/v1/znodes`.
 fn znode(path: Option<Path<String>>) -> Result<String, Refusal> {
     let path = path.map_or_else(String::new, |Path(path)| path);
     let path = format!("/{}", path.strip_suffix('/').unwrap_or(&path));
@@ -205,7 +205,7 @@ fn etag(version: i32) -> String {
 fn condition(headers: &HeaderMap) -> Result<Condition, Refusal> {
     let unclear = || {
         Refusal::bad_request(
-            "If-Match takes the ETag of an earlier answer, such as \"3\", or *; If-None-Match takes * alone",
+            "If-Match accepts the ETag of an earlier response, such as \"3\", or *; If-None-Match accepts only *",
         )
     };
     let (wanted, unwanted) = (header::IF_MATCH, header::IF_NONE_MATCH);

@@ -52,7 +52,7 @@ impl Connection {
             Sasl::Digest(Conversation::New) if kerberos::begins_login(token) => None,
             Sasl::Digest(conversation) => return self.digest_step(id, xid, conversation, token),
             Sasl::Kerberos(login) => Some(*login),
-            Sasl::Checking(..) => return self.fail(id, xid, "it sent a token out of turn"),
+            Sasl::Checking(..) => return self.fail(id, xid, "it sent an unexpected token"),
         };
         let Some(acceptor) = &self.security.logins.acceptor else {
             let why = "it uses Kerberos, and this server has no --kerberos-keytab";
@@ -66,7 +66,7 @@ impl Connection {
         match conversation.take(token, nonce, &self.server.users) {
             Ok(Step::Challenge(token)) => self.go_on(id, xid, Some(token.as_bytes())),
             Ok(Step::Done { token, user }) => self.log_in(id, xid, user, Some(token.as_bytes())),
-            Err(Failed) => self.fail(id, xid, "its DIGEST-MD5 response fits no --sasl-user"),
+            Err(Failed) => self.fail(id, xid, "its DIGEST-MD5 response matches no --sasl-user"),
         }
         self.sasl = Sasl::Digest(conversation);
     }

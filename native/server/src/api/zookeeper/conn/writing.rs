@@ -119,7 +119,7 @@ impl Connection {
             Poll::Ready(()) if self.stage == Stage::Ending => Err(End::Late),
             Poll::Ready(()) => {
                 let login = self.server.hub.limits().login;
-                let why = format!("no session was opened on it within {login:?}");
+                let why = format!("no session was opened within {login:?}");
                 Err(End::CutOff(Incident::NoSession, why))
             }
             Poll::Pending => Ok(()),
