@@ -310,7 +310,7 @@ fn reconfig_takes_zookeepers_texts() {
     assert_eq!(nobody.err(), Some(ErrorKind::WouldBlock));
     door.set_nonblocking(false).expect("a socket can wait");
     let knocks = thread::spawn(move || door.accept().is_ok());
-    refused(&["reconfig", "-add", &behind], true, "do not answer");
+    refused(&["reconfig", "-add", &behind], true, "are not responding");
     assert!(
         knocks.join().expect("it waits for one"),
         "the right is enough"
@@ -318,7 +318,7 @@ fn reconfig_takes_zookeepers_texts() {
     refused(
         &["reconfig", "-add", "server.5=127.0.0.1:1:1;2181"],
         true,
-        "do not answer",
+        "are not responding",
     );
     refused(&["reconfig", "-add", &observer, "-v", "1"], true, "version");
     assert!(done(&["reconfig", "-add", &observer]).contains(&observer));

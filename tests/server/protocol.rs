@@ -379,10 +379,13 @@ fn the_command_line_talks_to_a_cluster() {
     run(&["sync"]);
     let failing =
         |args: &[&str], line: &str| fails(&[args, &["--server", &servers]].concat(), 1, line);
-    failing(&["create", "/a"], "/a exists already");
+    failing(&["create", "/a"], "/a already exists");
     failing(&["get", "/b"], "/b does not exist");
     failing(&["delete", "/a"], "/a has children");
-    failing(&["set", "-v", "7", "/a", "x"], "/a has another version");
+    failing(
+        &["set", "-v", "7", "/a", "x"],
+        "/a is not at the expected version",
+    );
     run(&["delete", "/a/b-0000000000"]);
     run(&["delete", "/a"]);
     assert_eq!(run(&["ls"]), "zookeeper\n");

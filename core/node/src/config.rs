@@ -172,9 +172,9 @@ pub struct Config {
     pub compact_bytes: u64,
     /// Entries of the log in memory at which a snapshot is taken, whatever their size.
     pub compact_entries: u64,
-    /// Entries that stay in the log behind a snapshot, so that slow followers do not need the snapshot.
+    /// Entries that stay in the log although a snapshot covers them, so that slow followers do not need the snapshot.
     pub keep_entries: u64,
-    /// Encoded bytes of the entries that stay in the log behind a snapshot.
+    /// Encoded bytes of the entries that stay in the log although a snapshot covers them.
     pub keep_bytes: u64,
 
     /// Shortest session timeout that a client can have.

@@ -412,7 +412,7 @@ const fn command_bytes(entry: &Entry) -> u64 {
     }
 }
 
-/// The entry at this place behind `prev`, without its command.
+/// The entry at this place after `prev`, without its command.
 #[doc(hidden)]
 pub const fn empty(term: Term, prev: LogId, at: u64) -> Entry {
     Entry {

@@ -236,9 +236,7 @@ impl Raft {
         seed: u64,
         now: Time,
     ) -> Result<Self, String> {
-        let damaged = |what| {
-            format!("this node's data cannot be the state of any run ({what}): {REPLACE_MEMBER}")
-        };
+        let damaged = |what| format!("this node's data is inconsistent ({what}): {REPLACE_MEMBER}");
         let (log, dropped) = Log::boot(snapshot.as_ref(), log, !config.lean).map_err(damaged)?;
         if vote.term < log.last().term {
             let what = format!("entry {} in term {}", log.last(), vote.term);

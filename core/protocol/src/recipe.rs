@@ -1,18 +1,20 @@
-//! Locks, elections, queues, groups, services, settings, barriers and counters on znodes. Each recipe is a small
-//! state machine over the client: it reads the client's events and returns requests to send. The znodes are laid out
-//! as kazoo lays them out, so that programs which use kazoo share locks and queues with programs which use this.
+//! Locks, leader election, queues, group membership, service discovery, settings, barriers and counters, built on
+//! znodes.
 //!
-//! A recipe has at most one open request, so the next `Event::Done` that it gets belongs to that request. A driver
-//! that runs several recipes on one client gives each `Done` to the recipe that asked, and every other event to all
-//! of them. [`RecipeSet`] does so.
+//! Each recipe is a small state machine that consumes the client's events and produces requests. The znode layouts
+//! match kazoo's, so applications can share locks and queues with kazoo clients.
 //!
-//! All recipes avoid three traps:
+//! A recipe has at most one request in flight, so the next `Event::Done` it receives belongs to that request. A driver
+//! that runs several recipes on one client must route each `Done` to the recipe that made the request, and broadcast
+//! all other events. [`RecipeSet`] does this.
 //!
-//! - *Herd.* A contender watches only the contender before it, so that one release wakes one client.
-//! - *Orphan.* If the reply to a create is lost, the znode may exist. The recipe looks for it by its unique name, and
-//!   takes it only if the present session owns it.
-//! - *Ghost.* A znode of an earlier session may still exist under the recipe's name. The recipe leaves it alone or
-//!   deletes it, and never takes it for its own.
+//! The recipes avoid three common pitfalls:
+//!
+//! - *Herd effect.* Each contender watches only its predecessor, so a release wakes a single client.
+//! - *Orphaned znodes.* If the reply to a create is lost, the znode may exist. The recipe finds it by its unique name, and
+//!   adopts it only if the current session owns it.
+//! - *Stale znodes.* A znode from a previous session may still exist under the recipe's name. The recipe ignores or
+//!   deletes it, but never mistakes it for its own.
 
 pub mod barrier;
 pub mod counter;
@@ -31,26 +33,26 @@ mod steps;
 pub use self::set::{RecipeCommand, RecipeEvent, RecipeKind, RecipeOutput, RecipeSet};
 pub use self::steps::{Out, Recipe, RecipeStatus};
 
-/// The earlier name of [`RecipeStatus`].
+/// Deprecated alias for [`RecipeStatus`].
 #[deprecated(note = "renamed to `RecipeStatus`")]
 pub type Standing = RecipeStatus;
 
-/// The earlier name of [`RecipeCommand`].
+/// Deprecated alias for [`RecipeCommand`].
 #[deprecated(note = "renamed to `RecipeCommand`")]
 pub type Wish = RecipeCommand;
 
-/// The earlier name of [`RecipeSet`].
+/// Deprecated alias for [`RecipeSet`].
 #[deprecated(note = "renamed to `RecipeSet`")]
 pub type Any = RecipeSet;
 
-/// The earlier name of [`RecipeKind`].
+/// Deprecated alias for [`RecipeKind`].
 #[deprecated(note = "renamed to `RecipeKind`")]
 pub type Trade = RecipeKind;
 
-/// The earlier name of [`RecipeOutput`].
+/// Deprecated alias for [`RecipeOutput`].
 #[deprecated(note = "renamed to `RecipeOutput`")]
 pub type Wanted = RecipeOutput;
 
-/// The earlier name of [`RecipeEvent`].
+/// Deprecated alias for [`RecipeEvent`].
 #[deprecated(note = "renamed to `RecipeEvent`")]
 pub type Told = RecipeEvent;

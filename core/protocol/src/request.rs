@@ -1,7 +1,7 @@
 //! ZooKeeper's operations and replies as types: requests, responses, Stat, watch events and error codes.
 //!
-//! Programs build and read these types, so their fields never change, and [`Request`] grows only at its end.
-//! The types are also the format of client frames and of the log: `tests/released/golden` holds their bytes.
+//! Applications construct and match on these types, so their fields never change, and new [`Request`] variants are only
+//! appended. The types also define the encoding of client frames and log entries, which `tests/released/golden` pins.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -26,53 +26,52 @@ pub use znode::{Acl, CreateMode, Identity, MAX_TTL_MS, Stat};
 pub enum Request {
     /// Opens a session, or attaches an existing session to this connection.
     Connect(Connect),
-    /// Changes one znode.
+    /// Modifies one znode.
     Write(Op),
-    /// Changes several znodes in one transaction: all operations succeed, or the tree stays as it was.
+    /// Modifies several znodes atomically: either all operations succeed or none takes effect.
     Multi(Vec<Op>),
     /// Reads one znode, and may register a one-shot watch.
     Read(Read),
-    /// The reply comes when this server has applied everything that was committed before the request.
+    /// Waits until this server has applied everything that was committed before the request.
     Sync {
-        /// Any text; the reply repeats it.
+        /// An arbitrary string, which the reply echoes.
         path: String,
     },
-    /// Adds an identity to this connection, for the requests that follow. If the server rejects the
-    /// credentials, it closes the connection.
+    /// Adds an identity to this connection for subsequent requests. If the server rejects the credentials, it closes
+    /// the connection.
     Auth {
         /// The authentication scheme, for example `digest`.
         scheme: String,
         /// The credentials, for example `user:password`.
         proof: Bytes,
     },
-    /// Changes the members of the cluster.
+    /// Changes the cluster membership.
     Reconfig(Reconfig),
-    /// Asks for the identities of this connection.
+    /// Returns this connection's identities.
     WhoAmI,
     /// Keeps the session alive.
     Ping,
-    /// Ends the session. The reply comes when the session's ephemeral znodes are deleted; then the server
-    /// closes the connection.
+    /// Closes the session. The server deletes the session's ephemeral znodes, replies, and closes the connection.
     Close,
-    /// A linearizable read: the reply shows every write that was acknowledged before the request.
+    /// A linearizable read, which reflects every write that was acknowledged before the request.
     Latest(Read),
-    /// Several reads of one state; each read succeeds or fails by itself. They register no watches.
+    /// Performs several reads against the same state. Each succeeds or fails independently, and none sets a watch.
     MultiRead(Vec<Read>),
-    /// Registers a persistent watch: a watch that stays registered when it fires.
+    /// Adds a persistent watch, which stays registered after it fires.
     AddWatch {
         /// The watched path. The znode need not exist.
         path: String,
         /// Whether the watch covers the znode alone or the whole subtree.
         mode: WatchMode,
-        /// First notify the client of the changes after this zxid, which the server must have reached.
+        /// If set, first replays the changes after this zxid. The server must have reached it.
         since: Option<Index>,
     },
-    /// One page of a znode's children, with their Stats.
+    /// Lists one page of a znode's children, with their Stats.
     List(List),
-    /// Restores the watches of an earlier connection. The server notifies the client of changes that it
-    /// missed, and registers the watches that have not fired.
+    /// Restores the watches of a previous connection. The server sends the events that the client missed, and registers
+    /// the watches that have not fired.
     SetWatches(SetWatches),
-    /// Asks whether this connection has a watch of this kind on a path.
+    /// Checks whether this connection has a watch of the given kind on a path.
     CheckWatches {
         /// The watched path.
         path: String,
@@ -86,38 +85,38 @@ pub enum Request {
         /// The kind of watch.
         kind: WatchKind,
     },
-    /// A numbered change, which takes effect once, however often the client sends it.
+    /// A write with a sequence number, which is applied only once even if it is retried.
     Once(Once),
-    /// Asks for the last change of a znode, or for the status of a session.
+    /// Returns a znode's last change or a session's status.
     Explain(Subject),
 }
 
-/// A numbered change. A client that lost its connection before the reply came sends the change again, and
-/// gets the reply of the first time.
+/// A write with a sequence number, which makes it safe to retry. A client that loses its connection before the reply
+/// arrives resends the write and receives the original reply.
 ///
-/// A session keeps the replies of its last changes (`config::KEPT_ANSWERS`). A repeated change whose reply is
-/// dropped fails with [`Error::OutcomeUnknown`].
+/// A session caches the replies to its most recent writes (`config::KEPT_ANSWERS`). If the reply has been evicted, a
+/// retry fails with [`Error::OutcomeUnknown`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Once {
-    /// Greater than the numbers of all earlier changes of this session.
+    /// The sequence number, which must be higher than that of any earlier write in this session.
     pub number: u64,
-    /// The client has the replies to all changes up to this number, so the session may drop them.
+    /// Acknowledges the replies to all writes up to this sequence number, so that the server can evict them.
     pub answered: u64,
-    /// The change itself.
+    /// The write to apply.
     pub change: Change,
 }
 
-/// The operations of a numbered change.
+/// The operations of a [`Once`] request.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Change {
-    /// Changes one znode.
+    /// Modifies one znode.
     One(Op),
-    /// Changes several znodes in one transaction.
+    /// Modifies several znodes atomically.
     All(Vec<Op>),
 }
 
 impl Change {
-    /// The same change as a request without a number.
+    /// Converts this into a plain request, without a sequence number.
     #[must_use]
     pub fn request(self) -> Request {
         match self {
@@ -127,50 +126,50 @@ impl Change {
     }
 }
 
-/// Opens a session, or takes an existing one over to this connection.
+/// Opens a new session, or resumes an existing one on this connection.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Connect {
-    /// The session to take over; 0 opens a new one.
+    /// The session to resume, or 0 to open a new one.
     pub session: SessionId,
-    /// The password of the session to take over; zeroes for a new one.
+    /// The password of the session to resume, or all zeros for a new session.
     pub password: Password,
-    /// The session timeout that the client asks for, in milliseconds. The server clamps it to its limits.
+    /// The requested session timeout, in milliseconds. The server clamps it to its limits.
     pub timeout_ms: u32,
     /// The highest zxid that the client has seen. A server that has not reached this zxid closes the
     /// connection.
     pub last_zxid: Index,
     /// Whether the client accepts a server that has no leader and serves only reads.
     pub read_only: bool,
-    /// For a new session: an older session of the client, with its password, which ends in the same log
-    /// entry. So the old session's ephemeral znodes are gone when the new session opens. An unknown session
-    /// or a wrong password ends nothing.
+    /// When opening a new session: the ID and password of a previous session to close in the same log entry, so that
+    /// its ephemeral znodes are gone by the time the new session opens. Ignored if the session is unknown or the
+    /// password is wrong.
     pub replaces: Option<(SessionId, Password)>,
 }
 
-/// A change of the members, in the text form of ZooKeeper's `reconfig`. An empty text means "no change".
+/// A membership change, in the syntax of ZooKeeper's `reconfig`. An empty string means no change.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Reconfig {
-    /// Members to add, or to give another role or address; separated by commas.
+    /// A comma-separated list of members to add, or whose role or address should change.
     pub joining: String,
-    /// The numbers of the members to remove, separated by commas.
+    /// A comma-separated list of the IDs of members to remove.
     pub leaving: String,
-    /// The complete new list of members; `joining` and `leaving` are then empty.
+    /// The complete new member list. If this is set, `joining` and `leaving` must be empty.
     pub members: String,
-    /// The change applies only if the configuration has this version; `None` for any version.
+    /// The expected configuration version, or `None` to match any version.
     pub version: Option<Index>,
-    /// The replica ids of new members, which the server finds out. Clients leave this empty.
+    /// The replica IDs of new members. The server fills this in; clients leave it empty.
     pub met: Vec<(NodeId, ReplicaId)>,
 }
 
-/// Proof that a client owns a session: a keyed hash of the session id.
+/// Proof that a client owns a session: a keyed hash of the session ID.
 pub type Password = [u8; 16];
 
-/// A change of one znode.
+/// An operation on one znode.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Op {
     /// Creates a znode.
     Create {
-        /// The path of the new znode. A sequential znode gets a number appended.
+        /// The path of the new znode. For a sequential znode, the server appends a sequence number.
         path: String,
         /// The znode's data. `None` (null) differs from empty data.
         data: Option<Bytes>,
@@ -178,10 +177,10 @@ pub enum Op {
         acl: Vec<Acl>,
         /// The kind of znode.
         mode: CreateMode,
-        /// Whether the reply holds the Stat (ZooKeeper's `create2`).
+        /// Whether to include the Stat in the reply (ZooKeeper's `create2`).
         stat: bool,
     },
-    /// Deletes a znode without children.
+    /// Deletes a znode, which must have no children.
     Delete {
         /// The path of the znode.
         path: String,
@@ -242,16 +241,16 @@ impl Op {
     }
 }
 
-/// The two kinds of persistent watches, with ZooKeeper's numbers.
+/// The mode of a persistent watch. The discriminants match ZooKeeper's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum WatchMode {
-    /// Fires for changes of one znode and of the list of its children.
+    /// Fires when the znode or its list of children changes.
     Persistent = 0,
-    /// Fires for changes of a znode and of every znode below it, but not for lists of children.
+    /// Fires when the znode or any descendant is created, changed or deleted. Sends no `NodeChildrenChanged` events.
     Recursive = 1,
 }
 
-/// The kinds of watches that a client can check or remove, with ZooKeeper's numbers.
+/// The kind of watch to check or remove. The discriminants match ZooKeeper's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum WatchKind {
     /// One-shot, registered by `getChildren`.
@@ -266,16 +265,16 @@ pub enum WatchKind {
     Recursive = 5,
 }
 
-/// The watches of an earlier connection, as paths.
+/// The watched paths to restore after a reconnect.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct SetWatches {
     /// The last zxid that the client has seen. The server notifies the client of later changes.
     pub zxid: Index,
-    /// Data watches, left by `getData` and by `exists` on a znode that existed.
+    /// Data watches, set by `getData` or by `exists` on an existing znode.
     pub data: Vec<String>,
-    /// Watches left by `exists` on a znode that did not exist.
+    /// Watches set by `exists` on a znode that did not exist.
     pub exist: Vec<String>,
-    /// Child watches, left by `getChildren`.
+    /// Child watches, set by `getChildren`.
     pub child: Vec<String>,
     /// Persistent watches.
     pub persistent: Vec<String>,
@@ -283,39 +282,38 @@ pub struct SetWatches {
     pub recursive: Vec<String>,
 }
 
-/// Asks for one page of a znode's children, in byte order of their names.
+/// A request for one page of a znode's children, sorted bytewise by name.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct List {
     /// The path of the parent.
     pub path: String,
-    /// Only names after this one: the last name of the previous page, or "" for the first page.
+    /// Lists only names that sort after this one. Pass the last name of the previous page, or "" for the first page.
     pub after: String,
-    /// Only names that begin with this prefix.
+    /// Lists only names that start with this prefix.
     pub prefix: String,
-    /// The greatest number of children on the page. A page also ends before it exceeds the size limit of a
-    /// request.
+    /// The maximum number of children to return. A page also ends early if it would exceed the request size limit.
     pub limit: u32,
-    /// Whether the page holds the children's data.
+    /// Whether to include each child's data.
     pub data: bool,
     /// Whether the read must be linearizable.
     pub latest: bool,
 }
 
-/// A child on a page.
+/// A child in the reply to a [`List`] request.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Listed {
     /// The child's name, without the parent's path.
     pub name: String,
     /// The child's Stat.
     pub stat: Stat,
-    /// The child's data; `None` also if the request did not ask for data.
+    /// The child's data, or `None` if it is null or was not requested.
     pub data: Option<Bytes>,
 }
 
 /// A read of one znode.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Read {
-    /// What the reply shows of the znode.
+    /// What to read.
     pub kind: ReadKind,
     /// The path of the znode.
     pub path: String,
@@ -323,7 +321,7 @@ pub struct Read {
     pub watch: bool,
 }
 
-/// What a read shows of a znode.
+/// What a [`Read`] returns.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ReadKind {
     /// The Stat, or the error `NoNode`.
@@ -336,23 +334,22 @@ pub enum ReadKind {
     Children,
     /// The number of znodes below this one, at any depth.
     Descendants,
-    /// The paths of the session's own ephemeral znodes that begin with the given text; all of them for "" and
-    /// "/".
+    /// The paths of this session's ephemeral znodes that start with the given prefix. "" and "/" match all of them.
     Ephemerals,
 }
 
-/// A successful reply. The request decides which variant comes.
+/// The payload of a successful reply. The variant depends on the request.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Response {
     /// Reply to `Connect`: the session is attached to this connection.
     Connected {
-        /// The session's id.
+        /// The session ID.
         session: SessionId,
-        /// The password with which the client takes the session over to another connection.
+        /// The password needed to resume the session on another connection.
         password: Password,
-        /// The agreed session timeout in milliseconds.
+        /// The negotiated session timeout, in milliseconds.
         timeout_ms: u32,
-        /// Whether this server serves only reads, in a session that exists on this server alone.
+        /// Whether the session is read-only, and therefore local to this server.
         read_only: bool,
     },
     /// Reply to `Connect`: the session has ended, or the password is wrong. The server then closes the
@@ -360,7 +357,7 @@ pub enum Response {
     Expired,
     /// Reply to a create.
     Created {
-        /// The path of the new znode, with the appended number of a sequential znode.
+        /// The path of the new znode, including any sequence number.
         path: String,
         /// The znode's Stat, if the request asked for it.
         stat: Option<Stat>,
@@ -380,7 +377,7 @@ pub enum Response {
     },
     /// Reply to a `getACL`.
     Acl {
-        /// The access control list. Without the permission to set the list, a client sees no password hashes.
+        /// The ACL. Password hashes are hidden unless the client has permission to set the ACL.
         acl: Vec<Acl>,
         /// The znode's Stat.
         stat: Stat,
@@ -413,13 +410,14 @@ pub enum Response {
     },
     /// Reply to an `AddWatch`.
     Watching {
-        /// Whether the server notified the client of every change since the given zxid. If not, the server
-        /// has dropped old changes, and the client must read again.
+        /// Whether the server replayed every change since the requested zxid. If `false`, its history no longer goes
+        /// back that far, and the client must reread the znodes.
         complete: bool,
     },
-    /// Reply to a `SetWatches`; events that the client missed come before it.
+    /// Reply to a `SetWatches`. Missed events are sent before it.
     WatchesSet {
-        /// Whether the persistent watches reported every missed change. If not, the client must read again.
+        /// Whether every change missed by a persistent watch was replayed. If `false`, the client must reread the
+        /// znodes.
         complete: bool,
     },
     /// Reply to a `CheckWatches`: the connection has such a watch.
@@ -428,7 +426,7 @@ pub enum Response {
     WatchesRemoved,
     /// Reply to a sync.
     Synced {
-        /// The text of the request.
+        /// The string from the request.
         path: String,
     },
     /// Reply to an auth: the connection has the new identity.
@@ -443,27 +441,27 @@ pub enum Response {
     Explained(Explained),
 }
 
-/// A reply, with the state that it shows.
+/// A server's reply, with the zxid of the state that it reflects.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Reply {
-    /// The last index that the server had applied; for a write, at least the write's own index.
+    /// The last index that the server had applied. For a write, this is at least the index of the write itself.
     pub zxid: Index,
     /// The successful reply, or the error.
     pub result: Result<Response, Error>,
 }
 
-/// The notification that a watch fired.
+/// A notification that a watch has fired.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct WatchEvent {
     /// The kind of change.
     pub kind: EventKind,
     /// The path of the changed znode.
     pub path: String,
-    /// The zxid of the change; 0 if `SetWatches` found the change later.
+    /// The zxid of the change, or 0 if `SetWatches` detected the change afterwards.
     pub zxid: Index,
 }
 
-/// The kinds of changes that watches report, with ZooKeeper's numbers.
+/// The kind of change that triggered a watch. The discriminants match ZooKeeper's.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum EventKind {
     /// The znode was created.
@@ -476,41 +474,41 @@ pub enum EventKind {
     NodeChildrenChanged = 4,
 }
 
-/// Why the server closes a client connection.
+/// The reason a server closed a client connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum CloseReason {
     /// The client closed the session.
     Closed,
     /// The session has expired.
     Expired,
-    /// The session is attached to another connection.
+    /// The session has moved to another connection.
     Moved,
     /// This server is behind: it has not reached a zxid that the client has seen, or has stopped applying entries.
     Behind,
-    /// This server has been out of touch with a leader for longer than `Config::leaderless_limit`, or is no member.
+    /// This server has had no contact with a leader for longer than `Config::leaderless_limit`, or is not a member.
     Leaderless,
-    /// This server installs a snapshot, so watches may have missed changes.
+    /// This server is installing a snapshot, so watches may have missed changes.
     SnapshotInstalled,
-    /// The client failed to authenticate, or did not try although the server requires it.
+    /// Authentication failed, or the server requires it and the client did not authenticate.
     AuthFailed,
     /// This server has a leader again, which ends its read-only sessions.
     ReadOnlyOver,
-    /// A limit on connections or requests was exceeded, or a request came out of turn.
+    /// A connection or request limit was exceeded, or a request arrived out of order.
     Refused,
 }
 
-/// The earlier name of [`ChangeRecord`].
+/// Deprecated alias for [`ChangeRecord`].
 #[deprecated(note = "renamed to `ChangeRecord`")]
 pub type Deed = ChangeRecord;
 
-/// The earlier name of [`ChangeKind`].
+/// Deprecated alias for [`ChangeKind`].
 #[deprecated(note = "renamed to `ChangeKind`")]
 pub type Done = ChangeKind;
 
-/// The earlier name of [`SessionStatus`].
+/// Deprecated alias for [`SessionStatus`].
 #[deprecated(note = "renamed to `SessionStatus`")]
 pub type Fate = SessionStatus;
 
-/// The earlier name of [`CloseReason`].
+/// Deprecated alias for [`CloseReason`].
 #[deprecated(note = "renamed to `CloseReason`")]
 pub type Hangup = CloseReason;

@@ -7,14 +7,14 @@ use crate::client::Client;
 use crate::error::{ClientError, UNEXPECTED};
 
 impl Client {
-    /// Adds a user to this session. The client proves it again on each new connection.
+    /// Authenticates with the `digest` scheme. The client resends the credentials after each reconnect.
     ///
     /// ```no_run
     /// use otterkeeper_client::{Acl, Client, ClientError, CreateMode};
     ///
     /// # async fn example(client: Client) -> Result<(), ClientError> {
     /// client.authenticate("ann", "secret").await?;
-    /// // `auth` stands for the users of the session.
+    /// // The `auth` scheme means the users that this session has authenticated as.
     /// let own = Acl { perms: Acl::ALL, scheme: "auth".into(), id: String::new() };
     /// client.create_with_acl("/mine", "private", CreateMode::Persistent, vec![own]).await?;
     /// # Ok(())
@@ -22,7 +22,7 @@ impl Client {
     /// ```
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn authenticate(&self, user: &str, password: &str) -> Result<(), ClientError> {
         let request = Request::Auth {
             scheme: "digest".into(),
@@ -31,10 +31,10 @@ impl Client {
         self.ask("/", request).await.map(|_| ())
     }
 
-    /// Reads a znode's access control list, and its Stat.
+    /// Returns a znode's ACL and [`Stat`].
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn get_acl(&self, path: &str) -> Result<(Vec<Acl>, Stat), ClientError> {
         match self.read(ReadKind::Acl, path, false).await? {
             Response::Acl { acl, stat } => Ok((acl, stat)),
@@ -42,11 +42,10 @@ impl Client {
         }
     }
 
-    /// Replaces a znode's access control list if that has this version (`aversion` in the Stat). `None` matches every
-    /// version.
+    /// Replaces a znode's ACL if its ACL version ([`Stat::aversion`]) matches `version`. `None` matches any version.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn set_acl(
         &self,
         path: &str,
@@ -64,10 +63,10 @@ impl Client {
         }
     }
 
-    /// Creates a znode with this access control list. Returns its path, as [`Client::create`] does.
+    /// Like [`Client::create`], but with the given ACL.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn create_with_acl(
         &self,
         path: &str,

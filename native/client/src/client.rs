@@ -31,13 +31,15 @@ fn why_silent(request: &Request) -> &'static str {
         _ => &[],
     };
     match ops.iter().map(Op::data_len).sum() {
-        ..LONG_DATA_BYTES => "the servers are silent",
-        _ => "the request may be far longer than the servers' --request-bytes, or they are silent",
+        ..LONG_DATA_BYTES => "the servers are not responding",
+        _ => "the request may far exceed the servers' --request-bytes, or they are not responding",
     }
 }
 
-/// A handle to one session. Clones share the session; it stays open until [`Client::close`], or until all handles
-/// are dropped and it expires.
+/// A handle to a session.
+///
+/// Clones share the session. It stays open until you call [`Client::close`]; if all handles are dropped instead, it
+/// expires after the session timeout.
 #[derive(Clone, Debug)]
 pub struct Client {
     /// Orders for the task. The channel has no limit of its own: each order belongs to a future or a guard of the
@@ -50,12 +52,12 @@ pub struct Client {
 }
 
 impl Client {
-    /// Opens a session.
+    /// Connects to the cluster and opens a session.
     ///
     /// # Errors
-    /// At once if each server is unreachable or refuses the client, for example because it needs TLS, is at its limit of
-    /// connections, has a full disk or belongs to a mirror. Otherwise if none has a leader in time
-    /// ([`ConnectOptions::connect_timeout`]).
+    /// Fails immediately if every server is unreachable or rejects the client, for example because it requires TLS, has
+    /// reached its connection limit, has a full disk or is part of a mirror. Otherwise fails if no server has a leader
+    /// within [`ConnectOptions::connect_timeout`].
     pub async fn connect(options: ConnectOptions) -> Result<Self, ClientError> {
         if options.servers.is_empty() {
             return Err(ClientError::Unreachable(Vec::new()));
@@ -84,29 +86,30 @@ impl Client {
         Ok(client)
     }
 
-    /// The server to which the session is or was last attached, as `HOST:PORT`.
+    /// Returns the current or most recent server, as `HOST:PORT`.
     #[must_use]
     pub fn server(&self) -> String {
         self.attachment().server
     }
 
-    /// The session's id; 0 between the end of a session and the start of the next.
+    /// Returns the session ID, or 0 if the session has ended and the next one is not open yet.
     #[must_use]
     pub fn session(&self) -> SessionId {
         self.attachment().session
     }
 
-    /// The cause that the server gave when it last refused a request of this session with this error, as a sentence for
-    /// people. `QuotaExceeded`, for example, stands for a hard quota, a full disk, or too many watches or ephemeral znodes.
+    /// Returns the server's human-readable explanation of this session's most recently rejected request, if it failed
+    /// with `error`. For example, `QuotaExceeded` can mean a hard quota, a full disk, or too many watches or ephemeral
+    /// znodes.
     ///
-    /// `None` if the error has only one cause, or the server is older than 0.1.2.
+    /// Returns `None` if the error has only one possible cause, or if the server is older than 0.1.2.
     #[must_use]
     pub fn cause(&self, error: Error) -> Option<String> {
         let (refused, cause) = self.attachment().refusal?;
         (refused == error).then_some(cause)
     }
 
-    /// The cause that a server gave when the latest connection ended or was refused, as a sentence for people.
+    /// Returns the server's human-readable explanation of why it closed or rejected the most recent connection.
     #[must_use]
     pub fn disconnect_cause(&self) -> Option<String> {
         self.attachment().disconnect
@@ -120,7 +123,7 @@ impl Client {
             .clone()
     }
 
-    /// The events of the session and of its watches, from this moment on.
+    /// Subscribes to session and watch events, starting now.
     #[must_use]
     pub fn events(&self) -> Events {
         let (sender, events) = mpsc::unbounded_channel();
@@ -137,13 +140,15 @@ impl Client {
         self.orders.clone()
     }
 
-    /// Sends a request and waits for the reply, which may hold an error of the server. When the connection breaks,
-    /// the request is repeated on the next one, and the servers execute a repeated write once.
+    /// Sends a raw request and waits for the reply, which may contain a server error.
     ///
-    /// If the future is dropped, a write may still be made. No other request is disturbed.
+    /// If the connection is lost, the request is retried on the next one. The servers apply a retried write only once.
+    ///
+    /// If the future is dropped, a write may still be applied. Other requests are not affected.
     ///
     /// # Errors
-    /// If there is no reply in time ([`ConnectOptions::request_timeout`]).
+    /// Fails if no reply arrives within [`ConnectOptions::request_timeout`], if the session ends first, or if the
+    /// client is closed.
     pub async fn call(&self, request: Request) -> Result<Reply, ClientError> {
         let limit = Instant::now() + self.request_timeout;
         let reads = matches!(
@@ -180,11 +185,12 @@ impl Client {
         reply.result.map_err(refused)
     }
 
-    /// Creates a znode that every client may read and change. Returns its path, which ends with a number if the
-    /// mode is sequential.
+    /// Creates a znode with an open ACL, which grants all permissions to everyone.
+    ///
+    /// Returns the znode's path, including the sequence number if `mode` is sequential.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn create(
         &self,
         path: &str,
@@ -195,28 +201,30 @@ impl Client {
             .await
     }
 
-    /// Reads a znode's data and Stat.
+    /// Returns a znode's data and [`Stat`].
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn get(&self, path: &str) -> Result<(Bytes, Stat), ClientError> {
         self.read_data(path, false).await
     }
 
-    /// Reads a znode's data and Stat, and registers a one-shot watch. It fires when the data changes or the znode
-    /// is deleted.
+    /// Returns a znode's data and [`Stat`], and sets a one-shot watch that fires when the data changes or the znode is
+    /// deleted.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply. There is no watch then.
+    /// Fails if the server returns an error or does not reply. In that case, no watch is set.
     pub async fn get_and_watch(&self, path: &str) -> Result<(Bytes, Stat), ClientError> {
         self.read_data(path, true).await
     }
 
-    /// Reads a znode's data and Stat linearizably: at least what was written before this call, by any client. A plain
-    /// [`Client::get`] may be answered from an older state.
+    /// Returns a znode's data and [`Stat`] using a linearizable read.
+    ///
+    /// The result reflects every write that any client completed before this call. In contrast, [`Client::get`] may
+    /// return stale data.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn get_latest(&self, path: &str) -> Result<(Bytes, Stat), ClientError> {
         let read = Read {
             kind: ReadKind::Data,
@@ -226,11 +234,10 @@ impl Client {
         data_of(self.ask(path, Request::Latest(read)).await?)
     }
 
-    /// Waits until the server of this session has everything that was written before, so that all later reads show at
-    /// least that.
+    /// Waits until this session's server has applied all earlier writes, so that subsequent reads reflect them.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn sync(&self) -> Result<(), ClientError> {
         let path = "/".to_owned();
         self.ask("/", Request::Sync { path }).await.map(|_| ())
@@ -244,18 +251,19 @@ impl Client {
         data_of(self.read(ReadKind::Data, path, watch).await?)
     }
 
-    /// Reads a znode's Stat; `None` if the znode does not exist.
+    /// Returns a znode's [`Stat`], or `None` if the znode does not exist.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn exists(&self, path: &str) -> Result<Option<Stat>, ClientError> {
         self.read_stat(path, false).await
     }
 
-    /// Reads a znode's Stat, and registers a one-shot watch. It fires when the znode is created, changed or deleted.
+    /// Like [`Client::exists`], but also sets a one-shot watch that fires when the znode is created, changed or
+    /// deleted.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn exists_and_watch(&self, path: &str) -> Result<Option<Stat>, ClientError> {
         self.read_stat(path, true).await
     }
@@ -273,19 +281,19 @@ impl Client {
         }
     }
 
-    /// Reads the names of a znode's children, in no order.
+    /// Returns the names of a znode's children, in unspecified order.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn get_children(&self, path: &str) -> Result<Vec<String>, ClientError> {
         self.read_children(path, false).await
     }
 
-    /// Reads the names of a znode's children, and registers a one-shot watch. It fires when a child is created or
-    /// deleted, or the znode itself is deleted.
+    /// Returns the names of a znode's children, and sets a one-shot watch that fires when a child is created or
+    /// deleted, or when the znode itself is deleted.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply. There is no watch then.
+    /// Fails if the server returns an error or does not reply. In that case, no watch is set.
     pub async fn get_children_and_watch(&self, path: &str) -> Result<Vec<String>, ClientError> {
         self.read_children(path, true).await
     }
@@ -315,16 +323,18 @@ impl Client {
         self.ask(path, Request::Read(read)).await
     }
 
-    /// Registers a persistent watch. The client registers it again on each new connection, and the server then
-    /// sends the events that the watch has missed, or [`SessionEvent::WatchOverflow`].
+    /// Adds a persistent watch.
     ///
-    /// With `since`, the server first sends the events after that zxid. Returns false if the server's history does
-    /// not reach back that far.
+    /// The client restores the watch after each reconnect. The server then replays the events that it missed, or the
+    /// client reports [`SessionEvent::WatchOverflow`].
+    ///
+    /// If `since` is set, the server first replays the events after that zxid. Returns `false` if the server's history
+    /// does not go back that far.
     ///
     /// [`SessionEvent::WatchOverflow`]: crate::SessionEvent::WatchOverflow
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn add_watch(
         &self,
         path: &str,
@@ -342,10 +352,10 @@ impl Client {
         }
     }
 
-    /// Replaces a znode's data if the znode has this version. `None` matches every version.
+    /// Replaces a znode's data if its version matches `version`. `None` matches any version.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn set(
         &self,
         path: &str,
@@ -363,10 +373,10 @@ impl Client {
         }
     }
 
-    /// Deletes a znode if it has this version. `None` matches every version.
+    /// Deletes a znode if its version matches `version`. `None` matches any version.
     ///
     /// # Errors
-    /// If the server replies with an error, or there is no reply.
+    /// Fails if the server returns an error or does not reply.
     pub async fn delete(&self, path: &str, version: Option<i32>) -> Result<(), ClientError> {
         let delete = Op::Delete {
             path: path.into(),
@@ -375,8 +385,9 @@ impl Client {
         self.change(delete).await.map(|_| ())
     }
 
-    /// Closes the session, which deletes its ephemeral znodes, and ends all clones of this handle. If no server
-    /// replies within three seconds, the session is left to expire.
+    /// Closes the session and deletes its ephemeral znodes. All clones of this handle are closed too.
+    ///
+    /// If no server replies within three seconds, the session is left to expire.
     pub async fn close(self) {
         let _ = timeout(CLOSE_LIMIT, self.call(Request::Close)).await;
         let _ = self.orders.send(Order::Stop);

@@ -35,9 +35,9 @@ impl fmt::Display for NoConnection {
 
 impl core::error::Error for NoConnection {}
 
-/// How a client checks servers, and proves itself, over TLS.
+/// TLS settings: how to verify servers, and which client certificate to present.
 ///
-/// The files are read for each connection, so a renewed certificate needs no restart.
+/// The files are reread for each connection, so renewing a certificate does not require a restart.
 ///
 /// ```no_run
 /// use otterkeeper_client::{Client, ClientError, ConnectOptions, Tls};
@@ -55,20 +55,20 @@ pub struct Tls {
 }
 
 impl Tls {
-    /// Accepts servers whose certificates the operating system trusts.
+    /// Creates settings that verify servers against the system's trust store.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Accepts servers by the authorities in this PEM file instead.
+    /// Verifies servers against the CA certificates in this PEM file instead of the system's trust store.
     #[must_use]
     pub fn authorities(mut self, file: impl Into<PathBuf>) -> Self {
         self.authorities = Some(file.into());
         self
     }
 
-    /// Shows servers the certificate in a PEM file, with its private key in another one.
+    /// Presents a client certificate. `chain` and `key` are PEM files with the certificate chain and its private key.
     #[must_use]
     pub fn certificate(mut self, chain: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
         self.certificate = Some((chain.into(), key.into()));

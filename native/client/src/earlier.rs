@@ -18,7 +18,7 @@ use crate::options::ConnectOptions;
 use crate::running::Running;
 use crate::service::{Registration, ServiceWatch};
 
-/// The earlier name of [`ConnectOptions`].
+/// Deprecated alias for [`ConnectOptions`].
 #[deprecated(note = "renamed to `ConnectOptions`")]
 pub type Options = ConnectOptions;
 
@@ -57,7 +57,7 @@ impl Client {
     /// Reads a znode's data and Stat.
     ///
     /// # Errors
-    /// As [`Client::get`].
+    /// See [`Client::get`].
     #[deprecated(note = "use `get` or `get_and_watch`")]
     pub async fn data(&self, path: &str, watch: Watch) -> Result<(Bytes, Stat), ClientError> {
         self.read_data(path, watch == Watch::Once).await
@@ -66,7 +66,7 @@ impl Client {
     /// Reads a znode's Stat.
     ///
     /// # Errors
-    /// As [`Client::exists`].
+    /// See [`Client::exists`].
     #[deprecated(note = "use `exists` or `exists_and_watch`")]
     pub async fn stat(&self, path: &str, watch: Watch) -> Result<Option<Stat>, ClientError> {
         self.read_stat(path, watch == Watch::Once).await
@@ -75,7 +75,7 @@ impl Client {
     /// Reads the names of a znode's children.
     ///
     /// # Errors
-    /// As [`Client::get_children`].
+    /// See [`Client::get_children`].
     #[deprecated(note = "use `get_children` or `get_children_and_watch`")]
     pub async fn children(&self, path: &str, watch: Watch) -> Result<Vec<String>, ClientError> {
         self.read_children(path, watch == Watch::Once).await
@@ -123,7 +123,7 @@ impl Registration {
     /// Deregisters the address and waits for the reply.
     ///
     /// # Errors
-    /// As [`Registration::deregister`].
+    /// See [`Registration::deregister`].
     #[deprecated(note = "renamed to `deregister`")]
     pub async fn withdraw(self) -> Result<(), ClientError> {
         self.deregister().await
@@ -134,7 +134,7 @@ impl ServiceWatch {
     /// Waits for the next change of the addresses.
     ///
     /// # Errors
-    /// As [`ServiceWatch::next_event`].
+    /// See [`ServiceWatch::next_event`].
     #[deprecated(note = "`next_event` returns `ServiceEvent`")]
     pub async fn next(&mut self) -> Result<DirectoryEvent, ClientError> {
         self.next_directory_event().await

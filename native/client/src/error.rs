@@ -1,4 +1,4 @@
-//! What can go wrong, and its text for people.
+//! Client errors and their messages.
 
 use core::fmt;
 use std::collections::BTreeMap;
@@ -10,43 +10,43 @@ use otterkeeper_protocol::service::path;
 
 use crate::dial::ANSWERED;
 
-/// Why a request failed. [`ClientError::kind`] gives the reason in a form to match on.
+/// An error returned by the client. Use [`ClientError::kind`] to match on the cause.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ClientError {
-    /// No server accepted a connection. Holds each server with the reason.
+    /// No server accepted the connection. Contains each server's address and the reason.
     Unreachable(Vec<(String, String)>),
-    /// These servers accepted a connection, but had no leader in time.
+    /// These servers accepted the connection, but had no leader before the timeout.
     Leaderless(Vec<String>),
     /// The client is closed, or could not read a reply.
     Lost(&'static str),
-    /// The session ended or the servers were silent before the reply came. A write may have been executed.
+    /// The session ended or the request timed out before a reply arrived. A write may have been applied.
     Unanswered(&'static str),
     /// The session expired before the request was sent. Nothing was changed.
     Expired,
-    /// The server replied with this error about the znode at this path. If the error has several possible causes,
-    /// [`Client::cause`](crate::Client::cause) names the one that applies.
+    /// The server returned this error for the znode at this path. If the error has several possible causes,
+    /// [`Client::cause`](crate::Client::cause) returns the one that applies.
     Refused(Error, String),
 }
 
-/// The reason of a [`ClientError`].
+/// The category of a [`ClientError`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ErrorKind<'a> {
-    /// No server accepted a connection.
+    /// No server accepted the connection.
     Unreachable,
-    /// Servers accepted a connection, but had no leader in time.
+    /// Some servers accepted the connection, but had no leader before the timeout.
     Leaderless,
     /// The client is closed, or could not read a reply.
     Closed,
-    /// The session ended or the servers were silent before the reply came. A write may have been executed.
+    /// The session ended or the request timed out before a reply arrived. A write may have been applied.
     OutcomeUnknown,
     /// The session expired before the request was sent. Nothing was changed.
     SessionExpired,
-    /// The server replied with an error.
+    /// The server returned an error.
     Server {
         /// The server's error.
         source: Error,
-        /// The path of the znode that the error is about.
+        /// The path of the znode that caused the error.
         path: &'a str,
     },
 }
@@ -60,7 +60,7 @@ pub(crate) const UNEXPECTED: ClientError =
     ClientError::Lost("the server sent a reply that this client cannot read");
 
 impl ClientError {
-    /// The reason, to match on.
+    /// Returns the category of this error.
     #[must_use]
     pub fn kind(&self) -> ErrorKind<'_> {
         match self {
@@ -112,13 +112,13 @@ impl fmt::Display for ClientError {
             }
             Self::Leaderless(servers) => write!(
                 f,
-                "{} answers but has no leader: a majority of the members must run and reach each other",
+                "{} answers but has no leader: a majority of the members must be running and able to reach each other",
                 servers.join(", ")
             ),
             Self::Lost(why) => write!(f, "the connection was lost: {why}"),
             Self::Unanswered(why) => write!(
                 f,
-                "no reply: {why}; a change may have been made, so check before you repeat it"
+                "no reply: {why}; a change may have been applied, so check before retrying"
             ),
             Self::Expired => {
                 f.write_str("the session has expired, and nothing was changed; try again")
@@ -157,7 +157,7 @@ fn system_error(text: &str) -> Option<&'static io::Error> {
 #[must_use]
 pub fn why(reason: Option<CloseReason>) -> &'static str {
     match reason {
-        None => "the server has gone, or is silent",
+        None => "the server went away or stopped responding",
         Some(CloseReason::Closed) => "the session was closed",
         Some(CloseReason::Expired) => "the session has expired",
         Some(CloseReason::Moved) => "the session moved to another connection",
@@ -168,7 +168,7 @@ pub fn why(reason: Option<CloseReason>) -> &'static str {
         }
         Some(CloseReason::AuthFailed) => "the server rejected this client's authentication",
         Some(CloseReason::ReadOnlyOver) => {
-            "the server has a leader again, and ends its read-only sessions"
+            "the server has a leader again and is closing its read-only sessions"
         }
         Some(CloseReason::Refused) => {
             "the server accepts no more connections, or a request exceeds a limit"
@@ -192,8 +192,8 @@ pub fn culprit(error: Error, op: &Op) -> &str {
 pub fn explain(error: Error, path: &str) -> String {
     match error {
         Error::NoNode => format!("{path} does not exist"),
-        Error::NodeExists => format!("{path} exists already"),
-        Error::BadVersion => format!("{path} has another version"),
+        Error::NodeExists => format!("{path} already exists"),
+        Error::BadVersion => format!("{path} is not at the expected version"),
         Error::NotEmpty => format!("{path} has children; delete them first"),
         Error::NoChildrenForEphemerals => {
             format!("the parent of {path} is ephemeral and cannot have children")
@@ -208,12 +208,12 @@ pub fn explain(error: Error, path: &str) -> String {
         Error::NoAuth => format!("{path} does not permit this"),
         Error::SessionExpired => "the session has expired".into(),
         Error::OutcomeUnknown => {
-            format!("{path} may or may not have been changed; check before you repeat it")
+            format!("{path} may or may not have been changed; check before retrying")
         }
-        Error::ReconfigDisabled => "clients may not change the members".into(),
+        Error::ReconfigDisabled => "clients are not allowed to change the membership".into(),
         Error::QuotaExceeded => {
             format!(
-                "{path}: a hard quota or a limit on watches or ephemeral znodes is reached, or the servers' disks are nearly full"
+                "{path}: a hard quota or a limit on watches or ephemeral znodes has been reached, or the servers' disks are nearly full"
             )
         }
         Error::MarshallingError => format!("{path}: the request is longer than the servers accept"),

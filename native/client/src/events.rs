@@ -10,55 +10,57 @@ use otterkeeper_protocol::client::Event;
 use otterkeeper_protocol::request::{CloseReason, WatchEvent};
 use tokio::sync::mpsc;
 
-/// What happens to a session and its watches.
+/// A session state change or a watch notification.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum SessionEvent {
-    /// The client connects to a server.
+    /// The client is connecting to a server.
     Connecting {
         /// The server, as `HOST:PORT`.
         server: String,
     },
-    /// The session is attached to a server.
+    /// The client is connected and has a session.
     Connected {
         /// The server, as `HOST:PORT`.
         server: String,
-        /// The session's id.
+        /// The session ID.
         session: SessionId,
-        /// Whether the session existed before. A new session has no watches and no ephemeral znodes.
+        /// Whether an existing session was resumed. A new session has no watches or ephemeral znodes.
         resumed: bool,
     },
-    /// The connection ended. The client looks for another server.
+    /// The connection was lost, and the client is trying to reconnect.
     Disconnected {
         /// The reason that the server gave, if any.
         reason: Option<CloseReason>,
     },
     /// The session may have expired: no server has replied for two thirds of the session timeout.
     Suspended,
-    /// The session exists: a server has replied after `Suspended`.
+    /// A server replied after `Suspended`, so the session is still alive.
     Resumed,
     /// The session expired. Its ephemeral znodes and watches are gone, and the client opens a new session.
     Expired {
         /// The expired session.
         session: SessionId,
     },
-    /// The session was closed. No event follows.
+    /// The session was closed. This is the last event.
     Closed {
         /// The closed session.
         session: SessionId,
     },
     /// A watch fired.
     Watch(WatchEvent),
-    /// A persistent watch may have missed changes, because the server's history does not reach back far enough.
+    /// A persistent watch may have missed changes, because the server's history does not go back far enough.
     WatchOverflow {
         /// The path of the watch.
         path: String,
     },
 }
 
-/// The events of a session. The first one is [`SessionEvent::Connected`] if the session is attached.
+/// A subscription to session and watch events, returned by [`Client::events`](crate::Client::events).
 ///
-/// The queue of events has no limit, so drop a value that is not read. It is a `Stream` too.
+/// If the client is connected, the first event is [`SessionEvent::Connected`]. This type also implements `Stream`.
+///
+/// Events are buffered without limit, so drop the subscription when you stop reading from it.
 #[derive(Debug)]
 pub struct Events {
     events: mpsc::UnboundedReceiver<Event>,
@@ -73,7 +75,9 @@ impl Events {
         Self { events, servers }
     }
 
-    /// Waits for the next event; `None` when the client is closed. No event is lost if the future is dropped.
+    /// Waits for the next event. Returns `None` once the client is closed.
+    ///
+    /// This method is cancel safe: dropping the future loses no events.
     pub async fn next_event(&mut self) -> Option<SessionEvent> {
         loop {
             let event = self.receive().await?;

@@ -1,5 +1,5 @@
-//! A client for Otterkeeper clusters: znodes and watches, and on them locks, elections, queues, groups, services
-//! and settings.
+//! An async client for Otterkeeper. It provides znodes and watches, and recipes built on them: locks, leader election,
+//! queues, group membership, service discovery and shared settings.
 //!
 //! ```no_run
 //! use otterkeeper_client::{Client, ClientError, ConnectOptions, CreateMode};
@@ -11,7 +11,7 @@
 //! let (data, stat) = client.get("/motd").await?;
 //! println!("version {}: {data:?}", stat.version);
 //!
-//! let lock = client.lock("/locks/report", "the night job").await?;
+//! let lock = client.lock("/locks/report", "nightly job").await?;
 //! println!("acquired with fencing token {}", lock.token());
 //! lock.release().await?;
 //! client.close().await;
@@ -19,8 +19,8 @@
 //! # }
 //! ```
 //!
-//! Settings change as a whole: a reader never sees half of an update. A service is found by its path, wherever its
-//! servers run.
+//! Settings are updated atomically, so a reader never sees a partial update. Service discovery maps a path to the
+//! current addresses of a service's instances.
 //!
 //! ```no_run
 //! use otterkeeper_client::{Client, ClientError, ServiceEvent, Update, Written};
@@ -35,7 +35,7 @@
 //!         .into(),
 //! };
 //! if let Written::Outdated { version } = client.update_settings("/config/mail", update).await? {
-//!     println!("another client was faster: the settings have version {version}");
+//!     println!("conflict: the settings are now at version {version}");
 //! }
 //!
 //! let registration = client.register("/services/mail", "10.0.0.7:25").await?;
@@ -48,11 +48,12 @@
 //! # }
 //! ```
 //!
-//! A [`Client`] is a handle to one session; clones share the session. A background task keeps the session alive and
-//! moves it to another server when a connection breaks. It repeats open requests there, and the servers execute a
-//! repeated write once. If the session ends first, or no server replies, the outcome of a write is unknown
-//! ([`ErrorKind::OutcomeUnknown`]). [`Client::events`] reports what happens to the session and its watches, and
-//! [`Client::start`] runs any recipe of [`recipe`].
+//! A [`Client`] is a handle to a session, and its clones share that session. A background task keeps the session alive
+//! and reconnects to another server if the connection is lost. It then resends the requests that were in flight; the
+//! servers apply a retried write only once. If the session ends first, or no server replies, the outcome of a write is
+//! unknown ([`ErrorKind::OutcomeUnknown`]).
+//!
+//! Use [`Client::events`] to receive session and watch events, and [`Client::start`] to run any recipe in [`recipe`].
 
 mod access;
 mod client;

@@ -1,4 +1,4 @@
-//! A lock as a guard. What a lock is, the core's recipe knows.
+//! A guard-based API for the lock recipe.
 
 use bytes::Bytes;
 use otterkeeper_protocol::base::id::Index;
@@ -8,10 +8,10 @@ use crate::client::Client;
 use crate::error::{CLOSED, ClientError};
 use crate::running::{Running, unique};
 
-/// A lock that this client has acquired. Dropping the guard releases the lock.
+/// A held lock, which is released when the guard is dropped.
 ///
-/// The lock may be lost while the guard exists, because the session can expire. Stop working when
-/// [`LockGuard::lost`] completes, and send the fencing token along with each write.
+/// The session can expire, so the lock can be lost while the guard still exists. Stop work when [`LockGuard::lost`]
+/// completes, and include the fencing token in every write to the protected resource.
 #[derive(Debug)]
 #[must_use = "the lock is released when the guard is dropped"]
 pub struct LockGuard {
@@ -22,15 +22,17 @@ pub struct LockGuard {
 }
 
 impl Client {
-    /// Waits for an exclusive lock. The text `name` tells people who look at the lock's znodes which program
-    /// this is. If the future is dropped, for example by `tokio::time::timeout`, the client stops waiting.
+    /// Acquires an exclusive lock, waiting until it is available.
+    ///
+    /// `name` is stored in the lock's znode so that operators can identify the program. Dropping the future, for
+    /// example through `tokio::time::timeout`, cancels the attempt.
     ///
     /// ```no_run
     /// use otterkeeper_client::{Client, ClientError};
     ///
     /// # async fn example(client: Client) -> Result<(), ClientError> {
     /// # async fn write_report(token: u64) {}
-    /// let mut lock = client.lock("/locks/report", "the night job").await?;
+    /// let mut lock = client.lock("/locks/report", "nightly job").await?;
     /// tokio::select! {
     ///     () = write_report(lock.token()) => {}
     ///     () = lock.lost() => println!("another client may hold the lock"),
@@ -41,15 +43,15 @@ impl Client {
     /// ```
     ///
     /// # Errors
-    /// If the server replies with an error, or the client is closed.
+    /// Fails if the server returns an error or the client is closed.
     pub async fn lock(&self, path: &str, name: &str) -> Result<LockGuard, ClientError> {
         self.acquire(path, name, Kind::Exclusive).await
     }
 
-    /// As [`Client::lock`], but shares the lock with other clients that only read.
+    /// Like [`Client::lock`], but acquires a shared lock, which other readers can hold at the same time.
     ///
     /// # Errors
-    /// As [`Client::lock`].
+    /// See [`Client::lock`].
     pub async fn read_lock(&self, path: &str, name: &str) -> Result<LockGuard, ClientError> {
         self.acquire(path, name, Kind::Read).await
     }
@@ -79,15 +81,18 @@ impl Client {
 }
 
 impl LockGuard {
-    /// The fencing token. Later holders have greater tokens, so a resource that refuses a token below the greatest
-    /// it has seen is safe from an earlier holder.
+    /// Returns the fencing token.
+    ///
+    /// Each later holder gets a higher token. A resource can therefore fence off former holders by rejecting any token
+    /// lower than the highest it has seen.
     #[must_use]
     pub const fn token(&self) -> u64 {
         self.token.0
     }
 
-    /// Waits for the next event of the lock: `Suspended`, `Resumed` or `Lost`. Returns `None` when the client is
-    /// closed. No event is lost if the future is dropped.
+    /// Waits for the next lock event: `Suspended`, `Resumed` or `Lost`. Returns `None` once the client is closed.
+    ///
+    /// This method is cancel safe: dropping the future loses no events.
     pub async fn next_event(&mut self) -> Option<LockEvent> {
         let event = self.lock.next_event().await;
         match event {
@@ -98,7 +103,8 @@ impl LockGuard {
         event
     }
 
-    /// Waits until another client may hold the lock: the session may have expired, has expired, or is closed.
+    /// Completes when the lock can no longer be relied on, because the session may have expired, has expired or was
+    /// closed.
     pub async fn lost(&mut self) {
         while !self.is_suspended && self.lock.recipe().token().is_some() {
             if self.next_event().await.is_none() {
@@ -107,10 +113,10 @@ impl LockGuard {
         }
     }
 
-    /// Releases the lock and waits until it is free.
+    /// Releases the lock and waits for confirmation.
     ///
     /// # Errors
-    /// If the server replies with an error, or the client is closed.
+    /// Fails if the server returns an error or the client is closed.
     pub async fn release(mut self) -> Result<(), ClientError> {
         self.lock.send(Lock::release);
         if self.lock.recipe().is_idle() {
@@ -129,7 +135,7 @@ impl LockGuard {
     }
 }
 
-/// Sends the request that releases the lock, if `release` has not, and does not wait for the reply.
+/// Releases the lock if it is still held, without waiting for the reply.
 impl Drop for LockGuard {
     fn drop(&mut self) {
         self.lock.send(Lock::release);

@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use crate::dial::Tls;
 
-/// The servers that a client connects to, and the options of its session.
+/// The servers to connect to, and the session's options.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConnectOptions {
     pub(crate) servers: Vec<String>,
@@ -17,7 +17,7 @@ pub struct ConnectOptions {
 }
 
 impl ConnectOptions {
-    /// Options for these servers, each given by its HTTP port as `HOST:PORT`. The session timeout is ten seconds.
+    /// Creates options for the given servers, each as the `HOST:PORT` of its HTTP listener.
     pub fn new<S: Into<String>>(servers: impl IntoIterator<Item = S>) -> Self {
         Self {
             servers: servers.into_iter().map(Into::into).collect(),
@@ -30,46 +30,47 @@ impl ConnectOptions {
         }
     }
 
-    /// Sets the session timeout. The server adjusts it to its own limits.
+    /// Sets the session timeout, which the server clamps to its own limits. The default is 10 seconds.
     #[must_use]
     pub fn session_timeout(mut self, timeout: Duration) -> Self {
         self.timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
         self
     }
 
-    /// Sets how long [`Client::connect`](crate::Client::connect) waits for a leader at servers that can be reached.
-    /// Without it, eight seconds.
+    /// Sets how long [`Client::connect`](crate::Client::connect) waits for a reachable server to have a leader. The
+    /// default is 8 seconds.
     #[must_use]
     pub const fn connect_timeout(mut self, timeout: Duration) -> Self {
         self.connect_timeout = timeout;
         self
     }
 
-    /// Sets how long a request waits for its reply, over all connections on which it is sent. Without it, fifteen
-    /// seconds. Recipes such as locks wait without a limit: wrap them in `tokio::time::timeout`.
+    /// Sets how long a request waits for its reply, including retries on other connections. The default is 15 seconds.
+    ///
+    /// Recipes such as locks wait indefinitely; wrap them in `tokio::time::timeout` to set a limit.
     #[must_use]
     pub const fn request_timeout(mut self, timeout: Duration) -> Self {
         self.request_timeout = timeout;
         self
     }
 
-    /// Sets whether the client tries the servers in a random order, which spreads many clients over them. Without
-    /// it, each search for a server begins with the first one.
+    /// Sets whether to try the servers in random order, which spreads clients across them. The default is `true`. If
+    /// `false`, the client always starts with the first server.
     #[must_use]
     pub const fn shuffle(mut self, shuffle: bool) -> Self {
         self.shuffle = shuffle;
         self
     }
 
-    /// Connects with TLS.
+    /// Enables TLS.
     #[must_use]
     pub fn tls(mut self, tls: Tls) -> Self {
         self.tls = Some(tls);
         self
     }
 
-    /// Sets whether the client takes a server without a leader too, if that was started with `--read-only-mode`. It
-    /// answers reads from its own state, which may be old, and refuses everything else.
+    /// Sets whether the client may connect to a server that has no leader and runs with `--read-only-mode`. Such a
+    /// server serves possibly stale reads and rejects all other requests. The default is `false`.
     #[must_use]
     pub const fn read_only(mut self, read_only: bool) -> Self {
         self.read_only = read_only;

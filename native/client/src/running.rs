@@ -1,4 +1,4 @@
-//! Recipes of the core as something to await.
+//! An async driver for recipes.
 
 use otterkeeper_protocol::client::Event;
 use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus};
@@ -8,10 +8,10 @@ use tokio::sync::mpsc;
 use crate::client::Client;
 use crate::task::{Asker, Order, created_ephemeral, discard, seed};
 
-/// A recipe that runs on a session. It makes progress only while [`Running::next_event`] is awaited.
+/// A recipe running on a session. It makes progress only while [`Running::next_event`] is being awaited.
 ///
-/// If it is dropped while it waits, for example for a lock, it stops waiting, and its znode is deleted. What it holds
-/// already, it holds until the session ends.
+/// Dropping it while it is waiting, for example for a lock, cancels the wait and deletes its znode. Anything that it
+/// already holds stays held until the session ends.
 #[derive(Debug)]
 pub struct Running<R: Recipe> {
     recipe: R,
@@ -27,9 +27,9 @@ pub struct Running<R: Recipe> {
 }
 
 impl Client {
-    /// Starts a recipe on this session. It does nothing before the first [`Running::send`].
+    /// Starts a recipe on this session. The recipe is idle until the first [`Running::send`].
     ///
-    /// An election:
+    /// Leader election:
     ///
     /// ```no_run
     /// use otterkeeper_client::recipe::election::{Election, ElectionEvent};
@@ -40,9 +40,9 @@ impl Client {
     /// election.send(Election::stand);
     /// while let Some(event) = election.next_event().await {
     ///     match event {
-    ///         ElectionEvent::Elected { token } => println!("this client leads, with token {token}"),
-    ///         ElectionEvent::Suspended => println!("another client may lead"),
-    ///         ElectionEvent::Resumed => println!("this client still leads"),
+    ///         ElectionEvent::Elected { token } => println!("elected leader, with token {token}"),
+    ///         ElectionEvent::Suspended => println!("leadership may be lost"),
+    ///         ElectionEvent::Resumed => println!("still the leader"),
     ///         ElectionEvent::Deposed => election.send(Election::stand),
     ///         ElectionEvent::Withdrawn | ElectionEvent::Failed(_) => break,
     ///     }
@@ -50,7 +50,7 @@ impl Client {
     /// # }
     /// ```
     ///
-    /// A queue, whose entries other clients get if this one fails before it has finished them:
+    /// A queue. If a consumer fails before finishing an entry, another consumer receives it:
     ///
     /// ```no_run
     /// use otterkeeper_client::Client;
@@ -71,7 +71,7 @@ impl Client {
     /// # }
     /// ```
     ///
-    /// A group, whose members leave it at the latest when their sessions end:
+    /// Group membership. A member is removed when it leaves or its session ends:
     ///
     /// ```no_run
     /// use otterkeeper_client::recipe::group::{GroupEvent, GroupWatcher, Member};
@@ -90,7 +90,7 @@ impl Client {
     /// # }
     /// ```
     ///
-    /// A number that several clients add to:
+    /// A shared counter:
     ///
     /// ```no_run
     /// use otterkeeper_client::Client;
@@ -105,7 +105,7 @@ impl Client {
     /// # }
     /// ```
     ///
-    /// A barrier at which three clients wait for each other, before and after their work:
+    /// A double barrier, at which three clients wait for each other before and after their work:
     ///
     /// ```no_run
     /// use otterkeeper_client::recipe::barrier::DoubleBarrier;
@@ -136,12 +136,12 @@ impl Client {
 }
 
 impl<R: Recipe> Running<R> {
-    /// The recipe in its present state.
+    /// Returns the recipe, so that you can inspect its state.
     pub const fn recipe(&self) -> &R {
         &self.recipe
     }
 
-    /// Gives the recipe a command, for example `lock.send(Lock::acquire)`.
+    /// Sends the recipe a command, for example `lock.send(Lock::acquire)`.
     pub fn send(&mut self, command: impl FnOnce(&mut R, &mut Out<R::Told>)) {
         let mut out = Out::default();
         command(&mut self.recipe, &mut out);
@@ -159,8 +159,9 @@ impl<R: Recipe> Running<R> {
         self.ready.splice(0..0, out.told.into_iter().rev());
     }
 
-    /// Waits for the recipe's next event; `None` when the client is closed. No event is lost if the future is
-    /// dropped.
+    /// Waits for the recipe's next event. Returns `None` once the client is closed.
+    ///
+    /// This method is cancel safe: dropping the future loses no events.
     pub async fn next_event(&mut self) -> Option<R::Told> {
         loop {
             if let Some(event) = self.ready.pop() {
@@ -203,7 +204,7 @@ impl<R: Recipe> Drop for Running<R> {
     }
 }
 
-/// A random number of 128 bits, by which a recipe finds its own znode again.
+/// Returns a random 128-bit ID, which a recipe uses to recognize its own znode.
 #[must_use]
 pub fn unique() -> u128 {
     (u128::from(seed()) << 64) | u128::from(seed())

@@ -1,5 +1,4 @@
-//! Service discovery: servers register their addresses, and clients watch them. How a service is stored, the
-//! core's recipes know.
+//! An async API for service discovery: instances register their addresses, and clients watch them.
 
 use bytes::Bytes;
 use futures_util::Stream;
@@ -13,8 +12,9 @@ use crate::client::Client;
 use crate::error::{CLOSED, ClientError};
 use crate::running::{Running, unique};
 
-/// An address that is registered for a service. If the session expires, the address is registered again in the
-/// next session. Dropping the value deregisters the address.
+/// A registered service address, which is deregistered when this value is dropped.
+///
+/// If the session expires, the address is registered again in the next session.
 #[derive(Debug)]
 #[must_use = "the address is deregistered when this is dropped"]
 pub struct Registration {
@@ -23,18 +23,18 @@ pub struct Registration {
     task: JoinHandle<Result<(), ClientError>>,
 }
 
-/// The addresses of a service, kept up to date.
+/// A live view of a service's addresses. Returned by [`Client::service`].
 #[derive(Debug)]
 pub struct ServiceWatch {
     directory: Running<Directory>,
     path: String,
 }
 
-/// A change of a service's addresses. The address is the member's data.
+/// A change to a service's addresses. Each member's data is its address.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ServiceEvent {
-    /// All addresses. This is the first event, and comes once.
+    /// The initial set of addresses. Sent once, as the first event.
     Snapshot(Vec<GroupMember>),
     /// An address was registered.
     Added(GroupMember),
@@ -45,11 +45,10 @@ pub enum ServiceEvent {
 }
 
 impl Client {
-    /// Registers the address of a server for a service. If the future is dropped before it has finished, the address
-    /// is not registered.
+    /// Registers `address` as an instance of the service at `path`. Dropping the future cancels the registration.
     ///
     /// # Errors
-    /// If the server replies with an error, or the client is closed.
+    /// Fails if the server returns an error or the client is closed.
     pub async fn register(&self, path: &str, address: &str) -> Result<Registration, ClientError> {
         let address = Bytes::copy_from_slice(address.as_bytes());
         let mut member = self.start(Member::new(path, unique(), address));
@@ -68,7 +67,7 @@ impl Client {
         Ok(Registration { leave, task })
     }
 
-    /// Watches the addresses of a service. The service need not exist yet.
+    /// Watches the addresses of the service at `path`, which does not have to exist yet.
     #[must_use]
     pub fn service(&self, path: &str) -> ServiceWatch {
         let mut directory = self.start(Directory::new(path));
@@ -84,7 +83,8 @@ impl Registration {
     /// Deregisters the address and waits for the reply.
     ///
     /// # Errors
-    /// If the server replies with an error or has refused to register the address again, or the client is closed.
+    /// Fails if the server returns an error, if it rejected an earlier attempt to re-register the address, or if the
+    /// client is closed.
     pub async fn deregister(self) -> Result<(), ClientError> {
         // If the task has ended, its result says why.
         let _ = self.leave.send(());
@@ -116,10 +116,12 @@ async fn stay(
 }
 
 impl ServiceWatch {
-    /// Waits for the next change of the addresses. No event is lost if the future is dropped.
+    /// Waits for the next change to the addresses.
+    ///
+    /// This method is cancel safe: dropping the future loses no events.
     ///
     /// # Errors
-    /// If the server replies with an error, or the client is closed.
+    /// Fails if the server returns an error or the client is closed.
     pub async fn next_event(&mut self) -> Result<ServiceEvent, ClientError> {
         Ok(match self.next_directory_event().await? {
             DirectoryEvent::All(members) => ServiceEvent::Snapshot(members),
@@ -132,7 +134,7 @@ impl ServiceWatch {
         })
     }
 
-    /// The events of `next_event` as a `Stream`, which ends with the first error.
+    /// Converts the watch into a `Stream` of events, which ends after the first error.
     pub fn into_stream(self) -> impl Stream<Item = Result<ServiceEvent, ClientError>> + Send {
         unfold(Some(self), async |watch| {
             let mut watch = watch?;
@@ -153,7 +155,7 @@ impl ServiceWatch {
         }
     }
 
-    /// The known addresses, in no order.
+    /// Returns the currently known addresses, in unspecified order.
     pub fn addresses(&self) -> impl Iterator<Item = &Bytes> {
         self.directory.recipe().present().map(|member| &member.data)
     }

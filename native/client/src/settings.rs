@@ -1,4 +1,4 @@
-//! Settings that are read and changed as a whole. What settings are, the core's recipe knows.
+//! An async API for the settings recipe.
 
 use futures_util::Stream;
 use futures_util::stream::unfold;
@@ -10,7 +10,7 @@ use crate::client::Client;
 use crate::error::{CLOSED, ClientError};
 use crate::running::{Running, unique};
 
-/// Reads settings, and reads them again after each change.
+/// Reads a group of settings and watches it for changes. Returned by [`Client::settings`].
 #[derive(Debug)]
 pub struct SettingsReader {
     reader: Running<Reader>,
@@ -18,7 +18,7 @@ pub struct SettingsReader {
 }
 
 impl Client {
-    /// Reads the settings below this path, and follows their changes.
+    /// Reads the settings under `path` and watches them for changes.
     #[must_use]
     pub fn settings(&self, path: &str) -> SettingsReader {
         let mut reader = self.start(Reader::new(path));
@@ -29,11 +29,13 @@ impl Client {
         }
     }
 
-    /// Changes several settings in one transaction. Keys without a value are deleted. If the update names a version
-    /// and the settings have another one, nothing is changed and the result is [`Written::Outdated`].
+    /// Updates several settings atomically. Keys whose value is `None` are deleted.
+    ///
+    /// If the update specifies a version that does not match the current one, nothing is changed and the result is
+    /// [`Written::Outdated`].
     ///
     /// # Errors
-    /// If the server replies with an error, or the client is closed.
+    /// Fails if the server returns an error or the client is closed.
     pub async fn update_settings(
         &self,
         path: &str,
@@ -50,11 +52,13 @@ impl Client {
 }
 
 impl SettingsReader {
-    /// Returns the settings as they were at one moment: at once at the first call, then after the next change.
-    /// Several quick changes may be returned as one.
+    /// Returns a consistent snapshot of the settings.
+    ///
+    /// The first call returns the current settings; later calls wait for a change. Changes in quick succession may be
+    /// coalesced.
     ///
     /// # Errors
-    /// If the server replies with an error, or the client is closed.
+    /// Fails if the server returns an error or the client is closed.
     pub async fn next(&mut self) -> Result<Settings, ClientError> {
         match self.reader.next_event().await {
             Some(SettingsEvent::Now(settings)) => Ok(settings),
@@ -65,7 +69,7 @@ impl SettingsReader {
         }
     }
 
-    /// The results of `next` as a `Stream`, which ends with the first error.
+    /// Converts the reader into a `Stream` of snapshots, which ends after the first error.
     pub fn into_stream(self) -> impl Stream<Item = Result<Settings, ClientError>> + Send {
         unfold(Some(self), async |reader| {
             let mut reader = reader?;

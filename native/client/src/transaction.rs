@@ -1,4 +1,4 @@
-//! Several changes at once.
+//! Atomic multi-operation transactions.
 
 use bytes::Bytes;
 use otterkeeper_protocol::request::{Acl, CreateMode, Error, Op, Request, Response};
@@ -6,7 +6,7 @@ use otterkeeper_protocol::request::{Acl, CreateMode, Error, Op, Request, Respons
 use crate::client::Client;
 use crate::error::{ClientError, UNEXPECTED, culprit};
 
-/// Changes that are made together or not at all.
+/// A batch of operations that is applied atomically: either all succeed or none takes effect.
 ///
 /// ```no_run
 /// use otterkeeper_client::{Client, ClientError, CreateMode};
@@ -29,7 +29,7 @@ pub struct Transaction<'a> {
 }
 
 impl Client {
-    /// Begins a transaction. Nothing is sent before [`Transaction::commit`].
+    /// Starts building a transaction. Nothing is sent until you call [`Transaction::commit`].
     pub const fn transaction(&self) -> Transaction<'_> {
         Transaction {
             client: self,
@@ -39,7 +39,7 @@ impl Client {
 }
 
 impl Transaction<'_> {
-    /// Creates a znode that every client may read and change.
+    /// Creates a znode with an open ACL, which grants all permissions to everyone.
     pub fn create(self, path: &str, data: impl Into<Bytes>, mode: CreateMode) -> Self {
         self.with(Op::Create {
             path: path.into(),
@@ -50,7 +50,7 @@ impl Transaction<'_> {
         })
     }
 
-    /// Replaces a znode's data if the znode has this version. `None` matches every version.
+    /// Replaces a znode's data if its version matches `version`. `None` matches any version.
     pub fn set(self, path: &str, data: impl Into<Bytes>, version: Option<i32>) -> Self {
         self.with(Op::SetData {
             path: path.into(),
@@ -59,7 +59,7 @@ impl Transaction<'_> {
         })
     }
 
-    /// Deletes a znode if it has this version. `None` matches every version.
+    /// Deletes a znode if its version matches `version`. `None` matches any version.
     pub fn delete(self, path: &str, version: Option<i32>) -> Self {
         self.with(Op::Delete {
             path: path.into(),
@@ -67,7 +67,8 @@ impl Transaction<'_> {
         })
     }
 
-    /// Changes nothing, but fails the transaction unless the znode exists and has this version.
+    /// Makes the transaction fail unless the znode exists and its version matches `version`. `None` matches any
+    /// version.
     pub fn check(self, path: &str, version: Option<i32>) -> Self {
         self.with(Op::Check {
             path: path.into(),
@@ -75,16 +76,17 @@ impl Transaction<'_> {
         })
     }
 
-    /// Adds any other change.
+    /// Adds an arbitrary operation.
     pub fn with(mut self, op: Op) -> Self {
         self.ops.push(op);
         self
     }
 
-    /// Makes the changes. Returns the result of each.
+    /// Commits the transaction and returns the result of each operation.
     ///
     /// # Errors
-    /// The error of the change that failed, with its path; then none was made. Or there is no reply.
+    /// If an operation fails, returns its error and path, and nothing is changed. Also fails if the server does not
+    /// reply.
     pub async fn commit(self) -> Result<Vec<Response>, ClientError> {
         let reply = self.client.call(Request::Multi(self.ops.clone())).await?;
         let results = match reply.result {

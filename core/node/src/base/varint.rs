@@ -38,7 +38,7 @@ pub(crate) fn write(mut number: u64, out: &mut [u8]) -> usize {
     len
 }
 
-/// Up to `N` bytes of numbers, one behind the other, which need no memory of their own.
+/// Up to `N` bytes of numbers, one after the other, which need no memory of their own.
 pub(crate) struct Numbers<const N: usize> {
     bytes: [u8; N],
     len: usize,

@@ -3,7 +3,7 @@
 //!
 //! ZooKeeper's servers have a second port, for elections. Otterkeeper's members need none, but ZooKeeper's
 //! clients refuse a text in which both ports are equal. Some of those clients also connect to the addresses
-//! behind the semicolon instead of those that they were given. So each client gets a text of its own, made
+//! after the semicolon instead of those that they were given. So each client gets a text of its own, made
 //! from the one that the znodes hold. There an address for clients that an operator has named begins with the
 //! port for elections: `3888@zk1.example:2181`. Without one it is only the address that the member listens on.
 

@@ -29,9 +29,9 @@ pub(super) fn transfer_result(to: NodeId, end: TransferEnd, limit: Span) -> Resu
             limit.as_ms()
         )),
         TransferEnd::Cancelled => Err("the transfer was cancelled".into()),
-        TransferEnd::Overtaken(leader) => {
-            Err(format!("member {leader} leads now, and not member {to}"))
-        }
+        TransferEnd::Overtaken(leader) => Err(format!(
+            "member {leader} became the leader instead of member {to}"
+        )),
     }
 }
 

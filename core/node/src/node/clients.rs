@@ -276,7 +276,7 @@ impl Clients {
         self.wait(conn, tag, pending, replica);
     }
 
-    /// Puts a reply that the driver has made behind those to earlier requests.
+    /// Puts a reply that the driver has made after those to earlier requests.
     pub(super) fn ready_reply(
         &mut self,
         conn: ConnId,

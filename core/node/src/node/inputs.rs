@@ -195,7 +195,7 @@ impl Node {
                 return self.queue_admin(tag, |origin| Command::Reconfigure { origin, request });
             }
             Admin::Mirror(_) if !replica.machine.is_mirror() => {
-                Err("this cluster mirrors no ZooKeeper".into())
+                Err("this cluster is not mirroring a ZooKeeper ensemble".into())
             }
             Admin::Mirror(request) => match too_large(&request, replica.machine.features()) {
                 Some(why) => Err(why),
@@ -203,7 +203,7 @@ impl Node {
             },
             Admin::CancelTransfer => match replica.raft.cancel_transfer(effects) {
                 true => Ok(()),
-                false => Err("no transfer is under way".into()),
+                false => Err("no transfer is in progress".into()),
             },
         };
         replica.out.push(Output::Done { tag, result });

@@ -334,7 +334,7 @@ pub enum SnapshotStage {
 /// The result of [`Node::read`](super::Node::read).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReadNow {
-    /// The reply. Send it behind everything that was emitted for the connection before, and name the connection in the
+    /// The reply. Send it after everything that was emitted for the connection before, and name the connection in the
     /// next `Input::Touched`.
     Now(Reply),
     /// The request must go to `step`.

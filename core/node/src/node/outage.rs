@@ -44,11 +44,11 @@ impl fmt::Display for Outage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NotMember => "this server is not a member of the cluster",
-            Self::DiskStalled => "the disk does not complete writes",
+            Self::DiskStalled => "the disk is not completing writes",
             Self::Snapshot => "this member is receiving a snapshot",
             Self::NoLeader => "no leader is known",
             Self::Behind => "this member has not caught up with the leader",
-            Self::Unconfirmed => "the leader does not confirm this member's keepalives",
+            Self::Unconfirmed => "the leader is not confirming this member's keepalives",
             Self::Provisional => {
                 "this new cluster waits until a majority of its peer list has joined; after a restore, a recovery or an import \
                  by hand, run `otterkeeper cluster add`"

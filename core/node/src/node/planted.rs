@@ -15,7 +15,7 @@ use crate::service::acl::SUPER;
 use crate::service::command::{Command, WriteRequest};
 use crate::service::machine::Machine;
 
-/// The entry that a node has applied when it starts, with its stamp: the last one of its snapshot. Everything behind
+/// The entry that a node has applied when it starts, with its stamp: the last one of its snapshot. Everything after
 /// is applied again.
 pub(super) fn applied_at_boot(
     snapshot: (LogId, Time),

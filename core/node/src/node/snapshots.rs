@@ -218,7 +218,7 @@ impl Snapshots {
         needed.filter(|_| !replica.raft.has_flaw(Flaw::SnapshotPartPerRoundTrip))
     }
 
-    /// Cuts the log behind a snapshot. Some entries stay, for peers that are a little behind or are catching up.
+    /// Compacts the log up to a snapshot. Some entries stay, for peers that are a little behind or are catching up.
     fn cut_log(&self, meta: SnapshotMeta, replica: &mut Replica) {
         let last = meta.last.index;
         let few = Index(last.0.saturating_sub(replica.config.keep_entries) + 1);
@@ -420,7 +420,7 @@ impl Snapshots {
             return;
         }
         if *expected != cursor {
-            // The expected part may be behind this one on a busy link.
+            // The expected part may be after this one on a busy link.
             if replica.now < *ask_at {
                 *ask_at = replica.now + replica.config.retry;
             }

@@ -436,7 +436,7 @@ fn opening(ticket: u64) -> Bytes {
 }
 
 /// An unreadable entry halts every member that applies it, so one member that forwards nonsense could stop all of them.
-/// A leader takes neither an unreadable command nor those behind it.
+/// A leader takes neither an unreadable command nor those after it.
 #[test]
 fn an_unreadable_forwarded_command_halts_no_member() {
     let cut_short = opening(9).slice(..opening(9).len() - 1);

@@ -249,7 +249,7 @@ impl<'a> View<'a> {
         &self.node.replica.config
     }
 
-    /// Encoded bytes of the entries behind the commit index.
+    /// Encoded bytes of the entries after the commit index.
     #[must_use]
     pub fn uncommitted_bytes(&self) -> u64 {
         self.node.replica.raft.uncommitted_bytes()

@@ -9,7 +9,7 @@ use crate::base::id::{Index, LogId, NodeId, Term};
 pub const REPLACE_MEMBER: &str = "move its data directory aside, start it again, and run `otterkeeper cluster replace` with its number";
 
 /// What to do about a member whose log has diverged from that of its cluster.
-const RESCUE_WRITES: &str = "keep this data directory, it holds writes that the others lack; `otterkeeper recover --export FILE` saves them";
+const RESCUE_WRITES: &str = "keep this data directory, because it holds writes that the others lack; `otterkeeper recover --export FILE` saves them";
 
 /// Why this replica must stop. Printed, a reason is one sentence, with the remedy if there is one.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -76,11 +76,14 @@ impl fmt::Display for Halt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::TwoLeaders { other, own, term } => {
-                write!(f, "members {other} and {own} both lead term {term}")
+                write!(
+                    f,
+                    "members {other} and {own} are both leaders in term {term}"
+                )
             }
             Self::CommittedDiffers { leader, entry } => write!(
                 f,
-                "leader {leader} has entry {} of term {} where another one is committed here: {RESCUE_WRITES}",
+                "leader {leader} has entry {} of term {} where this node has committed a different entry: {RESCUE_WRITES}",
                 entry.index, entry.term
             ),
             Self::SnapshotDiffers { last } => write!(
@@ -104,7 +107,7 @@ impl fmt::Display for Halt {
             ),
             Self::StateDiffers { index } => write!(
                 f,
-                "this replica's state at {index} is not that of a majority: keep a copy of its data for the investigation, then {REPLACE_MEMBER}"
+                "this replica's state at {index} differs from the majority's: keep a copy of its data for investigation, then {REPLACE_MEMBER}"
             ),
             Self::NoMajorityAgrees { index } => write!(
                 f,
@@ -112,7 +115,7 @@ impl fmt::Display for Halt {
             ),
             Self::NobodyVotes => write!(
                 f,
-                "this node's state names no member that votes, which no run leads to: {REPLACE_MEMBER}"
+                "this node's state lists no voting member, which should be impossible: {REPLACE_MEMBER}"
             ),
             Self::Disk(why) | Self::Bug(why) => f.write_str(why),
         }

@@ -21,7 +21,7 @@ const ROUNDS_PER_HEARTBEAT: u64 = 4;
 pub(super) struct Leadership {
     /// The no-op entry, the first entry of this leader's term.
     noop_index: Index,
-    /// The last entry that may go to the disk and to peers. Those behind it wait for their batch.
+    /// The last entry that may go to the disk and to peers. Those after it wait for their batch.
     pub(super) released: Index,
     pub(super) batch: Batch,
     pub(super) timing: Timing,

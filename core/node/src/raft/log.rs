@@ -103,7 +103,7 @@ impl Log {
         };
         if covered.index.next() < first.id.index {
             return Err(format!(
-                "the log begins at {} although nothing covers what lies before it but {covered}",
+                "the log starts at {}, but the snapshot covers entries only up to {covered}",
                 first.id
             ));
         }
@@ -337,7 +337,7 @@ impl Log {
         }
     }
 
-    /// Drops all entries and continues behind the snapshot.
+    /// Drops all entries and continues after the snapshot.
     pub(super) fn replace(&mut self, snapshot: &SnapshotMeta) {
         let mut stale = core::mem::take(&mut self.stale);
         stale.extend(self.chunks.iter().cloned());

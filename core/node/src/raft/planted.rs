@@ -184,7 +184,7 @@ impl Raft {
         entries
     }
 
-    /// The last entry that a peer can share with this leader, after it refused an append behind `prev` and
+    /// The last entry that a peer can share with this leader, after it refused an append after `prev` and
     /// named `hint`. `Raft::on_rejected` shows why no probe in between can succeed.
     pub(super) fn last_possible_match(&self, prev: Index, hint: LogId) -> Index {
         let limit = match self.config.has(Bug::HintBeyondProbe) {
@@ -291,7 +291,7 @@ impl Raft {
         }
     }
 
-    /// Keeps the entries behind the end of an append. A late, shorter message says nothing about them.
+    /// Keeps the entries after the end of an append. A late, shorter message says nothing about them.
     pub(super) fn keep_tail(&mut self, end: Index, leader: NodeId, out: &mut Vec<Effect>) {
         if self.config.has(Bug::TruncateMatchingTail) && end < self.log.last().index {
             self.truncate(end.max(self.commit).next(), leader, out);
@@ -299,7 +299,7 @@ impl Raft {
     }
 
     /// How far a follower commits after an append that ends at `end`: not beyond it, because the entries
-    /// behind it may be another leader's.
+    /// after it may be another leader's.
     pub(super) fn commit_proved(&self, commit: Index, end: Index) -> Index {
         match self.config.has(Bug::CommitBeyondMatch) {
             false => commit.min(end),
@@ -440,7 +440,7 @@ impl Raft {
 
 /// Snapshots.
 impl Raft {
-    /// Whether the log holds the last entry of a received snapshot. The entries behind it then stay, because
+    /// Whether the log holds the last entry of a received snapshot. The entries after it then stay, because
     /// they may be the copies that complete a majority.
     pub(super) fn continues(&self, snapshot: LogId) -> bool {
         self.log.contains(snapshot) && !self.config.has(Bug::DropTailOnMatch)

@@ -276,7 +276,7 @@ impl Raft {
                 *last = meta.last;
                 Message::SnapshotOffer { term, meta }
             }
-            // An append without entries, behind all that are in flight: its answer says whether they arrived. It names no new
+            // An append without entries, after all that are in flight: its answer says whether they arrived. It names no new
             // commit index, because a follower leaves such a message without an answer.
             Stream::Replicate(_) => {
                 let Some(prev) = self.log.id_at(peer.next.prev()) else {
@@ -353,7 +353,7 @@ impl Raft {
     /// A peer does not have the entry before an append, so the leader probes further back.
     ///
     /// Probing one entry at a time would take a message for each entry that differs. Both sides therefore
-    /// skip what cannot match, by terms. An example, in which the leader probes behind entry 9 of term 5:
+    /// skip what cannot match, by terms. An example, in which the leader probes after entry 9 of term 5:
     ///
     /// ```text
     /// index      1  2  3  4  5  6  7  8  9
@@ -362,7 +362,7 @@ impl Raft {
     /// ```
     ///
     /// The follower rejects the append with a hint: its last entry at or below index 9 whose term is at most
-    /// 5, here entry 6 of term 2. The leader continues behind its own last entry at or below the hint whose
+    /// 5, here entry 6 of term 2. The leader continues after its own last entry at or below the hint whose
     /// term is at most 2: entry 1. That matches, after one rejection instead of eight.
     ///
     /// No matching entry is skipped. Terms never fall along a log. An entry that both logs share, at or below

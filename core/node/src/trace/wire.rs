@@ -1,6 +1,6 @@
 //! Bytes of a trace file. A file may come from anywhere, so every input gives a trace or an error.
 //!
-//! Version 2 has more inputs than version 1, and behind the steps a list with the later settings of each boot.
+//! Version 2 has more inputs than version 1, and after the steps a list with the later settings of each boot.
 //! Version 3 adds a list that says which boots were lean.
 
 use alloc::vec::Vec;

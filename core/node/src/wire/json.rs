@@ -76,7 +76,8 @@ pub fn decode_request(text: &str) -> Result<(u64, Request), JsonError> {
     })?;
     let id = fields.id;
     let refuse = |message| JsonError { id, message };
-    let number = id.ok_or_else(|| refuse("a request needs an id, which comes back".into()))?;
+    let number =
+        id.ok_or_else(|| refuse("a request needs an id, which the reply echoes".into()))?;
     Ok((number, request(fields).map_err(refuse)?))
 }
 
@@ -304,7 +305,7 @@ pub fn decode_server(text: &str) -> Result<ServerFrame, JsonError> {
     let zxid = said.zxid.map_or(Index(0), Index::from);
     let strange = || JsonError {
         id: said.id,
-        message: "this is no frame from a server".into(),
+        message: "this is not a server frame".into(),
     };
     match said {
         ServerText {
@@ -380,7 +381,7 @@ fn request(mut fields: Fields) -> Result<Request, String> {
             let op = op(&mut fields)?;
             numbered(&mut fields, Change::One(op))
         }
-        Verb::Check => return Err("check stands only inside a multi".into()),
+        Verb::Check => return Err("check is allowed only inside a multi".into()),
         Verb::Multi => {
             let ops = fields.ops.take().ok_or("multi needs ops")?;
             let ops = ops.into_iter().map(|mut fields| {
@@ -528,7 +529,7 @@ fn op(fields: &mut Fields) -> Result<Op, String> {
             path: path(fields)?,
             version: version(fields),
         },
-        _ => return Err("a multi holds create, delete, set, set_acl and check".into()),
+        _ => return Err("a multi can contain only create, delete, set, set_acl and check".into()),
     })
 }
 
@@ -540,7 +541,11 @@ fn read(fields: &mut Fields) -> Result<Read, String> {
         Some(Verb::Children) => ReadKind::Children,
         Some(Verb::Count) => ReadKind::Descendants,
         Some(Verb::Ephemerals) => ReadKind::Ephemerals,
-        _ => return Err("a multi_read holds get, exists, children, count and ephemerals".into()),
+        _ => {
+            return Err(
+                "a multi_read can contain only get, exists, children, count and ephemerals".into(),
+            );
+        }
     };
     let leaves_watch = matches!(kind, ReadKind::Data | ReadKind::Exists | ReadKind::Children);
     Ok(Read {

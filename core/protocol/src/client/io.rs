@@ -76,15 +76,15 @@ pub enum Output {
     Event(Event),
 }
 
-/// An event of a client, for the program.
+/// An event that the client reports to the application.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
-    /// The client connects to a server.
+    /// The client is connecting to a server.
     Connecting {
         /// The server, numbered from 0.
         server: u32,
     },
-    /// The session is attached, and waiting calls are sent.
+    /// The client is connected and has a session. Queued calls are now sent.
     Connected {
         /// The server, numbered from 0.
         server: u32,
@@ -93,7 +93,7 @@ pub enum Event {
         /// Whether the session existed before, with its ephemeral znodes.
         resumed: bool,
     },
-    /// The connection has ended. The session may exist, and the client looks for another server.
+    /// The connection was lost. The session may still be alive, and the client is trying to reconnect.
     Disconnected {
         /// The server's reason; `None` if the connection broke.
         reason: Option<CloseReason>,
@@ -104,7 +104,7 @@ pub enum Event {
         /// The session.
         session: SessionId,
     },
-    /// The session exists: a server has replied after `Unsure`.
+    /// A server replied after `Unsure`, so the session is still alive.
     Sure {
         /// The session.
         session: SessionId,
@@ -114,22 +114,22 @@ pub enum Event {
         /// The expired session.
         session: SessionId,
     },
-    /// A call has closed the session. No event follows.
+    /// The session was closed by a call. This is the last event.
     Closed {
         /// The closed session.
         session: SessionId,
     },
-    /// A call has an outcome.
+    /// A call has completed.
     Done {
-        /// The caller's number for the call.
+        /// The ID that the caller assigned to the call.
         id: u64,
         /// The outcome.
         outcome: Outcome,
     },
-    /// A watch fired, or the client found a change that a watch had missed while there was no connection.
+    /// A watch fired, or the client detected a change that a watch missed while disconnected.
     Watch(WatchEvent),
-    /// A persistent watch may have missed changes, because the server's history does not reach back far enough. Read the
-    /// znodes again.
+    /// A persistent watch may have missed changes, because the server's history does not go back far enough. Reread the
+    /// znodes.
     Missed {
         /// The path of the watch.
         path: String,

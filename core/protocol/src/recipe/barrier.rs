@@ -1,13 +1,16 @@
-//! Barriers, laid out as kazoo's. A [`Barrier`] is one znode: clients wait until it is deleted. A [`DoubleBarrier`]
-//! holds back a number of parties until all have entered, and again until all have left. Each party has an ephemeral
-//! znode below the path, named by 32 hexadecimal digits, and a znode called `ready` says that all have entered.
+//! Barriers, compatible with kazoo's.
 //!
-//! kazoo's parties delete `ready` when they begin to leave. So a party watches for `ready` before it makes its own znode,
-//! and enters when `ready` has been created, whether or not it still exists. A party without a connection at that moment
-//! never learns that all had entered. Here the last party to leave deletes `ready`, so that a party which comes back
-//! finds it.
-//! A party that leaves slowly counts the parties of a next round as its own. So start the next round when all have
-//! left, or at another path.
+//! A [`Barrier`] is a single znode, and clients wait until it is deleted. A [`DoubleBarrier`] blocks a fixed number of
+//! parties until all have entered, and again until all have left. Each party has an ephemeral znode under the path,
+//! named with 32 hexadecimal digits. A znode called `ready` signals that all have entered.
+//!
+//! kazoo's parties delete `ready` as soon as they start to leave. A party therefore watches for `ready` before creating
+//! its own znode, and enters once `ready` has been created, even if it no longer exists. A party that is disconnected
+//! at that moment would never learn that all had entered, so in this implementation only the last party to leave
+//! deletes `ready`.
+//!
+//! A party that is slow to leave can mistake the next round's parties for its own. Start the next round only after all
+//! have left, or use a different path.
 
 use alloc::format;
 use alloc::string::String;
@@ -23,12 +26,12 @@ use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEvent};
 
-/// An event of a [`Barrier`].
+/// An event from a [`Barrier`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BarrierEvent {
     /// The barrier does not exist, or was deleted.
     Open,
-    /// The server replied with an error. The recipe is idle again.
+    /// The server returned an error. The recipe is idle again.
     Failed(Error),
 }
 
@@ -48,7 +51,7 @@ pub struct Barrier {
 }
 
 impl Barrier {
-    /// A recipe for the barrier at this path. It is idle before [`Barrier::wait`].
+    /// Creates a handle to the barrier at `path`. It is idle until you call [`Barrier::wait`].
     #[must_use]
     pub fn new(path: &str) -> Self {
         Self {
@@ -57,7 +60,7 @@ impl Barrier {
         }
     }
 
-    /// Starts to wait. [`BarrierEvent::Open`] follows.
+    /// Starts waiting. Emits [`BarrierEvent::Open`].
     pub fn wait(&mut self, out: &mut Out<BarrierEvent>) {
         if self.state == Looking::Idle {
             self.ask(out);
@@ -122,7 +125,7 @@ impl Steps for Barrier {
     }
 }
 
-/// An event of a [`DoubleBarrier`].
+/// An event from a [`DoubleBarrier`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DoubleBarrierEvent {
     /// All parties have entered.
@@ -131,7 +134,7 @@ pub enum DoubleBarrierEvent {
     Lost,
     /// All parties have left.
     Left,
-    /// The server replied with an error. The party is outside.
+    /// The server returned an error. The party is outside.
     Failed(Error),
 }
 
@@ -189,8 +192,8 @@ pub struct DoubleBarrier {
 }
 
 impl DoubleBarrier {
-    /// One of `parties` parties, outside the barrier at this path. `unique` is a random number that names the party's
-    /// znode, and `data` describes the party to people.
+    /// Creates one of the `parties` participants in the barrier at `path`. `unique` is a random ID for its znode name,
+    /// and `data` is a human-readable description of the party.
     #[must_use]
     pub fn new(path: &str, parties: usize, unique: u128, data: Bytes) -> Self {
         Self {
@@ -205,7 +208,7 @@ impl DoubleBarrier {
         }
     }
 
-    /// Enters. [`DoubleBarrierEvent::Entered`] follows when all parties have entered.
+    /// Enters the barrier. Emits [`DoubleBarrierEvent::Entered`] once all parties have entered.
     pub fn enter(&mut self, out: &mut Out<DoubleBarrierEvent>) {
         if self.state == State::Outside {
             self.enters = true;
@@ -213,7 +216,7 @@ impl DoubleBarrier {
         }
     }
 
-    /// Leaves, if the party has entered. [`DoubleBarrierEvent::Left`] follows when all parties have left.
+    /// Leaves the barrier, if this party has entered. Emits [`DoubleBarrierEvent::Left`] once all parties have left.
     pub fn leave(&mut self, out: &mut Out<DoubleBarrierEvent>) {
         if self.state == State::Inside {
             self.enters = false;
@@ -439,11 +442,11 @@ impl Steps for DoubleBarrier {
     }
 }
 
-/// The earlier name of [`DoubleBarrierEvent`].
+/// Deprecated alias for [`DoubleBarrierEvent`].
 #[deprecated(note = "renamed to `DoubleBarrierEvent`")]
 pub type Told = DoubleBarrierEvent;
 
-/// The earlier name of [`BarrierEvent`].
+/// Deprecated alias for [`BarrierEvent`].
 #[deprecated(note = "renamed to `BarrierEvent`")]
 pub type Passed = BarrierEvent;
 

@@ -1,10 +1,11 @@
-//! A counter, laid out as kazoo's `Counter`: one znode whose data is the number in decimal digits. Empty data counts
-//! as zero. Additions are written one at a time, each on the condition that the znode has not changed since it was
-//! read.
+//! A shared counter, compatible with kazoo's `Counter`.
 //!
-//! If the reply to an addition is lost, the znode is read again. With the old version, the addition was not made and is
-//! repeated. With a newer version, any client may have made the change, and the outcome stays unknown. Where
-//! every number matters, use sequential znodes.
+//! The value is stored in one znode as a decimal string; empty data counts as zero. Additions are applied one at a
+//! time, each as a compare-and-set on the znode's version.
+//!
+//! If the reply to an addition is lost, the recipe rereads the znode. If the version is unchanged, it retries the
+//! addition. Otherwise any client could have made the change, and the outcome is unknown. If every increment matters,
+//! use sequential znodes instead.
 
 use alloc::collections::VecDeque;
 use alloc::string::{String, ToString};
@@ -19,21 +20,21 @@ use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
 use crate::request::{Error, Op, ReadKind, Request, Response};
 
-/// An event of a [`Counter`]: one for each addition, in their order.
+/// An event from a [`Counter`], which emits one per addition, in order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CounterEvent {
-    /// The addition was made.
+    /// The addition was applied.
     Added {
-        /// The number after the addition.
+        /// The counter's new value.
         value: i64,
     },
-    /// The addition may have been made: the reply was lost, and the number has changed since.
+    /// The addition may or may not have been applied: the reply was lost, and the counter has changed since.
     Unknown,
     /// The sum exceeds 64 bits. Nothing was written.
     Overflow,
     /// The znode's data is not a number. Nothing was written.
     NoNumber,
-    /// The server replied with an error. Nothing was written.
+    /// The server returned an error. Nothing was written.
     Failed(Error),
 }
 
@@ -49,7 +50,7 @@ enum State {
     Stopped,
 }
 
-/// Adds to a number that several clients share.
+/// A counter shared by several clients.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Counter {
     path: String,
@@ -58,7 +59,7 @@ pub struct Counter {
 }
 
 impl Counter {
-    /// A recipe for the number at this path.
+    /// Creates a handle to the counter at `path`.
     #[must_use]
     pub fn new(path: &str) -> Self {
         Self {
@@ -68,7 +69,8 @@ impl Counter {
         }
     }
 
-    /// Adds to the number; adding 0 reads it. Additions queue without a limit, so the caller limits them.
+    /// Adds to the counter; add 0 to read it. Pending additions are buffered without limit, so the caller must apply
+    /// backpressure.
     pub fn add(&mut self, number: i64, out: &mut Out<CounterEvent>) {
         self.additions.push_back(number);
         if self.state == State::Idle {
@@ -181,6 +183,6 @@ fn number(data: &Bytes) -> Option<i64> {
     core::str::from_utf8(data).ok()?.trim().parse().ok()
 }
 
-/// The earlier name of [`CounterEvent`].
+/// Deprecated alias for [`CounterEvent`].
 #[deprecated(note = "renamed to `CounterEvent`")]
 pub type Told = CounterEvent;

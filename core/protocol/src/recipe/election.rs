@@ -1,5 +1,7 @@
-//! Leader election, laid out as kazoo's `Election`: the holder of the lock at the path is the leader. The lock's fencing
-//! token numbers the leaderships, and a later leadership has a greater token.
+//! Leader election, compatible with kazoo's `Election`.
+//!
+//! The leader is whoever holds the lock at the election's path. The lock's fencing token identifies a term of
+//! leadership, and later terms have higher tokens.
 
 use alloc::string::String;
 
@@ -11,28 +13,28 @@ use crate::base::id::Index;
 use crate::client::Event;
 use crate::request::Error;
 
-/// An event of a candidate.
+/// An event from an [`Election`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ElectionEvent {
     /// The candidate is the leader.
     Elected {
-        /// The fencing token of this leadership. Send it along with each write that the leader makes.
+        /// The fencing token for this term of leadership. Include it in every write that the leader makes.
         token: Index,
     },
-    /// The session may have expired, and another candidate may lead. Stop until `Resumed` or `Elected`.
+    /// The session may have expired, so another candidate may be the leader. Pause until `Resumed` or `Elected`.
     Suspended,
     /// The candidate is still the leader.
     Resumed,
-    /// The session ended, and the leadership with it. Stand again to become a candidate.
+    /// The session ended, so leadership was lost. Call [`Election::stand`] to become a candidate again.
     Deposed,
     /// The candidate has withdrawn.
     Withdrawn,
-    /// The server replied with an error. The recipe is idle again.
+    /// The server returned an error. The recipe is idle again.
     Failed(Error),
 }
 
 impl ElectionEvent {
-    /// The earlier name of [`ElectionEvent::Suspended`].
+    /// Deprecated alias for [`ElectionEvent::Suspended`].
     #[deprecated(note = "renamed to `Suspended`")]
     #[allow(non_upper_case_globals)]
     pub const Paused: Self = Self::Suspended;
@@ -45,8 +47,8 @@ pub struct Election {
 }
 
 impl Election {
-    /// A candidate that does not stand yet. `unique` is a random number that names its znode, and `name` describes the
-    /// candidate to people.
+    /// Creates an idle candidate. `unique` is a random ID for its znode name, and `name` is a human-readable
+    /// description of the candidate.
     #[must_use]
     pub fn new(path: &str, unique: u128, name: String) -> Self {
         let lock = Lock::new(path, Kind::Exclusive, unique, Bytes::from(name));
@@ -59,18 +61,18 @@ impl Election {
         self.lock.path()
     }
 
-    /// The fencing token of the present leadership.
+    /// Returns the fencing token if this candidate is the leader.
     #[must_use]
     pub const fn token(&self) -> Option<Index> {
         self.lock.token()
     }
 
-    /// Stands for election. [`ElectionEvent::Elected`] follows when it is this candidate's turn.
+    /// Stands for election. Emits [`ElectionEvent::Elected`] when this candidate becomes the leader.
     pub fn stand(&mut self, out: &mut Out<ElectionEvent>) {
         translated(out, |out| self.lock.acquire(out));
     }
 
-    /// Stops being the leader or a candidate.
+    /// Resigns as leader, or withdraws from the election.
     pub fn withdraw(&mut self, out: &mut Out<ElectionEvent>) {
         translated(out, |out| self.lock.release(out));
     }
@@ -104,6 +106,6 @@ fn translated(out: &mut Out<ElectionEvent>, act: impl FnOnce(&mut Out<lock::Lock
     out.told.extend(told);
 }
 
-/// The earlier name of [`ElectionEvent`].
+/// Deprecated alias for [`ElectionEvent`].
 #[deprecated(note = "renamed to `ElectionEvent`")]
 pub type Told = ElectionEvent;

@@ -1,26 +1,28 @@
-//! The resource's half of fencing tokens. Each holder of a lock gets a greater token than the holder before. A resource
-//! that refuses lower tokens than it has seen is safe from an earlier holder that has not yet noticed its loss. A
-//! [`Fence`] belongs beside the resource, and needs neither client nor server.
+//! The resource side of fencing.
+//!
+//! Each holder of a lock gets a higher token than the previous one. By rejecting any token lower than the highest it
+//! has seen, a resource protects itself from a former holder that has not yet noticed losing the lock. A [`Fence`]
+//! lives with the resource and needs no client or server.
 
 use crate::base::id::Index;
 
-/// The greatest fencing token that a resource has seen.
+/// Tracks the highest fencing token that a resource has seen.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Fence {
     greatest: Index,
 }
 
 impl Fence {
-    /// The greatest accepted token; 0 before the first.
+    /// Returns the highest token accepted so far, or 0 if there is none.
     #[must_use]
     pub const fn greatest(&self) -> Index {
         self.greatest
     }
 
-    /// Accepts the token unless a greater one was accepted before.
+    /// Accepts the token unless a higher one has already been accepted.
     ///
     /// # Errors
-    /// Returns the greater token.
+    /// Returns the highest accepted token if this one is stale.
     pub fn admit(&mut self, token: Index) -> Result<(), Index> {
         if token < self.greatest {
             return Err(self.greatest);

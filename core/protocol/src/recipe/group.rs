@@ -1,9 +1,11 @@
-//! Group membership, laid out as kazoo's `Party`. Each member has an ephemeral znode below the group's path, named by 32
-//! hexadecimal digits and `__party__`, whose data describes the member. A [`Member`] joins, and joins again when its
-//! session has ended. A [`GroupWatcher`] watches the list of members and reads the data of new ones.
+//! Group membership, compatible with kazoo's `Party`.
 //!
-//! A member that joins again uses a new name. So a program that keeps data by name cannot mix up the two, and a znode of
-//! the earlier session is not in the way.
+//! Each member has an ephemeral znode under the group's path, whose name consists of 32 hexadecimal digits and
+//! `__party__`, and whose data describes the member. A [`Member`] joins the group, and rejoins if its session ends. A
+//! [`GroupWatcher`] watches the member list and reads the data of new members.
+//!
+//! A member rejoins under a new name, so applications that key data by name cannot confuse the two incarnations, and a
+//! znode left over from the previous session causes no conflict.
 
 use alloc::format;
 use alloc::string::String;
@@ -23,33 +25,33 @@ use crate::request::{CreateMode, Error, ReadKind, Response, WatchEvent};
 /// The end of every member's name.
 pub(super) const MARK: &str = "__party__";
 
-/// An event of a [`Member`].
+/// An event from a [`Member`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MemberEvent {
     /// The member is in the group.
     Joined {
-        /// The zxid at which the member joined. Later members have greater ones.
+        /// The zxid at which the member joined. Later members get higher tokens.
         token: Index,
     },
-    /// The session may have expired, and the member may be gone from the group.
+    /// The session may have expired, so the member may no longer be in the group.
     Suspended,
     /// The member is still in the group.
     Resumed,
-    /// The session ended, and the member is gone from the group. It joins again in the next session.
+    /// The session ended, which removed the member from the group. It rejoins in the next session.
     Lost,
     /// The member has left the group.
     Left,
-    /// The server replied with an error. The recipe is idle again.
+    /// The server returned an error. The recipe is idle again.
     Failed(Error),
 }
 
 impl MemberEvent {
-    /// The earlier name of [`MemberEvent::Suspended`].
+    /// Deprecated alias for [`MemberEvent::Suspended`].
     #[deprecated(note = "renamed to `Suspended`")]
     #[allow(non_upper_case_globals)]
     pub const Doubtful: Self = Self::Suspended;
 
-    /// The earlier name of [`MemberEvent::Resumed`].
+    /// Deprecated alias for [`MemberEvent::Resumed`].
     #[deprecated(note = "renamed to `Resumed`")]
     #[allow(non_upper_case_globals)]
     pub const Confirmed: Self = Self::Resumed;
@@ -79,8 +81,8 @@ pub struct Member {
 }
 
 impl Member {
-    /// A member that has not joined yet. `unique` is a random number that names its znode, and `data` is what the other
-    /// members read.
+    /// Creates a member that has not joined yet. `unique` is a random ID for its znode name, and `data` is visible to
+    /// the other members.
     #[must_use]
     pub fn new(path: &str, unique: u128, data: Bytes) -> Self {
         Self {
@@ -99,7 +101,7 @@ impl Member {
         join(&self.path, &format!("{:032x}{MARK}", self.unique))
     }
 
-    /// Joins the group. [`MemberEvent::Joined`] follows.
+    /// Joins the group. Emits [`MemberEvent::Joined`].
     pub fn join(&mut self, out: &mut Out<MemberEvent>) {
         self.wanted = true;
         if self.state == Joining::Idle {
@@ -107,7 +109,7 @@ impl Member {
         }
     }
 
-    /// Leaves the group. [`MemberEvent::Left`] follows.
+    /// Leaves the group. Emits [`MemberEvent::Left`].
     pub fn leave(&mut self, out: &mut Out<MemberEvent>) {
         self.wanted = false;
         // In any other state the member leaves after the next reply.
@@ -266,12 +268,12 @@ pub struct GroupMember {
     pub token: Index,
 }
 
-/// An event of a [`GroupWatcher`].
+/// An event from a [`GroupWatcher`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum GroupEvent {
-    /// All members, by name, after some have joined or left.
+    /// The full member list, sorted by name. Emitted initially and whenever members join or leave.
     Present(Vec<GroupMember>),
-    /// The server replied with an error. The recipe is idle again.
+    /// The server returned an error. The recipe is idle again.
     Failed(Error),
 }
 
@@ -299,7 +301,7 @@ pub struct GroupWatcher {
 }
 
 impl GroupWatcher {
-    /// A recipe for the group at this path. The group need not exist.
+    /// Creates a watcher for the group at `path`, which does not have to exist yet.
     #[must_use]
     pub fn new(path: &str) -> Self {
         Self {
@@ -311,12 +313,12 @@ impl GroupWatcher {
         }
     }
 
-    /// The members in the last event.
+    /// Returns the members as of the last event.
     pub fn present(&self) -> impl Iterator<Item = &GroupMember> {
         self.said.iter().flatten()
     }
 
-    /// Starts to watch. [`GroupEvent::Present`] follows.
+    /// Starts watching. Emits [`GroupEvent::Present`].
     pub fn call(&mut self, out: &mut Out<GroupEvent>) {
         if self.state == Calling::Idle {
             self.list(out);
@@ -451,18 +453,18 @@ impl Steps for GroupWatcher {
     }
 }
 
-/// The earlier name of [`GroupEvent`].
+/// Deprecated alias for [`GroupEvent`].
 #[deprecated(note = "renamed to `GroupEvent`")]
 pub type Called = GroupEvent;
 
-/// The earlier name of [`MemberEvent`].
+/// Deprecated alias for [`MemberEvent`].
 #[deprecated(note = "renamed to `MemberEvent`")]
 pub type Membership = MemberEvent;
 
-/// The earlier name of [`GroupWatcher`].
+/// Deprecated alias for [`GroupWatcher`].
 #[deprecated(note = "renamed to `GroupWatcher`")]
 pub type Roll = GroupWatcher;
 
-/// The earlier name of [`GroupMember`].
+/// Deprecated alias for [`GroupMember`].
 #[deprecated(note = "renamed to `GroupMember`")]
 pub type Seat = GroupMember;

@@ -1,12 +1,13 @@
-//! Locks, exclusive or shared by readers, laid out as kazoo's `Lock`, `ReadLock` and `WriteLock`. Each contender has an
-//! ephemeral sequential znode below the lock's path, named by 32 hexadecimal digits, `__lock__` or `__rlock__`, and the
-//! sequence number. The lowest number holds the lock. Every other contender watches the nearest lower number that stands
-//! in its way.
+//! Exclusive and shared locks, compatible with kazoo's `Lock`, `ReadLock` and `WriteLock`.
 //!
-//! A distributed lock alone does not exclude: its holder may be paused, lose the session without noticing, and write
-//! while another client holds the lock. So each holder has a *fencing token*, the zxid at which its znode was created.
-//! Later holders have greater tokens, and a resource that refuses lower tokens than it has seen is safe
-//! ([`Fence`](super::fence::Fence)).
+//! Each contender creates an ephemeral sequential znode under the lock's path. Its name consists of 32 hexadecimal
+//! digits, `__lock__` or `__rlock__`, and the sequence number. The contender with the lowest number holds the lock, and
+//! each of the others watches the nearest predecessor that blocks it.
+//!
+//! A distributed lock alone does not guarantee mutual exclusion: the holder may be paused, lose its session without
+//! noticing, and then write while another client holds the lock. Each holder therefore gets a *fencing token*, the zxid
+//! that created its znode. Later holders get higher tokens, so a resource can protect itself by rejecting any token
+//! lower than the highest it has seen (see [`Fence`](super::fence::Fence)).
 
 use alloc::format;
 use alloc::string::String;
@@ -28,8 +29,10 @@ use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEven
 /// it does not wait for this one.
 const FOREIGN: &str = "-lock-";
 
-/// The kind of a lock. It decides for which earlier contenders the lock waits. kazoo's own `Lock` does not wait for earlier
-/// readers, so programs that share a path with `ReadLock` use its `WriteLock`.
+/// The kind of lock, which determines which earlier contenders it waits for.
+///
+/// kazoo's plain `Lock` does not wait for earlier readers, so kazoo clients that share a path with a `ReadLock` should
+/// use `WriteLock`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Kind {
     /// Waits for all earlier locks (kazoo's `Lock` and `WriteLock`).
@@ -58,7 +61,7 @@ impl Kind {
     }
 }
 
-/// An event of a [`Lock`].
+/// An event from a [`Lock`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LockEvent {
     /// The client holds the lock.
@@ -66,26 +69,26 @@ pub enum LockEvent {
         /// The fencing token.
         token: Index,
     },
-    /// The session may have expired, and another client may hold the lock. Stop until `Resumed`, or write only where
-    /// the fencing token is checked.
+    /// The session may have expired, so another client may hold the lock. Pause until `Resumed`, or write only to
+    /// resources that check the fencing token.
     Suspended,
     /// The client still holds the lock.
     Resumed,
-    /// The session ended, and the lock with it. Acquire it again to get it back.
+    /// The session ended, so the lock was lost. Call [`Lock::acquire`] to contend again.
     Lost,
     /// The lock was released, or the client has stopped waiting for it.
     Released,
-    /// The server replied with an error. The recipe is idle again.
+    /// The server returned an error. The recipe is idle again.
     Failed(Error),
 }
 
 impl LockEvent {
-    /// The earlier name of [`LockEvent::Suspended`].
+    /// Deprecated alias for [`LockEvent::Suspended`].
     #[deprecated(note = "renamed to `Suspended`")]
     #[allow(non_upper_case_globals)]
     pub const Doubtful: Self = Self::Suspended;
 
-    /// The earlier name of [`LockEvent::Resumed`].
+    /// Deprecated alias for [`LockEvent::Resumed`].
     #[deprecated(note = "renamed to `Resumed`")]
     #[allow(non_upper_case_globals)]
     pub const Confirmed: Self = Self::Resumed;
@@ -134,8 +137,8 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// A contender that does not wait for the lock yet. `unique` is a random number that names its znode, and `data`
-    /// describes the contender to people.
+    /// Creates an idle contender. `unique` is a random ID for its znode name, and `data` is a human-readable
+    /// description of the contender.
     #[must_use]
     pub fn new(path: &str, kind: Kind, unique: u128, data: Bytes) -> Self {
         Self {
@@ -155,7 +158,7 @@ impl Lock {
         &self.path
     }
 
-    /// Whether the lock is neither held nor waited for, and no request is open.
+    /// Returns whether the lock is neither held nor awaited, with no request in flight.
     #[must_use]
     pub fn is_idle(&self) -> bool {
         self.state == State::Idle
@@ -170,7 +173,7 @@ impl Lock {
         }
     }
 
-    /// Waits for the lock. [`LockEvent::Acquired`] follows when it is this contender's turn.
+    /// Starts acquiring the lock. Emits [`LockEvent::Acquired`] on success.
     pub fn acquire(&mut self, out: &mut Out<LockEvent>) {
         self.wanted = true;
         if self.state == State::Idle {
@@ -178,7 +181,8 @@ impl Lock {
         }
     }
 
-    /// Releases the lock, or stops waiting for it. [`LockEvent::Released`] follows unless the recipe is idle.
+    /// Releases the lock, or cancels the attempt to acquire it. Emits [`LockEvent::Released`] unless the recipe is
+    /// idle.
     pub fn release(&mut self, out: &mut Out<LockEvent>) {
         self.wanted = false;
         match mem::replace(&mut self.state, State::Idle) {
@@ -428,7 +432,7 @@ const fn precedes(one: i32, other: i32) -> bool {
     0 < other.wrapping_sub(one)
 }
 
-/// The earlier name of [`LockEvent`].
+/// Deprecated alias for [`LockEvent`].
 #[deprecated(note = "renamed to `LockEvent`")]
 pub type Told = LockEvent;
 

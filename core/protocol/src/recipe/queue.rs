@@ -1,12 +1,14 @@
-//! A queue with priorities, laid out as kazoo's `LockingQueue`. Entries are sequential znodes below `entries`, named after
-//! their priority. A consumer claims an entry with an ephemeral znode of the same name below `taken`, and deletes both
-//! when the work is done. If the consumer's session ends before, the claim goes and another consumer takes the entry. So
-//! no entry is lost, but one may be worked on twice. The zxid of the claim is a fencing token.
+//! A priority queue, compatible with kazoo's `LockingQueue`.
 //!
-//! A put whose reply is lost is repeated, so the queue may hold a value twice: the layout has no place for a mark by
-//! which the producer would find the first one.
+//! Entries are sequential znodes under `entries`, named after their priority. A consumer claims an entry by creating an
+//! ephemeral znode of the same name under `taken`, and deletes both when it is done. If its session ends first, the
+//! claim disappears and another consumer takes the entry. Delivery is therefore at least once. The zxid of the claim is
+//! a fencing token.
 //!
-//! Waiting consumers watch both lists, as kazoo's do, so each new entry wakes all of them. This queue is not made for
+//! A put is retried if its reply is lost, so a value may be enqueued twice: the layout has no room for an ID that would
+//! let the producer detect the duplicate.
+//!
+//! As in kazoo, waiting consumers watch both lists, so each new entry wakes all of them. The queue is not designed for
 //! hundreds of waiting consumers.
 
 use alloc::collections::{BTreeSet, VecDeque};
@@ -28,7 +30,7 @@ use crate::request::{CreateMode, Error, Op, ReadKind, Request, Response, WatchEv
 /// The lowest priority. The highest is 0, and kazoo's default is 100.
 pub const LAST_PRIORITY: u16 = 999;
 
-/// An event of a [`Producer`]: one for each value, in their order.
+/// An event from a [`Producer`], which emits one per value, in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ProducerEvent {
     /// The value is in the queue.
@@ -36,7 +38,7 @@ pub enum ProducerEvent {
         /// The name of the entry.
         name: String,
     },
-    /// The server replied with an error, and the value is dropped.
+    /// The server returned an error, and the value is dropped.
     Failed(Error),
 }
 
@@ -69,14 +71,14 @@ impl Producer {
         }
     }
 
-    /// The number of values that are not stored yet.
+    /// Returns the number of values that have not been stored yet.
     #[must_use]
     pub fn waiting(&self) -> usize {
         self.values.len()
     }
 
-    /// Puts a value behind the entries of the same priority. Lower priorities are taken first. Values queue without a
-    /// limit, so the caller limits them.
+    /// Enqueues a value after existing entries of the same priority. Entries with lower priority numbers are taken
+    /// first. Pending values are buffered without limit, so the caller must apply backpressure.
     pub fn put(&mut self, priority: u16, value: Bytes, out: &mut Out<ProducerEvent>) {
         self.values.push_back((priority.min(LAST_PRIORITY), value));
         if self.state == Putting::Idle {
@@ -152,7 +154,7 @@ impl Steps for Producer {
     }
 }
 
-/// An event of a [`Consumer`].
+/// An event from a [`Consumer`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ConsumerEvent {
     /// The consumer has claimed an entry.
@@ -168,24 +170,24 @@ pub enum ConsumerEvent {
     Suspended,
     /// The consumer still has its claim.
     Resumed,
-    /// The claim is lost: the session ended, or another client deleted the entry. If the entry was being finished, it
-    /// may be finished.
+    /// The claim was lost, because the session ended or another client deleted the entry. If [`Consumer::finish`] was
+    /// in progress, it may have succeeded.
     Lost,
     /// The entry is finished and deleted.
     Finished,
     /// The entry was given back, or the consumer has stopped waiting for one.
     GivenBack,
-    /// The server replied with an error. The recipe is idle again.
+    /// The server returned an error. The recipe is idle again.
     Failed(Error),
 }
 
 impl ConsumerEvent {
-    /// The earlier name of [`ConsumerEvent::Suspended`].
+    /// Deprecated alias for [`ConsumerEvent::Suspended`].
     #[deprecated(note = "renamed to `Suspended`")]
     #[allow(non_upper_case_globals)]
     pub const Doubtful: Self = Self::Suspended;
 
-    /// The earlier name of [`ConsumerEvent::Resumed`].
+    /// Deprecated alias for [`ConsumerEvent::Resumed`].
     #[deprecated(note = "renamed to `Resumed`")]
     #[allow(non_upper_case_globals)]
     pub const Confirmed: Self = Self::Resumed;
@@ -239,7 +241,7 @@ enum Taking {
 }
 
 impl Consumer {
-    /// A consumer of the queue at this path. `name` describes the consumer to people.
+    /// Creates a consumer for the queue at `path`. `name` is a human-readable description of the consumer.
     #[must_use]
     pub fn new(path: &str, name: &str) -> Self {
         Self {
@@ -253,7 +255,7 @@ impl Consumer {
         }
     }
 
-    /// Waits for an entry, unless the consumer has one. [`ConsumerEvent::Taken`] follows.
+    /// Starts waiting for an entry, unless one is already claimed. Emits [`ConsumerEvent::Taken`].
     pub fn take(&mut self, out: &mut Out<ConsumerEvent>) {
         if !matches!(
             self.state,
@@ -266,15 +268,15 @@ impl Consumer {
         }
     }
 
-    /// Deletes the claimed entry, whose work is done. [`ConsumerEvent::Finished`] follows.
+    /// Marks the claimed entry as done by deleting it. Emits [`ConsumerEvent::Finished`].
     pub fn finish(&mut self, out: &mut Out<ConsumerEvent>) {
         if let Taking::Held(claim) = mem::replace(&mut self.state, Taking::Idle) {
             self.ask_finish(claim, out);
         }
     }
 
-    /// Gives back the claimed entry, or stops waiting for one. [`ConsumerEvent::GivenBack`] follows unless the recipe is
-    /// idle.
+    /// Returns the claimed entry to the queue, or stops waiting for one. Emits [`ConsumerEvent::GivenBack`] unless the
+    /// recipe is idle.
     pub fn give_back(&mut self, out: &mut Out<ConsumerEvent>) {
         self.wanted = false;
         match mem::replace(&mut self.state, Taking::Idle) {
@@ -601,10 +603,10 @@ impl Steps for Consumer {
     }
 }
 
-/// The earlier name of [`ProducerEvent`].
+/// Deprecated alias for [`ProducerEvent`].
 #[deprecated(note = "renamed to `ProducerEvent`")]
 pub type Put = ProducerEvent;
 
-/// The earlier name of [`ConsumerEvent`].
+/// Deprecated alias for [`ConsumerEvent`].
 #[deprecated(note = "renamed to `ConsumerEvent`")]
 pub type Take = ConsumerEvent;

@@ -1,10 +1,12 @@
-//! Service discovery. Each server of a service is a [`Member`](super::group::Member) of the service's group, and its
-//! data is its address, laid out as kazoo's `Party`. A [`Directory`] knows all of them and reports each change.
+//! Service discovery.
 //!
-//! A [`GroupWatcher`](super::group::GroupWatcher) reads the whole list at each change, which costs n * n reads when n
-//! members join one after the other and n clients watch. A directory registers one persistent recursive watch, whose
-//! events name the member that has changed, and reads only that member. It reads the whole list at the start, and when
-//! it may have missed events.
+//! Each instance of a service is a [`Member`](super::group::Member) of the service's group, with its address as the
+//! data. The layout matches kazoo's `Party`. A [`Directory`] tracks all instances and reports each change.
+//!
+//! A [`GroupWatcher`](super::group::GroupWatcher) rereads the whole list on every change, which costs n * n reads when
+//! n members join in turn and n clients are watching. A directory instead sets one persistent recursive watch, and
+//! reads only the member named in each event. It reads the whole list only at startup and when it may have missed
+//! events.
 
 use alloc::collections::BTreeSet;
 use alloc::string::String;
@@ -25,10 +27,10 @@ use crate::request::{
 /// Members in one page of the list.
 const PAGE: u32 = 1_000;
 
-/// An event of a [`Directory`].
+/// An event from a [`Directory`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DirectoryEvent {
-    /// All servers of the service, by name. This is the first event, and comes once.
+    /// The initial set of servers, sorted by name. Emitted once, as the first event.
     All(Vec<GroupMember>),
     /// A server was registered.
     Came(GroupMember),
@@ -68,7 +70,7 @@ pub struct Directory {
 }
 
 impl Directory {
-    /// A directory of the service whose group is at this path. The group need not exist.
+    /// Creates a directory for the service at `path`, which does not have to exist yet.
     #[must_use]
     pub fn new(path: &str) -> Self {
         Self {
@@ -86,7 +88,7 @@ impl Directory {
         self.known.values()
     }
 
-    /// Starts to watch. [`DirectoryEvent::All`] follows.
+    /// Starts watching. Emits [`DirectoryEvent::All`].
     pub fn look(&mut self, out: &mut Out<DirectoryEvent>) {
         if self.state == State::Idle {
             self.watch(out);
@@ -285,6 +287,6 @@ impl Steps for Directory {
     }
 }
 
-/// The earlier name of [`DirectoryEvent`].
+/// Deprecated alias for [`DirectoryEvent`].
 #[deprecated(note = "renamed to `DirectoryEvent`")]
 pub type Seen = DirectoryEvent;

@@ -1,5 +1,5 @@
-//! Several recipes on one client, as the simulator and the page run them. The set finds the recipe that a command is for,
-//! and gives each outcome to the recipe that made the request.
+//! Runs several recipes on one client, as the simulator and the web page do. The set routes each command to its recipe,
+//! and each outcome to the recipe that made the request.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -21,9 +21,9 @@ use crate::base::id::Index;
 use crate::client::Event;
 use crate::request::Request;
 
-/// A command for a recipe, which is started if there is none at the path.
+/// A command for a recipe. If no recipe exists at the path, one is started.
 ///
-/// Links and traces hold commands, so new variants are only added at the end.
+/// Commands are stored in links and traces, so new variants must be appended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum RecipeCommand {
     /// Acquires a lock.
@@ -117,7 +117,7 @@ pub enum RecipeCommand {
     Change {
         /// The path of the settings.
         path: String,
-        /// The version that the settings must have. `None` accepts every version.
+        /// The expected version of the settings, or `None` to match any version.
         version: Option<i32>,
         /// The new value of each changed key; `None` deletes the key.
         values: Vec<(String, Option<String>)>,
@@ -155,80 +155,80 @@ impl RecipeCommand {
     }
 }
 
-/// An event of one of the recipes.
+/// An event from one of the recipes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum RecipeEvent {
-    /// A lock has an event.
+    /// An event from a lock.
     Lock {
         /// The path of the lock.
         path: String,
         /// The event.
         told: lock::LockEvent,
     },
-    /// A candidate has an event.
+    /// An event from a candidate.
     Election {
         /// The path of the election.
         path: String,
         /// The event.
         told: election::ElectionEvent,
     },
-    /// A producer has an event.
+    /// An event from a producer.
     Put {
         /// The path of the queue.
         path: String,
         /// The event.
         told: ProducerEvent,
     },
-    /// A consumer has an event.
+    /// An event from a consumer.
     Take {
         /// The path of the queue.
         path: String,
         /// The event.
         told: ConsumerEvent,
     },
-    /// A member of a group has an event.
+    /// An event from a member of a group.
     Member {
         /// The path of the group.
         path: String,
         /// The event.
         told: MemberEvent,
     },
-    /// A watcher of a group has an event.
+    /// An event from a watcher of a group.
     Roll {
         /// The path of the group.
         path: String,
         /// The event.
         told: GroupEvent,
     },
-    /// A party of a double barrier has an event.
+    /// An event from a party of a double barrier.
     Barrier {
         /// The path of the barrier.
         path: String,
         /// The event.
         told: barrier::DoubleBarrierEvent,
     },
-    /// A counter has an event.
+    /// An event from a counter.
     Counter {
         /// The path of the counter.
         path: String,
         /// The event.
         told: counter::CounterEvent,
     },
-    /// A reader of settings has an event.
+    /// An event from a reader of settings.
     Read {
         /// The path of the settings.
         path: String,
         /// The event.
         told: SettingsEvent,
     },
-    /// A writer of settings has an event.
+    /// An event from a writer of settings.
     Changed {
         /// The path of the settings.
         path: String,
         /// The event.
         told: Written,
     },
-    /// A directory of a service has an event.
+    /// An event from a directory of a service.
     Directory {
         /// The path of the service's group.
         path: String,
@@ -338,7 +338,7 @@ pub struct RecipeSet {
 /// The output of a [`RecipeSet`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct RecipeOutput {
-    /// Requests to send, each with the number of its recipe. Tell [`RecipeSet::asked`] the id of the call.
+    /// Requests to send, each with the index of its recipe. Report each call's ID to [`RecipeSet::asked`].
     pub requests: Vec<(usize, Request)>,
     /// The recipes' events, in order.
     pub told: Vec<RecipeEvent>,
@@ -360,8 +360,8 @@ fn run<R: Recipe>(
 }
 
 impl RecipeSet {
-    /// Gives a command to its recipe, and starts the recipe if there is none. `unique` is a random number that names the
-    /// recipe's znodes, and `name` describes the client to people.
+    /// Sends a command to its recipe, starting the recipe if necessary. `unique` is a random ID for the recipe's znode
+    /// names, and `name` is a human-readable description of the client.
     pub fn send(
         &mut self,
         command: &RecipeCommand,
@@ -498,7 +498,7 @@ impl RecipeSet {
         }
     }
 
-    /// The earlier name of [`RecipeSet::send`].
+    /// Deprecated alias for [`RecipeSet::send`].
     #[deprecated(note = "renamed to `send`")]
     pub fn wish(
         &mut self,
@@ -510,12 +510,12 @@ impl RecipeSet {
         self.send(command, unique, name, output);
     }
 
-    /// Notes that a request of the recipe with this number was sent as the call with this id.
+    /// Records the call ID under which a request from the recipe at index `place` was sent.
     pub fn asked(&mut self, place: usize, id: u64) {
         self.callers.insert(id, place);
     }
 
-    /// Handles an event of the client. An outcome that no recipe waits for has no effect.
+    /// Handles a client event. Outcomes that no recipe is waiting for are ignored.
     pub fn handle(&mut self, event: &Event, output: &mut RecipeOutput) {
         if let Event::Done { id, .. } = event {
             if let Some(place) = self.callers.remove(id)
@@ -538,7 +538,7 @@ impl RecipeSet {
         })
     }
 
-    /// The members of the group at this path, as far as a watcher or a directory of this client knows.
+    /// Returns the members of the group at `path`, as last seen by one of this client's watchers or directories.
     pub fn present(&self, path: &str) -> impl Iterator<Item = &GroupMember> {
         let rolls = self.recipes.iter().filter(move |one| one.path == path);
         rolls.flat_map(|one| {

@@ -1,13 +1,15 @@
-//! Settings that change as a whole: one znode for each key below a root, and in the root the mark of the last update.
-//! An update is one transaction. It writes the keys and the root, on the condition that the root has not changed. A
-//! [`Reader`] returns all settings as they were at one moment, at first and after each change. A [`Writer`] changes them.
+//! Settings that are read and updated atomically.
 //!
-//! kazoo has no such recipe, so this layout is Otterkeeper's own. A `DataWatch` of kazoo on the root sees every update.
-//! The recipe avoids two traps:
+//! Each key is a znode under a root, and the root stores a marker that identifies the last update. An update is a
+//! single transaction that writes the keys and the root, provided that the root has not changed. A [`Reader`] emits a
+//! consistent snapshot initially and after each change. A [`Writer`] applies updates.
 //!
-//! - *Half an update.* A client that reads the znodes one after the other may see a mixture. The reader reads all of them
-//!   in one request, which a server answers from one state, and repeats it if the list of keys has changed.
-//! - *Unknown outcome.* If the reply to an update is lost, the mark in the root tells whether the update was made.
+//! kazoo has no equivalent recipe, so this layout is specific to Otterkeeper. A kazoo `DataWatch` on the root sees
+//! every update. The recipe avoids two pitfalls:
+//!
+//! - *Partial updates.* Reading the znodes one by one could mix old and new values. The reader fetches all of them
+//!   in one request, which the server answers from a single state, and retries if the list of keys has changed.
+//! - *Unknown outcome.* If the reply to an update is lost, the marker in the root shows whether it was applied.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
@@ -27,7 +29,7 @@ use crate::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Request, Response, WatchEvent, WatchMode,
 };
 
-/// All settings below one root, as they were at one moment.
+/// A consistent snapshot of all settings under one root.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Settings {
     /// The number of updates so far.
@@ -125,12 +127,12 @@ impl Look {
     }
 }
 
-/// An event of a [`Reader`].
+/// An event from a [`Reader`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SettingsEvent {
-    /// The present settings.
+    /// The current settings.
     Now(Settings),
-    /// The server replied with an error. The recipe is idle again.
+    /// The server returned an error. The recipe is idle again.
     Failed(Error),
 }
 
@@ -144,7 +146,7 @@ enum Reading {
     Stopped,
 }
 
-/// Reads settings, and reads them again after each change.
+/// Reads settings and watches them for changes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reader {
     look: Look,
@@ -154,7 +156,7 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// A reader of the settings below this path. They need not exist.
+    /// Creates a reader for the settings under `path`, which do not have to exist yet.
     #[must_use]
     pub fn new(path: &str) -> Self {
         Self {
@@ -165,13 +167,13 @@ impl Reader {
         }
     }
 
-    /// The settings in the last event.
+    /// Returns the settings as of the last event.
     #[must_use]
     pub const fn settings(&self) -> Option<&Settings> {
         self.said.as_ref()
     }
 
-    /// Starts to read and to watch. [`SettingsEvent::Now`] follows.
+    /// Starts reading and watching. Emits [`SettingsEvent::Now`].
     pub fn read(&mut self, out: &mut Out<SettingsEvent>) {
         if self.state == Reading::Idle {
             self.watch(out);
@@ -288,32 +290,33 @@ impl Steps for Reader {
     }
 }
 
-/// A change of settings.
+/// An atomic update to one or more settings.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Update {
-    /// The version that the settings must have. `None` accepts every version.
+    /// The expected version of the settings, or `None` to match any version.
     pub version: Option<i32>,
     /// The new value of each changed key; `None` deletes the key.
     pub values: BTreeMap<String, Option<Bytes>>,
 }
 
-/// The result of an update. A [`Writer`] has one event for each update, in their order.
+/// The result of an update. A [`Writer`] emits one per update, in order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[must_use = "the update may not have been made"]
+#[must_use = "the update may not have been applied"]
 pub enum Written {
-    /// The update was made.
+    /// The update was applied.
     Done {
         /// The new version of the settings.
         version: i32,
     },
-    /// The settings do not have the version that the update names. Nothing was changed.
+    /// The current version does not match the expected one. Nothing was changed.
     Outdated {
-        /// The present version of the settings.
+        /// The current version of the settings.
         version: i32,
     },
-    /// The update may have been made: the reply was lost, and other clients have made updates since.
+    /// The update may or may not have been applied: the reply was lost, and other clients have updated the settings
+    /// since.
     Unknown,
-    /// The server replied with an error. Nothing was changed.
+    /// The server returned an error. Nothing was changed.
     Failed(Error),
 }
 
@@ -342,8 +345,8 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// A writer of the settings below this path, which is created if it does not exist. `unique` is a random number
-    /// that marks the writer's updates.
+    /// Creates a writer for the settings under `path`, which is created if necessary. `unique` is a random ID that
+    /// identifies this writer's updates.
     #[must_use]
     pub fn new(path: &str, unique: u128) -> Self {
         Self {
@@ -354,7 +357,7 @@ impl Writer {
         }
     }
 
-    /// Makes an update. Updates queue without a limit, so the caller limits them.
+    /// Submits an update. Pending updates are buffered without limit, so the caller must apply backpressure.
     pub fn update(&mut self, update: Update, out: &mut Out<Written>) {
         self.updates.push_back(update);
         if self.state == Writing::Idle {
@@ -534,6 +537,6 @@ impl Steps for Writer {
     }
 }
 
-/// The earlier name of [`SettingsEvent`].
+/// Deprecated alias for [`SettingsEvent`].
 #[deprecated(note = "renamed to `SettingsEvent`")]
 pub type Shown = SettingsEvent;

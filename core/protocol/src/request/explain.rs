@@ -1,4 +1,4 @@
-//! Questions about the last change of a znode and the status of a session, and their answers.
+//! Requests and replies for `explain`, which reports a znode's last change or a session's status.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -17,10 +17,10 @@ pub enum Subject {
     Session(SessionId),
 }
 
-/// What a server knows of a znode or a session.
+/// What a server knows about a znode or a session.
 ///
-/// Each server remembers changes that it has applied since it started or installed a snapshot, up to
-/// `Config::explain_bytes`.
+/// Each server keeps up to `Config::explain_bytes` of history, covering changes that it has applied since it started or
+/// last installed a snapshot.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Explained {
     /// The history of a znode.
@@ -29,24 +29,24 @@ pub enum Explained {
         mode: Option<CreateMode>,
         /// The last change; `None` if the znode has not changed since `since`.
         last: Option<ChangeRecord>,
-        /// The server knows all changes after this zxid.
+        /// The server's history of changes is complete after this zxid.
         since: Index,
     },
     /// The history of a session.
     Session {
         /// The session's status.
         fate: SessionStatus,
-        /// The server knows all sessions that ended after this zxid.
+        /// The server's history of ended sessions is complete after this zxid.
         since: Index,
     },
 }
 
-/// A change of a znode, with its author.
+/// A change to a znode, and who made it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ChangeRecord {
     /// The zxid of the change.
     pub zxid: Index,
-    /// The time of the change, in milliseconds since 1970.
+    /// The time of the change, in milliseconds since the Unix epoch.
     pub at_ms: u64,
     /// The kind of change.
     pub what: ChangeKind,
@@ -56,7 +56,7 @@ pub struct ChangeRecord {
     pub ids: Vec<Identity>,
 }
 
-/// The kinds of changes of a znode.
+/// The kind of change made to a znode.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ChangeKind {
     /// The znode was created.
@@ -69,7 +69,7 @@ pub enum ChangeKind {
     Deleted,
     /// The znode was ephemeral, and its session ended.
     Ended,
-    /// The znode was a container or had a time to live, and the cluster deleted it.
+    /// The znode was a container or TTL znode, and the cluster deleted it.
     Cleaned,
 }
 
@@ -78,13 +78,13 @@ pub enum ChangeKind {
 pub enum SessionStatus {
     /// The session is alive.
     Alive {
-        /// The member that serves the session, or served it last.
+        /// The member that currently serves the session, or last served it.
         member: NodeId,
         /// The session timeout in milliseconds.
         timeout_ms: u32,
         /// The number of the session's ephemeral znodes.
         ephemerals: u32,
-        /// How long the leader has heard nothing from the session. Only the leader knows this.
+        /// The time since the leader last heard from the session. Only the leader reports this.
         silent_ms: Option<u64>,
     },
     /// The client closed the session.
@@ -97,10 +97,10 @@ pub enum SessionStatus {
         at: Moment,
         /// The leader that proposed the expiry.
         leader: NodeId,
-        /// How long the session was silent, without the time in which the leader itself was stalled.
+        /// How long the session was silent, excluding any time during which the leader itself was stalled.
         silent_ms: u64,
     },
-    /// The server knows no such session: it never existed, or it ended before `since`.
+    /// The session is unknown: it never existed, or it ended before `since`.
     Unknown,
 }
 
@@ -109,6 +109,6 @@ pub enum SessionStatus {
 pub struct Moment {
     /// The zxid.
     pub zxid: Index,
-    /// The entry's timestamp, in milliseconds since 1970.
+    /// The entry's timestamp, in milliseconds since the Unix epoch.
     pub ms: u64,
 }

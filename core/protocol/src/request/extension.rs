@@ -1,5 +1,5 @@
-//! ClickHouse Keeper's extensions of ZooKeeper's operations. [`Request`] and [`Op`](super::Op) take no new variants, so an
-//! extension accompanies the ordinary operation that it modifies. Limits and statistics see only that operation.
+//! ClickHouse Keeper's extensions to ZooKeeper's operations. [`Request`] and [`Op`](super::Op) cannot gain variants, so
+//! an extension accompanies the standard operation that it modifies. Limits and statistics count only that operation.
 
 use alloc::vec::Vec;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Request;
 
-/// How an operation differs from the ordinary one. The log holds this type, so a new variant comes last.
+/// A modifier for a standard operation. This type is stored in the log, so new variants must be appended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Extension {
@@ -15,17 +15,17 @@ pub enum Extension {
     Plain,
     /// A create that succeeds, and changes nothing, if the znode exists.
     CreateIfNotExists,
-    /// A check that fails with `NodeExists` where the ordinary one succeeds, and succeeds if the znode is missing or has
-    /// another version.
+    /// An inverted check: it fails with `NodeExists` where a standard check would succeed, and succeeds if the znode is
+    /// missing or its version does not match.
     CheckNotExists,
-    /// A delete of a whole subtree, whatever its versions. It succeeds if the znode is missing.
+    /// Deletes a whole subtree, regardless of versions. Succeeds if the znode is missing.
     RemoveRecursive {
-        /// It fails with `NotEmpty` if the subtree has more znodes, its root included.
+        /// The maximum number of znodes to delete, including the root. A larger subtree fails with `NotEmpty`.
         limit: u32,
     },
-    /// A read of children that lists only one kind.
+    /// Lists only ephemeral or only non-ephemeral children.
     FilteredList {
-        /// Whether it lists the ephemeral children, or all others.
+        /// `true` for the ephemeral children, `false` for all others.
         ephemeral: bool,
     },
 }

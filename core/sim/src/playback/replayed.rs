@@ -12,7 +12,7 @@ use crate::raft::message::{Entry, SnapshotMeta};
 use crate::service::machine::Machine;
 use crate::wire::{Rebuild, WireError, apply_entry};
 
-/// A snapshot and the committed entries behind it.
+/// A snapshot and the committed entries after it.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Data {
     /// The snapshot with its parts. Without one, the entries begin with the first of all.

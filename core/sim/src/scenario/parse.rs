@@ -49,7 +49,7 @@ pub(super) fn link(sim: &Sim, text: &str) -> Result<(NodeId, NodeId), String> {
 }
 
 pub(super) fn number(text: &str) -> Result<u64, String> {
-    text.parse().map_err(|_| format!("{text} is no number"))
+    text.parse().map_err(|_| format!("{text} is not a number"))
 }
 
 /// Reads a time, such as `1500us`, `20ms` or `3s`.
@@ -65,14 +65,14 @@ pub fn span(text: &str) -> Result<Span, String> {
         let fits = |ms: &u64| *ms <= u64::from(u32::MAX);
         ms.filter(fits)
             .map(Span::from_ms)
-            .ok_or_else(|| format!("{text} is too long a time"))
+            .ok_or_else(|| format!("{text} is too long a duration"))
     };
     if let Some(ms) = text.strip_suffix("ms") {
         return unit(ms, 1);
     }
     let seconds = text
         .strip_suffix('s')
-        .ok_or_else(|| format!("{text} is no time"))?;
+        .ok_or_else(|| format!("{text} is not a duration"))?;
     unit(seconds, 1_000)
 }
 

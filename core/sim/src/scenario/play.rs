@@ -45,7 +45,7 @@ impl ScriptError {
     }
 }
 
-/// Plays one line behind the first: `run 2s`, `at 1500us`, `event 120 at 1500us`, `until leader`, `expect
+/// Plays one line after the first: `run 2s`, `at 1500us`, `event 120 at 1500us`, `until leader`, `expect
 /// same`, `recover`, `digest 0123456789abcdef`, or a line that [`interventions`] reads.
 ///
 /// # Errors
@@ -76,7 +76,7 @@ pub fn play_line(sim: &mut Sim, words: &[&str]) -> Result<(), ScriptError> {
             let deadline = sim.now() + PATIENCE;
             while !holds(sim, condition)? {
                 if deadline < sim.now() || !sim.step_event() {
-                    let text = format!("has not come after {} ms", PATIENCE.as_ms());
+                    let text = format!("did not happen within {} ms", PATIENCE.as_ms());
                     return Err(ScriptError::Until(text));
                 }
             }
@@ -126,5 +126,5 @@ pub fn play(text: &str) -> Result<Sim, String> {
         };
         done.map_err(|wrong| format!("line {}: {line}: {wrong}", place + 1))?;
     }
-    sim.ok_or_else(|| "a script begins with `nodes`".into())
+    sim.ok_or_else(|| "a script must start with `nodes`".into())
 }

@@ -13,7 +13,7 @@ pub(crate) struct CowVec<T, const CHUNK: u64 = 32> {
     origin: u64,
     /// Number of the first item of the sequence.
     first: u64,
-    /// Number behind the last item.
+    /// The index after the last item.
     next: u64,
     /// The chunks, all full but the last.
     chunks: CowDeque<Vec<T>>,

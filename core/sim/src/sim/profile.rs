@@ -28,7 +28,7 @@ pub struct SimConfig {
     pub faults: Option<Faults>,
     /// A planted bug of every member. It has no effect without the feature `planted`.
     pub planted: Option<Bug>,
-    /// The cluster begins behind this entry, as one that was restored from a backup: all that comes before is in a
+    /// The cluster begins after this entry, as one that was restored from a backup: all that comes before is in a
     /// snapshot. With 0, the disks are empty.
     #[serde(skip)]
     pub begins_after: Index,

@@ -24,62 +24,63 @@ pub(super) enum Verdict {
     Different(String),
 }
 
-/// A difference that is meant. `docs/zookeeper-differences.md` has the same texts.
+/// An intended difference. `docs/zookeeper-differences.md` lists it in the same words.
 pub(crate) struct Difference {
     pub(crate) what: &'static str,
     pub(crate) reason: &'static str,
 }
 
-/// All differences that are meant. Any other one fails.
+/// All intended differences. Any other difference fails the test.
 pub(crate) const DIFFERENCES: &[Difference] = &[
     Difference {
-        what: "The zxid in the header of a reply",
-        reason: "It counts entries that change no znode. A session that moves and a new term \
-                 are entries of Otterkeeper's log; a request that is refused before it is \
-                 proposed is none. The last change at or before the zxid is the same.",
+        what: "The zxid in a reply header",
+        reason: "The zxid also counts entries that change no znode, and these differ. \
+                 Otterkeeper logs session moves and new terms, but not requests that are \
+                 rejected before being proposed. The last change at or before the zxid is the \
+                 same.",
     },
     Difference {
-        what: "The empty path, and watches on a path with a NUL",
-        reason: "Otterkeeper refuses them as bad arguments. ZooKeeper takes the empty path \
-                 for the root in reads and for another path in watches, and keeps watches \
-                 that can never fire.",
+        what: "The empty path, and watches on a path that contains NUL",
+        reason: "Otterkeeper rejects both as bad arguments. ZooKeeper treats the empty path as \
+                 the root in reads but as a different path in watches, and accepts watches that \
+                 can never fire.",
     },
     Difference {
-        what: "A `multiRead` with a write in it",
-        reason: "Both refuse it. ZooKeeper sends an empty list behind the error, where no \
-                 client expects a body.",
+        what: "A `multiRead` that contains a write",
+        reason: "Both reject it. ZooKeeper sends an empty list after the error, where no client \
+                 expects a body.",
     },
     Difference {
-        what: "A `reconfig` that removes something that is not a number",
-        reason: "Otterkeeper replies with bad arguments (-8), ZooKeeper with a marshalling \
-                 error (-5).",
+        what: "A `reconfig` that removes a non-numeric member ID",
+        reason: "Otterkeeper returns bad arguments (-8); ZooKeeper returns a marshalling error \
+                 (-5).",
     },
     Difference {
-        what: "A `reconfig` without the permission for it",
-        reason: "Otterkeeper checks the permission before it reads the members (-102), ZooKeeper \
-                 last.",
+        what: "A `reconfig` without the required permission",
+        reason: "Otterkeeper checks the permission (-102) before it parses the member list; \
+                 ZooKeeper checks it last.",
     },
     Difference {
-        what: "A `sync` of a path with a character beyond U+FFFF",
-        reason: "Otterkeeper returns the path as it came. ZooKeeper returns the two halves of \
-                 the character one by one, which is not UTF-8.",
+        what: "A `sync` on a path with a character above U+FFFF",
+        reason: "Otterkeeper returns the path unchanged. ZooKeeper encodes each half of the \
+                 surrogate pair separately, which is not valid UTF-8.",
     },
     Difference {
-        what: "The order in which the ephemeral znodes of an ended session are deleted",
-        reason: "Otterkeeper's order is that of the paths, ZooKeeper's that of a hash set. \
-                 All deletions have one zxid, and the events of each znode keep their order.",
+        what: "The order in which ephemeral znodes are deleted when a session ends",
+        reason: "Otterkeeper deletes them in path order, ZooKeeper in hash set order. All the \
+                 deletions share one zxid, and each znode's events stay in order.",
     },
     Difference {
-        what: "The old connection of a session that moves to another member",
+        what: "The old connection after a session moves to another member",
         reason: "Otterkeeper closes it as soon as the old member applies the move. ZooKeeper \
-                 closes it at its next request to the leader, and serves old data on it until \
-                 then.",
+                 serves stale data on it until its next request to the leader, and only then \
+                 closes it.",
     },
     Difference {
-        what: "A wrong password for a session that has a living connection",
-        reason: "Otterkeeper refuses the new connection only. ZooKeeper closes the old one \
-                 before it checks the password, so that knowing a session's id is enough to \
-                 cut its client off.",
+        what: "A wrong password for a session with a live connection",
+        reason: "Otterkeeper rejects only the new connection. ZooKeeper closes the existing one \
+                 before it checks the password, so anyone who knows a session ID can disconnect \
+                 its client.",
     },
 ];
 

@@ -7,7 +7,7 @@ use crate::node::replica::Replica;
 use crate::request::{CloseReason, Error, Response};
 
 impl Clients {
-    /// Takes an auth request. The reply keeps its turn, but the identity counts for the requests behind at once.
+    /// Takes an auth request. The reply keeps its turn, but the identity counts for later requests at once.
     pub(super) fn prove(
         &mut self,
         conn: ConnId,

@@ -203,7 +203,7 @@ impl Commands {
     /// No command was applied for a while: the leader is slow, or some were lost.
     fn recover(&mut self, leader: Option<NodeId>, replica: &mut Replica) {
         match leader.filter(|_| GAP_LEVEL <= replica.machine.features()) {
-            // An empty message travels behind the others, and the leader answers it if it has not taken them all.
+            // An empty message travels after the others, and the leader answers it if it has not taken them all.
             Some(leader) => {
                 self.send(leader, Vec::new(), replica);
                 self.resend_at = replica.now + replica.config.retry;

@@ -83,7 +83,7 @@ impl ReplyQueue {
         self.0.is_empty()
     }
 
-    /// Puts the request with this tag behind all others.
+    /// Puts the request with this tag after all others.
     pub(super) fn push(&mut self, tag: u64, pending: PendingReply) {
         self.0.push_back((tag, pending));
     }
@@ -154,7 +154,7 @@ mod tests {
         }
     }
 
-    /// The tags of the replies on a connection, in order, and whether it was closed behind them.
+    /// The tags of the replies on a connection, in order, and whether it was closed after them.
     fn order(alone: &mut Alone) -> (Vec<u64>, Option<CloseReason>) {
         let (mut tags, mut closed) = (Vec::new(), None);
         for heard in alone.heard.drain(..) {

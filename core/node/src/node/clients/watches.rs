@@ -163,7 +163,7 @@ impl Clients {
         }
     }
 
-    /// Sends events for the changes behind `zxid` that a watch would have heard. Returns false if the history does not
+    /// Sends events for the changes after `zxid` that a watch would have heard. Returns false if the history does not
     /// reach so far back.
     fn replay(
         &self,

@@ -129,7 +129,7 @@ impl Clients {
     }
 
     /// Whether a client may not change the members, whatever its request says. The state machine decides about a
-    /// request with an outdated version, which ZooKeeper reports first, and about one behind other requests, which
+    /// request with an outdated version, which ZooKeeper reports first, and about one after other requests, which
     /// may change the permission.
     fn is_forbidden(&self, conn: ConnId, request: &Reconfig, replica: &Replica) -> bool {
         let current = replica.machine.members().version();

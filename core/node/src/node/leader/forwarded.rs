@@ -77,7 +77,7 @@ impl ForwardedStreams {
             replica.raft.await_commit(from, entry.index);
             stream.taken += 1;
             // The session counts as alive at once, and not only when the write is applied: the end of the session may be
-            // under way, and would come behind the write in the log.
+            // under way, and would come after the write in the log.
             if let Some((session, epoch)) = attachment
                 && let Some(known) = replica.machine.session(session)
                 && known.epoch == epoch

@@ -29,7 +29,7 @@ const OVERHEAD: u64 = 96;
 pub(in crate::node) struct RecentChanges {
     limit: u64,
     bytes: u64,
-    /// All entries behind this index are here.
+    /// All entries after this index are here.
     start: Index,
     chunks: CowDeque<Chunk>,
 }
@@ -38,7 +38,7 @@ pub(in crate::node) struct RecentChanges {
 #[derive(Clone)]
 struct Chunk {
     entries: Vec<AuditEntry>,
-    /// The paths of the entries, one behind the other.
+    /// The paths of the entries, one after the other.
     paths: String,
     /// The identities of their clients. Neighbours often share a list.
     authors: Vec<Arc<[Identity]>>,
@@ -68,7 +68,7 @@ enum AuditEvent {
 }
 
 impl RecentChanges {
-    /// An empty log of what comes behind `start`.
+    /// An empty log of what comes after `start`.
     pub(in crate::node) const fn new(start: Index, limit: u64) -> Self {
         Self {
             limit,
@@ -83,7 +83,7 @@ impl RecentChanges {
         *self = Self::new(to, self.limit);
     }
 
-    /// All changes behind this index are known.
+    /// All changes after this index are known.
     pub(in crate::node) const fn start(&self) -> Index {
         self.start
     }

@@ -1,4 +1,4 @@
-//! The log behind a snapshot.
+//! Log compaction after a snapshot.
 
 use alloc::collections::BTreeSet;
 use alloc::{format, vec};

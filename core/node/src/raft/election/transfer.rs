@@ -49,15 +49,21 @@ impl Raft {
             ));
         }
         let to = match to {
-            Some(id) if id == self.config.id => return Err(format!("member {id} leads already")),
+            Some(id) if id == self.config.id => {
+                return Err(format!("member {id} is already the leader"));
+            }
             Some(id) if !self.membership.voters().contains(&id) => {
-                return Err(format!("{id} is no voting member"));
+                return Err(format!("{id} is not a voting member"));
             }
             Some(id) if self.has_wrong_clock(id) => {
-                return Err(format!("the clock of member {id} is wrong: set it first"));
+                return Err(format!(
+                    "the clock of member {id} is wrong: correct it first"
+                ));
             }
             Some(id) => id,
-            None => self.successor().ok_or("no other voting member follows")?,
+            None => self
+                .successor()
+                .ok_or("no other voting member is following the leader")?,
         };
         self.begin_transfer(to, self.now + self.config.election_max, out);
         Ok(to)

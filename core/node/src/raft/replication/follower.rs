@@ -11,17 +11,17 @@ use crate::raft::planted::Junction;
 use crate::raft::{Effect, Raft, is_long};
 
 impl Raft {
-    /// Stores the entries of an append behind `prev`.
+    /// Stores the entries of an append after `prev`.
     ///
-    /// Entries that the log holds already stay, and so do those behind them: a late or repeated message
+    /// Entries that the log holds already stay, and so do those after them: a late or repeated message
     /// shortens nothing. Only an entry with another term than the log has at its index proves a conflict. It
-    /// goes, and all behind it:
+    /// goes, and all after it:
     ///
     /// ```text
     /// index            1  2  3  4  5
     /// follower         1  1  2  2  2
-    /// append behind 2        2  3        entry 3 stays, entries 4 and 5 make room for the new entry 4
-    /// append behind 1     1  2           changes nothing
+    /// append after 2         2  3        entry 3 stays, entries 4 and 5 make room for the new entry 4
+    /// append after 1      1  2           changes nothing
     /// ```
     pub(in crate::raft) fn on_append(
         &mut self,

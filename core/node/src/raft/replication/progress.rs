@@ -247,7 +247,7 @@ impl Progress {
         false
     }
 
-    /// Whether the rejection of an append behind `prev` is about the appends in flight. Older ones were
+    /// Whether the rejection of an append after `prev` is about the appends in flight. Older ones were
     /// overtaken.
     pub(in crate::raft) fn is_current_rejection(&self, prev: Index) -> bool {
         match self.stream {
@@ -257,7 +257,7 @@ impl Progress {
         }
     }
 
-    /// Probes behind `last_match`, the last entry that both logs can share.
+    /// Probes after `last_match`, the last entry that both logs can share.
     pub(in crate::raft) fn probe_behind(&mut self, last_match: Index) {
         self.next = self.matched.max(last_match).next();
         self.sent_commit = self.sent_commit.min(self.matched);

@@ -33,7 +33,7 @@ impl Raft {
         });
     }
 
-    /// Whether the log is about to be cut behind a snapshot, so that its length says nothing about the next one.
+    /// Whether the log is about to be compacted up to a snapshot, so that its length says nothing about the next one.
     pub fn is_cutting(&self) -> bool {
         self.disk.is_cutting()
     }
@@ -90,7 +90,7 @@ impl Raft {
         });
     }
 
-    /// Cuts the log behind a snapshot of this node's own that is in force.
+    /// Compacts the log up to a snapshot of this node's own that is in force.
     pub(in crate::raft) fn compacted(&mut self, cut: Cut) {
         self.log.cut(cut.keep_from);
         self.snapshot = Some(cut.meta);

@@ -155,7 +155,7 @@ fn an_installed_snapshot_brings_the_configuration_at_its_index() {
         net.heartbeat(1);
     }
     assert_eq!(net.installed, [2]);
-    // The snapshot's configuration leaves the node out; an entry behind it adds the node.
+    // The snapshot's configuration leaves the node out; an entry after it adds the node.
     assert_eq!(net.raft(2).configuration(), &members(&[1], &[2]));
 }
 

@@ -125,8 +125,8 @@ fn invalid_transfers_are_refused_with_a_sentence() {
     net.elect(1);
     let says = |net: &mut Net, node, to| net.transfer(node, to).expect_err("refused");
     assert_eq!(says(&mut net, 2, Some(3)), "member 1 leads: ask it");
-    assert_eq!(says(&mut net, 1, Some(1)), "member 1 leads already");
-    assert_eq!(says(&mut net, 1, Some(9)), "9 is no voting member");
+    assert_eq!(says(&mut net, 1, Some(1)), "member 1 is already the leader");
+    assert_eq!(says(&mut net, 1, Some(9)), "9 is not a voting member");
     net.isolate(2);
     assert_eq!(net.transfer(1, Some(2)), Ok(()));
     assert_eq!(
@@ -136,7 +136,10 @@ fn invalid_transfers_are_refused_with_a_sentence() {
     let mut alone = Net::new(1);
     alone.tick(1);
     alone.sync(1);
-    assert_eq!(says(&mut alone, 1, None), "no other voting member follows");
+    assert_eq!(
+        says(&mut alone, 1, None),
+        "no other voting member is following the leader"
+    );
 }
 
 #[test]

@@ -491,11 +491,11 @@ impl<'de> Deserialize<'de> for Data {
             (1, Some((key, text))) if key == "base64" => {
                 let bytes = BASE64
                     .decode(text)
-                    .map_err(|_| D::Error::custom("data is no base64"));
+                    .map_err(|_| D::Error::custom("data is not valid base64"));
                 Ok(Self(bytes?.into()))
             }
             _ => Err(D::Error::custom(
-                "data is \"..\", {\"text\": \"..\"}, {\"base64\": \"..\"} or null",
+                "data must be \"..\", {\"text\": \"..\"}, {\"base64\": \"..\"} or null",
             )),
         }
     }
@@ -519,6 +519,6 @@ impl<'de> Deserialize<'de> for Secret {
         let bytes = bytes.try_into();
         bytes
             .map(Self)
-            .map_err(|_| D::Error::custom("a password is 16 bytes in base64"))
+            .map_err(|_| D::Error::custom("a password must be 16 bytes in base64"))
     }
 }

@@ -345,22 +345,22 @@ fn refused_requests() {
     check(
         r#"{"id":7,"op":"multi","ops":[{"op":"get","path":"/a"}]}"#,
         Some(7),
-        "holds create",
+        "can contain only create",
     );
     check(
         r#"{"id":7,"op":"multi","ops":[{"op":"multi","ops":[]}]}"#,
         Some(7),
-        "holds create",
+        "can contain only create",
     );
     check(
         r#"{"id":7,"op":"set","path":"/a","data":7}"#,
         Some(7),
-        "data is",
+        "data must be",
     );
     check(
         r#"{"id":7,"op":"set","path":"/a","data":{"base64":"?"}}"#,
         Some(7),
-        "no base64",
+        "not valid base64",
     );
     check(r#"{"id":7,"op":"connect","session":5}"#, Some(7), "");
     check(
@@ -536,7 +536,7 @@ fn answers_and_events() {
         good(Response::Data { data: None, stat }),
     );
     check(
-        r#"{"id":7,"ok":{"type":"multi","results":[{"error":"OK","message":"undone, because a later operation failed"},{"error":"NO_NODE","message":"there is no such znode"}]},"zxid":"12"}"#,
+        r#"{"id":7,"ok":{"type":"multi","results":[{"error":"OK","message":"rolled back because a later operation failed"},{"error":"NO_NODE","message":"there is no such znode"}]},"zxid":"12"}"#,
         good(Response::Multi(vec![Err(Error::Ok), Err(Error::NoNode)])),
     );
     check(
@@ -553,7 +553,7 @@ fn answers_and_events() {
         }),
     );
     check(
-        r#"{"id":7,"error":"NODE_EXISTS","message":"the znode exists already"}"#,
+        r#"{"id":7,"error":"NODE_EXISTS","message":"the znode already exists"}"#,
         ServerFrame::Reply {
             id: 7,
             reply: Reply {

@@ -19,7 +19,7 @@ const MESSAGES: u64 = 2;
 const DISK: u64 = 3;
 /// The process of interventions.
 const INTERVENTIONS: u64 = 0;
-/// Clients are numbered behind the members.
+/// Clients are numbered after the members.
 const CLIENTS: u64 = 1_000;
 
 pub(super) struct Perfetto {

@@ -162,7 +162,7 @@ fn open(
                 let long = span(how.next().ok_or("timeout SPAN")?)?;
                 timeout_ms = u32::try_from(long.as_ms()).map_err(|_| "too long")?;
             }
-            other => return Err(alloc::format!("{other} is no way to connect")),
+            other => return Err(alloc::format!("{other} is not a connection mode")),
         }
     }
     Ok(Intervention::OpenClientWith {
@@ -207,7 +207,7 @@ fn data(words: &[&str]) -> Option<Bytes> {
 }
 
 fn version_of(text: &str) -> Result<i32, String> {
-    i32::try_from(number(text)?).map_err(|_| alloc::format!("{text} is no version"))
+    i32::try_from(number(text)?).map_err(|_| alloc::format!("{text} is not a version"))
 }
 
 fn create(path: &str, data: Option<Bytes>, mode: CreateMode) -> Request {

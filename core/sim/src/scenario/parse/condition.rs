@@ -135,9 +135,9 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
             Some(Response::Data { data, .. }) => data.as_deref() == Some(value.as_bytes()),
             _ => false,
         },
-        ["broken", name] => {
-            sim.is_broken(Guarantee::named(name).ok_or_else(|| format!("{name} is no invariant"))?)
-        }
+        ["broken", name] => sim.is_broken(
+            Guarantee::named(name).ok_or_else(|| format!("{name} is not an invariant"))?,
+        ),
         ["joint", id] => view(sim, id)?.configuration().is_joint(),
         ["voters", id, "=", voters] => {
             let voters = list(sim, voters)?;
@@ -167,7 +167,7 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
                 "durable" => view(sim, id)?.durable().0,
                 "sessions" => view(sim, id)?.machine().session_count(),
                 "last" => view(sim, id)?.last().index.0,
-                _ => return Err(format!("{what} is no number of a node")),
+                _ => return Err(format!("{what} is not a numeric property of a node")),
             };
             compare(found, than, value)?
         }

@@ -35,7 +35,7 @@ const CLIENTS: u64 = 1_000;
 /// The part of the line that cannot be read.
 pub fn set_up(words: &[&str]) -> Result<(SimConfig, u64), String> {
     let ["nodes", nodes, settings @ ..] = words else {
-        return Err("a script begins with `nodes`".into());
+        return Err("a script must start with `nodes`".into());
     };
     let mut config = SimConfig::new(number(nodes)? as u8);
     let mut seed = 1;
@@ -54,7 +54,7 @@ pub fn set_up(words: &[&str]) -> Result<(SimConfig, u64), String> {
             "sessions" => {
                 let (min, max) = spans(value)?;
                 if min.as_ms() == 0 || max < min {
-                    return Err(format!("{value} is no range of session timeouts"));
+                    return Err(format!("{value} is not a range of session timeouts"));
                 }
                 (config.node.session_min, config.node.session_max) = (min, max);
             }
@@ -65,7 +65,7 @@ pub fn set_up(words: &[&str]) -> Result<(SimConfig, u64), String> {
             "clients" => {
                 let clients = number(value)?;
                 if CLIENTS < clients {
-                    return Err(format!("{value} are too many clients"));
+                    return Err(format!("{value} is too many clients"));
                 }
                 workload(&mut config).clients = clients as u32;
             }
@@ -76,12 +76,12 @@ pub fn set_up(words: &[&str]) -> Result<(SimConfig, u64), String> {
             "restored" => config.begins_after = Index(number(value)?.min(MAX_COUNTER / 2)),
             "settings" if *value == "server" => config.node = config.node.for_server(),
             "planted" => {
-                let bug = Bug::named(value).ok_or_else(|| format!("{value} is no bug"))?;
+                let bug = Bug::named(value).ok_or_else(|| format!("{value} is not a known bug"))?;
                 config.planted = Some(bug);
             }
             other => {
                 let field = fields(&mut config.node).find(|(name, _)| *name == other);
-                let (_, field) = field.ok_or_else(|| format!("{other} is no setting"))?;
+                let (_, field) = field.ok_or_else(|| format!("{other} is not a setting"))?;
                 field.set(value)?;
             }
         }
@@ -266,7 +266,7 @@ pub(crate) fn line(sim: &Sim, intervention: &Intervention) -> String {
 }
 
 fn raw(text: &str) -> Result<Intervention, String> {
-    let bad = || format!("{text} is no intervention");
+    let bad = || format!("{text} is not an intervention");
     let digits = text.as_bytes().chunks(2);
     let bytes = digits.map(|pair| {
         let pair = core::str::from_utf8(pair).ok()?;
@@ -304,7 +304,7 @@ pub(crate) fn find(sim: &Sim, on: &str, kind: &str) -> Result<FlightId, String> 
             && cargo(&flight.cargo).split(' ').next() == Some(kind)
     };
     let found = sim.flights().find(fits).map(|flight| flight.id);
-    found.ok_or_else(|| format!("no {kind} is under way"))
+    found.ok_or_else(|| format!("no {kind} is in flight"))
 }
 
 /// The workload of the cluster, which is added if there is none.

@@ -120,7 +120,7 @@ pub(crate) struct Checker {
     /// Digest of the state by applied index; 0 where no member was seen.
     digests: CowVec<u64>,
     joined: Joined,
-    /// The cluster began behind this entry.
+    /// The cluster began after this entry.
     begins_after: Index,
     /// Whether members may apply committed entries that are not on their own disks (`Config::reserve_wait`).
     has_reserve: bool,

@@ -85,7 +85,7 @@ impl Disk {
         }
     }
 
-    /// A disk that holds this snapshot, and a log that begins behind it.
+    /// A disk that holds this snapshot, and a log that begins after it.
     pub(crate) fn restored(profile: DiskProfile, image: SnapshotImage) -> Self {
         let mut disk = Self::new(profile);
         let (last, snapshot) = (image.meta.last, Arc::new(image));

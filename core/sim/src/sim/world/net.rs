@@ -204,7 +204,7 @@ impl Net {
         None
     }
 
-    /// Sends a message on a client connection, behind the earlier ones.
+    /// Sends a message on a client connection, after the earlier ones.
     pub(crate) fn stream(&mut self, now: Time, from: End, to: End, conn: ConnId, cargo: Cargo) {
         let delay = Span(
             self.rng

@@ -526,7 +526,7 @@ fn resumed(alone: &mut Alone, conn: ConnId, request: Request, complete: bool) ->
     alone.events()
 }
 
-/// A watch that resumes from a zxid gets each event behind it once.
+/// A watch that resumes from a zxid gets each event after it once.
 #[test]
 fn watches_resume_from_a_zxid() {
     let mut alone = Alone::new();

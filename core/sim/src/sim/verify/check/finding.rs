@@ -139,7 +139,7 @@ pub enum Finding {
         /// The index.
         index: Index,
     },
-    /// A member commits new entries behind others than were committed.
+    /// A member commits new entries after entries that differ from the committed ones.
     OtherBefore {
         /// The member.
         node: NodeId,

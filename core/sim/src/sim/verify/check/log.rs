@@ -140,7 +140,7 @@ impl Checker {
 }
 
 impl super::Shadow {
-    /// The log begins behind this index, whose entry has this term and chain hash.
+    /// The log begins after this index, whose entry has this term and chain hash.
     fn begin_log(&mut self, before: u64, base: (Term, u64)) {
         self.log = CowVec::new(before);
         self.log.push(base);

@@ -34,7 +34,7 @@ fn stem(path: &str) -> Option<&str> {
 #[derive(Clone)]
 pub(super) struct Hidden {
     /// The requested paths of sequential creates of unknown outcome. Each may have made a znode with some
-    /// number behind that path.
+    /// number after that path.
     stems: BTreeSet<String>,
     tops: BTreeSet<String>,
 }
