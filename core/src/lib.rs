@@ -1,6 +1,6 @@
 //! Otterkeeper's core: a coordination service on Raft as one deterministic state machine.
 //!
-//! This crate has no logic of its own. It joins three crates, each built on the one before it, and keeps the paths and
+//! This crate has no logic of its own. It re-exports three crates, each built on the one before it, and keeps the paths and
 //! names of earlier versions.
 //!
 //! | Crate | Feature | Contents |
@@ -9,7 +9,7 @@
 //! | `otterkeeper-node` | `node` | one member of a cluster: Raft and the service |
 //! | `otterkeeper-sim` | `sim` | whole clusters in virtual time, and the scripts that they play |
 //!
-//! The first page of `otterkeeper-node` lists the five promises that the driver of a node must keep.
+//! The crate documentation of `otterkeeper-node` lists the five promises that the driver of a node must keep.
 
 #![no_std]
 #![warn(missing_docs)]

@@ -138,29 +138,63 @@ fn every_difference_from_zookeeper_is_listed() {
     );
 }
 
-/// The picture of the core's layers is the same in `docs/architecture.md` and in `core/src/lib.rs`.
+/// The map in `docs/architecture.md` has every package of the product, with its folder and its dependencies.
 #[test]
-fn the_floors_are_those_of_the_core() {
+fn the_map_has_the_packages_of_the_product() {
     let page = Page::read(&root().join("docs/architecture.md")).expect("the page");
-    let layers = page.section("the-layers-of-the-core");
-    let drawn = layers.rows().map(|cells| {
-        let modules = cells[1]
-            .split(", ")
-            .map(|module| module.trim_matches('`').to_owned());
-        modules.collect::<BTreeSet<String>>()
-    });
-    let library =
-        fs::read_to_string(root().join("core/src/lib.rs")).expect("the core's first page");
-    let layers = library.split("\n\n").map(|layer| {
-        let module =
-            |line: &str| Some(line.strip_prefix("pub mod ")?.strip_suffix(';')?.to_owned());
-        layer
-            .lines()
-            .filter_map(module)
-            .collect::<BTreeSet<String>>()
-    });
-    let layers: Vec<_> = layers.filter(|layer| !layer.is_empty()).collect();
-    assert_eq!(drawn.collect::<Vec<_>>(), layers);
+    let mut listed = BTreeSet::new();
+    for cells in page.section("packages").rows() {
+        let [name, folder] = [0, 1].map(|column| cells[column].trim_matches('`').to_owned());
+        let needs = quoted(&cells[2]).map(|short| format!("otterkeeper-{short}"));
+        listed.insert((name, folder, needs.collect::<BTreeSet<String>>()));
+    }
+    let workspace = Workspace::read();
+    let mut actual = BTreeSet::new();
+    for package in &workspace.packages {
+        if !matches!(package.folder.split('/').next(), Some("tests" | "xtask")) {
+            let mut needs: BTreeSet<String> = package.dependencies.iter().cloned().collect();
+            needs.retain(|name| workspace.package(name).is_some());
+            actual.insert((package.name.clone(), package.folder.clone(), needs));
+        }
+    }
+    assert_eq!(listed, actual, "the packages of the page and of Cargo.toml");
+}
+
+/// The map also has every top-level module of the core's crates and of the server.
+#[test]
+fn the_map_has_the_modules_of_the_core_and_the_server() {
+    let page = Page::read(&root().join("docs/architecture.md")).expect("the page");
+    let mut listed = BTreeSet::<String>::new();
+    let mut folder = String::new();
+    for cells in page.section("modules").rows() {
+        // A row with an empty first cell continues the crate above it.
+        if let Some(named) = quoted(&cells[0]).next() {
+            named.clone_into(&mut folder);
+        }
+        listed.extend(quoted(&cells[1]).map(|module| format!("{folder}: {module}")));
+    }
+    let mut actual = BTreeSet::<String>::new();
+    for package in Workspace::read().packages {
+        let folder = package.folder;
+        if folder.starts_with("core/") || folder == "native/server" {
+            let path = root().join(&folder).join("src/lib.rs");
+            let library = fs::read_to_string(path).expect("the package is a library");
+            let modules = library.lines().filter_map(declared_module);
+            actual.extend(modules.map(|module| format!("{folder}: {module}")));
+        }
+    }
+    assert_eq!(listed, actual, "the modules of the page and of the crates");
+}
+
+/// The pieces of `text` between backticks.
+fn quoted(text: &str) -> impl Iterator<Item = &str> {
+    text.split('`').skip(1).step_by(2)
+}
+
+/// The name in a line such as `pub mod raft;`, whatever its visibility.
+fn declared_module(line: &str) -> Option<&str> {
+    let (visibility, name) = line.strip_suffix(';')?.split_once("mod ")?;
+    (visibility.is_empty() || visibility.starts_with("pub")).then_some(name)
 }
 
 /// The first cell of each row of a page's tables.

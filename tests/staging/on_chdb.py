@@ -18,7 +18,7 @@ from kazoo.client import KazooClient
 
 MULTI, MULTI_READ = 14, 22
 FILTERED_LIST, CREATE_IF_NOT_EXISTS, REMOVE_RECURSIVE = 500, 502, 503
-# The fields behind the path: a buffer (b), an ACL (a), or a number of bytes.
+# The fields after the path: a buffer (b), an ACL (a), or a number of bytes.
 FIELDS = {1: "ba4", 2: "4", 3: "1", 4: "1", 5: "b4", 8: "1", 12: "1", 13: "4", 500: "2", 501: "4", 502: "ba4", 503: "4"}
 
 FLAGS = ["FILTERED_LIST", "MULTI_READ", "CHECK_NOT_EXISTS", "CREATE_IF_NOT_EXISTS", "REMOVE_RECURSIVE"]

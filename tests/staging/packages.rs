@@ -110,7 +110,7 @@ fn the_probes_work_when_clients_need_certificates() {
 /// Runs the manifest's three pods as processes with more variables, until their probes succeed.
 fn start_pods(more: &[(&str, String)]) {
     let manifest = shipped("kubernetes/otterkeeper.yaml");
-    // Each value as it stands behind its name, a continued line included.
+    // Each value as it stands after its name, a continued line included.
     let joined = manifest.replace("\\\n                ", "");
     let after = |text: &str, name: &str| {
         let (_, rest) = text.split_once(name)?;

@@ -765,7 +765,7 @@ fn a_torn_tail_is_told_once() {
 }
 
 /// The zeroes over a torn tail do not reach the disk, because their sync fails. The server that starts next reads
-/// them, and what they should have removed must not come back behind its writes.
+/// them, and what they should have removed must not come back after its writes.
 #[test]
 fn a_torn_tail_stays_away_after_a_failed_recovery() {
     use otterkeeper::files::{File, Files};

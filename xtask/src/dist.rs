@@ -32,7 +32,7 @@ const COMPLETIONS: [(&str, &str); 3] = [
 /// `cargo xtask dist`.
 pub(crate) fn dist() -> Result<ExitCode> {
     if install::can_apt() {
-        install::node("to make the page small")?;
+        install::node("to minify the page")?;
     }
     page::optimised()?;
     let server = trained::build_server()?;
@@ -62,7 +62,7 @@ pub(crate) fn pack(server: &Path, folder: &Path) -> Result<Vec<PathBuf>> {
     if install::has("dpkg-deb") {
         packages.push(debian(folder, &root)?);
     } else {
-        say("skip the Debian package: there is no dpkg-deb");
+        say("skip the Debian package: dpkg-deb is not installed");
     }
     Ok(packages)
 }
@@ -105,7 +105,7 @@ fn lay_out(server: &Path, root: &Path) -> Result<()> {
         .args(&[&manual])
         .quiet()
         .run()?;
-    Step::new("pack the manual", "gzip")
+    Step::new("compress the manual", "gzip")
         .args(&["-9nr"])
         .args(&[&manual])
         .quiet()
@@ -194,7 +194,7 @@ fn follow_debian_policy(source: &Path, root: &Path) -> Result<()> {
         .replace("{version}", VERSION)
         .replace("{date}", &said(Command::new("date").arg("-uR"))?);
     fs::write(documents.join("changelog"), changelog)?;
-    Step::new("pack the changelog", "gzip")
+    Step::new("compress the changelog", "gzip")
         .args(&["-9n"])
         .args(&[documents.join("changelog")])
         .quiet()

@@ -70,7 +70,9 @@ pub(crate) fn debian(packages: &[&str], why: &str) -> Result<()> {
 pub(crate) fn debian_anew(packages: &[&str], why: &str) -> Result<()> {
     let list = packages.join(" ");
     if !has("apt-get") {
-        bail!("{list} needed {why}. These are Debian's names: install what your system calls them");
+        bail!(
+            "{list} needed {why}. These are Debian package names; install your system's equivalents"
+        );
     }
     if !can_apt() {
         bail!("{list} needed {why}. Install with:\n  apt-get update\n  apt-get install {list}");
@@ -128,7 +130,7 @@ fn makes_small(package: &str, version: &str, program: &str) -> Option<PathBuf> {
         None
     };
     if !has("npm") {
-        return skip("there is no npm to bring it");
+        return skip("npm is not installed");
     }
     match npm(package, version) {
         Ok(folder) => Some(folder.join(program)),
@@ -208,7 +210,7 @@ pub(crate) fn chromium() -> Result<PathBuf> {
         return Ok(program);
     }
     debian(&["chromium", "fonts-noto-cjk"], "for the browser tests")?;
-    found().context("no Chromium is on the search path: name it in OTTERKEEPER_CHROMIUM")
+    found().context("Chromium is not on the PATH: set OTTERKEEPER_CHROMIUM to its location")
 }
 
 /// Whether a font has Korean letters. A system without `fc-list`, such as macOS, comes with one.
@@ -237,7 +239,7 @@ fn npm(name: &str, version: &str) -> Result<PathBuf> {
         .args(&[&prefix])
         .args(&[format!("{name}@{version}")])
         .limit(Duration::from_secs(300))
-        .advice("npm must reach its registry")
+        .advice("check that npm can reach its registry")
         .run()?;
     Ok(folder)
 }
@@ -298,7 +300,7 @@ fn python(name: &str, packages: &[&str], probe: &str) -> Result<PathBuf> {
         ])
         .args(packages)
         .limit(Duration::from_secs(300))
-        .advice("pip must reach its registry")
+        .advice("check that pip can reach its registry")
         .run()?;
     Ok(python)
 }
@@ -333,7 +335,7 @@ pub(crate) fn debian_file(package: &str, file: &str) -> Result<PathBuf> {
         return Ok(file);
     }
     if !has("apt-get") {
-        bail!("{package} is needed for the tests: install it, and let the search path find it");
+        bail!("{package} is needed for the tests: install it and add it to the PATH");
     }
     let _turn = apt_turn();
     std::fs::create_dir_all(&folder)?;

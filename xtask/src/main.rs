@@ -54,7 +54,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Builds, plays and tests Otterkeeper on a fresh machine.
+/// Builds, runs and tests Otterkeeper, installing any missing tools.
 #[derive(Parser)]
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 struct Arguments {
@@ -66,28 +66,28 @@ struct Arguments {
 enum Command {
     /// Builds the page and the server, starts three nodes on loopback and opens the playground
     Play(play::Options),
-    /// Runs the tests: unit tests, random clusters, real processes and the main stories in a browser
+    /// Runs the tests: unit tests, random clusters, real processes and the main browser tests
     Test(test::Options),
     /// Builds the page into target/www and prints its size
     Web {
-        /// Measures size, first picture, frames, seeks, speed and memory in headless Chromium; prints one JSON with
-        /// each budget, and fails when one is not kept
+        /// Measures size, time to first frame, frames, seeks, speed and memory in headless Chromium. Prints the results
+        /// and their budgets as JSON, and fails if a budget is exceeded
         #[arg(long)]
         measure: bool,
-        /// Takes the README's picture, web/screenshot.png, from the page
+        /// Regenerates the README's screenshot, web/screenshot.png
         #[arg(long, conflicts_with_all = ["measure", "publish"])]
         picture: bool,
-        /// Puts the page into this folder, the site's, and keeps it there under its core's name too, beside those of
-        /// earlier builds, so that their links still open
+        /// Publishes the page to this site folder. Also keeps a copy under its core's hash, next to those of earlier
+        /// builds, so that old links keep working
         #[arg(long, value_name = "FOLDER", conflicts_with = "measure")]
         publish: Option<PathBuf>,
     },
-    /// Runs real clusters under load while members are killed, paused, cut off and replaced, and checks all that clients
-    /// were told. Leaves a picture of each run in target/nemesis
+    /// Runs real clusters under load while members are killed, paused, partitioned and replaced, and checks every
+    /// reply to the clients. Writes a timeline of each run to target/nemesis
     Nemesis(nemesis::Args),
-    /// Packs the server with its page into target/dist: an archive, and a Debian package
+    /// Packages the server and its page in target/dist, as an archive and a Debian package
     Dist,
-    /// Measures the server beside ZooKeeper 3.9.5, three processes each
+    /// Benchmarks the server against ZooKeeper 3.9.5, with three processes each
     Versus(versus::Args),
 }
 

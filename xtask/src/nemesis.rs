@@ -13,13 +13,13 @@ pub(crate) struct Args {
     /// How long each cluster runs
     #[arg(long, default_value_t = 60)]
     seconds: u64,
-    /// Only clusters of 3 or of 5 members, instead of one after the other
+    /// Tests only this cluster size, 3 or 5, instead of both in turn
     #[arg(long, value_parser = clap::value_parser!(u64).range(3..=5))]
     members: Option<u64>,
-    /// Which faults come when
+    /// The seed that determines the faults and their timing
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Only this fault, such as Kill, Isolate, FullDisk or Damage
+    /// Injects only this fault, such as Kill, Isolate, FullDisk or Damage
     #[arg(long)]
     fault: Option<String>,
 }

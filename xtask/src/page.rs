@@ -208,7 +208,7 @@ fn shorten(program: &Path, page: &Path) -> Result<()> {
             .is_some_and(|end| end == "js" || end == "css")
     };
     let texts: Vec<PathBuf> = files(page)?.into_iter().filter(is_text).collect();
-    Step::new("shorten scripts and styles", program)
+    Step::new("minify scripts and styles", program)
         .args(&["--minify", "--allow-overwrite", "--log-level=warning"])
         .args(&[format!("--outdir={}", page.display())])
         .args(&[format!("--outbase={}", page.display())])
@@ -225,7 +225,7 @@ fn say_length(page: &Path) -> Result<()> {
     let filled = text.replace("const BYTES = 1;", &format!("const BYTES = {bytes};"));
     anyhow::ensure!(
         filled != text,
-        "www/start.js has no place for the length of the module"
+        "www/start.js has no placeholder for the module's size"
     );
     Ok(fs::write(start, filled)?)
 }
@@ -251,7 +251,7 @@ fn keep_offline(page: &Path) -> Result<()> {
         .replace("const FILES = [];", &kept);
     anyhow::ensure!(
         filled.contains(&version) && filled.contains(&kept),
-        "www/worker.js has no place for the files to keep"
+        "www/worker.js has no placeholder for the files to cache"
     );
     Ok(fs::write(worker, filled)?)
 }

@@ -39,13 +39,13 @@ pub(crate) struct Options {
     /// Builds the optimised page and server instead of the quick draft; takes more than twice as long
     #[arg(long)]
     release: bool,
-    /// Opens no browser
+    /// Does not open a browser
     #[arg(long)]
     no_open: bool,
-    /// Where the first node serves HTTP and WebSocket clients; the others follow on the next ports
+    /// The first node's address for HTTP and WebSocket clients; the other nodes use the next ports
     #[arg(long, value_name = "ADDR", default_value_t = loopback(HTTP_PORT))]
     http: SocketAddr,
-    /// Where the first node serves ZooKeeper clients; the others follow on the next ports
+    /// The first node's address for ZooKeeper clients; the other nodes use the next ports
     #[arg(long, value_name = "ADDR", default_value_t = loopback(2181))]
     zk: SocketAddr,
     /// The port of the page; 8079 if that is free and --http has port 8080, and any free port otherwise
@@ -147,7 +147,10 @@ fn run(options: &Options, server: &Path) -> Result<()> {
         let said = fs::read_to_string(&log).unwrap_or_default();
         let lines: Vec<&str> = said.lines().collect();
         let last = &lines[lines.len().saturating_sub(LAST_LINES)..];
-        format!("the nodes failed; their last lines:\n{}", last.join("\n"))
+        format!(
+            "the nodes failed; the end of their log:\n{}",
+            last.join("\n")
+        )
     })
 }
 
@@ -172,7 +175,7 @@ fn show(options: &Options, server: &Path, page: SocketAddr, cluster: &mut Child)
     let folder = server.parent().expect("a file has a folder").display();
     let folder = folder.to_string().replace('\'', r"'\''");
     say(&format!(
-        "The command line, in any terminal:  export PATH='{folder}':\"$PATH\""
+        "To use the command line in any terminal:  export PATH='{folder}':\"$PATH\""
     ));
     if !options.release {
         say(
@@ -187,10 +190,12 @@ fn show(options: &Options, server: &Path, page: SocketAddr, cluster: &mut Child)
     if !options.release {
         rebuild_on_edits(cluster)?;
     }
-    let status = cluster.wait().context("lost the cluster")?;
+    let status = cluster
+        .wait()
+        .context("cannot wait for the cluster's process")?;
     ensure!(
         status.success() || stopped(),
-        "the cluster stopped by itself ({status})"
+        "the cluster exited unexpectedly ({status})"
     );
     Ok(())
 }
@@ -208,7 +213,7 @@ fn rebuild_on_edits(cluster: &mut Child) -> Result<()> {
         if current != built {
             built = current;
             match page::draft() {
-                Ok(_) => say("The page is rebuilt. Reload it in the browser."),
+                Ok(_) => say("The page has been rebuilt. Reload it in the browser."),
                 Err(error) => say(&format!("The page is unchanged: {error:#}")),
             }
         }
@@ -238,7 +243,7 @@ fn check(options: &Options, server: &Path, page: SocketAddr) -> Result<()> {
         let answer = ask(reader, &["get", &path])?;
         ensure!(
             answer.output.contains("otter"),
-            "{path} written at {writer} is not at {reader}"
+            "{path} was written through {writer} but is not visible on {reader}"
         );
     }
     let state = fetch(page, "/api/v1/dev").with_context(|| format!("no controls at {page}"))?;
@@ -253,7 +258,7 @@ fn check(options: &Options, server: &Path, page: SocketAddr) -> Result<()> {
         let page = fetch(address, "/").with_context(|| format!("no page at {address}"))?;
         ensure!(
             page.contains("<html"),
-            "what {address} serves is no page:\n{page}"
+            "{address} did not serve the page:\n{page}"
         );
     }
     const WASM: &str = "/otterkeeper_bg.wasm";
@@ -266,19 +271,19 @@ fn check(options: &Options, server: &Path, page: SocketAddr) -> Result<()> {
         ensure!(
             head.contains(&format!("content-encoding: {packing}"))
                 && packed.len() < whole.len() / 2,
-            "the wasm is not sent smaller to who reads {packing}:\n{head}"
+            "the wasm is not compressed for a client that accepts {packing}:\n{head}"
         );
         let tag = head.lines().find_map(|line| line.strip_prefix("etag: "));
-        let tag = tag.context("the wasm has no tag")?;
+        let tag = tag.context("the wasm has no ETag")?;
         let again = get(page, WASM, &format!("{accept}If-None-Match: {tag}\r\n"))?;
         ensure!(
             again.0.contains(" 304") && again.1.is_empty(),
-            "what a browser has is sent again:\n{}",
+            "a file that the browser has cached was sent again:\n{}",
             again.0
         );
     }
     say(
-        "ok   every node took a write that another one read back; the nodes and their supervisor serve the page",
+        "ok   every node accepted a write that another one read back; the nodes and their supervisor serve the page",
     );
     Ok(())
 }
@@ -288,7 +293,9 @@ fn wait_for_leader(options: &Options, cluster: &mut Child) -> Result<()> {
     let is_ready = |node| fetch(after(options.http, node), "/readyz").is_ok();
     while !(0..NODES).all(is_ready) {
         if let Some(status) = cluster.try_wait()? {
-            bail!("the cluster stopped at its start ({status}); is another one on these ports?");
+            bail!(
+                "the cluster exited during startup ({status}); is another one using these ports?"
+            );
         }
         ensure!(!stopped(), "stopped");
         ensure!(

@@ -164,7 +164,7 @@ impl Step {
                 stop(&child, Signal::SIGKILL);
             }
         }
-        let status = child.wait().context("lost a child process")?;
+        let status = child.wait().context("cannot wait for a child process")?;
         reaped(&child);
         progress.finish(status.success());
         if STOPPED.load(Ordering::SeqCst) {
@@ -172,7 +172,7 @@ impl Step {
         }
         if late {
             output.push_str(&format!(
-                "took longer than {} s and was ended\n",
+                "took longer than {} s and was terminated\n",
                 self.limit.as_secs()
             ));
         }

@@ -52,7 +52,7 @@ impl Toolchain {
         match std::env::var(CHOICE).as_deref() {
             Ok("debian") => return Self::debian(),
             Ok("rustup") | Err(_) => {}
-            Ok(other) => bail!("{CHOICE} is `{other}`; it may be `rustup` or `debian`"),
+            Ok(other) => bail!("{CHOICE} is `{other}`; it must be `rustup` or `debian`"),
         }
         if has_target(target) {
             return Ok(Self::Installed);
@@ -69,13 +69,13 @@ impl Toolchain {
             }
             fs::write(refused, target)?;
             say(&format!(
-                "rustup cannot fetch the target, so Debian's compiler takes its place until \
+                "rustup cannot fetch the target, so Debian's compiler is used until \
                  `rustup target add {target}` has worked"
             ));
         }
         if !debian_fits() && !install::can_apt() {
             bail!(
-                "no compiler for {target}. Type one of\n  rustup target add {target}\n  \
+                "no compiler for {target}. Run one of\n  rustup target add {target}\n  \
                  apt-get install {}\nor install {ELSEWHERE}",
                 DEBIAN.join(" ")
             );
@@ -147,7 +147,7 @@ impl Toolchain {
         }
         if !debian_fits() {
             bail!(
-                "{} is older than {}, which the project needs. Install Rust by rustup, which has the target",
+                "{} is older than {}, which the project needs. Install Rust with rustup, which has the target",
                 DEBIAN_FILES[0],
                 env!("CARGO_PKG_RUST_VERSION")
             );
@@ -192,7 +192,8 @@ pub(crate) fn host() -> Result<String> {
     let output = Command::new("rustc").arg("-vV").output()?;
     let text = String::from_utf8_lossy(&output.stdout);
     let host = text.lines().find_map(|line| line.strip_prefix("host: "));
-    host.map(str::to_owned).context("rustc names no host")
+    host.map(str::to_owned)
+        .context("rustc did not report its host target")
 }
 
 /// A file of rustup's `component`, below the folder of the installed compiler. It is fetched if it is missing.

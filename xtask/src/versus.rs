@@ -35,34 +35,35 @@ const SETTLE: Duration = Duration::from_secs(3);
 /// What to measure, and how often.
 #[derive(clap::Args, Default)]
 pub(crate) struct Args {
-    /// Rounds; each starts both ensembles afresh
+    /// Number of rounds; each starts both ensembles from scratch
     #[arg(long, default_value_t = 3)]
     rounds: usize,
-    /// Seconds measured in each cell
+    /// Seconds to measure each workload
     #[arg(long, default_value_t = 3)]
     seconds: u32,
-    /// Leaders killed for the gap in writes
+    /// Number of leaders to kill when measuring failover
     #[arg(long, default_value_t = 5)]
     kills: usize,
     /// Size of each value in bytes
     #[arg(long, default_value_t = 100)]
     value_bytes: u32,
-    /// Connects all clients to the leader, as those of the floor are; else they are spread, the first to a follower
+    /// Connects all clients to the leader, as with the floor server. By default they are spread over the members,
+    /// starting with a follower
     #[arg(long)]
     at_leader: bool,
-    /// Adds cells with 90 reads in 100 requests
+    /// Adds workloads with 90% reads
     #[arg(long)]
     mix: bool,
-    /// Measures one of the two alone
+    /// Measures only this system
     #[arg(long, value_name = "NAME")]
     only: Option<Kind>,
-    /// Measures the server that `cargo xtask dist` has packed, instead of building one
+    /// Measures the server packaged by `cargo xtask dist`, instead of building one
     #[arg(long)]
     packed: bool,
-    /// Instead: memory for sessions, watches and znodes, and the times of a start, of new sessions and of one change to many
+    /// Instead measures memory per session, watch and znode, and the time for startup, session creation and watch fan-out
     #[arg(long)]
     memory: bool,
-    /// Instead: uneven load and overload beside a light reader, on disks whose sync takes 1 ms (Linux)
+    /// Instead measures uneven load and overload alongside a light reader, on disks whose sync takes 1 ms (Linux)
     #[arg(long, conflicts_with = "memory")]
     deployed: bool,
     /// Measures this server, such as an earlier release, instead of building one
@@ -99,7 +100,9 @@ struct Cell {
 /// Measures both servers and prints the table, and one line of JSON last. `packed` is the server in the packages.
 pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
     let program = match args.packed {
-        true if !packed.is_file() => bail!("nothing is packed yet: run `cargo xtask dist` first"),
+        true if !packed.is_file() => {
+            bail!("there is no packaged server yet: run `cargo xtask dist` first")
+        }
         true => packed.to_owned(),
         false => args.program.clone().map_or_else(build_server, Ok)?,
     };
@@ -352,9 +355,9 @@ fn ready(ensemble: &Ensemble) -> Result<()> {
         }
         thread::sleep(Duration::from_millis(200));
     }
-    let error = last.unwrap_or_else(|| anyhow::anyhow!("it was never asked"));
+    let error = last.unwrap_or_else(|| anyhow::anyhow!("no request was sent"));
     Err(error.context(format!(
-        "{} does not serve; see {}",
+        "{} is not serving; see {}",
         ensemble.kind().name(),
         ensemble.logs()
     )))
@@ -481,10 +484,10 @@ fn table(cells: &[Cell]) -> Table {
 
 fn print_disk_and_gaps(syncs: &[f64], gaps: &[Vec<f64>; 2]) {
     let rate = median(syncs.to_vec());
-    println!("the disk syncs 512 bytes {rate:.0} times a second");
+    println!("the disk syncs 512 bytes {rate:.0} times per second");
     for (kind, gaps) in Kind::ALL.iter().zip(gaps).filter(|it| !it.1.is_empty()) {
         let name = kind.name();
-        println!("{name} gaps over the leader's death, ms: {gaps:.0?}");
+        println!("{name} write gaps after killing the leader, ms: {gaps:.0?}");
     }
 }
 

@@ -23,7 +23,7 @@ pub(crate) fn web(measure: bool, picture: bool, publish: Option<&Path>) -> Resul
         screen::use_stderr();
     }
     if install::can_apt() {
-        install::node("to make the page small")?;
+        install::node("to minify the page")?;
     }
     let page = page::optimised()?;
     if measure {
@@ -65,7 +65,7 @@ fn in_browser(script: &str, page: &Path) -> Result<ExitCode> {
         .env("OTTERKEEPER_CHROMIUM", chromium)
         .env("OTTERKEEPER_PLAYWRIGHT", install::playwright()?);
     let mut child = step::spawn(&mut command)?;
-    let status = child.wait().context("lost a child process")?;
+    let status = child.wait().context("cannot wait for a child process")?;
     step::reaped(&child);
     Ok(match status.success() {
         true => ExitCode::SUCCESS,

@@ -1,18 +1,18 @@
 //! One member of an Otterkeeper cluster: a coordination service on Raft as one deterministic state machine.
 //!
-//! The driver owns a [`node::Node`], and keeps five promises:
+//! The driver owns a [`node::Node`], and must keep five promises:
 //!
-//! 1. It calls `step(now, inputs, &mut out)` whenever something arrives and at the latest at
-//!    `deadline()`. `now` does not decrease; writes reported and peer messages that are already there
-//!    go into the same call as a due deadline.
-//! 2. It carries out every output. Writes are done in the order of their numbers, and `Written(n)` says
-//!    that all up to `n` are durable. A failed write is never reported and never retried: the process stops.
+//! 1. It calls `step(now, inputs, &mut out)` whenever an input arrives, and no later than
+//!    `deadline()`. `now` never decreases. When a deadline is due, the same call includes the completed
+//!    writes and peer messages that have already arrived.
+//! 2. It carries out every output. Writes are performed in numerical order, and `Written(n)` means
+//!    that all writes up to `n` are durable. A failed write is never reported and never retried: the process stops.
 //! 3. Messages may be lost, repeated, delayed and reordered, but not altered.
 //! 4. On one client connection, replies, events and hang-ups keep their order.
 //! 5. After a crash, `Boot` is any state that the written records allow: all synced ones, then any
 //!    prefix of the rest.
 //!
-//! In return each message leaves the node only when the facts in it are durable, and the same configuration,
+//! In return a message leaves the node only after the state it reports is durable, and the same configuration,
 //! boot image, entropy and inputs give the same outputs and digests on every target.
 //!
 //! The modules of `otterkeeper-protocol` are re-exported under the same paths.
@@ -24,13 +24,13 @@ extern crate alloc;
 
 pub use otterkeeper_protocol::{client, recipe, request};
 
-// The layers, from the lowest up: a module imports only from layers above it in this list. The exact rule is the table
+// The layers, lowest first: a module imports only from layers listed before it. The exact rule is the table
 // in `tests/repo/tidy/layers.rs`.
 
-// Small tools.
+// Utilities.
 pub mod base;
 
-// What every layer speaks of: the members of a cluster, and a node's settings.
+// Shared by the layers that follow: cluster membership, and a node's settings.
 pub mod config;
 pub mod members;
 
@@ -40,7 +40,7 @@ pub mod raft;
 // The service: znodes, sessions, watches, permissions and quotas.
 pub mod service;
 
-// Bytes of all of these.
+// The encodings of all of these.
 pub mod wire;
 
 // Windows, queues and budgets, which the server and the simulator put around a node.

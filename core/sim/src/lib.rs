@@ -14,13 +14,13 @@ pub use otterkeeper_node::{
     base, client, config, flight, members, node, raft, recipe, request, service, trace, wire,
 };
 
-// The layers, from the lowest up: a module imports only from layers above it in this list. The exact rule is the table
+// The layers, lowest first: a module imports only from layers listed before it. The exact rule is the table
 // in `tests/repo/tidy/layers.rs`.
 
 // Whole clusters in virtual time.
 pub mod sim;
 
-// Scripts for them, and what a page shows of any cluster.
+// Scripts for them, and the web page's view of any cluster.
 pub mod cluster_view;
 pub mod scenario;
 

@@ -15,7 +15,7 @@ const TOKEN = "the-token-of-the-browser-tests";
 /** The identity of the user ann, as an ACL names it. */
 const ANN = `ann:${createHash("sha1").update("ann:secret").digest("base64")}`;
 
-/** Stored bytes, what the editor shows of them, what is typed behind that, and the bytes that this adds. */
+/** Stored bytes, what the editor shows of them, what is typed after that, and the bytes that this adds. */
 const VALUES = [
   ["crlf", "a=1\r\nb=2\r\n", "a=1\nb=2\n", "c=3\n", "c=3\r\n"],
   ["cr", "a\rb", "a␍b", "c", "c"],

@@ -3,7 +3,7 @@
 //! - Shell blocks run line by line in a scratch folder, against a cluster of the page's own. Addresses on the
 //!   page stand for those of the cluster. Programs of the reader, such as `./backup.sh`, are there and succeed.
 //!   A command whose comment ends in "until Ctrl-C" must still run when it is interrupted.
-//! - Blocks behind `<!-- not run: REASON -->` and commands within a sentence are only parsed, by the program itself.
+//! - Blocks after `<!-- not run: REASON -->` and commands within a sentence are only parsed, by the program itself.
 //! - Python blocks run with kazoo and websockets, JavaScript blocks in Node, if it has WebSockets.
 
 use std::env;
@@ -26,7 +26,7 @@ const RUNBOOK: &str = ".rs follows it";
 const LIMIT: &str = "60";
 /// Seconds after which commands are interrupted that run until Ctrl-C.
 const PATIENCE: &str = "2";
-/// The words in a comment behind such a command.
+/// The words in a comment after such a command.
 const UNTIL_STOPPED: &str = "until Ctrl-C";
 /// What a program of the reader does: it reads what it is given, and succeeds.
 const READERS_PROGRAM: &str = "#!/bin/sh\ncat > /dev/null\n";
@@ -273,7 +273,7 @@ fn understood(call: &[String]) -> Result<(), String> {
     }
 }
 
-/// Asks a program for help behind these arguments: it complains of those that it does not know. What follows `--`
+/// Asks a program for help after these arguments: it complains of those that it does not know. What follows `--`
 /// is another program's.
 fn takes(mut program: Command, arguments: &[&str]) -> Result<(), String> {
     let own = arguments.iter().take_while(|argument| **argument != "--");

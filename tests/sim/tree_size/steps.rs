@@ -1,6 +1,6 @@
 //! How long a step of a member with a million znodes may take: while a snapshot is sent, received and
 //! installed over a state of the same size, and while snapshots are taken under writes, saved part by part,
-//! and the log is cut behind them. The thread's processor time is measured, so that a busy machine does not
+//! and the log is compacted after them. The thread's processor time is measured, so that a busy machine does not
 //! count.
 
 use core::time::Duration;

@@ -17,7 +17,7 @@ const SEEDS: &str = "200";
 pub(crate) fn build_server() -> Result<PathBuf> {
     let Some(profdata) = toolchain::profdata() else {
         say(
-            "skip the training of the server, which makes it faster: there is no llvm-profdata. \
+            "skip profile-guided optimisation, which makes the server faster: llvm-profdata was not found. \
              `rustup component add llvm-tools` brings it",
         );
         return server::release();
@@ -25,7 +25,7 @@ pub(crate) fn build_server() -> Result<PathBuf> {
     // It is needed after minutes of work.
     ensure!(
         profdata.is_file(),
-        "OTTERKEEPER_PROFDATA names {}, which is no file",
+        "OTTERKEEPER_PROFDATA is set to {}, which is not a file",
         profdata.display()
     );
     let folder = crate::target("trained");
@@ -33,13 +33,13 @@ pub(crate) fn build_server() -> Result<PathBuf> {
     if counts.exists() {
         fs::remove_dir_all(&counts)?;
     }
-    let counting = compile("build a server that counts", "generate", &counts)?;
-    say(".... train the server");
+    let counting = compile("build an instrumented server", "generate", &counts)?;
+    say(".... profile the server");
     versus::exercise(&counting)?;
     Step::new("run simulated clusters", &counting)
         .args(&["sim", "--seeds", SEEDS])
         .run()?;
-    Step::new("sum the counts", profdata)
+    Step::new("merge the profiles", profdata)
         .args(&["merge", "--output"])
         .args(&[&merged, &counts])
         .advice("llvm-profdata must be as new as the compiler's LLVM, which `rustc -vV` shows")

@@ -43,7 +43,7 @@ impl Client {
                 clients.push(Self::greet(&addresses[at % addresses.len()], TIMEOUT_MS)?);
             }
             for client in &mut clients[from..] {
-                client.frame().context("no session is opened")?;
+                client.frame().context("cannot open a session")?;
             }
         }
         Ok(clients)
@@ -55,7 +55,7 @@ impl Client {
 
     pub(super) fn with_timeout(address: &str, timeout_ms: u32) -> Result<Self> {
         let mut client = Self::greet(address, timeout_ms)?;
-        client.frame().context("no session is opened")?;
+        client.frame().context("cannot open a session")?;
         Ok(client)
     }
 
@@ -101,14 +101,14 @@ impl Client {
     pub(super) fn answer(&mut self) -> Result<()> {
         const NO_NODE: i32 = -101;
         loop {
-            let frame = self.frame().context("a request is not answered")?;
+            let frame = self.frame().context("no reply to a request")?;
             if frame.starts_with(&EVENT) {
                 continue;
             }
             let error = frame.get(12..16).and_then(|bytes| bytes.try_into().ok());
             return match error.map(i32::from_be_bytes) {
                 Some(0 | NO_NODE) => Ok(()),
-                other => bail!("the server answers {other:?}"),
+                other => bail!("unexpected reply from the server: {other:?}"),
             };
         }
     }

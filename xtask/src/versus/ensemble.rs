@@ -162,7 +162,7 @@ impl Ensemble {
                 status["term"].to_string().trim_matches('"').parse().ok()
             }
         };
-        number.context("the leader does not name its term")
+        number.context("the leader did not report its term")
     }
 
     /// The member that says that it leads.
@@ -171,7 +171,7 @@ impl Ensemble {
         self.ports
             .iter()
             .position(leads)
-            .context("no member says that it leads")
+            .context("no member reports being the leader")
     }
 
     /// Kills a member, unless it is dead already.
@@ -200,7 +200,7 @@ impl Ensemble {
             .all(|member| matches!(member.try_wait(), Ok(Some(_))))
         {
             if limit <= Instant::now() {
-                bail!("{} does not stop on SIGTERM", self.kind.name());
+                bail!("{} did not stop on SIGTERM", self.kind.name());
             }
             thread::sleep(Duration::from_millis(20));
         }
@@ -298,7 +298,7 @@ fn srvr(port: u16) -> Result<String> {
     let mut text = String::new();
     stream.read_to_string(&mut text)?;
     if text.is_empty() {
-        bail!("the server at port {port} says nothing");
+        bail!("the server on port {port} did not respond");
     }
     Ok(text)
 }

@@ -76,8 +76,8 @@ impl Etcd {
             }
             thread::sleep(PAUSE);
         }
-        let error = last.context("etcd was never asked")?;
-        Err(error.context(format!("etcd does not serve; see {}", folder.display())))
+        let error = last.context("no request was sent to etcd")?;
+        Err(error.context(format!("etcd is not serving; see {}", folder.display())))
     }
 
     pub(super) fn measure(&self, cell: &Cell, args: &Args) -> Result<Value> {

@@ -205,7 +205,9 @@ fn connections(ensemble: &Ensemble, figures: &mut Figures) -> Result<()> {
         let started = Instant::now();
         writer.send(SET_DATA, &client::set("/told", DATA))?;
         for client in &mut clients {
-            client.frame().context("a session hears nothing")?;
+            client
+                .frame()
+                .context("a session received no watch event")?;
         }
         figures
             .fan_out_ms
@@ -280,7 +282,7 @@ fn large_tree(ensemble: &mut Ensemble, figures: &mut Figures) -> Result<()> {
     ensemble.restart(follower)?;
     while let Err(error) = read() {
         if PATIENCE < started.elapsed() {
-            return Err(error.context("a member does not serve after its start"));
+            return Err(error.context("a member is not serving after startup"));
         }
         thread::sleep(Duration::from_millis(10));
     }
@@ -293,7 +295,7 @@ fn resident(pid: &str) -> Result<u64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
     let kilobytes = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());
-    Ok(kilobytes.context("the system does not say how large a process is")? << 10)
+    Ok(kilobytes.context("the system does not report the process's memory use")? << 10)
 }
 
 fn megabytes(before: u64, after: u64) -> f64 {

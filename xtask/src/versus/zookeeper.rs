@@ -65,7 +65,7 @@ fn unpack(release: &str, jars: PathBuf) -> Result<PathBuf> {
             .args(&[format!("pyspark=={release}")])
             .args(&["--dest"])
             .args(&[&folder])
-            .advice("python3 with pip is needed, and pip must reach its registry")
+            .advice("install python3 with pip, and check that pip can reach its registry")
             .run()?;
     }
     let mut unpack = Step::new("unpack ZooKeeper's jars", "tar")

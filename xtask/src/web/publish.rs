@@ -20,7 +20,7 @@ pub(crate) fn publish(
     fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
     ensure!(
         !folder.canonicalize()?.starts_with(page.canonicalize()?),
-        "{} is made anew by each build; publish to a folder of the site",
+        "{} is recreated by each build; publish to the site's folder instead",
         page.display()
     );
     let name = core_hash(crate::root());

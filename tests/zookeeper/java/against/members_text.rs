@@ -19,7 +19,7 @@ fn zookeepers_classes_find_the_addresses_that_an_operator_named() {
     assert_eq!(found, expected);
 }
 
-/// The addresses for clients that `zkCli.sh config -c` prints behind the version.
+/// The addresses for clients that `zkCli.sh config -c` prints after the version.
 fn addresses(cluster: &Cluster) -> String {
     let jars = std::env::var("OTTERKEEPER_ZOOKEEPER").expect("OTTERKEEPER_ZOOKEEPER has the jars");
     let output = Command::new("java")

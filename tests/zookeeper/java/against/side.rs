@@ -287,7 +287,7 @@ impl Side {
             }
             let last_words = enough && answer.ends_connection();
             own.said.push(Said::Answer(answer));
-            // The close comes behind them, sooner or later.
+            // The close comes after them, sooner or later.
             if enough && !last_words {
                 return;
             }

@@ -78,7 +78,7 @@ pub(super) fn value<'a>(fragment: &'a str, name: &str) -> Option<&'a str> {
 pub(super) fn swapped(fragment: &str, from: &str, to: &str, bytes: &[u8]) -> String {
     let old = format!("&{from}={}&", value(fragment, from).unwrap_or_default());
     let new = format!("&{to}={}&", URL_SAFE_NO_PAD.encode(bytes));
-    // The value can be the last one, without a separator behind it.
+    // The value can be the last one, without a separator after it.
     let whole = format!("{fragment}&");
     let mut whole = whole.replacen(&old, &new, 1);
     whole.pop();
