@@ -75,7 +75,7 @@ fn a_lost_volume_heals_and_a_new_server_joins_but_no_removed_one() {
     // The removal is remembered by leaders that have only their disks to go by.
     (0..3).for_each(|number| cluster.stop(number));
     cluster.run_all();
-    wait_for_log(&cluster, "an operator removed this number");
+    wait_for_log(&cluster, "an operator removed this ID");
     wait_for_status(&cluster, 3, "state", &json!("joining"));
     let doctor = otterkeeper(&["doctor", "--server", &cluster.member(0).http]);
     let said = String::from_utf8_lossy(&doctor.stdout);

@@ -269,10 +269,12 @@ impl Raft {
         }
         Err(match own.configuration.member(id) {
             Some(member) if member.replica == ReplicaId::NOT_STARTED => {
-                format!("member {id} starts for the first time: the leader takes it in shortly")
+                format!(
+                    "member {id} is starting for the first time: the leader will admit it shortly"
+                )
             }
             Some(_) => format!(
-                "member {id} comes with another data directory than it had, and has forgotten what it promised: run `otterkeeper cluster replace {id}`"
+                "member {id} has a different data directory than before, so it has lost its votes and acknowledged entries: run `otterkeeper cluster replace {id}`"
             ),
             None => format!("{id} is not a member of this cluster: add it first"),
         })

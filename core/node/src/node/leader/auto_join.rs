@@ -31,16 +31,16 @@ pub enum Objection {
 impl fmt::Display for Objection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Busy => "another change of the members is under way",
-            Self::Member => "it is a member already",
+            Self::Busy => "another membership change is in progress",
+            Self::Member => "it is already a member",
             Self::Removed => {
-                "an operator removed this number, so only `otterkeeper cluster add` brings it back"
+                "an operator removed this ID, so only `otterkeeper cluster add` can bring it back"
             }
             Self::FeatureLevel => {
-                "new numbers are added only after `otterkeeper cluster raise-level`"
+                "new IDs can be added only after `otterkeeper cluster raise-level`"
             }
             Self::NotSilent => "the member that it replaces has not been silent for long enough",
-            Self::NoQuorum => "a majority of the voters does not answer",
+            Self::NoQuorum => "a majority of the voters is not responding",
         })
     }
 }

@@ -205,7 +205,7 @@ impl Sim {
         let voters = (since + HAND_OVER < self.now).then(|| self.sound_majority())??;
         let other = voters.iter().find(|id| !is_wrong(id))?;
         (!self.is_paused(leader)).then(|| {
-            format!("member {leader} leads with a wrong clock, although member {other} could")
+            format!("member {leader} leads with a wrong clock, although member {other} could lead instead")
         })
     }
 

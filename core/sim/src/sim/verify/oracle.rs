@@ -302,7 +302,7 @@ impl Oracle {
     fn wrote(&mut self, mark: Mark, path: &str, stat: &Stat, zxid: Index) -> Verdict {
         if zxid < stat.mzxid {
             let text = format!(
-                "{path}: changed at {}, and the reply is of {zxid}",
+                "{path}: changed at {}, but the reply has zxid {zxid}",
                 stat.mzxid
             );
             return broken(Invariant::Answers, text);
@@ -354,7 +354,7 @@ impl Oracle {
                     && self.znodes.was_there(place, after) =>
             {
                 let text = format!(
-                    "{path} is said not to exist; it was created before, and no client deletes it"
+                    "{path} is reported missing, but it was created earlier and no client deletes it"
                 );
                 broken(Invariant::NoLostWrite, text)
             }
@@ -458,7 +458,7 @@ fn all_or_nothing(ops: &[Op], results: &[Result<Response, Error>]) -> Verdict {
     let text = if results.len() != ops.len() {
         format!("a multi of {} gave {} results", ops.len(), results.len())
     } else if results.iter().any(Result::is_err) && results.iter().any(Result::is_ok) {
-        "a multi was done in part".into()
+        "a multi was only partly applied".into()
     } else {
         return Ok(());
     };
@@ -471,7 +471,7 @@ fn fresh(path: &str, after: Index, reply: &Reply) -> Verdict {
         return Ok(());
     }
     let text = format!(
-        "{path} was shown at {}, although {after} was acknowledged before it was asked for",
+        "{path} was shown at {}, although {after} was acknowledged before the read was sent",
         reply.zxid
     );
     broken(Invariant::NoStaleReads, text)

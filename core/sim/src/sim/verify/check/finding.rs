@@ -296,7 +296,7 @@ impl fmt::Display for Finding {
                 last,
             } => write!(
                 f,
-                "node {node} acknowledged entry {matched} in term {term}, and cut its log to {last}"
+                "node {node} acknowledged entry {matched} in term {term}, and then truncated its log to {last}"
             ),
             Self::ShownNotOnDisk { node, zxid, last } => write!(
                 f,
@@ -321,18 +321,18 @@ impl fmt::Display for Finding {
             ),
             Self::OtherLog { node, index, term } => write!(
                 f,
-                "node {node} has another log up to entry {index} of term {term} than others had"
+                "node {node} has a log that differs from other nodes' up to entry {index} of term {term}"
             ),
             Self::EntryMissing { node, last, index } => {
                 write!(f, "node {node} shows a log to {last} without entry {index}")
             }
             Self::OtherCommitted { node, index } => write!(
                 f,
-                "node {node} commits another entry {index} than was committed before"
+                "node {node} commits an entry {index} that differs from the one committed earlier"
             ),
             Self::OtherBefore { node, commit } => write!(
                 f,
-                "node {node} commits entry {commit} on another log than was committed before"
+                "node {node} commits entry {commit} on a log that differs from the one committed earlier"
             ),
             Self::CommitsMissing { node, commit } => {
                 write!(
@@ -347,7 +347,7 @@ impl fmt::Display for Finding {
             Self::OtherState { node, index } => {
                 write!(
                     f,
-                    "node {node} has another state at {index} than others had"
+                    "node {node} has a state at {index} that differs from other nodes'"
                 )
             }
             Self::AppliedWrong {
@@ -365,11 +365,11 @@ impl fmt::Display for Finding {
             ),
             Self::OldMembers { node, at, newest } => write!(
                 f,
-                "node {node} acts by the configuration of {at}; its log has a later one at {newest}"
+                "node {node} uses the configuration at {at}; its log has a later one at {newest}"
             ),
             Self::EarlyChange { node, at, commit } => write!(
                 f,
-                "node {node} changes the configuration at {at} with {commit} committed: the change before, or an entry of its term, is not"
+                "node {node} changes the configuration at {at} with {commit} committed: the previous change, or an entry of its own term, is not committed yet"
             ),
             Self::EarlyVote {
                 node,

@@ -128,7 +128,7 @@ impl Authors {
         let unknown = || {
             broken(
                 Invariant::ExactlyOnce,
-                format!("{mark:?} is there, which no client wrote"),
+                format!("{mark:?} exists, but no client wrote it"),
             )
         };
         match self.known(mark) {

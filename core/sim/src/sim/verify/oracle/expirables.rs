@@ -133,7 +133,7 @@ impl Expirables {
         match result {
             Ok(Response::Stat(_) | Response::Created { .. }) => {
                 if let Some(gone) = znode.gone.filter(|gone| *gone <= answered.reply.zxid) {
-                    let text = format!("{path} is there; it was gone by {gone}");
+                    let text = format!("{path} exists, but it was deleted by zxid {gone}");
                     return broken(Invariant::ExpirableZnodes, text);
                 }
                 match answered.request {
@@ -183,10 +183,10 @@ impl Expirable {
     fn may_be_gone(&self, answered: &Answered<'_>, path: &str) -> Verdict {
         let text = match self.ttl {
             None if !self.may_end => {
-                format!("the container {path} is gone; it never lost its last child")
+                format!("the container {path} is gone, but it never lost its last child")
             }
             Some(ttl) if answered.clocks.is_before(self.touched, answered.now, ttl) => format!(
-                "{path} is gone; its {} ms after the last set cannot have passed",
+                "{path} is gone, but its TTL of {} ms since the last set cannot have elapsed",
                 ttl.as_ms()
             ),
             _ => return Ok(()),

@@ -127,18 +127,18 @@ impl Lists {
         let same = |sent: &&Sent| sent.version == Some(version) && sent.mark != mark;
         if let Some(other) = self.sent.iter().find(same) {
             let text = format!(
-                "version {version} of the list of {place:?} is by {:?} and by {mark:?}",
+                "version {version} of the ACL of {place:?} was written by both {:?} and {mark:?}",
                 other.mark
             );
             return broken(Invariant::Permissions, text);
         }
         let Some(sent) = self.sent.get_mut(of_mark(mark)) else {
-            let text = format!("the list of {place:?} is by {mark:?}, which sent none");
+            let text = format!("the ACL of {place:?} was written by {mark:?}, which sent none");
             return broken(Invariant::Permissions, text);
         };
         if sent.refused || sent.version.is_some_and(|known| known != version) {
             let text = format!(
-                "the list of {place:?} by {mark:?} is version {version}; it was {:?}, refused: {}",
+                "the ACL of {place:?} by {mark:?} is version {version}; it was {:?}, refused: {}",
                 sent.version, sent.refused
             );
             return broken(Invariant::Permissions, text);
@@ -156,7 +156,7 @@ impl Lists {
         let (low, high) = (self.low(zxid), self.high(zxid));
         if version < low || high.is_some_and(|high| high < version) {
             let text = format!(
-                "{place:?} has version {version} of its list at {zxid}; it was {low} before and {high:?} later"
+                "{place:?} has version {version} of its ACL at {zxid}; it was {low} before and {high:?} later"
             );
             return broken(Invariant::NoLostWrite, text);
         }
@@ -293,8 +293,9 @@ impl Permits {
                 if shown == expected {
                     return Ok(());
                 }
-                let text =
-                    format!("whoAmI says {shown:?} to a client that authenticated as {expected:?}");
+                let text = format!(
+                    "whoAmI returns {shown:?} to a client that authenticated as {expected:?}"
+                );
                 broken(Invariant::Permissions, text)
             }
             _ => Ok(()),
@@ -389,13 +390,14 @@ impl Permits {
             Ok(Response::Acl { acl, stat }) => {
                 let (rights, mark) = Rights::of(acl);
                 let Some(mark) = mark else {
-                    let text = format!("{place:?} has a list that no client sent");
+                    let text = format!("{place:?} has an ACL that no client sent");
                     return broken(Invariant::Permissions, text);
                 };
                 lists.name(place, mark, stat.aversion)?;
                 let sent = lists.sent.get(of_mark(mark));
                 if sent.is_some_and(|sent| sent.rights != rights) {
-                    let text = format!("the list of {place:?} by {mark:?} is not as it was sent");
+                    let text =
+                        format!("the ACL of {place:?} by {mark:?} differs from the one sent");
                     return broken(Invariant::Permissions, text);
                 }
                 stat
@@ -417,7 +419,7 @@ impl Lists {
             Some(sent) => broken(
                 Invariant::Permissions,
                 format!(
-                    "{place:?} let user {who:?} do {wanted}; version {version} of its list has {:?}",
+                    "{place:?} let user {who:?} do {wanted}; version {version} of its ACL has {:?}",
                     sent.rights
                 ),
             ),
@@ -436,7 +438,7 @@ impl Lists {
             Some(lists) if lists.iter().all(|sent| sent.rights.permit(who, wanted)) => broken(
                 Invariant::Permissions,
                 format!(
-                    "{place:?} refused user {who:?} {wanted} from {low} to {high}; all lists then allow it: {lists:?}"
+                    "{place:?} refused user {who:?} {wanted} from {low} to {high}; every ACL in that range allows it: {lists:?}"
                 ),
             ),
             _ => Ok(()),

@@ -253,7 +253,7 @@ impl Queue {
             }
             if zxid <= item.seen && item.exact {
                 let text = format!(
-                    "item {number} is gone at {zxid}; it was there at {}",
+                    "item {number} is gone at {zxid}, but it existed at {}",
                     item.seen
                 );
                 return broken(Invariant::NoLostWrite, text);

@@ -40,7 +40,7 @@ impl Sessions {
             Some(at) => broken(
                 Invariant::Ephemerals,
                 format!(
-                    "an ephemeral znode of session {session} vanished by {at}; the session lives at {zxid}"
+                    "an ephemeral znode of session {session} vanished by {at}, but the session is alive at {zxid}"
                 ),
             ),
             None => Ok(()),
@@ -52,7 +52,7 @@ impl Sessions {
         match self.ended.get(&owner).filter(|at| **at <= zxid) {
             Some(at) if owner != SessionId(0) => broken(
                 Invariant::Ephemerals,
-                format!("{what} is there at {zxid}; its session {owner} ended by {at}"),
+                format!("{what} exists at {zxid}, but its session {owner} ended by {at}"),
             ),
             _ => Ok(()),
         }

@@ -164,7 +164,7 @@ impl Znodes {
             && czxid <= low
         {
             return lost(format!(
-                "{place:?} made at {czxid} is there at {zxid}; it was deleted by {high}"
+                "{place:?} created at {czxid} exists at {zxid}, but it was deleted by {high}"
             ));
         }
         if version.is_some_and(|version| history.writes < version as u64) {
@@ -182,7 +182,7 @@ impl Znodes {
         if let Some(before) = history.newest(changed.prev()) {
             if changed <= before.until {
                 return lost(format!(
-                    "{place:?} was changed at {changed}; at {} it stood as made at {}",
+                    "{place:?} was changed at {changed}; at {} it was shown as created at {}",
                     before.until, before.at
                 ));
             }
@@ -236,7 +236,7 @@ impl Znodes {
             }
             if zxid <= fact.until {
                 return lost(format!(
-                    "{place:?} is gone at {zxid}; it stood from {} to {}",
+                    "{place:?} is gone at {zxid}, but it existed from {} to {}",
                     fact.at, fact.until
                 ));
             }
@@ -268,7 +268,7 @@ fn merge(place: Place, at: Index, old: &mut State, new: State) -> Verdict {
         },
     ) = (old, new)
     else {
-        return lost(format!("{place:?} is there and not there at {at}"));
+        return lost(format!("{place:?} both exists and does not exist at {at}"));
     };
     if agree(version, new_version) & agree(czxid, new_czxid) & agree(mark, new_mark) {
         Ok(())
