@@ -41,12 +41,12 @@ fn at_a_cluster() {
     );
     check("delete /b/c", 1, "/b/c does not exist");
     check("setAcl /a world:anyone:r", 0, "");
-    check("create /a/b", 1, "/a does not permit this");
-    check("delete /", 1, "/ belongs to the servers");
+    check("create /a/b", 1, "permission denied for /a");
+    check("delete /", 1, "/ is a system znode");
     check(
         "delete /zookeeper/quota",
         1,
-        "/zookeeper/quota belongs to the servers",
+        "/zookeeper/quota is a system znode",
     );
 
     check(
@@ -81,12 +81,15 @@ fn at_a_cluster() {
     let complaint = String::from_utf8(output.stderr).expect("text");
     assert!(said.contains("/c\n/z\n/zookeeper\n"), "{said}");
     assert_eq!(output.status.code(), Some(1), "{complaint}");
-    assert!(complaint.contains("/c does not permit this"), "{complaint}");
+    assert!(
+        complaint.contains("permission denied for /c"),
+        "{complaint}"
+    );
 
     // The cluster's address.
     let http = format!("http://{}", member.http);
     for (server, code, part) in [
-        (&*member.zk, 3, "is this its port for ZooKeeper's clients?"),
+        (&*member.zk, 3, "is this its ZooKeeper client port?"),
         (&http, 2, "expected HOST:PORT, such as 127.0.0.1:8080"),
         ("a:1 b:1", 2, "expected HOST:PORT, such as 127.0.0.1:8080"),
     ] {

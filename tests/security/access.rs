@@ -353,7 +353,7 @@ fn the_manuals_command_protects_quotas() {
         ],
         &["create", "/zookeeper/quota/app/inner"],
     ] {
-        fails(args, "does not permit");
+        fails(args, "permission denied for");
     }
     // The servers go on counting and enforcing.
     succeeds(&["quota", "set", "/app", "-N", "2", &auth]);

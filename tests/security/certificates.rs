@@ -263,7 +263,7 @@ fn check_reads_every_file_and_shows_no_secret() {
         ("--tls-key=", "2-key.pem", "is not the key of"),
         ("--tls-key=", "absent", "No such file"),
         ("--tls-key=", "locked.pem", "is encrypted"),
-        ("--tls-ca=", "secret", "holds no certificate"),
+        ("--tls-ca=", "secret", "contains no certificate"),
         ("--member-ca=", "absent", "No such file"),
         ("--admin-token=@", "umlaut", "one line of ASCII"),
         ("--audit-log=", "absent/audit.log", "No such file"),

@@ -299,12 +299,13 @@ fn reconfig_takes_zookeepers_texts() {
         format!("server.4={}:{port}:{role};{}", member.http, member.zk)
     };
     let observer = line(&cluster, "observer");
-    refused(&["reconfig", "-add", &observer], false, "does not permit");
+    let denied = "permission denied for";
+    refused(&["reconfig", "-add", &observer], false, denied);
     // The server connects to no address that an unauthorized client names.
     let door = TcpListener::bind("127.0.0.1:0").expect("loopback has free ports");
     let address = door.local_addr().expect("it is bound");
     let behind = format!("server.5={address}:1:participant;2181");
-    refused(&["reconfig", "-add", &behind], false, "does not permit");
+    refused(&["reconfig", "-add", &behind], false, denied);
     door.set_nonblocking(true).expect("a socket can be asked");
     let nobody = door.accept().map_err(|error| error.kind());
     assert_eq!(nobody.err(), Some(ErrorKind::WouldBlock));

@@ -323,7 +323,11 @@ fn wrong_arguments_get_one_line() {
     fails(&["get", "/a", "--frob"], 2, "unexpected argument '--frob'");
     fails(&["get", "a"], 2, "it does not start with /");
     fails(&["get", "/a//b"], 2, "two slashes in a row");
-    fails(&["create", "/report-\u{1F600}"], 2, "its character 9,");
+    fails(
+        &["create", "/report-\u{1F600}"],
+        2,
+        "the character at position 9,",
+    );
     fails(&["delete", "/a", "-v", "x"], 2, "invalid value 'x'");
     fails(
         &["get", "/a", "--server", "nowhere"],

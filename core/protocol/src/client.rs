@@ -1,21 +1,23 @@
-//! A client as a state machine without sockets, clock and entropy. It keeps one session alive on any of the servers,
-//! matches replies with calls, and registers watches again on each new connection. The page, the simulator, the command
-//! line and the client library drive this one. It knows requests and replies, but neither nodes nor Raft.
+//! A client implemented as a state machine, with no sockets, clock or entropy of its own. It keeps one session
+//! alive on any of the servers, matches replies to calls, and re-registers watches on each new connection. The web
+//! page, the simulator, the command line and the client library all drive it. It knows about requests and replies,
+//! but not about nodes or Raft.
 //!
-//! The driver keeps four promises:
+//! The driver must:
 //!
-//! 1. It carries out every output, in order: it opens connections, sends on them, closes them, and hands events to the
-//!    callers. Requests for a connection that is still opening wait until it is open.
-//! 2. It reports what arrives on a connection in the order of arrival, and the connection's end once, under the link's
-//!    number. The client ignores reports about older links.
-//! 3. It calls `handle(now, Input::Wake, ..)` at `deadline()`, after the inputs that have already arrived.
-//! 4. It numbers its calls, and uses each number once.
+//! 1. Perform every output, in order: open connections, send on them, close them, and deliver events to the callers.
+//!    Requests for a connection that is still opening must be queued until it is open.
+//! 2. Report what arrives on a connection in order, and report the connection's end exactly once, each with its ID
+//!    (`link`). The client ignores reports about older connections.
+//! 3. Call `handle(now, Input::Wake, ..)` at `deadline()`, after any inputs that have already arrived.
+//! 4. Give each call a unique ID.
 //!
-//! In return every call has exactly one outcome, in the order of the calls. When a connection breaks, the client repeats
-//! the open requests on the next one, in order. Writes carry numbers, by which the servers recognise a repeated write and
-//! reply as they did the first time. An outcome is unknown if the session ends before the reply. Requests that cannot be
-//! repeated are unknown at once: `Close`, `Reconfig`, and all requests if `ClientConfig::repeat` is off. Unknown outcomes
-//! come before the event that reports the end of the connection or of the session.
+//! In return, every call gets exactly one outcome, in call order. When a connection breaks, the client resends the
+//! in-flight requests on the next one, in order. Writes carry sequence numbers, so the servers recognise a
+//! duplicate and return the original reply. An outcome is unknown if the session ends before the reply arrives. It
+//! is unknown as soon as the connection breaks for requests that cannot be resent: `Close`, `Reconfig`, and all
+//! requests if `ClientConfig::repeat` is off. Unknown outcomes are reported before the event for the end of the
+//! connection or session.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -140,7 +142,8 @@ pub struct Client {
 }
 
 impl Client {
-    /// A client that connects at `now`. The seed decides on random numbers, such as the order of the servers.
+    /// Creates a client that starts connecting at `now`. The seed determines its random choices, such as the order
+    /// of the servers.
     #[must_use]
     pub fn new(config: ClientConfig, seed: u64, now: Time) -> Self {
         let mut rng = Rng::new(seed);
@@ -183,7 +186,7 @@ impl Client {
         }
     }
 
-    /// The server that the client is connected to, or is connecting to.
+    /// Returns the index of the server that the client is connected or connecting to.
     #[must_use]
     pub fn server(&self) -> Option<u32> {
         matches!(self.state, State::Connecting | State::Attached).then_some(self.server)
@@ -207,44 +210,44 @@ impl Client {
         self.state == State::Gone
     }
 
-    /// The session; 0 before the first session and between two sessions.
+    /// Returns the session ID, or 0 before the first session and between sessions.
     #[must_use]
     pub const fn session(&self) -> SessionId {
         self.session
     }
 
-    /// Whether the session is attached to a server without a leader, which serves only reads, from its own state.
+    /// Whether the session is attached to a server that has no leader and serves only reads from its local state.
     #[must_use]
     pub fn is_read_only(&self) -> bool {
         self.is_read_only && self.is_attached()
     }
 
-    /// The session timeout that the server has set; 0 without a session.
+    /// Returns the negotiated session timeout, or 0 if there is no session.
     #[must_use]
     pub const fn timeout(&self) -> Span {
         self.timeout
     }
 
-    /// The time of the last arrival from a server.
+    /// Returns when the client last heard from a server.
     #[must_use]
     pub const fn heard(&self) -> Time {
         self.heard
     }
 
-    /// The highest zxid that the client has seen.
+    /// Returns the highest zxid that the client has seen.
     #[must_use]
     pub const fn last_zxid(&self) -> Index {
         self.last_zxid
     }
 
-    /// The number of calls without an outcome.
+    /// Returns the number of outstanding calls.
     #[must_use]
     pub fn calls(&self) -> usize {
         let is_call = |pending: &&Pending| matches!(pending.purpose, Purpose::Call(_));
         self.pending.iter().filter(is_call).count() + self.waiting.len()
     }
 
-    /// The paths of the registered one-shot watches, each with whether it watches the children.
+    /// Returns the path of each registered one-shot watch, and whether it is a child watch.
     pub fn watches(&self) -> impl Iterator<Item = (&str, bool)> {
         self.watches.paths()
     }
@@ -255,7 +258,7 @@ impl Client {
         self.watches.hears(event)
     }
 
-    /// Handles an input, and appends the outputs.
+    /// Handles an input and appends the resulting outputs to `out`.
     pub fn handle(&mut self, now: Time, input: Input, out: &mut Vec<Output>) {
         if !matches!(input, Input::Call { .. })
             && let Some(session) = self.ended.take()
@@ -293,7 +296,7 @@ impl Client {
         }
     }
 
-    /// The time at which the client needs `Input::Wake`.
+    /// Returns the time at which the driver must next pass [`Input::Wake`].
     #[must_use]
     pub fn deadline(&self) -> Time {
         if self.ended.is_some() {

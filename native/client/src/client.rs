@@ -32,7 +32,9 @@ fn why_silent(request: &Request) -> &'static str {
     };
     match ops.iter().map(Op::data_len).sum() {
         ..LONG_DATA_BYTES => "the servers are not responding",
-        _ => "the request may far exceed the servers' --request-bytes, or they are not responding",
+        _ => {
+            "either the request far exceeds the servers' --request-bytes, or they are not responding"
+        }
     }
 }
 

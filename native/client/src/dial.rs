@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 use tokio_tungstenite::MaybeTlsStream;
 
 /// Begins the reasons for which a server that answers did not accept a connection.
-pub(crate) const ANSWERED: &str = "it answers: ";
+pub(crate) const ANSWERED: &str = "it replied: ";
 
 /// Why there is no connection to a server.
 #[derive(Clone, Debug)]

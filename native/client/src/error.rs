@@ -98,10 +98,10 @@ impl ClientError {
 impl fmt::Display for ClientError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unreachable(tried) if tried.is_empty() => f.write_str("no server is given"),
+            Self::Unreachable(tried) if tried.is_empty() => f.write_str("no server was specified"),
             Self::Unreachable(tried) => {
                 f.write_str(match self.is_answered() {
-                    true => "no server accepts the connection (",
+                    true => "no server accepted the connection (",
                     false => "no server can be reached (",
                 })?;
                 for (number, (server, why)) in tried.iter().enumerate() {
@@ -157,7 +157,7 @@ fn system_error(text: &str) -> Option<&'static io::Error> {
 #[must_use]
 pub fn why(reason: Option<CloseReason>) -> &'static str {
     match reason {
-        None => "the server went away or stopped responding",
+        None => "the server disconnected or stopped responding",
         Some(CloseReason::Closed) => "the session was closed",
         Some(CloseReason::Expired) => "the session has expired",
         Some(CloseReason::Moved) => "the session moved to another connection",
@@ -171,7 +171,7 @@ pub fn why(reason: Option<CloseReason>) -> &'static str {
             "the server has a leader again and is closing its read-only sessions"
         }
         Some(CloseReason::Refused) => {
-            "the server accepts no more connections, or a request exceeds a limit"
+            "the server is not accepting more connections, or a request exceeds a limit"
         }
     }
 }
@@ -199,13 +199,13 @@ pub fn explain(error: Error, path: &str) -> String {
             format!("the parent of {path} is ephemeral and cannot have children")
         }
         Error::BadArguments if path::is_system(path) => {
-            format!("{path} belongs to the servers and cannot be changed")
+            format!("{path} is a system znode and cannot be changed")
         }
         Error::BadArguments if let Err(why) = path::check(path) => {
             format!("{path:?} is not a valid path: {why}")
         }
-        Error::InvalidAcl => "the access control list is not valid".into(),
-        Error::NoAuth => format!("{path} does not permit this"),
+        Error::InvalidAcl => "the ACL is not valid".into(),
+        Error::NoAuth => format!("permission denied for {path}"),
         Error::SessionExpired => "the session has expired".into(),
         Error::OutcomeUnknown => {
             format!("{path} may or may not have been changed; check before retrying")
@@ -216,7 +216,7 @@ pub fn explain(error: Error, path: &str) -> String {
                 "{path}: a hard quota or a limit on watches or ephemeral znodes has been reached, or the servers' disks are nearly full"
             )
         }
-        Error::MarshallingError => format!("{path}: the request is longer than the servers accept"),
+        Error::MarshallingError => format!("{path}: the request exceeds the servers' size limit"),
         Error::NoWatcher => format!("there is no such watch at {path}"),
         other => format!("{path}: {other} ({})", other.name()),
     }

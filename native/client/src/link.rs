@@ -150,7 +150,7 @@ async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, NoConnection
     match timeout(CONNECT_LIMIT, open).await {
         Ok(Ok((socket, _))) => Ok(socket),
         Ok(Err(Error::Protocol(ProtocolError::HandshakeIncomplete))) => {
-            let why = "it does not speak HTTP; is this its port for ZooKeeper's clients?";
+            let why = "it does not speak HTTP; is this its ZooKeeper client port?";
             Err(NoConnection::Failed(why.into()))
         }
         Ok(Err(Error::Http(answer))) => Err(NoConnection::Answered(refusal(&answer))),

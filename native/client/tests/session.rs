@@ -55,7 +55,7 @@ async fn unreachable_servers_are_told_from_none() {
     let none = Client::connect(ConnectOptions::new::<String>([])).await;
     let error = none.expect_err("there is no server");
     assert_eq!(error.kind(), ErrorKind::Unreachable);
-    assert_eq!(error.to_string(), "no server is given");
+    assert_eq!(error.to_string(), "no server was specified");
     assert!(error.source().is_none());
 
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
@@ -91,7 +91,7 @@ async fn a_refusal_is_repeated_in_the_servers_words() {
     assert_eq!(
         error.to_string(),
         format!(
-            "no server accepts the connection ({address}: it answers: \
+            "no server accepted the connection ({address}: it replied: \
              this server does not go by that name: see --host-name)"
         )
     );

@@ -1,4 +1,4 @@
-//! Ids and numbers as types of their own, so that the compiler keeps them apart.
+//! Newtypes for IDs and counters, so that they cannot be mixed up.
 
 use core::fmt;
 
@@ -15,14 +15,14 @@ macro_rules! number {
         pub struct $name(pub u64);
 
         impl $name {
-            /// The next number.
+            /// Returns the next value.
             #[must_use]
             #[inline]
             pub const fn next(self) -> Self {
                 Self(self.0 + 1)
             }
 
-            /// The previous number; 0 for 0.
+            /// Returns the previous value, saturating at 0.
             #[must_use]
             #[inline]
             pub const fn prev(self) -> Self {
@@ -39,18 +39,20 @@ macro_rules! number {
 }
 
 number! {
-    /// The number of a member. It equals the server id that users see, except for server 0: the log stores 0 for
-    /// "no vote". Convert with [`NodeId::of_server`] and [`NodeId::server_id`]; `Display` writes the server id.
+    /// The internal ID of a member. It equals the user-visible server ID, except for server 0, because the log uses
+    /// 0 for "no vote". Convert with [`NodeId::of_server`] and [`NodeId::server_id`]. `Display` prints the server
+    /// ID.
     NodeId, |id: &NodeId| id.server_id()
 }
 
 impl NodeId {
-    /// The highest server id. ZooKeeper's ids are Java's `long`.
+    /// The highest server ID. ZooKeeper stores IDs in a Java `long`.
     pub const MAX_SERVER_ID: u64 = i64::MAX as u64;
-    /// Server 0 has the first number that no other server can have, so it does not depend on who else is a member.
+    /// Server 0 maps to the first value that no other server can have, so the mapping does not depend on the
+    /// membership.
     const SERVER_ZERO: Self = Self(Self::MAX_SERVER_ID + 1);
 
-    /// The member with this server id. An id that is too high gives a number that is not [valid](Self::is_valid).
+    /// Converts a server ID. If it is out of range, the result is not [valid](Self::is_valid).
     #[must_use]
     #[inline]
     pub const fn of_server(id: u64) -> Self {
@@ -61,7 +63,7 @@ impl NodeId {
         }
     }
 
-    /// The id that users see, as in `server.N` and `myid`.
+    /// Returns the user-visible server ID, as in `server.N` and `myid`.
     #[must_use]
     #[inline]
     pub const fn server_id(self) -> u64 {
@@ -71,7 +73,7 @@ impl NodeId {
         }
     }
 
-    /// Whether a member can have this number.
+    /// Whether this is a valid member ID.
     #[must_use]
     #[inline]
     pub const fn is_valid(self) -> bool {
@@ -80,34 +82,35 @@ impl NodeId {
 }
 
 number! {
-    /// Raft's term: the number of the latest election that a node knows of, 0 before the first.
+    /// A Raft term: the number of the latest election that a node knows of, or 0 before the first.
     Term
 }
 number! {
-    /// The index of a log entry, from 1; 0 stands before the first entry. The index is also the zxid of the
-    /// entry's transaction.
+    /// The index of a log entry, starting at 1. Index 0 is the position before the first entry. The index is also
+    /// the zxid of the entry's transaction.
     Index
 }
 number! {
-    /// The number of a write that a node gives to its driver: 1, 2, 3, ... after each start.
+    /// The sequence number of a write that a node passes to its driver. It starts at 1 each time the node starts.
     WriteId
 }
 number! {
-    /// The number of a snapshot part that a node gives to its driver: 1, 2, 3, ... after each start.
+    /// The sequence number of a snapshot part that a node passes to its driver. It starts at 1 each time the node
+    /// starts.
     SaveId
 }
 number! {
-    /// The id of a client's session: usually the index of the log entry that opened it. A session that came from
-    /// ZooKeeper keeps its id. 0 stands for "no session".
+    /// The ID of a client session: usually the index of the log entry that opened it. A session imported from
+    /// ZooKeeper keeps its ID. 0 means "no session".
     SessionId
 }
 number! {
-    /// The number of a client connection on one node. The driver counts up and never reuses a number.
+    /// The ID of a client connection on one node. The driver assigns increasing IDs and never reuses one.
     ConnId
 }
 
-/// The replica id: a random number that is made with a data directory and never used again. A member with a new
-/// data directory is another replica (`docs/design-rules.md#identity`). 0 stands for an unknown id.
+/// A random ID that is generated when a data directory is created and is never reused. A member with a new data
+/// directory is a different replica (`docs/design-rules.md#identity`). 0 means unknown.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Serialize, Deserialize,
 )]
@@ -115,25 +118,24 @@ number! {
 pub struct ReplicaId(pub u128);
 
 impl ReplicaId {
-    /// Stands for the replica of a learner that became a member before it was ever started. No data directory
-    /// has this number.
+    /// A placeholder for a learner that was added before it was first started. No data directory has this ID.
     pub const NOT_STARTED: Self = Self(1);
 }
 
-/// Writes 32 hexadecimal digits.
+/// Formats the ID as 32 hexadecimal digits.
 impl fmt::Display for ReplicaId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:032x}", self.0)
     }
 }
 
-/// The term and the index of a log entry. Two entries with equal ids are the same entry (log matching). The
-/// order is the one in which Raft compares logs: by term, then by index (Raft paper, section 5.4.1).
+/// The term and index of a log entry. Two entries with the same `LogId` are identical (log matching). IDs are
+/// ordered as Raft compares logs: by term, then by index (Raft paper, section 5.4.1).
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Serialize, Deserialize,
 )]
 pub struct LogId {
-    /// The term in which a leader made the entry.
+    /// The term in which a leader created the entry.
     pub term: Term,
     /// The entry's index.
     pub index: Index,

@@ -18,7 +18,7 @@ pub fn split(line: &str) -> Result<Vec<String>, String> {
         if let Some(quote) = letters.next_if(|letter| matches!(letter, '"' | '\'')) {
             loop {
                 match letters.next() {
-                    None => return Err(format!("the quote {quote} is not closed")),
+                    None => return Err(format!("missing closing quote ({quote})")),
                     Some(letter) if letter == quote => break,
                     Some('\\') if quote == '"' => {
                         word.push(letters.next_if_eq(&'"').unwrap_or('\\'));

@@ -2,40 +2,40 @@
 
 use crate::base::time::Span;
 
-/// A client's settings. `ClientConfig::new` gives the defaults.
+/// A client's settings. [`ClientConfig::new`] returns the defaults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClientConfig {
-    /// The number of servers. The client calls them 0, 1, 2 and so on; its driver knows their addresses.
+    /// The number of servers. The client refers to them by index, starting at 0; only its driver knows their
+    /// addresses.
     pub servers: u32,
-    /// Whether the client tries the servers in a random order, and after a loss continues with the next
-    /// server, as ZooKeeper's clients do. Without it, each search begins with server 0.
+    /// Whether to try the servers in random order and move on to the next one when a connection is lost, as
+    /// ZooKeeper's clients do. Otherwise, the client always starts with server 0.
     pub shuffle: bool,
-    /// The session timeout that the client asks for, in milliseconds. The server adjusts it to its own
-    /// limits.
+    /// The requested session timeout, in milliseconds. The server clamps it to its configured range.
     pub timeout_ms: u32,
-    /// Time that a server has to attach the session. After it the client tries another server.
+    /// How long to wait for a server to open or resume the session before trying another one.
     pub attach_limit: Span,
-    /// Longest pause between the loss of a connection and the next attempt. It doubles with each failed
-    /// attempt, up to `pause_max`; the pause itself is random.
+    /// The initial backoff before reconnecting. It doubles with each failed attempt, up to `pause_max`. The actual
+    /// delay is random, and at most the backoff.
     pub pause: Span,
-    /// Upper limit of the growing pause between attempts to connect.
+    /// The maximum backoff between connection attempts.
     pub pause_max: Span,
-    /// Limit of calls without an outcome. The client refuses further calls.
+    /// The maximum number of outstanding calls. Further calls are rejected.
     pub calls: u32,
-    /// Limit of registered watches. The client refuses calls that may exceed it.
+    /// The maximum number of registered watches. Calls that could exceed it are rejected.
     pub watches: u32,
-    /// Limit of authentications that the client keeps, to repeat them on each new connection.
+    /// The maximum number of credentials that the client stores to reauthenticate on each new connection.
     pub proofs: u32,
-    /// Whether the client accepts a server without a leader, which answers reads from its own, possibly old
-    /// state and refuses writes.
+    /// Whether to accept a server that has no leader. Such a server serves possibly stale reads from its local
+    /// state and rejects writes.
     pub read_only: bool,
-    /// Whether the client repeats the open requests of a broken connection on the next one. Writes then carry
-    /// numbers, so that a repeated write is executed once. Without it, their outcome is unknown at once.
+    /// Whether to resend in-flight requests after reconnecting. Writes then carry sequence numbers, so that each is
+    /// executed only once. Otherwise, their outcome is reported as unknown as soon as the connection breaks.
     pub repeat: bool,
 }
 
 impl ClientConfig {
-    /// The defaults, for this number of servers.
+    /// Returns the default settings for the given number of servers.
     #[must_use]
     pub const fn new(servers: u32) -> Self {
         Self {

@@ -5,19 +5,19 @@ use alloc::string::String;
 use crate::base::id::SessionId;
 use crate::request::{CloseReason, Reply, Request, WatchEvent};
 
-/// An input of a client.
+/// An input to a client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Input {
-    /// A call of the program. The client itself sends `Connect`, and refuses it here.
+    /// A call from the application. `Connect` is rejected, because the client sends it itself.
     Call {
-        /// The caller's number for this call.
+        /// The ID that the caller assigns to this call.
         id: u64,
         /// The request to send.
         request: Request,
     },
     /// A reply has arrived.
     Reply {
-        /// The number of the connection.
+        /// The connection ID.
         link: u64,
         /// The tag of the request.
         tag: u64,
@@ -26,41 +26,41 @@ pub enum Input {
     },
     /// A watch event has arrived.
     Watch {
-        /// The number of the connection.
+        /// The connection ID.
         link: u64,
         /// The event.
         event: WatchEvent,
     },
     /// A connection has ended, or could not be opened.
     Ended {
-        /// The number of the connection.
+        /// The connection ID.
         link: u64,
         /// The server's reason, if it gave one.
         reason: Option<CloseReason>,
     },
-    /// The deadline has come.
+    /// The client's deadline has been reached.
     Wake,
     /// Move the session to another server.
     Move,
-    /// Stop at once. The session exists until it expires.
+    /// Stop immediately, without closing the session. It remains open until it expires.
     Stop,
 }
 
-/// An output of a client, which its driver carries out.
+/// An action that the client's driver must perform.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Output {
     /// Open a connection.
     Open {
-        /// The number of the connection: 1, 2, 3 and so on.
+        /// The connection ID. IDs are consecutive, starting at 1.
         link: u64,
-        /// The server, numbered from 0.
+        /// The server's index, starting at 0.
         server: u32,
     },
     /// Send a request.
     Send {
-        /// The number of the connection.
+        /// The connection ID.
         link: u64,
-        /// The tag of the request, which its reply carries.
+        /// The request's tag, which is echoed in its reply.
         tag: u64,
         /// The request.
         request: Request,
@@ -69,10 +69,10 @@ pub enum Output {
     },
     /// Close a connection.
     Close {
-        /// The number of the connection.
+        /// The connection ID.
         link: u64,
     },
-    /// Give an event to the program.
+    /// Deliver an event to the application.
     Event(Event),
 }
 
@@ -81,12 +81,12 @@ pub enum Output {
 pub enum Event {
     /// The client is connecting to a server.
     Connecting {
-        /// The server, numbered from 0.
+        /// The server's index, starting at 0.
         server: u32,
     },
     /// The client is connected and has a session. Queued calls are now sent.
     Connected {
-        /// The server, numbered from 0.
+        /// The server's index, starting at 0.
         server: u32,
         /// The session.
         session: SessionId,
@@ -143,6 +143,6 @@ pub enum Outcome {
     Answered(Reply),
     /// The connection or the session ended before the reply. The request may have been executed.
     Unknown,
-    /// The request was not sent: the session ended first, or a limit of the client was reached.
+    /// The request was not sent, because the session ended first or a client-side limit was reached.
     Unsent,
 }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use crate::client::Outcome;
 use crate::request::{Acl, CreateMode, Error, Op, Read, ReadKind, Request, Response};
 
-/// The path of a child.
+/// Returns the path of the child `name` of `parent`.
 pub(super) fn join(parent: &str, name: &str) -> String {
     let parent = parent.strip_suffix('/').unwrap_or(parent);
     format!("{parent}/{name}")
@@ -40,7 +40,7 @@ pub(super) enum Answer<'a> {
     No(Error),
     /// The request may have been executed.
     Unknown,
-    /// The request was not executed, and the session is about to end. The recipe stops until the next one.
+    /// The request was not executed, and the session is about to end. The recipe pauses until the next session.
     Not,
 }
 

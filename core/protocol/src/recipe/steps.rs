@@ -1,4 +1,4 @@
-//! What all recipes have in common: the trait that a client's driver sees, and the sorting of events behind it.
+//! What all recipes share: the trait that a client's driver calls, and the dispatch of events to handlers.
 
 use alloc::vec::Vec;
 
@@ -6,10 +6,10 @@ use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{Request, WatchEvent};
 
-/// The output of a recipe: the request to send, and the events for the program.
+/// The output of a recipe: requests to send, and events for the application.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Out<T> {
-    /// Requests to send. A recipe waits for the outcome of one request before it makes the next.
+    /// Requests to send. A recipe has at most one request in flight.
     pub requests: Vec<Request>,
     /// The recipe's events, in order.
     pub told: Vec<T>,
@@ -39,11 +39,11 @@ impl<T> Out<T> {
 pub enum RecipeStatus {
     /// The recipe has nothing to do.
     Idle,
-    /// The recipe waits for a reply.
+    /// The recipe is waiting for a reply.
     Busy,
-    /// The recipe has registered a watch and waits for its turn, or for news.
+    /// The recipe has set a watch and is waiting for its turn or for a change.
     Waiting,
-    /// The recipe holds a lock, a leadership, a queue entry or a place in a group.
+    /// The recipe holds a lock, leadership, a queue entry or a group membership.
     Holding {
         /// The fencing token, if the recipe has one.
         token: Option<Index>,
@@ -52,26 +52,25 @@ pub enum RecipeStatus {
 
 /// A state machine on top of a client.
 pub trait Recipe {
-    /// The recipe's events.
+    /// The type of event that the recipe emits.
     type Told;
 
-    /// The status of the recipe.
+    /// Returns the recipe's status.
     fn standing(&self) -> RecipeStatus;
 
-    /// Handles an event of the client: the outcome of this recipe's own request, or any other event.
+    /// Handles a client event: the outcome of this recipe's own request, or any other event.
     fn handle(&mut self, event: &Event, out: &mut Out<Self::Told>);
 }
 
-/// The reactions of a recipe, one for each kind of event. All recipes sort events in the same way, with
-/// [`Steps::dispatch`].
+/// A recipe's handlers, one for each kind of event. [`Steps::dispatch`] routes events to them.
 pub(super) trait Steps: Recipe {
-    /// The session is attached. A recipe that was stopped continues.
+    /// The client has connected. A recipe that was paused resumes.
     fn connected(&mut self, session: SessionId, out: &mut Out<Self::Told>);
 
-    /// The recipe's request has an outcome.
+    /// The recipe's request has completed.
     fn answered(&mut self, outcome: &Outcome, out: &mut Out<Self::Told>);
 
-    /// A watch fired, perhaps one of another recipe.
+    /// A watch fired. It may belong to another recipe.
     fn fired(&mut self, _event: &WatchEvent, _out: &mut Out<Self::Told>) {}
 
     /// A persistent watch at this path may have missed changes.
@@ -80,16 +79,16 @@ pub(super) trait Steps: Recipe {
     /// The session may have expired.
     fn suspended(&mut self, _out: &mut Out<Self::Told>) {}
 
-    /// The session exists after all.
+    /// The session turned out to be still alive.
     fn resumed(&mut self, _out: &mut Out<Self::Told>) {}
 
-    /// The session expired, and its watches and ephemeral znodes with it.
+    /// The session expired, and its watches and ephemeral znodes are gone.
     fn expired(&mut self, _out: &mut Out<Self::Told>) {}
 
     /// The session was closed.
     fn closed(&mut self, _out: &mut Out<Self::Told>) {}
 
-    /// Calls the reaction to an event.
+    /// Calls the handler for an event.
     fn dispatch(&mut self, event: &Event, out: &mut Out<Self::Told>) {
         match event {
             Event::Connected { session, .. } => self.connected(*session, out),

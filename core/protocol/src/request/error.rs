@@ -154,7 +154,7 @@ impl fmt::Display for Error {
             Self::NodeExists => "the znode already exists",
             Self::NotEmpty => "the znode has children",
             Self::SessionExpired => "the session has ended",
-            Self::InvalidAcl => "the access control list is not valid",
+            Self::InvalidAcl => "the ACL is not valid",
             Self::AuthFailed => "authentication failed",
             Self::SessionMoved => "the session has moved to another connection",
             Self::NotReadOnly => "this server has no leader and serves only reads",

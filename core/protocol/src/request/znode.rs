@@ -1,4 +1,4 @@
-//! The properties of a znode: its kind, its access control list and its Stat.
+//! The properties of a znode: its type, its access control list (ACL) and its Stat.
 
 use alloc::string::String;
 
@@ -6,45 +6,45 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, SessionId};
 
-/// The kinds of znodes that a client can create.
+/// The types of znode that a client can create.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum CreateMode {
-    /// Stays until a client deletes it.
+    /// Exists until a client deletes it.
     Persistent,
-    /// Is deleted when the session that created it ends; cannot have children.
+    /// Deleted when the session that created it ends. Cannot have children.
     Ephemeral,
-    /// Persistent, with a number from the parent's counter appended.
+    /// Persistent, with a sequence number appended to its name.
     PersistentSequential,
-    /// Ephemeral, with a number from the parent's counter appended.
+    /// Ephemeral, with a sequence number appended to its name.
     EphemeralSequential,
-    /// Is deleted after its last child.
+    /// Deleted once its last child has been deleted.
     Container,
-    /// Is deleted when it has no children and its data is older than the time to live.
+    /// Deleted once it has no children and its data has not been modified within the time to live (TTL).
     Ttl {
         /// The time to live in milliseconds, from 1 to `MAX_TTL_MS`.
         ms: u64,
     },
-    /// A znode with a time to live, with a number from the parent's counter appended.
+    /// A TTL znode with a sequence number appended to its name.
     TtlSequential {
         /// The time to live in milliseconds, from 1 to `MAX_TTL_MS`.
         ms: u64,
     },
-    /// A container, with a number from the parent's counter appended.
+    /// A container with a sequence number appended to its name.
     ContainerSequential,
 }
 
-/// The longest time to live, in milliseconds: 34.8 years.
+/// The maximum time to live, in milliseconds (34.8 years).
 pub const MAX_TTL_MS: u64 = 0xFF_FFFF_FFFF;
 
 impl CreateMode {
-    /// Whether the znode is deleted with the session that created it.
+    /// Whether the znode is deleted when the session that created it ends.
     #[must_use]
     #[inline]
     pub const fn is_ephemeral(self) -> bool {
         matches!(self, Self::Ephemeral | Self::EphemeralSequential)
     }
 
-    /// Whether the server appends a number to the path.
+    /// Whether the server appends a sequence number, taken from the parent's counter, to the path.
     #[must_use]
     #[inline]
     pub const fn is_sequential(self) -> bool {
@@ -58,23 +58,23 @@ impl CreateMode {
     }
 }
 
-/// An identity of a client connection, which access control lists name.
+/// An authenticated identity of a client connection. ACL entries are matched against it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Identity {
     /// The scheme: `ip`, `digest`, `sasl`, `x509`, or `super` for the identity that passes every check.
     pub scheme: String,
-    /// The name within the scheme.
+    /// The ID within the scheme.
     pub id: String,
 }
 
-/// An entry of an access control list.
+/// An entry in an access control list (ACL).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Acl {
-    /// The permissions as bits: read 1, write 2, create 4, delete 8, admin 16.
+    /// The permissions as a bit mask: read 1, write 2, create 4, delete 8, admin 16.
     pub perms: u32,
     /// The scheme of the identity, for example `world`.
     pub scheme: String,
-    /// The name within the scheme, for example `anyone`.
+    /// The ID within the scheme, for example `anyone`.
     pub id: String,
 }
 
@@ -87,12 +87,12 @@ impl Acl {
     pub const CREATE: u32 = 4;
     /// Permission to delete children.
     pub const DELETE: u32 = 8;
-    /// Permission to set the access control list.
+    /// Permission to set the ACL.
     pub const ADMIN: u32 = 16;
     /// All permissions.
     pub const ALL: u32 = 31;
 
-    /// The entry `world:anyone` with all permissions.
+    /// Returns the entry that grants all permissions to `world:anyone`.
     #[must_use]
     pub fn open() -> Self {
         Self {
@@ -103,29 +103,29 @@ impl Acl {
     }
 }
 
-/// ZooKeeper's metadata of a znode.
+/// A znode's metadata, as in ZooKeeper.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Stat {
-    /// The zxid that created the znode.
+    /// The zxid of the transaction that created the znode.
     pub czxid: Index,
     /// The zxid of the last `setData`.
     pub mzxid: Index,
-    /// The time of the create, in milliseconds since 1970.
+    /// The creation time, in milliseconds since the Unix epoch.
     pub ctime_ms: u64,
-    /// The time of the last `setData`, in milliseconds since 1970.
+    /// The time of the last `setData`, in milliseconds since the Unix epoch.
     pub mtime_ms: u64,
-    /// The number of `setData` calls.
+    /// The data version: the number of times the data has been set.
     pub version: i32,
-    /// The number of created and deleted children (computed, see `Tree`).
+    /// The child version: the number of child creations and deletions (computed, see `Tree`).
     pub cversion: i32,
-    /// The number of `setACL` calls.
+    /// The ACL version: the number of times the ACL has been set.
     pub aversion: i32,
-    /// The session that owns an ephemeral znode, else 0.
+    /// The session that owns the znode if it is ephemeral, otherwise 0.
     pub ephemeral_owner: SessionId,
-    /// The length of the data in bytes; 0 for null.
+    /// The length of the data in bytes, or 0 if the data is null.
     pub data_length: i32,
     /// The number of direct children.
     pub num_children: i32,
-    /// The zxid of the last create or delete of a child.
+    /// The zxid of the last transaction that created or deleted a child.
     pub pzxid: Index,
 }

@@ -40,10 +40,10 @@ impl fmt::Display for InvalidPath {
             Self::Relative => f.write_str("it does not start with /"),
             Self::EndsWithSlash => f.write_str("it ends with /"),
             Self::EmptyElement => f.write_str("it has an empty element: two slashes in a row"),
-            Self::Dots(element) => write!(f, "no element may be {element}"),
+            Self::Dots(element) => write!(f, "it must not contain the element {element}"),
             Self::Character { character, place } => write!(
                 f,
-                "ZooKeeper does not allow its character {place}, '{}' (U+{:04X})",
+                "ZooKeeper does not allow the character at position {place}, '{}' (U+{:04X})",
                 character.escape_debug(),
                 u32::from(*character)
             ),
@@ -222,18 +222,18 @@ mod tests {
             ("/a/", "it ends with /"),
             ("//", "it ends with /"),
             ("//a", "it has an empty element: two slashes in a row"),
-            ("/a/../b", "no element may be .."),
+            ("/a/../b", "it must not contain the element .."),
             (
                 "/report-\u{1F600}",
-                "ZooKeeper does not allow its character 9, '\u{1F600}' (U+1F600)",
+                "ZooKeeper does not allow the character at position 9, '\u{1F600}' (U+1F600)",
             ),
             (
                 "/\u{20BB7}\u{91CE}\u{5BB6}",
-                "ZooKeeper does not allow its character 2, '\u{20BB7}' (U+20BB7)",
+                "ZooKeeper does not allow the character at position 2, '\u{20BB7}' (U+20BB7)",
             ),
             (
                 "/a/b\n",
-                "ZooKeeper does not allow its character 5, '\\n' (U+000A)",
+                "ZooKeeper does not allow the character at position 5, '\\n' (U+000A)",
             ),
         ] {
             let checked = check(path).map_err(|error| error.to_string());

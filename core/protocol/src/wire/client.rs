@@ -203,6 +203,6 @@ enum Never {}
 
 impl<'de> Deserialize<'de> for Never {
     fn deserialize<D: Deserializer<'de>>(_: D) -> Result<Self, D::Error> {
-        Err(D::Error::custom("a multi in a multi"))
+        Err(D::Error::custom("a multi cannot be nested"))
     }
 }

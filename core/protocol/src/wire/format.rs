@@ -85,10 +85,10 @@ impl Format {
         match error {
             WireError::Empty => format!("the {name} is empty"),
             WireError::Version(found) => format!(
-                "the {name} has format version {found}, and this program reads up to version {version}"
+                "the {name} has format version {found}, but this program only reads up to version {version}"
             ),
             WireError::Malformed => format!("the {name} is damaged"),
-            WireError::Trailing => format!("the {name} has bytes after its end"),
+            WireError::Trailing => format!("the {name} has unexpected trailing bytes"),
         }
     }
 }
@@ -109,10 +109,10 @@ pub enum WireError {
 impl fmt::Display for WireError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Empty => f.write_str("there are no bytes"),
+            Self::Empty => f.write_str("the input is empty"),
             Self::Version(version) => write!(f, "unknown format version {version}"),
-            Self::Malformed => f.write_str("the bytes are malformed"),
-            Self::Trailing => f.write_str("bytes follow the end"),
+            Self::Malformed => f.write_str("the input is malformed"),
+            Self::Trailing => f.write_str("unexpected trailing bytes"),
         }
     }
 }

@@ -23,7 +23,7 @@ const VERDICT_LIMIT: Duration = Duration::from_secs(1);
 
 const VERSION_1: &str = "is an X.509 version 1 certificate, which is not supported: sign the request again, adding \
     `-extfile <(echo subjectAltName=DNS:HOST)` to `openssl x509 -req`";
-const AUTHORITY: &str = "is marked as an authority (CA:TRUE), so it cannot identify a server or a client: create it again, \
+const AUTHORITY: &str = "is marked as a certificate authority (CA:TRUE), so it cannot identify a server or a client: create it again, \
     adding `-addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:HOST` to `openssl req -x509`";
 const NAMELESS: &str = "has no subjectAltName, and the common name does not count: create it again, adding \
     `-addext subjectAltName=DNS:HOST` to `openssl req -x509`, or `-extfile <(echo subjectAltName=DNS:HOST)` to \

@@ -54,7 +54,9 @@ pub fn certificates(pem: &[u8], file: &Path) -> io::Result<Vec<CertificateDer<'s
     let pem = normalised(pem, file)?;
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
     match found {
-        Ok(found) if found.is_empty() => Err(named(file, &"it holds no certificate in PEM")),
+        Ok(found) if found.is_empty() => {
+            Err(named(file, &"it contains no certificate in PEM format"))
+        }
         // The library's error quotes the file, which may hold a key too.
         found => found.map_err(|_| named(file, &"its PEM is damaged or incomplete")),
     }
@@ -68,7 +70,7 @@ pub fn private_key(pem: &[u8], file: &Path) -> io::Result<PrivateKeyDer<'static>
     let pem = normalised(pem, file)?;
     let why = match pem.contains("ENCRYPTED") {
         true => "the key is encrypted: decrypt it with `openssl pkey -in FILE -out NEW`",
-        false => "it holds no private key in PEM",
+        false => "it contains no private key in PEM format",
     };
     PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(|_| named(file, &why))
 }
@@ -103,7 +105,10 @@ pub fn unfit(error: &rustls::Error, certificate: &Path, key: &Path) -> io::Error
 /// The text without blanks and byte-order marks around its lines. Concatenated files have marks in the middle.
 fn normalised(pem: &[u8], file: &Path) -> io::Result<String> {
     if pem.starts_with(&[0xFF, 0xFE]) || pem.starts_with(&[0xFE, 0xFF]) {
-        return Err(named(file, &"this is UTF-16: save it as UTF-8"));
+        return Err(named(
+            file,
+            &"the file is encoded as UTF-16: save it as UTF-8",
+        ));
     }
     let is_padding = |letter: char| letter.is_whitespace() || letter == '\u{FEFF}';
     let text = String::from_utf8_lossy(pem);

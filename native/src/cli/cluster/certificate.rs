@@ -169,7 +169,7 @@ fn store(directory: &Path, name: &str, certificate: &str, key: &KeyPair) -> anyh
                 "{path} already exists: to renew the certificate, run `otterkeeper certificate renew {directory} {name}`"
             );
         }
-        let unusable = || format!("{} cannot be written", path.display());
+        let unusable = || format!("cannot write to {}", path.display());
         let mut new = AtomicFile::create(&path).with_context(unusable)?;
         new.file.set_permissions(Permissions::from_mode(mode))?;
         new.file.write_all(text.as_bytes()).with_context(unusable)?;

@@ -77,8 +77,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     };
     let outcome = runtime.block_on(supervise(&args, &data));
     if args.data.is_none() {
-        fs::remove_dir_all(&data)
-            .with_context(|| format!("{} could not be deleted", data.display()))?;
+        fs::remove_dir_all(&data).with_context(|| format!("cannot delete {}", data.display()))?;
     }
     outcome.map(|()| ExitCode::SUCCESS)
 }
@@ -92,7 +91,7 @@ fn temporary_directory() -> anyhow::Result<PathBuf> {
         match DirBuilder::new().mode(0o700).create(&directory) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
             created => {
-                let unusable = || format!("{} cannot be created", directory.display());
+                let unusable = || format!("cannot create {}", directory.display());
                 return created.map(|()| directory.clone()).with_context(unusable);
             }
         }
@@ -187,7 +186,7 @@ fn announce(cluster: &Cluster, page: SocketAddr) {
     let servers = Vec::from_iter(servers).join(",");
     println!("For other commands in this shell: export OTTERKEEPER_SERVER={servers}");
     println!(
-        "For `otterkeeper dev kill leader` and the like: export OTTERKEEPER_SUPERVISOR={page}"
+        "For commands such as `otterkeeper dev kill leader`: export OTTERKEEPER_SUPERVISOR={page}"
     );
 }
 

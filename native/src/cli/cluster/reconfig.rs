@@ -49,7 +49,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         Some(file) => {
             let bytes = contents(file, session.standard_input())?;
             let text = text_file::decode(&bytes).map_err(|error| {
-                Failure::Usage(format!("{} cannot be read: {error}", file.display()))
+                Failure::Usage(format!("cannot read {}: {error}", file.display()))
             })?;
             let of_members = text.lines().filter(|line| line.starts_with("server."));
             of_members.collect::<Vec<_>>().join(",")

@@ -190,7 +190,7 @@ fn export(survivor: Survivor, file: &Path) -> anyhow::Result<ExitCode> {
         ids,
         root,
     };
-    let unwritable = || format!("{} cannot be written", file.display());
+    let unwritable = || format!("cannot write to {}", file.display());
     let mut whole = AtomicFile::create(file).with_context(unwritable)?;
     let written = frozen.write(|part| whole.file.write_all(&part));
     written

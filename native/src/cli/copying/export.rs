@@ -65,13 +65,11 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         .await;
         // Other verbs end quietly when their reader leaves, but half an export must not look like a success.
         return saved.map_err(|failure| match failure {
-            Failure::Output(error) => {
-                cut_off(&format!("standard output cannot be written: {error}"))
-            }
+            Failure::Output(error) => cut_off(&format!("cannot write to standard output: {error}")),
             failure => failure,
         });
     };
-    let cannot = |error: &io::Error| format!("{} cannot be written: {error}", file.display());
+    let cannot = |error: &io::Error| format!("cannot write to {}: {error}", file.display());
     let mut whole = AtomicFile::create(&file).map_err(|error| Failure::Usage(cannot(&error)))?;
     let saved = save(session, &args.path, &mut whole.file).await;
     let kept = saved.and_then(|()| whole.keep().map_err(Failure::Output));
@@ -105,7 +103,7 @@ async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Fa
         snapshot::write(&machine, &mut whole.file)?;
         whole.keep()
     };
-    write().map_err(|error| failed(&format!("{} cannot be written: {error}", place.display())))?;
+    write().map_err(|error| failed(&format!("cannot write to {}: {error}", place.display())))?;
     let left = machine.tree().ephemeral_count();
     eprintln!("{} znodes exported", machine.tree().count() - left);
     if left != 0 {
@@ -131,7 +129,7 @@ fn refuse_used(directory: &Path, place: &Path) -> Result<(), Failure> {
             place.display()
         ),
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            format!("{} cannot be read: {error}", place.display())
+            format!("cannot read {}: {error}", place.display())
         }
         _ => return Ok(()),
     };
@@ -186,7 +184,7 @@ pub(crate) async fn lines_of(
     bar.finish_and_clear();
     let last = end.trim_ascii_end().rsplit(|byte| *byte == b'\n').next();
     last.and_then(|line| serde_json::from_slice::<End>(line).ok())
-        .ok_or_else(|| cut_off("the server ended it early"))
+        .ok_or_else(|| cut_off("the server ended the response early"))
 }
 
 fn cut_off(why: &str) -> Failure {

@@ -43,7 +43,7 @@ impl ExportFile {
         };
         match file {
             Ok(file) => Ok(Self { name, file }),
-            Err(error) => Err(Failure::Usage(format!("{name} cannot be read: {error}"))),
+            Err(error) => Err(Failure::Usage(format!("cannot read {name}: {error}"))),
         }
     }
 
@@ -139,7 +139,7 @@ impl ExportFile {
     /// All lines that are not blank, from the beginning of the file.
     fn texts(&self) -> Result<impl Iterator<Item = Result<NumberedText, Failure>>, Failure> {
         let unreadable =
-            |error: io::Error| Failure::Usage(format!("{} cannot be read: {error}", self.name));
+            |error: io::Error| Failure::Usage(format!("cannot read {}: {error}", self.name));
         let mut file = &self.file;
         file.rewind().map_err(unreadable)?;
         let mut reader = BufReader::new(file);

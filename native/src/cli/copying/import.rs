@@ -95,7 +95,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let rest = match done {
         0 => "nothing was imported".to_owned(),
         _ => format!(
-            "{done} of {} znodes were imported before that; repeat the command with --overwrite to continue",
+            "{done} of {} znodes were imported before the failure; repeat the command with --overwrite to continue",
             import.contents.znodes
         ),
     };
@@ -104,7 +104,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         Err(Failure::Refused { error, path }) => {
             let why = match error {
                 Error::NoAuth => format!(
-                    "the ACL of {path} or of its parent does not permit this: authenticate as a super user with --auth"
+                    "permission denied by the ACL of {path} or of its parent: authenticate as a super user with --auth"
                 ),
                 Error::NoNode => format!("the parent of {path} does not exist"),
                 error => session.explain(error, &path),
@@ -242,11 +242,11 @@ fn report(session: &Session<'_>, tally: &Tally) -> Result<(), Failure> {
         ),
         (
             tally.counters_lost,
-            "sequence counters, which are too far ahead, or whose znode's ACL does not permit children",
+            "sequence counters that are too far ahead, or whose znode's ACL does not allow creating children",
         ),
         (
             tally.versions_lost,
-            "znode versions, which are lower than the current ones or too far ahead, or whose znode's ACL does not permit changes",
+            "znode versions that are lower than the current ones or too far ahead, or whose znode's ACL does not allow changes",
         ),
     ];
     for (number, what) in lost.into_iter().filter(|(number, _)| *number != 0) {

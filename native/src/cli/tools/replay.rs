@@ -84,7 +84,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             let (step, text) = match divergence {
                 Divergence::Boot { step, why } => (step, format!("a node did not start: {why}")),
                 Divergence::NotBooted { step } => {
-                    (step, "a node has a step before its start".to_owned())
+                    (step, "a node takes a step before it has started".to_owned())
                 }
                 Divergence::Digest {
                     step,

@@ -40,11 +40,11 @@ pub(super) fn renew(directory: &Path, names: &[String], days: Option<u32>) -> an
                 .write_all(text.context("its PEM encoding is corrupt")?.as_bytes())?;
             anyhow::Ok(file)
         };
-        let file = prepare().with_context(|| format!("{} cannot be renewed", path.display()))?;
+        let file = prepare().with_context(|| format!("cannot renew {}", path.display()))?;
         renewed.push((file, path));
     }
     for (file, path) in renewed {
-        let unusable = || format!("{} cannot be written", path.display());
+        let unusable = || format!("cannot write to {}", path.display());
         file.keep().with_context(unusable)?;
         writeln!(io::stdout(), "{}", path.display())?;
     }

@@ -140,7 +140,7 @@ pub(super) fn stop(layout: &Layout) -> anyhow::Result<()> {
 }
 
 fn end(path: &Path) -> anyhow::Result<()> {
-    let unreadable = || format!("{} cannot be read", path.display());
+    let unreadable = || format!("cannot read {}", path.display());
     let pid_file = PidFile::open(path).with_context(unreadable)?;
     match pid_file.owner()? {
         Owner::Nobody => {}
@@ -174,5 +174,5 @@ fn announce(action: &str) -> io::Result<()> {
 }
 
 fn unwritable(path: &Path) -> String {
-    format!("{} cannot be written", path.display())
+    format!("cannot write to {}", path.display())
 }

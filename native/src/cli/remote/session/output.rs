@@ -128,7 +128,7 @@ impl Session<'_> {
     pub(crate) fn missed_text(&self, path: &str) -> String {
         match self.remote.is_json() {
             true => json!({ "overflow": true, "path": path }).to_string(),
-            false => format!("events at {path} were missed: read it again"),
+            false => format!("events at {path} were missed: read the znode again"),
         }
     }
 }

@@ -88,7 +88,7 @@ fn print(timeouts: &Timeouts, latencies: &[Latency], elections: u64, gaps: &[f64
     }
     println!("{table}");
     println!(
-        "elections in {} minutes with lost packets: {elections}; writes stop for {:.0} ms after a leader's death (median of {KILLS}), {:.0} ms at most\n",
+        "elections in {} minutes with packet loss: {elections}; writes stop for {:.0} ms after the leader fails (median of {KILLS}), {:.0} ms at most\n",
         CALM.as_ms() / 60_000,
         median(gaps),
         gaps.last().copied().unwrap_or(f64::NAN),
