@@ -153,7 +153,7 @@ fn members_have_their_own_stores_and_must_be_named_by_their_certificates() {
     // The second one checks no names, so the first must refuse it both when it dials and when it answers.
     let elsewhere = ("/CN=localhost", "-addext subjectAltName=DNS:elsewhere");
     let second = start_member(&site, 2, elsewhere, "ssl.quorum.hostnameVerification=false");
-    wait_for_line(&first, "its certificate is not for 127.0.0.1");
+    wait_for_line(&first, "its certificate is not valid for 127.0.0.1");
     wait_for_line(&second, "no certificate for its host");
     drop(second);
     let file = "sslQuorum=true\nssl.quorum.keyStore.location=member2.pem\nssl.quorum.trustStore.location=other.pem\n";

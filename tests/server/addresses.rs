@@ -45,7 +45,8 @@ fn members_and_clients_use_names_and_ipv6_addresses() {
     for member in ["1", "2", "1"] {
         let transfer = || otterkeeper(&["cluster", "transfer", member, "--server", &http[0]]);
         wait_until(&format!("member {member} leads"), transfer, |moved| {
-            moved.status.success() || String::from_utf8_lossy(&moved.stderr).contains("leads")
+            moved.status.success()
+                || String::from_utf8_lossy(&moved.stderr).contains("is already the leader")
         });
     }
     let config = otterkeeper(&["config", "--server", &http[1]]);

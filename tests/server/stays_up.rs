@@ -92,7 +92,7 @@ fn the_log_names_clients_that_are_cut_off() {
     let ahead = send(&hello(0x5_0000_0000, 30_000))
         + "the client has seen zxid 0x500000000, and this server has 0x";
     let long = [hello(0, 30_000), 2_000_000_i32.to_be_bytes().to_vec()].concat();
-    let long = send(&long) + "it sent a request of 2000000 bytes, and --request-bytes is 1048575";
+    let long = send(&long) + "it sent a request of 2000000 bytes, but --request-bytes is 1048575";
     let (_, metrics) = http(&server.http, "GET", "/metrics").unwrap();
     cluster.stop(0);
     let log = cluster.log(0);

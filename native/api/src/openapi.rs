@@ -88,7 +88,7 @@ fn monitoring(api: &mut Document) {
         .errors(&[
             INVALID,
             NO_MEMBER,
-            (503, "The member does not answer; the message says why."),
+            (503, "The member is not responding; the message says why."),
         ]);
     api.add("get /sessions", "All sessions in the cluster")
         .query::<SessionsQuery>()
@@ -154,7 +154,7 @@ fn leader(api: &mut Document) {
         .errors(&[UNAVAILABLE]);
     api.add("post /leader", "Transfer leadership")
         .details(
-            "The response is sent when the transfer has ended. Other members redirect to the leader, so your client must follow redirects, as `curl --location` does.",
+            "The response is sent when the transfer has finished. Other members redirect to the leader, so your client must follow redirects, as `curl --location` does.",
         )
         .body::<NextLeader>(false)
         .empty((204, "Leadership was transferred."))
@@ -211,9 +211,9 @@ fn znodes(api: &mut Document) {
         .reply_header(200, "ETag")
         .errors(&[NO_ZNODE]);
     let matches =
-        "Store only if the data has this version, given as an ETag; `*` matches any version.";
-    let is_absent = "`*`: store only if the znode does not exist.";
-    of_znode(api.add("put /znodes/{path}", "Store the data of a znode"))
+        "Write only if the data has this version, given as an ETag; `*` matches any version.";
+    let is_absent = "`*`: write only if the znode does not exist.";
+    of_znode(api.add("put /znodes/{path}", "Write a znode's data"))
         .details("The body is the data. The znode is created if it does not exist.")
         .query::<PutQuery>()
         .parameter("header", "If-Match", string, matches)

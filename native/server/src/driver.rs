@@ -334,7 +334,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
                 }
             }
             let leader = leader.map_or_else(|| "none".into(), |leader| leader.to_string());
-            tracing::info!(?role, %term, %leader, "the role, the term or the leader changed");
+            tracing::info!(?role, %term, %leader, "the role, term or leader changed");
             service_manager::show(&format!("{role:?} in term {term}; leader: {leader}"));
         }
     }

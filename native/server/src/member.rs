@@ -250,7 +250,7 @@ async fn drive(
         () = stopped => None,
         sentence = peers.refused() => Some(sentence),
         ended = &mut driving => {
-            let panicked = "the driver has panicked; this is a bug, please report it";
+            let panicked = "the driver panicked; this is a bug, please report it";
             let Err(sentence) = ended.context(panicked)?;
             bail!("{sentence}");
         }

@@ -50,8 +50,8 @@ impl fmt::Display for Outage {
             Self::Behind => "this member has not caught up with the leader",
             Self::Unconfirmed => "the leader is not confirming this member's keepalives",
             Self::Provisional => {
-                "this new cluster waits until a majority of its peer list has joined; after a restore, a recovery or an import \
-                 by hand, run `otterkeeper cluster add`"
+                "this new cluster waits until a majority of its peer list has joined; after a restore, a recovery or a manual \
+                 import, run `otterkeeper cluster add`"
             }
         })
     }

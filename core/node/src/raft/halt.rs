@@ -6,7 +6,7 @@ use core::fmt;
 use crate::base::id::{Index, LogId, NodeId, Term};
 
 /// The way back for a member whose data is lost, old or damaged, as the end of a sentence.
-pub const REPLACE_MEMBER: &str = "move its data directory aside, start it again, and run `otterkeeper cluster replace` with its number";
+pub const REPLACE_MEMBER: &str = "move its data directory aside, start it again, and run `otterkeeper cluster replace` with its ID";
 
 /// What to do about a member whose log has diverged from that of its cluster.
 const RESCUE_WRITES: &str = "keep this data directory, because it holds writes that the others lack; `otterkeeper recover --export FILE` saves them";

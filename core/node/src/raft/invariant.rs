@@ -33,15 +33,18 @@ impl Raft {
         let (_, named) = self.disk.waiting();
         let (withheld, counted) = self.disk.withheld_bytes();
         let rules = [
-            (self.mark.term <= mark.term, "the term fell"),
-            (self.mark.commit <= mark.commit, "the commit index fell"),
+            (self.mark.term <= mark.term, "the term decreased"),
+            (
+                self.mark.commit <= mark.commit,
+                "the commit index decreased",
+            ),
             (
                 base.index <= covered,
-                "entries were cut that no snapshot covers",
+                "compacted entries are not covered by a snapshot",
             ),
             (
                 covered <= self.commit,
-                "a snapshot covers what is not committed",
+                "a snapshot covers uncommitted entries",
             ),
             (
                 self.commit <= last.index,
@@ -49,28 +52,25 @@ impl Raft {
             ),
             (
                 durable <= handed,
-                "something is durable that was never written",
+                "an entry is durable but was never written",
             ),
-            (
-                handed <= last.index,
-                "something was written that is not in the log",
-            ),
-            (last.term <= mark.term, "an entry is of a future term"),
+            (handed <= last.index, "a written entry is not in the log"),
+            (last.term <= mark.term, "an entry has a future term"),
             (
                 self.log.is_consistent(),
                 "the log's running totals are wrong",
             ),
             (
                 named <= last.index || self.withheld_acks_survive(),
-                "an ack waits for an entry that is gone",
+                "an ack is waiting for an entry that is gone",
             ),
             (
                 withheld <= self.config.withheld_bytes,
-                "too many messages wait for the disk",
+                "too many messages are waiting for the disk",
             ),
             (
                 counted,
-                "the bytes of messages that wait for the disk are counted wrongly",
+                "the byte count of messages waiting for the disk is wrong",
             ),
         ];
         for (holds, sentence) in rules {
@@ -105,7 +105,7 @@ impl Raft {
                 let last = self.log.last().index;
                 for peer in &leadership.peers {
                     if peer.next <= peer.matched || last.next() < peer.next {
-                        return broken("a peer is sent entries out of place");
+                        return broken("a peer's next index is out of range");
                     }
                     if peer.id == id {
                         return broken("a leader is its own peer");

@@ -120,7 +120,7 @@ pub(crate) async fn transfer(peers: &Peers, leader: NodeId, to: Option<u64>) -> 
 /// # Errors
 /// Why there is no answer, as a sentence.
 async fn ask(peers: &Peers, id: NodeId, question: &Question) -> Result<Value, String> {
-    let no_answer = || format!("member {id} does not answer");
+    let no_answer = || format!("member {id} is not responding");
     let answer = peers.ask(id, json!(question)).map_err(|why| match why {
         NotAsked::Away => format!("there is no connection to member {id}"),
         NotAsked::Older => format!("member {id} runs an older version, which does not report this"),

@@ -66,7 +66,7 @@ impl Asked {
                     // Counting the session's znodes for each refusal would let one client stall the node.
                     let or_quota = tree.quotas().next().map(|_| ", or a hard quota is reached");
                     format!(
-                        "the session has {ephemerals} ephemeral znodes, the limit of --ephemerals-per-session{}",
+                        "the session has {ephemerals} ephemeral znodes, the limit set by --ephemerals-per-session{}",
                         or_quota.unwrap_or_default()
                     )
                 }
@@ -77,11 +77,11 @@ impl Asked {
                     "the results are too long for one reply: read fewer znodes at once".into()
                 }
                 (Error::QuotaExceeded, Kind::Other) => format!(
-                    "a connection may have {} watches, the limit of --watches-per-connection",
+                    "a connection may have {} watches, the limit set by --watches-per-connection",
                     config.watches_per_connection
                 ),
                 (Error::ThrottledOp, _) if self.refused_by_rate < view.refused_by_rate() => format!(
-                    "this client's identity or address may send {} requests per second, the limit of --requests-per-second",
+                    "this client's identity or address may send {} requests per second, the limit set by --requests-per-second",
                     config.requests_per_second
                 ),
                 (Error::ThrottledOp, _) => {

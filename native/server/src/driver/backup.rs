@@ -87,8 +87,8 @@ impl Progress {
             ),
         };
         Some(match self.last_good.map(format_rfc3339_seconds) {
-            Some(time) => format!("{problem}; the last good one is from {time}"),
-            None => format!("{problem}; there is no good one yet"),
+            Some(time) => format!("{problem}; the last successful backup is from {time}"),
+            None => format!("{problem}; no backup has succeeded yet"),
         })
     }
 }
@@ -192,13 +192,13 @@ mod tests {
             progress
                 .warning(at(1_121))
                 .unwrap()
-                .ends_with("no good one yet")
+                .ends_with("no backup has succeeded yet")
         );
         progress.last_good = Some(at(900));
         assert_eq!(progress.warning(at(1_020)), None);
         assert_eq!(
             progress.warning(at(1_021)).unwrap(),
-            "the backup scheduled every 1m is overdue; the last good one is from 1970-01-01T00:15:00Z"
+            "the backup scheduled every 1m is overdue; the last successful backup is from 1970-01-01T00:15:00Z"
         );
         progress.error = Some("no room".into());
         assert!(

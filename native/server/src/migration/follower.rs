@@ -108,7 +108,7 @@ impl Follower {
         }
         mirror_state::set_feeding(false);
         let ended = following.join();
-        ended.map_err(|_| anyhow!("the thread that follows ZooKeeper has panicked"))?
+        ended.map_err(|_| anyhow!("the thread that follows ZooKeeper panicked"))?
     }
 
     fn run(mut self, mut cluster: Cluster) -> anyhow::Result<Option<Switch>> {

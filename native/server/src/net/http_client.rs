@@ -50,7 +50,7 @@ impl fmt::Display for FetchError {
             Self::Invalid(error) => write!(f, "{error}"),
             Self::Connection(error) => write!(f, "{error}"),
             Self::Unreadable => f.write_str(NOT_OTTERKEEPER),
-            Self::TimedOut => f.write_str("no reply in time"),
+            Self::TimedOut => f.write_str("timed out waiting for a reply"),
         }
     }
 }

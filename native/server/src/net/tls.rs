@@ -161,8 +161,8 @@ impl Tls {
         let chain = session.peer_certificates().unwrap_or_default();
         if !self.fits_host(chain, socket, Some(host)).await {
             return Err(io::Error::other(format!(
-                "its certificate is not for {host}, as --member-verify-host requires; in zoo.cfg, \
-                 ssl.quorum.hostnameVerification=false turns that off"
+                "its certificate is not valid for {host}, which --member-verify-host requires; to \
+                 disable the check in zoo.cfg, set ssl.quorum.hostnameVerification=false"
             )));
         }
         let binding = session.export_keying_material([0; 32], BINDING, None);

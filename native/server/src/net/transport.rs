@@ -137,7 +137,7 @@ impl Gate {
             _ if self.tls.is_none() => Ok(()),
             (None, _) if self.port_tls != PortTls::Required => Ok(()),
             (None, _) => Err("this port requires TLS"),
-            (_, None) if needs => Err("this port asks for the certificate of a client"),
+            (_, None) if needs => Err("this port requires a client certificate"),
             _ => Ok(()),
         }
     }
@@ -182,7 +182,9 @@ impl Gate {
                 }
                 Err(error) if told == error.to_string() => {}
                 Err(error) => {
-                    tracing::error!("the certificates have changed and cannot be used: {error}");
+                    tracing::error!(
+                        "the certificates have changed, but the new ones cannot be used: {error}"
+                    );
                     told = error.to_string();
                 }
             }

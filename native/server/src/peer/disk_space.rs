@@ -110,7 +110,7 @@ impl Peers {
             self.0.room.own_is_low.set(is_low);
             if is_low && !was_low {
                 tracing::warn!(
-                    "the disk of {} has less free space than --disk-reserve-bytes: free up space",
+                    "the disk that holds {} has less free space than --disk-reserve-bytes: free up space",
                     reserve.data.display()
                 );
             } else if was_low && !is_low {
@@ -141,7 +141,7 @@ impl Peers {
                     "this leader's disk is nearly full: transferring leadership to member {to}"
                 );
                 if let Err(why) = hub.admin(Admin::Transfer { to: Some(to) }).await {
-                    tracing::warn!("the leadership was not transferred: {why}");
+                    tracing::warn!("leadership transfer failed: {why}");
                 }
             }
             sleep(CHECK_EVERY).await;

@@ -100,7 +100,7 @@ impl Peers {
         let missing: Vec<String> = missing.collect();
         (!missing.is_empty()).then(|| {
             format!(
-                "the first start needs all members: waiting for {}",
+                "all members must be running to form the cluster: waiting for {}",
                 missing.join(" and ")
             )
         })

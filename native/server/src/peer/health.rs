@@ -44,7 +44,7 @@ impl Peers {
             hub.notify(Notice::ProbeLeader);
             let present = hub.with_view(|view| view.outage());
             if let Some(new) = present.filter(|it| present != outage && *it != Outage::NoLeader) {
-                tracing::warn!("this member serves no clients: {new}");
+                tracing::warn!("this member is not serving clients: {new}");
             }
             outage = present;
         }
@@ -67,7 +67,7 @@ impl Peers {
             return Ok(());
         }
         Err(format!(
-            "after this change there would be {voters} voters, and no majority of them would be reachable, because member {} is down: start or remove it first, or use --force to make the change anyway",
+            "after this change there would be {voters} voters, and too few of them would be reachable to form a majority, because member {} is down: start or remove it first, or use --force to make the change anyway",
             missing.join(" and member ")
         ))
     }
@@ -90,16 +90,16 @@ impl Peers {
             peer.silent.set(silent);
             if LOST_AFTER <= silent && leads && !peer.is_reported.get() {
                 let sentence = format!(
-                    "{name} is lost: there is no connection to {}",
+                    "{name} is unreachable: there is no connection to {}",
                     peer.reached_at()
                 );
                 let is_logged = self
                     .0
                     .warnings
-                    .warn_of(&format!("{name} is lost"), &sentence);
+                    .warn_of(&format!("{name} is unreachable"), &sentence);
                 peer.is_reported.set(is_logged);
             } else if silent == 0 && peer.is_reported.replace(false) {
-                tracing::info!("{name} is back");
+                tracing::info!("{name} is reachable again");
             }
         }
     }

@@ -136,7 +136,7 @@ impl Peers {
     }
 
     fn warn_of_refusal(&self, peer: NodeId, sentence: &str) {
-        let sentence = format!("member {peer} is refused: {sentence}");
+        let sentence = format!("refused member {peer}: {sentence}");
         match self.is_joining() {
             true => tracing::debug!("{sentence}"),
             false => self.0.warnings.warn(&sentence),
@@ -262,7 +262,7 @@ impl Peers {
                 let body = answer.body().as_deref().unwrap_or_default();
                 let why = String::from_utf8_lossy(body);
                 let why = format!(
-                    "member {to} at {address} refuses connections: {}",
+                    "member {to} at {address} refused the connection: {}",
                     why.trim()
                 );
                 self.0.warnings.warn(&why);
@@ -390,6 +390,6 @@ pub(super) async fn listens(address: &str) -> Result<(), String> {
     match timeout(HANDSHAKE_LIMIT, TcpStream::connect(address)).await {
         Ok(Ok(_)) => Ok(()),
         Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err("no reply in time".to_owned()),
+        Err(_) => Err("timed out waiting for a reply".to_owned()),
     }
 }

@@ -79,7 +79,7 @@ impl ZooCfg {
     fn finish(draft: Draft, path: &Path) -> anyhow::Result<Self> {
         if !draft.wrong.is_empty() {
             bail!(
-                "{} cannot be used as it is:\n  {}\nto ignore a key, list it in --zoo-cfg-ignore",
+                "{} cannot be used as is:\n  {}\nto ignore a key, list it in --zoo-cfg-ignore",
                 path.display(),
                 draft.wrong.join("\n  ")
             );

@@ -129,7 +129,7 @@ impl<F: Files> Snapshots<F> {
 
     fn begin(&self, part: &SavePart) -> io::Result<Unfinished<F::File>> {
         if part.number != 0 {
-            return Err(io::Error::other("a part of a snapshot is out of order"));
+            return Err(io::Error::other("a snapshot chunk arrived out of order"));
         }
         let file = patiently(&self.files, || {
             let mut file = self.files.create(RECEIVING)?;

@@ -40,7 +40,7 @@ impl fmt::Display for Objection {
                 "new IDs can be added only after `otterkeeper cluster raise-level`"
             }
             Self::NotSilent => "the member that it replaces has not been silent for long enough",
-            Self::NoQuorum => "a majority of the voters is not responding",
+            Self::NoQuorum => "a majority of the voters are not responding",
         })
     }
 }

@@ -39,13 +39,13 @@ impl Raft {
         self.now = self.now.max(now);
         if self.halted || !self.is_leader() {
             return Err(match self.leader() {
-                Some(leader) => format!("member {leader} leads: ask it"),
+                Some(leader) => format!("member {leader} is the leader: send the request there"),
                 None => "there is no leader".into(),
             });
         }
         if let Some(LeadershipTransfer { to, .. }) = self.transfer {
             return Err(format!(
-                "the leadership is already being transferred to member {to}"
+                "leadership is already being transferred to member {to}"
             ));
         }
         let to = match to {

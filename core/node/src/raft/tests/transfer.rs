@@ -124,14 +124,17 @@ fn invalid_transfers_are_refused_with_a_sentence() {
     assert_eq!(net.transfer(1, None), Err("there is no leader".into()));
     net.elect(1);
     let says = |net: &mut Net, node, to| net.transfer(node, to).expect_err("refused");
-    assert_eq!(says(&mut net, 2, Some(3)), "member 1 leads: ask it");
+    assert_eq!(
+        says(&mut net, 2, Some(3)),
+        "member 1 is the leader: send the request there"
+    );
     assert_eq!(says(&mut net, 1, Some(1)), "member 1 is already the leader");
     assert_eq!(says(&mut net, 1, Some(9)), "9 is not a voting member");
     net.isolate(2);
     assert_eq!(net.transfer(1, Some(2)), Ok(()));
     assert_eq!(
         says(&mut net, 1, Some(3)),
-        "the leadership is already being transferred to member 2"
+        "leadership is already being transferred to member 2"
     );
     let mut alone = Net::new(1);
     alone.tick(1);

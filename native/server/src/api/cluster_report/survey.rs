@@ -174,7 +174,7 @@ impl Survey {
             return shown(member, answer.clone(), Some(since.elapsed()));
         }
         let why = match is_connected {
-            true => format!("member {} is connected, but does not answer", member.id),
+            true => format!("member {} is connected but not responding", member.id),
             false => format!(
                 "there is no connection from member {} to member {}",
                 self.peers.own_id(),

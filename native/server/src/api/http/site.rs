@@ -207,7 +207,7 @@ pub(super) fn may_enter(
     };
     if !same(origin) {
         let why = format!(
-            "pages of other sites may not connect to this server: the request has Origin {origin} but Host {host}. A \
+            "pages from other sites may not connect to this server: the request has Origin {origin} but Host {host}. A \
              proxy must forward the browser's Host header (in nginx, `proxy_set_header Host $http_host`), and --host-name must include that name"
         );
         return Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why));

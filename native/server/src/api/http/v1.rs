@@ -96,7 +96,7 @@ async fn describe() -> impl IntoResponse {
 
 pub async fn no_route(request: Request) -> Refusal {
     let why = format!(
-        "there is no {}: GET /api/v1 lists the available routes",
+        "there is no route {}: GET /api/v1 lists the available routes",
         request.uri().path()
     );
     Refusal::new(StatusCode::NOT_FOUND, "NO_ROUTE", why)

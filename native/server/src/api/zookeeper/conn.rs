@@ -367,11 +367,11 @@ impl Connection {
             Ok(length) if length <= limit => Ok(length),
             Ok(length) => {
                 let why =
-                    format!("it sent a request of {length} bytes, and --request-bytes is {limit}");
+                    format!("it sent a request of {length} bytes, but --request-bytes is {limit}");
                 Err(End::CutOff(Incident::LongRequest, why))
             }
             Err(_) => {
-                let why = format!("a packet has the invalid length {length}");
+                let why = format!("a packet has an invalid length of {length}");
                 Err(End::CutOff(Incident::Malformed, why))
             }
         }

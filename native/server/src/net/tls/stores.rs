@@ -123,7 +123,8 @@ fn jks(bytes: &[u8], password: Option<&str>) -> Result<Vec<Entry>, String> {
             return Ok(Entry::Trusted(trusted.certificate.content));
         }
         let own = store.get_private_key_entry(alias, &latin1);
-        let own = own.map_err(|_| format!("the key {alias:?} must have the store's password"))?;
+        let own =
+            own.map_err(|_| format!("the key {alias:?} must have the same password as the store"))?;
         let chain = own.certificate_chain.into_iter().map(|it| it.content);
         Ok(Entry::Key {
             key: own.private_key,
@@ -152,7 +153,7 @@ fn decrypted(pem: &[u8], password: Option<&str>) -> Result<Vec<u8>, String> {
     let Some((before, rest)) = text.split_once("-----BEGIN ENCRYPTED PRIVATE KEY-----") else {
         return Ok(pem.to_vec());
     };
-    let damaged = "its PEM is damaged or incomplete";
+    let damaged = "its PEM data is damaged or incomplete";
     let (body, after) = rest
         .split_once("-----END ENCRYPTED PRIVATE KEY-----")
         .ok_or(damaged)?;

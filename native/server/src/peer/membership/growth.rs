@@ -106,7 +106,7 @@ impl Peers {
         }
         for id in members.voters().filter(|id| !listed.contains_key(id)) {
             tracing::warn!(
-                "member {id} votes, but the settings do not list it as a voter: list it, or remove it with \
+                "member {id} is a voter, but the settings do not list it as one: list it, or remove it with \
                  `otterkeeper cluster remove {id} --server {server}`"
             );
         }

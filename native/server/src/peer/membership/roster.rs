@@ -104,7 +104,7 @@ fn differences(before: &Configuration, after: &Configuration) -> Vec<String> {
             " at "
         };
         let joins = format!(
-            "member {id} is in the cluster, as a {role}{at}{}",
+            "member {id} joined the cluster as a {role}{at}{}",
             member.address
         );
         match before.member(id) {
@@ -112,7 +112,7 @@ fn differences(before: &Configuration, after: &Configuration) -> Vec<String> {
             Some(had) if had.replica != member.replica => Some(joins),
             Some(had) if had.address.is_empty() && !member.address.is_empty() => Some(joins),
             Some(had) if had.standing != member.standing => {
-                Some(format!("member {id} is a {role}"))
+                Some(format!("member {id} is now a {role}"))
             }
             Some(had) if had.address != member.address => Some(format!(
                 "member {id} has moved from {} to {}",
@@ -163,8 +163,8 @@ mod tests {
         let expected = [
             "member 3 was removed from the cluster",
             "member 1 has moved from a:1 to a:2",
-            "member 2 is a voter",
-            "member 4 is in the cluster, as a learner at d:1",
+            "member 2 is now a voter",
+            "member 4 joined the cluster as a learner at d:1",
         ];
         assert_eq!(differences(&before, &configuration(&after)), expected);
         assert!(differences(&before, &before).is_empty());

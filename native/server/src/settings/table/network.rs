@@ -142,7 +142,7 @@ pub(super) const SETTINGS: &[Setting] = &[
             let same =
                 same.map(|(other, _)| format!("lists {address} for both members {other} and {id}"));
             if server.members.insert(id, address).is_some() {
-                return Err(format!("names member {id} twice"));
+                return Err(format!("lists member {id} twice"));
             }
             same.map_or(Ok(()), Err)
         }),

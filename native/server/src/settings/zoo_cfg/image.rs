@@ -158,7 +158,7 @@ fn add_bitnami_servers(draft: &mut Draft, list: &Entry) {
         let (line, id) = numbered.unwrap_or((item, position));
         let key = format!("server.{id}");
         if draft.has(&key) {
-            draft.refuse(list, format_args!("names server {id} twice"));
+            draft.refuse(list, format_args!("lists server {id} twice"));
         }
         draft.add(Entry::new(&key, line, &list.origin));
     }

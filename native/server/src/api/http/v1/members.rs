@@ -94,7 +94,7 @@ pub(in crate::api::http) async fn put(
 ) -> Result<Json<api::Member>, Refusal> {
     let wanted: NewMember = from_json(&body)?;
     if wanted.url.is_none() {
-        let why = "a new member needs a url of the form ws://HOST:PORT";
+        let why = "a new member needs a `url` of the form ws://HOST:PORT";
         return Err(Refusal::bad_request(why));
     }
     on_node(&state.0, &headers, move |site, hub| {

@@ -105,7 +105,7 @@ impl Visit {
             Ok(_) | Err(_) => Err(Refusal::new(
                 StatusCode::SERVICE_UNAVAILABLE,
                 Error::OutcomeUnknown.name(),
-                "the cluster did not answer in time: a change may have been made, so check before you retry",
+                "the cluster did not respond in time: the change may have been applied, so check before you retry",
             )),
         }
     }

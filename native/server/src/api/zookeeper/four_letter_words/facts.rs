@@ -60,7 +60,7 @@ pub(in crate::api::zookeeper) struct MoreFacts {
     pub(in crate::api::zookeeper) pending_syncs: u64,
     /// On a leader: bytes of the last, the smallest and the largest proposal.
     pub(in crate::api::zookeeper) proposal_bytes: Option<(u64, u64, u64)>,
-    /// Time since the role, the term or the leader changed, in milliseconds.
+    /// Time since the role, term or leader changed, in milliseconds.
     pub(in crate::api::zookeeper) role_ms: u64,
     /// Name of this machine.
     pub(in crate::api::zookeeper) host: String,

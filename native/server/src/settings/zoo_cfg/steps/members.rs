@@ -80,7 +80,10 @@ fn data_directory(draft: &mut Draft) -> Option<PathBuf> {
     draft.set("data", directory.join("otterkeeper").display());
     draft.predecessor.data_dir = Some(directory.clone());
     if let Some(entry) = draft.take("dataLogDir").filter(|it| !it.value.is_empty()) {
-        draft.note(&entry, "is only read for the import: the log is in --data");
+        draft.note(
+            &entry,
+            "is used only for the import: the log is stored in --data",
+        );
         draft.predecessor.log_dir = Some(entry.value.into());
     }
     Some(directory)
