@@ -301,7 +301,7 @@ impl Worker {
             }
             self.notes.events += 1;
             if event.zxid < last {
-                let wrong = format!("{event:?} came behind zxid {last}");
+                let wrong = format!("{event:?} came after zxid {last}");
                 self.notes.wrong.push(wrong);
             }
             last = event.zxid;

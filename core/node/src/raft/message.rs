@@ -419,7 +419,7 @@ mod tests {
             ("a gap", append(3, (1, 4), &[(2, 5), (3, 7)], &noop)),
             ("terms fall", append(3, (2, 4), &[(1, 5)], &noop)),
             ("a future term", append(3, (1, 4), &[(4, 5)], &noop)),
-            ("behind a future term", append(3, (4, 4), &[], &noop)),
+            ("after a future term", append(3, (4, 4), &[], &noop)),
             ("a term at the edge", append(u64::MAX, (1, 4), &[], &noop)),
             (
                 "an index at the edge",

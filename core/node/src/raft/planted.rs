@@ -166,7 +166,7 @@ impl Raft {
 
 /// The leader's side of replication, and the commit index.
 impl Raft {
-    /// The commit index that a heartbeat tells this peer. Behind the entries that the peer has acknowledged,
+    /// The commit index that a heartbeat tells this peer. After the entries that the peer has acknowledged,
     /// its log may differ from the leader's.
     pub(super) fn commit_limit(&self, peer: &Progress) -> Index {
         match self.config.has(Bug::CommitBeyondMatch) {

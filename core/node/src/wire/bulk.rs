@@ -25,7 +25,7 @@ const COMMAND: u8 = 1;
 /// Bytes of a message for which memory is set aside for one more command, whatever their claimed number.
 const SPARSE: usize = 16;
 
-/// Unused bytes before an encoded message. Large buffers begin at a page, and a transport copies the message behind a
+/// Unused bytes before an encoded message. Large buffers begin at a page, and a transport copies the message after a
 /// short header in another one. AMD's Zen 3 copies twenty times slower to a place that lies a few bytes later in its page.
 const HEADROOM: usize = 64;
 

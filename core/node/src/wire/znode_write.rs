@@ -58,7 +58,7 @@ pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
     })
 }
 
-/// Reads a `ZnodeOp::SetData`, the most frequent one, behind its place. A general decoder takes three times as long.
+/// Reads a `ZnodeOp::SetData`, the most frequent one, after its tag. A general decoder takes three times as long.
 fn set_data(bytes: &[u8]) -> Option<ZnodeOp<'_>> {
     let mut reader = Reader(bytes);
     let length = reader.number()?;
@@ -95,7 +95,7 @@ pub(crate) fn encode_identities(ids: &[Identity]) -> Vec<u8> {
 }
 
 /// Encodes a `Command::Write` at the end of `room`, and takes it from there. Commands that follow each other share their
-/// memory: they also leave the log one behind the other. `ids` are the encoded identities of the client.
+/// memory: they also leave the log one after another. `ids` are the encoded identities of the client.
 pub(crate) fn encode_write(
     (session, epoch, number): (SessionId, Index, u64),
     ids: &[u8],

@@ -109,7 +109,7 @@ impl Record {
 
     fn read(&mut self, sim: &Sim, line: &str) -> Result<(), String> {
         if self.digest.is_some() {
-            return Err("there is something behind the digest".into());
+            return Err("unexpected content after the digest".into());
         }
         let words: Vec<&str> = line.split_whitespace().collect();
         match words[..] {

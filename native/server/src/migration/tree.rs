@@ -1,5 +1,5 @@
 //! The znodes of a ZooKeeper server. Its transactions change them by ZooKeeper's own rules, because its snapshots are
-//! written while changes go on: the log behind a snapshot repeats some that the snapshot has already.
+//! written while changes go on: the log after a snapshot repeats some that the snapshot has already.
 
 use core::ops::Bound::{Excluded, Included, Unbounded};
 use std::collections::{BTreeMap, BTreeSet};

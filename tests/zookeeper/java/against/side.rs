@@ -255,7 +255,7 @@ impl Side {
             // A client that the server took for an impostor may come again.
             own.session = own.session.filter(|_| hello.wrong_password);
             let more = own.wire.as_mut().and_then(Wire::frame);
-            assert!(more.is_none(), "more is said behind the end of a session");
+            assert!(more.is_none(), "more data arrived after the session ended");
             own.wire = None;
             own.said.push(Said::Closed);
         } else {

@@ -215,8 +215,8 @@ impl Clients {
         result
     }
 
-    /// Takes the first request of a connection, if it can be answered. Behind the last request of a connection that parts
-    /// comes its end.
+    /// Takes the first request of a connection, if it can be answered. A closing connection ends after its last
+    /// request.
     fn next_due(&mut self, conn: ConnId) -> Option<Due> {
         let passed = self.confirmations.passed();
         let Conn { state, replies, .. } = self.conns.get_mut(&conn)?;

@@ -281,7 +281,7 @@ impl Item for Owned {
     }
 }
 
-/// Writes the pieces one behind the other. They are as long as `bytes`.
+/// Writes the pieces one after another. They are as long as `bytes`.
 fn fill(mut bytes: &mut [u8], pieces: &[&[u8]]) {
     for piece in pieces {
         let (place, behind) = bytes.split_at_mut(piece.len());
