@@ -4,10 +4,10 @@
 pub mod directory;
 pub(crate) mod fence;
 pub mod follower;
-mod input;
-pub(crate) mod leader;
+mod jute_stream;
 pub(crate) mod local_files;
 mod log;
+pub(crate) mod observer;
 mod probe;
 pub mod snapshot;
 mod transaction;

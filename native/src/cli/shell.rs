@@ -1,8 +1,8 @@
 //! `otterkeeper shell`: runs several verbs in one session, with a history and completion of verbs and paths.
 //! From a pipe, it reads lines without showing a prompt. `terminal` reads the input.
 
+mod line_reader;
 mod outside;
-mod terminal;
 
 use std::io::{self, IsTerminal};
 use std::process::ExitCode;
@@ -12,7 +12,7 @@ use otterkeeper_client::SessionEvent;
 use otterkeeper_sim::base::words::split;
 use otterkeeper_sim::request::{Request, WatchKind, WatchMode};
 
-use self::terminal::{Terminal, Typed};
+use self::line_reader::{Terminal, Typed};
 use super::args::misused::in_a_line;
 use super::args::values::{server, znode};
 use super::console::failure::Failure;

@@ -17,7 +17,7 @@ use otterkeeper_node::service::machine::Machine;
 use tokio::sync::mpsc as asynchronous;
 
 use super::fence::Fence;
-use super::leader::Mirror;
+use super::observer::Mirror;
 use super::tree::Tree;
 use crate::api::mirror_state;
 use crate::driver::NodeHandle;

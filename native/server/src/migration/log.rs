@@ -11,7 +11,7 @@ use std::path::Path;
 
 use indicatif::{ProgressBar, ProgressBarIter};
 
-use super::input::{Input, malformed};
+use super::jute_stream::{Input, malformed};
 use super::transaction::Transaction;
 use crate::net::jute::Decode as _;
 

@@ -18,7 +18,7 @@ use otterkeeper_node::request::Acl;
 use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
 use otterkeeper_node::service::path;
 
-use super::input::{Input, malformed};
+use super::jute_stream::{Input, malformed};
 use super::tree::{List, Tree, Znode, is_ephemeral};
 use crate::net::jute::{Decode as _, Write as _};
 

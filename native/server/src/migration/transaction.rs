@@ -4,7 +4,7 @@ use std::io;
 
 use otterkeeper_node::request::Acl;
 
-use super::input::{Input, malformed};
+use super::jute_stream::{Input, malformed};
 use crate::net::jute::Decode as _;
 
 /// A change that ZooKeeper has made.

@@ -29,7 +29,7 @@ pub use self::draft::Surroundings;
 pub(crate) use self::quorum::QuorumTls;
 use self::server_line::ServerLine;
 use self::steps::members::{self, Ensemble};
-use self::steps::{access, commands, limits, monitoring, ports, tls};
+use self::steps::{access, admin_server, limits, monitoring, ports, tls};
 use super::{Predecessor, properties};
 
 /// What a `zoo.cfg` says.
@@ -130,7 +130,7 @@ fn identify<'a>(path: &Path, around: &'a Surroundings) -> anyhow::Result<(Draft<
 fn translate(draft: &mut Draft, ensemble: &Ensemble, path: &Path) -> anyhow::Result<()> {
     jvm::add_properties(draft, path)?;
     members::translate(draft, ensemble);
-    commands::translate(draft, ensemble.is_distributed);
+    admin_server::translate(draft, ensemble.is_distributed);
     let clients = ports::translate(draft, ensemble);
     monitoring::translate(draft);
     tls::translate(draft, clients, ensemble.is_distributed);

@@ -1,7 +1,6 @@
 //! `otterkeeper dev`: a temporary cluster of real node processes on loopback addresses, for experiments. This process
 //! is their supervisor: it serves the page on a port of its own, and injects the faults that are requested there.
 
-mod cluster;
 mod control;
 mod demo;
 mod guard;
@@ -11,6 +10,7 @@ mod probe;
 mod processes;
 mod relay;
 mod routes;
+mod state;
 mod znodes;
 
 use core::net::{Ipv4Addr, SocketAddr};
@@ -27,11 +27,11 @@ use axum::serve::ListenerExt;
 use otterkeeper_server::os::open_files;
 use tokio::net::TcpListener;
 
-use self::cluster::{Cluster, Node, Phase, Shared, reachable, until, update, wait_for};
 use self::control::Control;
 use self::demo::Demo;
 use self::processes::Processes;
 use self::routes::Supervisor;
+use self::state::{Cluster, Node, Phase, Shared, reachable, until, update, wait_for};
 use crate::cli::console::signals::Signals;
 use crate::cli::console::terminal::print_error;
 

@@ -1,7 +1,7 @@
 //! The command that `lock`, `elect`, `queue take` and `service register` run. It counts as running until all that it
 //! has started has ended too, so that a lock is not released while its work goes on.
 
-mod processes;
+mod descendants;
 
 use core::time::Duration;
 use std::ffi::OsString;
@@ -53,7 +53,7 @@ pub(crate) fn command(words: &[OsString]) -> Command {
 impl Job {
     /// Starts a command.
     pub(crate) fn start(command: &mut Command) -> io::Result<Self> {
-        processes::adopt(command.as_std_mut());
+        descendants::adopt(command.as_std_mut());
         // The system sends the signal when the present thread ends. That is the main thread, on which the command
         // line runs all its futures.
         end_with_parent(command.as_std_mut(), Signal::SIGTERM);
@@ -82,9 +82,9 @@ impl Job {
     pub(crate) fn end(&mut self) {
         if self.kill_at.is_none() {
             self.kill_at = Some(Instant::now() + GRACE);
-            processes::send(self.id, Signal::SIGTERM);
+            descendants::send(self.id, Signal::SIGTERM);
             // A stopped process gets the signal when it continues.
-            processes::send(self.id, Signal::SIGCONT);
+            descendants::send(self.id, Signal::SIGCONT);
         }
     }
 
@@ -92,14 +92,14 @@ impl Job {
     /// this process end the job. The future may be dropped and another one awaited.
     pub(crate) async fn ended(&mut self, signals: &mut Signals) -> io::Result<ExitStatus> {
         loop {
-            processes::reap(self.status.is_none().then_some(self.id));
+            descendants::reap(self.status.is_none().then_some(self.id));
             if let Some(status) = self.status
                 && !self.goes_on()
             {
                 return Ok(status);
             }
             if self.kill_at.is_some_and(|at| at <= Instant::now()) {
-                processes::send(self.id, Signal::SIGKILL);
+                descendants::send(self.id, Signal::SIGKILL);
             }
             let is_over_soon = self.is_ending() || self.status.is_some();
             let pause = if is_over_soon { POLL } else { IDLE_POLL };
@@ -127,7 +127,7 @@ impl Job {
 
     /// Whether processes go on after the command's end. A daemon does not count unless the job was asked to end.
     fn goes_on(&mut self) -> bool {
-        let left = processes::running(self.id, self.is_ending());
+        let left = descendants::running(self.id, self.is_ending());
         if !left.is_empty() && self.report_at.is_some_and(|at| at <= Instant::now()) {
             self.report_at = None;
             let left: Vec<String> = left.iter().map(i32::to_string).collect();

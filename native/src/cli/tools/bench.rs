@@ -10,9 +10,9 @@ mod floor;
 mod histogram;
 mod link;
 mod load;
-mod probe;
 #[cfg(feature = "tls")]
 mod reconnect;
+mod sync_rate;
 pub(crate) mod usage;
 mod wire;
 
@@ -126,7 +126,7 @@ pub(crate) struct Args {
 /// If a server cannot be reached, opens no session, or refuses to create the znodes.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let figures = if let Some(directory) = &args.fsync_probe {
-        let (rate, latencies) = probe::run(directory, args.seconds)
+        let (rate, latencies) = sync_rate::run(directory, args.seconds)
             .with_context(|| format!("cannot measure the disk at {}", directory.display()))?;
         json!({
             "kind": "fsync",

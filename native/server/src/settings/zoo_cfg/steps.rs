@@ -1,7 +1,7 @@
 //! The steps of the translation. Each takes the keys of one subject from the draft.
 
 pub(super) mod access;
-pub(super) mod commands;
+pub(super) mod admin_server;
 pub(super) mod limits;
 pub(super) mod members;
 pub(super) mod monitoring;

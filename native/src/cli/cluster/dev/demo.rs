@@ -12,8 +12,8 @@ use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval_at, sleep, timeout, timeout_at};
 
-use super::cluster::{Cluster, Shared, until, update, wait_for};
 use super::ledger::{CLIENTS, Ledger, MAX_WRITES, Write};
+use super::state::{Cluster, Shared, until, update, wait_for};
 use super::znodes;
 
 /// Time between two counts of one client.

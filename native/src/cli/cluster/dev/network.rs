@@ -15,7 +15,7 @@ use otterkeeper_server::os::open_files::Purpose;
 use tokio::io::{AsyncReadExt, copy_bidirectional_with_sizes};
 use tokio::net::{TcpListener, TcpStream, lookup_host};
 
-use super::cluster::{Cluster, Node, Shared, until};
+use super::state::{Cluster, Node, Shared, until};
 
 const BUFFER_BYTES: usize = 64 << 10;
 

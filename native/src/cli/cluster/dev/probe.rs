@@ -13,7 +13,7 @@ use otterkeeper_client::dial;
 use otterkeeper_server::net::http_client::fetch;
 use tokio::time::sleep;
 
-use super::cluster::{Cluster, Shared, update, wait_for};
+use super::state::{Cluster, Shared, update, wait_for};
 
 const POLL: Duration = Duration::from_millis(200);
 const READY_POLL: Duration = Duration::from_millis(50);

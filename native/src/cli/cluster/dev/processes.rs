@@ -15,8 +15,8 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, ChildStderr, Command};
 use tokio::time::timeout;
 
-use super::cluster::{Cluster, Phase, Shared, until, update};
 use super::network;
+use super::state::{Cluster, Phase, Shared, until, update};
 use crate::cli::console::signals::end_with_parent;
 
 /// Time that a node has to stop before it is killed.

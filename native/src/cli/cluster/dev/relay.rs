@@ -12,7 +12,7 @@ use otterkeeper_server::net::http_client::send;
 use tokio::io::copy_bidirectional;
 use tokio::net::TcpStream;
 
-use super::cluster::{Shared, until};
+use super::state::{Shared, until};
 
 pub(super) async fn relay(shared: &Shared, mut request: Request) -> Result<Response, Refusal> {
     let (id, stream) = connect(shared).await?;

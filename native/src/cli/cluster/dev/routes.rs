@@ -16,11 +16,11 @@ use otterkeeper_api::dev::{
 use otterkeeper_server::api::http::{Refusal, from_json, no_route, page_file, wrong_method};
 use tokio::time::timeout;
 
-use super::cluster::{Cluster, Shared, update, wait_for};
 use super::demo::Demo;
 use super::guard::{check_host, check_origin};
 use super::processes::Processes;
 use super::relay::relay;
+use super::state::{Cluster, Shared, update, wait_for};
 
 /// How long a split without groups waits for an election.
 const ELECTION_TIME: Duration = Duration::from_secs(3);

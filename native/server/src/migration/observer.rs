@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::io::{self, BufReader, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 
-use super::input::{Input, malformed};
+use super::jute_stream::{Input, malformed};
 use super::snapshot;
 use super::transaction::{Change, Transaction};
 use super::tree::Tree;
