@@ -6,6 +6,7 @@ mod foreign;
 mod growing;
 pub(crate) mod java;
 mod kazoo;
+mod member_port;
 mod migration;
 mod monitors;
 mod pipeline;

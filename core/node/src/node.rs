@@ -385,10 +385,7 @@ impl Node {
             if let Some(command) = self.expiry.step(&mut self.replica) {
                 self.apply(self.replica.applied.index, &command);
             }
-            // ZooKeeper removes the expired znodes that a mirror has.
-            if !self.replica.machine.is_mirror() {
-                self.cleaning.step(&mut self.replica);
-            }
+            self.cleaning.step(&mut self.replica);
         }
     }
 

@@ -48,6 +48,8 @@ pub struct Security {
     pub(crate) zk_tls: Option<PortTls>,
     /// The certificate chain and key for ZooKeeper's clients, if they differ from `certificate` and `key`.
     pub(crate) zk_key_store: Option<PathBuf>,
+    /// Whether the HTTP port serves clients only if they are on this machine.
+    pub(crate) local_clients_only: bool,
     /// Whether a member's certificate must name its host.
     pub(crate) verifies_member_hosts: bool,
     #[cfg_attr(not(feature = "tls"), allow(dead_code))]

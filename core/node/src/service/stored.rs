@@ -38,7 +38,8 @@ pub struct StoredStat {
     pub cversion: i32,
     /// How often the access control list was set.
     pub aversion: i32,
-    /// 0, the session of an ephemeral znode, or the mark of a container or of a time to live.
+    /// 0, the session of an ephemeral znode, or the mark of a container or of a time to live. The id of an imported
+    /// session can look like the latter: `Znode::mode` tells them apart.
     pub owner: u64,
     /// The number of children.
     pub num_children: u32,

@@ -20,6 +20,7 @@ use crate::service::command::Origin;
 use crate::service::machine::{Constants, Machine, Members, Retired};
 use crate::service::session::{Answers, Session, Sessions};
 use crate::service::tree::Record;
+use crate::service::tree::record::FIRST_TTL_LIKE;
 
 const TOTALS: u8 = 0;
 const SESSION: u8 = 1;
@@ -27,6 +28,8 @@ const ZNODE: u8 = 2;
 const ACL: u8 = 3;
 const REMOVED: u8 = 4;
 const IMPORTED_SESSION: u8 = 5;
+/// An ephemeral znode of an imported session whose id looks like a time to live.
+const MARKED_ZNODE: u8 = 6;
 
 /// Constants, members and checksums of the whole snapshot.
 #[derive(Clone, Serialize, Deserialize)]
@@ -118,9 +121,15 @@ impl Machine {
             Cursor::Znode(key) => Some(key),
             _ => None,
         };
+        // This spares nearly all states the decoding of each record.
+        let has_marked = self.sessions.from(FIRST_TTL_LIKE).next().is_some();
         let mut records = self.tree.records(behind).peekable();
         while let Some(record) = records.next() {
-            put(ZNODE, &Raw(record.bytes()), &mut out);
+            let mut kind = ZNODE;
+            if has_marked && record.facts().has_ttl_like_session {
+                (out[0], kind) = (format::SNAPSHOT_OF_LEVEL_3.version, MARKED_ZNODE);
+            }
+            put(kind, &Raw(record.bytes()), &mut out);
             if limit <= out.len() && records.peek().is_some() {
                 return (out.into(), Some(Cursor::Znode(record.key()).write()));
             }
@@ -199,7 +208,7 @@ impl Rebuild {
         let mut rest = newer.or_else(|_| body(format::SNAPSHOT, part))?;
         let mut has_newer_items = false;
         while let Some((&kind, item)) = rest.split_first() {
-            has_newer_items |= matches!(kind, REMOVED | IMPORTED_SESSION);
+            has_newer_items |= matches!(kind, REMOVED | IMPORTED_SESSION | MARKED_ZNODE);
             rest = self.item(kind, item)?;
         }
         match has_newer_items == newer.is_ok() {
@@ -277,10 +286,11 @@ impl Rebuild {
                     false => Err(WireError::Malformed),
                 }
             }
-            (ZNODE, Some(_)) => {
+            (ZNODE | MARKED_ZNODE, Some(_)) => {
                 let (bytes, rest) = take::<&[u8]>(bytes)?;
                 let record = Record::parse(bytes).ok_or(WireError::Malformed)?;
-                match machine.tree.restore(record) {
+                let fits_kind = record.facts().has_ttl_like_session == (kind == MARKED_ZNODE);
+                match fits_kind && machine.tree.restore(record) {
                     true => Ok(rest),
                     false => Err(WireError::Malformed),
                 }

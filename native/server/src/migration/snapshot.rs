@@ -107,7 +107,11 @@ pub fn write(machine: &Machine, to: &mut impl Write) -> io::Result<()> {
     out.bytes.int(2);
     out.bytes.long(-1);
     out.bytes.int(0);
-    let znodes = || machine.stored().filter(|znode| !is_ephemeral(&znode.stat));
+    let znodes = || {
+        machine
+            .stored()
+            .filter(|znode| !is_ephemeral(machine, znode))
+    };
     let mut lists = Vec::new();
     for list in znodes().filter_map(|znode| znode.acl) {
         if !lists.contains(&list) {

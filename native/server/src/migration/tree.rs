@@ -330,7 +330,7 @@ impl Znode {
         let acl = match &self.acl {
             List::Open => None,
             List::Of(list) => Some(&**list),
-            List::Later => bail!("the access control list of {path} is missing"),
+            List::Later => bail!("the ACL of {path} is missing"),
         };
         Ok(StoredZnode {
             path,
@@ -355,11 +355,15 @@ fn check_size(znode: &StoredZnode<'_>) -> anyhow::Result<()> {
 }
 
 /// Whether an owner has the form of a time to live.
-pub const fn is_ttl(owner: u64) -> bool {
+const fn is_ttl(owner: u64) -> bool {
     owner >> 40 == TTL >> 40
 }
 
-/// The top byte of a session is its server's id, so it may be 128 or more.
-pub(super) const fn is_ephemeral(stat: &StoredStat) -> bool {
-    !matches!(stat.owner, 0 | CONTAINER) && !is_ttl(stat.owner)
+/// Whether a znode of this state belongs to a session. Its owner alone does not always tell.
+pub(super) fn is_ephemeral(machine: &Machine, znode: &StoredZnode<'_>) -> bool {
+    let is_of_session = || {
+        let found = machine.tree().get(znode.path);
+        found.is_some_and(|found| found.mode().is_ephemeral())
+    };
+    znode.stat.owner != 0 && is_of_session()
 }

@@ -45,6 +45,15 @@ pub(crate) enum Access {
     Peer,
 }
 
+/// The machines from which a server with `local-clients-only` accepts a request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Reach {
+    Anywhere,
+    /// Its own and those of the other members, so that the command line there can ask all members and follow the leader.
+    Members,
+    Local,
+}
+
 use Access::{
     Administration, Clients, Command, Connect, Description, Everything, Health, Metrics, Page,
     Peer, Read, Reconfig, Session, Status, Write,
@@ -175,6 +184,18 @@ impl Access {
     pub(crate) fn of_word(word: &str) -> Option<Self> {
         let row = WORDS.iter().find(|row| row.0 == word);
         row.map(|row| row.2)
+    }
+
+    /// How far `local-clients-only` lets a request with this access reach.
+    pub(crate) fn reach(self, method: &str) -> Reach {
+        match self {
+            Health | Description | Peer => Reach::Anywhere,
+            // A flight recording has the paths that clients use.
+            Administration if matches!(method, "GET" | "HEAD") => Reach::Local,
+            Status | Metrics | Administration => Reach::Members,
+            Page | Clients(_) | Command | Connect | Session | Read | Write | Reconfig
+            | Everything => Reach::Local,
+        }
     }
 
     /// The value of `admin-only` that reserves this for administrators.

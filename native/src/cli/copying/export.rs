@@ -9,10 +9,9 @@ use std::path::{Path, PathBuf};
 use axum::body::HttpBody;
 use hyper::body::Incoming;
 use otterkeeper_server::migration::snapshot;
-use otterkeeper_server::migration::tree::is_ttl;
 use otterkeeper_server::os::atomic_file::AtomicFile;
 use otterkeeper_server::storage::export_format::End;
-use otterkeeper_sim::request::{Error, ReadKind};
+use otterkeeper_sim::request::{CreateMode, Error, ReadKind};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::backup;
@@ -110,7 +109,8 @@ async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Fa
         eprintln!("ephemeral znodes, which end with their sessions: {left}");
     }
     eprintln!("{WAY_BACK}");
-    if machine.stored().any(|znode| is_ttl(znode.stat.owner)) {
+    let mut modes = machine.tree().iter().map(|znode| znode.mode());
+    if modes.any(|mode| matches!(mode, CreateMode::Ttl { .. })) {
         eprintln!(
             "There are TTL znodes: set extendedTypesEnabled=true in every zoo.cfg before step 5, or ZooKeeper deletes them."
         );

@@ -29,7 +29,10 @@ impl Cleaning {
     /// When the leader looks at the next slice. A leader that may not propose yet sets no timer: the event that allows
     /// it causes a step anyway.
     pub(in crate::node) fn deadline(&self, replica: &Replica) -> Time {
-        match replica.serves_as_leader() && replica.machine.tree().expirable_count() != 0 {
+        let machine = &replica.machine;
+        // ZooKeeper removes the expired znodes that a mirror has.
+        let has_work = machine.tree().expirable_count() != 0 && !machine.is_mirror();
+        match replica.serves_as_leader() && has_work {
             true => self.due,
             false => Time::NEVER,
         }

@@ -11,12 +11,14 @@ use crate::service::path;
 
 const TIMEOUT_MS: u32 = 10_000;
 /// The top byte of an id is the number of the ZooKeeper server that opened the session.
-const IDS: [u64; 5] = [
+const IDS: [u64; 6] = [
     0x0000_0123_4567_0001,
     0x0100_0123_4567_0001,
     0x4000_0123_4567_0001,
     0xC800_0123_4567_0001,
     0xFF00_0123_4567_0001,
+    // This one also reads as a time to live of 65 s.
+    0xFF00_0000_0001_0001,
 ];
 
 fn sessions() -> Vec<ImportedSession> {
@@ -109,6 +111,21 @@ fn a_session_of_any_server_is_resumed_and_owns_its_znode() {
         assert_eq!(ephemerals(&alone), IDS.len() - closed - 1);
         assert_eq!(resume(&mut alone, id, id), None);
     }
+}
+
+#[test]
+fn a_session_whose_id_looks_like_a_ttl_is_told_from_that_ttl() {
+    let (mut alone, id) = (imported(), IDS[5]);
+    let conn = resume(&mut alone, id, id).unwrap();
+    alone.ask(conn, write("create -e /new")).unwrap();
+    alone.ask(conn, write("set /new x")).unwrap();
+    alone.ask(conn, write("create -t 65537 /ttl")).unwrap();
+    let machine = &alone.node.replica.machine;
+    assert_eq!(machine.stored_at("/ttl").unwrap().stat.owner, id);
+    assert_eq!(machine.ephemerals(SessionId(id)).count(), 2);
+    assert_eq!(alone.ask(conn, Request::Close), Ok(Response::Closed));
+    let tree = alone.node.replica.machine.tree();
+    assert!(tree.get("/new").is_none() && tree.get("/ttl").is_some());
 }
 
 #[test]

@@ -1,14 +1,17 @@
 //! Sessions that came from ZooKeeper (docs/design-rules.md#imported-sessions).
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Machine;
 use crate::base::id::{Index, NodeId, SessionId};
+use crate::base::map::Key;
 use crate::config::IMPORTED_SESSIONS_LEVEL;
 use crate::request::Password;
 use crate::service::command::{MirroredChange, MirroredZnode, Origin};
 use crate::service::session::Session;
 use crate::service::stored::StoredStat;
+use crate::service::tree::record::is_ttl_like;
 
 /// The name of the change that carries a mirror's sessions. No znode has it, because it is not a path.
 const SESSIONS: &str = "sessions";
@@ -59,6 +62,28 @@ impl Machine {
         };
         if id != SessionId(0) && self.sessions.insert(id, session, None) {
             self.sessions.set_imported(id, true);
+            if is_ttl_like(id) {
+                self.claim_znodes(id);
+            }
+        }
+    }
+
+    /// Makes the znodes of this session ephemeral, which were taken for TTL znodes. None of them can be a real one:
+    /// ZooKeeper allows TTLs only with server ids below 255, and only higher ones give such session ids.
+    fn claim_znodes(&mut self, id: SessionId) {
+        let all = self.tree.expirables(Key {
+            first: id.0,
+            rest: &[],
+        });
+        let own = all.take_while(|owned| owned.owner() == id);
+        let paths: Vec<String> = own.map(|owned| owned.path().into()).collect();
+        for path in paths {
+            if let Some(mut record) = self.tree.take(&path) {
+                let mut facts = record.facts();
+                facts.has_ttl_like_session = true;
+                record.set_facts(&facts);
+                self.tree.put_new(record);
+            }
         }
     }
 

@@ -41,6 +41,8 @@ impl Machine {
             num_children: stat.num_children,
             aversion: stat.aversion,
             owner: SessionId(stat.owner),
+            // `import_session` sets this, because only the list of sessions can tell.
+            has_ttl_like_session: false,
             acl: znode.acl.map_or(0, |list| self.tree.acl_number(list)),
         };
         Record::new(znode.path, &facts, znode.data)

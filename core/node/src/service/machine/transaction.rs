@@ -240,6 +240,7 @@ impl<'a> Transaction<'a> {
             ctime_ms: self.now_ms,
             mtime_ms: self.now_ms,
             owner: life.owner(),
+            has_ttl_like_session: life.is_ttl_like_session(),
             acl: 0,
             ..Facts::default()
         };

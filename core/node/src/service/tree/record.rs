@@ -8,7 +8,8 @@
 //! version  counter  children  aversion  owner  acl  data length + 1, or 0 for null  data
 //! ```
 //!
-//! All numbers are LEB128. Differences wrap around, and 32-bit numbers are taken as unsigned.
+//! All numbers are LEB128. Differences wrap around, and 32-bit numbers are taken as unsigned. From feature level 3 on, bit 32
+//! of `acl` is [`Facts::has_ttl_like_session`].
 
 use alloc::sync::Arc;
 use core::iter;
@@ -44,6 +45,8 @@ pub(crate) struct Facts {
     /// ephemeral znode, 2^63 for a container, or 0xFF0000 followed by the 40 bits of a
     /// time to live.
     pub(crate) owner: SessionId,
+    /// Whether `owner` is a session although it has the form of a time to live. Only imported sessions have such ids.
+    pub(crate) has_ttl_like_session: bool,
     /// The number of the access control list; 0 is `world:anyone` with all permissions.
     pub(crate) acl: u32,
 }
@@ -63,6 +66,14 @@ pub(crate) enum Life {
 
 const CONTAINER: u64 = 1 << 63;
 const TTL: u64 = 0xFF << 56;
+const TTL_LIKE_SESSION: u64 = 1 << 32;
+/// The lowest id that has the form of a time to live.
+pub(crate) const FIRST_TTL_LIKE: SessionId = SessionId(TTL);
+
+/// Whether this id has the form of a time to live.
+pub(crate) const fn is_ttl_like(id: SessionId) -> bool {
+    id.0 & !MAX_TTL_MS == TTL
+}
 
 impl Life {
     pub(crate) const fn owner(self) -> SessionId {
@@ -74,11 +85,16 @@ impl Life {
         })
     }
 
+    /// Whether this is a session that `owner` alone would turn into a time to live.
+    pub(crate) const fn is_ttl_like_session(self) -> bool {
+        matches!(self, Self::Ephemeral(session) if is_ttl_like(session))
+    }
+
     const fn of(owner: SessionId) -> Self {
         match owner.0 {
             0 => Self::Persistent,
             CONTAINER => Self::Container,
-            ttl if ttl & !MAX_TTL_MS == TTL => Self::Ttl(ttl & MAX_TTL_MS),
+            ttl if is_ttl_like(owner) => Self::Ttl(ttl & MAX_TTL_MS),
             _ => Self::Ephemeral(owner),
         }
     }
@@ -86,7 +102,10 @@ impl Life {
 
 impl Facts {
     pub(crate) const fn life(&self) -> Life {
-        Life::of(self.owner)
+        match self.has_ttl_like_session {
+            true => Life::Ephemeral(self.owner),
+            false => Life::of(self.owner),
+        }
     }
 
     /// The Stat, as ZooKeeper shows it. `cversion` counts creates and deletes of children; only creates are
@@ -209,7 +228,7 @@ impl Record {
         let mzxid = czxid.wrapping_add(fields.number());
         let pzxid = czxid.wrapping_add(fields.number());
         let ctime_ms = fields.number();
-        let facts = Facts {
+        let mut facts = Facts {
             czxid: Index(czxid),
             mzxid: Index(mzxid),
             pzxid: Index(pzxid),
@@ -220,8 +239,11 @@ impl Record {
             num_children: fields.number() as u32,
             aversion: (fields.number() as u32).cast_signed(),
             owner: SessionId(fields.number()),
-            acl: fields.number() as u32,
+            ..Facts::default()
         };
+        let acl = fields.number();
+        facts.acl = acl as u32;
+        facts.has_ttl_like_session = acl & TTL_LIKE_SESSION != 0 && is_ttl_like(facts.owner);
         let data = fields.number().checked_sub(1).map(|len| fields.bytes(len));
         (facts, data)
     }
@@ -311,7 +333,7 @@ fn numbers_of(facts: &Facts, data: Option<&[u8]>) -> Numbers {
     numbers.put(u64::from(facts.num_children));
     numbers.put(u64::from(facts.aversion.cast_unsigned()));
     numbers.put(facts.owner.0);
-    numbers.put(u64::from(facts.acl));
+    numbers.put(u64::from(facts.acl) | (u64::from(facts.has_ttl_like_session) * TTL_LIKE_SESSION));
     numbers.put(data.map_or(0, |data| data.len() as u64 + 1));
     numbers
 }

@@ -1,20 +1,29 @@
 //! Applies the access table to HTTP requests, before their handlers run. An administrator has the token, or a certificate
 //! that the settings name, or may write `/zookeeper/config`, as ZooKeeper has it for its `reconfig`.
 
+use core::net::IpAddr;
+use core::time::Duration;
+
 use axum::extract::{Extension, MatchedPath, Query, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use futures_util::future::join_all;
 use otterkeeper_node::service::machine::Machine;
 use sha2::{Digest, Sha256};
+use tokio::net::lookup_host;
+use tokio::time::timeout;
 
 use super::input::{Caller, credentials};
 use super::port::Arrival;
 use super::refusal::Refusal;
 use super::site::{SiteHandle, running};
-use crate::security::access_table::Access;
+use crate::security::access_table::{Access, Reach};
 use crate::security::{ClientCertificates, Security};
 use crate::telemetry::audit::AdminRequest;
+
+/// How long the lookup of a member's host name may take.
+const LOOKUP_LIMIT: Duration = Duration::from_secs(1);
 
 /// Runs the handler of a request only if the access table and the settings permit it.
 pub(super) async fn check(
@@ -41,7 +50,12 @@ pub(super) async fn check(
         operation: format!("{} {}", request.method(), request.uri()),
     });
     let record = |result| audit.iter().for_each(|audit| audit.record(result));
-    match permit(access, &site, &arrival, request.headers()).await {
+    let (reach, headers) = (access.reach(request.method().as_str()), request.headers());
+    let permitted = match check_reach(reach, &site, &arrival, headers).await {
+        Ok(()) => permit(access, &site, &arrival, headers).await,
+        Err(refusal) => Err(refusal),
+    };
+    match permitted {
         Ok(clearance) => request.extensions_mut().insert(clearance),
         Err(refusal) => {
             record("failure");
@@ -71,7 +85,7 @@ fn flags(request: &Request) -> Vec<String> {
 /// The answer to a method that a path does not have. The header `Allow` names those that it has.
 pub async fn wrong_method(request: Request) -> Refusal {
     let why = format!(
-        "{} does not take {}: see the header Allow",
+        "{} does not support {}: see the Allow header",
         request.uri().path(),
         request.method()
     );
@@ -100,7 +114,7 @@ fn admit(
     };
     if proof.binding.is_none() && !allows_plain {
         return Err(
-            "this port takes TLS alone: write https:// or wss://, and see --tls-ca of the command line",
+            "this port takes TLS alone: use https:// or wss://, or pass --tls-ca on the command line",
         );
     }
     let needs = security.client_certificates == ClientCertificates::Need
@@ -108,10 +122,50 @@ fn admit(
         && !matches!(access, Some(Access::Peer | Access::Health));
     match needs && proof.subject.is_none() && !proof.is_member {
         true => Err(
-            "this port asks for the certificate of a client: see --tls-cert of the command line",
+            "this port asks for the certificate of a client: pass --tls-cert on the command line",
         ),
         false => Ok(()),
     }
+}
+
+/// Applies `local-clients-only`. Credentials that ZooKeeper's client port takes, such as a super user's, make no exception.
+async fn check_reach(
+    reach: Reach,
+    site: &SiteHandle,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<(), Refusal> {
+    let is_exempt = !site.security.local_clients_only
+        || arrival.is_local
+        || arrival.is_for_administrators
+        || arrival.proof.is_member
+        || has_token(&site.security, headers);
+    let why = match reach {
+        _ if is_exempt => return Ok(()),
+        Reach::Anywhere => return Ok(()),
+        Reach::Members if is_member_host(site, arrival.address.ip()).await? => return Ok(()),
+        Reach::Members => "the members' machines",
+        Reach::Local => "its own machine",
+    };
+    let why = format!(
+        "this server accepts this request only from {why} (--local-clients-only): send it from there, or pass --admin-token"
+    );
+    Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why))
+}
+
+/// Whether another member has this address. A name that cannot be resolved matches nothing.
+async fn is_member_host(site: &SiteHandle, ip: IpAddr) -> Result<bool, Refusal> {
+    let members = site.get(|site| site.peers.addresses()).await?;
+    let lookups = members
+        .into_iter()
+        .map(|(_, address)| timeout(LOOKUP_LIMIT, lookup_host(address)));
+    let mut found = join_all(lookups)
+        .await
+        .into_iter()
+        .flatten()
+        .flatten()
+        .flatten();
+    Ok(found.any(|address| address.ip().to_canonical() == ip.to_canonical()))
 }
 
 /// What a permitted request may see. Handlers get it as an extension.
@@ -169,7 +223,8 @@ async fn may_administer(
         return Ok(());
     }
     if security.admin_listen.is_some() && !arrival.is_for_administrators {
-        let why = "administration has an address of its own: see --admin-listen of the servers";
+        let why =
+            "administration is served on a separate port: use the server's --admin-listen address";
         return Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why));
     }
     let needs_no_proof = security.admin_token.is_none() && security.admin_certificates.is_empty();
@@ -191,7 +246,7 @@ pub(super) async fn is_administrator(
 }
 
 fn only_administrators() -> Refusal {
-    let why = "only administrators may do that: give the servers' --admin-token, or the user of --super-digest";
+    let why = "only administrators may do that: pass the servers' --admin-token, or authenticate as the --super-digest user";
     Refusal::new(StatusCode::UNAUTHORIZED, "AUTH_FAILED", why)
 }
 
@@ -261,7 +316,7 @@ async fn may_see_clients(
         Err(refusal) if refusal.code.is_server_error() => Err(refusal),
         Err(_) => {
             let why = format!(
-                "only administrators may see this: give the servers' --admin-token, or allow {word} by --four-letter-words"
+                "only administrators may see this: pass the servers' --admin-token, or add {word} to --four-letter-words"
             );
             Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why))
         }
@@ -313,6 +368,7 @@ mod tests {
     fn arrival(is_encrypted: bool, subject: Option<&str>) -> Arrival {
         Arrival {
             address: "127.0.0.1:1".parse().unwrap(),
+            is_local: true,
             may_stay: true,
             is_for_administrators: false,
             socket: -1,

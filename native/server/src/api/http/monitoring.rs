@@ -20,7 +20,8 @@ pub(super) struct OwnPort;
 
 /// Puts routes behind the access table. As in ZooKeeper, they need no TLS. `admin-only` still applies.
 pub(super) fn guarded(routes: Router<SiteHandle>, mut site: SiteHandle) -> Router {
-    Arc::make_mut(&mut site.security).allows_plain_clients = true;
+    let security = Arc::make_mut(&mut site.security);
+    (security.allows_plain_clients, security.local_clients_only) = (true, false);
     routes
         .route_layer(from_fn_with_state(site.clone(), guard::check))
         .layer(Extension(OwnPort))

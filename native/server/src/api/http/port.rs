@@ -1,6 +1,6 @@
 //! The HTTP port: each connection gets a task of its own, and is closed when it stays silent.
 
-use core::net::{IpAddr, SocketAddr};
+use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use core::time::Duration;
 use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
@@ -27,6 +27,8 @@ pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(30);
 #[derive(Clone, Debug)]
 pub(super) struct Arrival {
     pub(super) address: SocketAddr,
+    /// Whether it comes from this machine.
+    pub(super) is_local: bool,
     /// Whether enough open files are left for a client to stay.
     pub(super) may_stay: bool,
     /// Whether it came on the port of `--admin-listen`.
@@ -73,6 +75,13 @@ impl Routes {
     }
 }
 
+/// Whether a connection has the source address that the system chooses for a program on this machine. Other loopback
+/// addresses do not count, because proxies such as Istio's forward remote clients from them.
+fn is_local(from: IpAddr, to: IpAddr) -> bool {
+    let from = from.to_canonical();
+    from == to.to_canonical() || from == Ipv4Addr::LOCALHOST || from == Ipv6Addr::LOCALHOST
+}
+
 /// Serves the port until the future is dropped. Handlers get the [`Arrival`] as an extension.
 pub(super) async fn serve(
     listener: TcpListener,
@@ -85,6 +94,9 @@ pub(super) async fn serve(
     loop {
         let (stream, address) = next_connection(&listener, Purpose::Http).await;
         let may_stay = has_room(&stream, Purpose::Session);
+        let is_local = stream
+            .local_addr()
+            .is_ok_and(|own| is_local(address.ip(), own.ip()));
         let (gate, router) = (Rc::clone(&gate), routes.of(&stream));
         spawn_local(async move {
             let Some((stream, proof)) = gate.enter(stream, &address.to_string()).await else {
@@ -93,6 +105,7 @@ pub(super) async fn serve(
             let hang_up = Arc::<Notify>::default();
             let arrival = Arrival {
                 address,
+                is_local,
                 socket: stream.as_raw_fd(),
                 hang_up: Arc::clone(&hang_up),
                 may_stay,

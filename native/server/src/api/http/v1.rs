@@ -140,6 +140,7 @@ mod tests {
             socket: -1,
             hang_up: Arc::default(),
             is_for_administrators: false,
+            is_local: true,
             proof: Proof::default(),
         };
         // Each call to the node fails, because nothing runs them.

@@ -30,30 +30,30 @@ impl Tree {
         sessions.map(|(id, ms)| (SessionId(*id), *ms)).collect()
     }
 
-    /// Ends the sessions that a new cluster cannot take over: those whose id looks like a time to live. Server 255 makes
-    /// such ids if it started within 2^24 ms of its machine's boot.
+    /// Keeps all sessions, including those whose id looks like a time to live. Server 255 makes such ids if it started
+    /// within 2^24 ms of its machine's boot.
     pub fn keep_sessions(&mut self) -> Settled {
-        self.settle_sessions(|id| !is_ttl(id))
+        self.settle_sessions(true)
     }
 
     /// Ends all sessions, for a cluster whose feature level cannot hold them.
     pub(crate) fn end_sessions(&mut self) -> Settled {
-        self.settle_sessions(|_| false)
+        self.settle_sessions(false)
     }
 
     /// Also deletes ephemeral znodes that have no session, as ZooKeeper does when it starts.
-    fn settle_sessions(&mut self, stays: impl Fn(u64) -> bool) -> Settled {
+    fn settle_sessions(&mut self, keep: bool) -> Settled {
         let (mut kept, mut ended) = (Count::default(), Count::default());
         let mut doomed = Vec::new();
         for (owner, paths) in &self.owned {
             let has_session = self.sessions.contains_key(owner);
-            if has_session && stays(*owner) {
+            if has_session && keep {
                 kept.ephemerals += paths.len();
             } else if has_session || !is_ttl(*owner) {
                 doomed.extend(paths.iter().cloned());
             }
         }
-        ended.sessions = self.sessions.extract_if(.., |id, _| !stays(*id)).count();
+        ended.sessions = self.sessions.extract_if(.., |_, _| !keep).count();
         (kept.sessions, ended.ephemerals) = (self.sessions.len(), doomed.len());
         // The deletions get a zxid of their own, so that restored watches fire.
         self.zxid += u64::from(!doomed.is_empty());
@@ -86,7 +86,12 @@ impl fmt::Display for Count {
 
 #[cfg(test)]
 mod tests {
+    use otterkeeper_node::base::id::NodeId;
+    use otterkeeper_node::members::Configuration;
+    use otterkeeper_node::node::Inheritance;
+
     use super::*;
+    use crate::migration::snapshot;
     use crate::migration::transaction::{CONTAINER, Change, Create, TTL, Transaction};
 
     const OF_SERVERS: [u64; 6] = [0, 1, 127, 128, 200, 255];
@@ -140,13 +145,32 @@ mod tests {
         let mut tree = tree();
         assert_eq!(
             tree.keep_sessions().to_string(),
-            "Carried over: sessions (5) and ephemeral znodes (5). Ended: sessions (1) and ephemeral znodes (2)"
+            "Carried over: sessions (6) and ephemeral znodes (6). Ended: sessions (0) and ephemeral znodes (1)"
         );
-        let kept = [0, 1, 127, 128, 255].map(session);
+        let [a, b, c, d, e] = [0, 1, 127, 128, 255].map(session);
+        let kept = [a, b, c, d, LIKE_A_TTL, e];
         assert_eq!(tree.sessions(), kept.map(|id| (SessionId(id), 10_000)));
         let mut expected = [&kept[..], &MARKS].concat();
         expected.sort_unstable();
         assert_eq!(owners(&tree), expected);
+    }
+
+    #[test]
+    fn the_way_back_leaves_out_the_znodes_of_all_sessions() {
+        let mut tree = tree();
+        tree.keep_sessions();
+        let (machine, last, stamp) = tree.build_machine([1; 32]).unwrap();
+        let data = Inheritance::new(machine, last, stamp).with_sessions(tree.sessions());
+        let own = Configuration::of_voters([NodeId(1)]).members()[0].clone();
+        let (_, machine) = data.found(own, [2; 32], stamp);
+        let mut bytes = Vec::new();
+        snapshot::write(&machine, &mut bytes).unwrap();
+        let has = |owner: u64| {
+            let path = format!("/{owner:x}");
+            bytes.windows(path.len()).any(|it| it == path.as_bytes())
+        };
+        assert!(MARKS.into_iter().all(has));
+        assert!(!has(LIKE_A_TTL) && !has(session(255)));
     }
 
     #[test]

@@ -197,6 +197,16 @@ pub(super) const SETTINGS: &[Setting] = &[
         }),
     },
     Setting {
+        name: "local-clients-only",
+        placeholder: "BOOL",
+        default: Preset::Is("false"),
+        purpose: "Serve znodes on --listen only to clients on this machine, and status and administration only \
+                  to the members' machines. Requests with --admin-token or a member's certificate are exempt.",
+        caution: "Clients are recognized by their source address, so a proxy on this machine makes all of its \
+                  clients local.",
+        value: Value::Switch(|server, is_on| server.security.local_clients_only = is_on),
+    },
+    Setting {
         name: "commands-listen",
         placeholder: "HOST:PORT",
         default: Preset::Off,

@@ -272,6 +272,8 @@ fn a_login_is_demanded_when_zookeeper_demands_it() {
         "quorum.auth.enableSasl=true\nclientPort=1\nclientPortAddress=127.0.0.1",
     ])
     .flags("member-secret = 'x'")
+    .gives("local-clients-only=true")
+    .flags("local-clients-only = false")
     .refuses("keeps clients off")
     .flags("enforce-auth = ['digest']")
     .gives("id=2");
@@ -280,6 +282,29 @@ fn a_login_is_demanded_when_zookeeper_demands_it() {
         .notes("until you set --admin-token")
         .flags("admin-token = 'y'")
         .gives("id=2");
+}
+
+#[test]
+fn the_member_port_serves_data_no_further_than_a_client_port() {
+    for (lines, is_confined) in [
+        ("clientPort=1", false),
+        ("server.2=b:1:2;b:3", false),
+        ("secureClientPort=1", false),
+        ("server.2=b:1:2;127.0.0.1:3\nsecureClientPort=4", false),
+        ("", true),
+        ("clientPort=1\nclientPortAddress=127.0.0.1", true),
+        ("server.2=b:1:2;127.0.0.1:3", true),
+        ("server.2=b:1:2;b:3\nquorumListenOnAllIPs=true", true),
+        ("secureClientPort=1\nsecureClientPortAddress=other", true),
+    ] {
+        let value = if is_confined { "true" } else { "" };
+        let case =
+            Case::of(&[THREE, CLIENT_STORES, lines]).gives(&format!("local-clients-only={value}"));
+        if !is_confined && lines.contains("secure") {
+            case.gives("allow-plain=members tls-client-auth=need");
+        }
+    }
+    Case::of(&[ALONE, "clientPortAddress=127.0.0.1"]).gives("local-clients-only=");
 }
 
 #[test]
@@ -377,7 +402,7 @@ fn flags_win_and_give_what_the_file_lacks() {
         .flags("data = 'x'\nid = 2")
         .gives("data=x listen=b:3")
         .flags("listen = '0.0.0.0:8080'")
-        .notes("sends the members to port 3");
+        .notes("tells the other members to use port 3");
     Case::of(&["dataDir=E:/zk"]).refuses("Windows path");
 }
 

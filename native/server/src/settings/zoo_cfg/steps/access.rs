@@ -34,12 +34,14 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, is_distributed:
         }
         guard_administration(draft, &sasl);
         let needs_certificate = draft.value("tls-client-auth").as_deref() == Some("need");
+        let is_confined = draft.value("local-clients-only").as_deref() == Some("true");
         if !reaches_as_far_as_listen(draft)
+            && !is_confined
             && !needs_certificate
             && draft.value("enforce-auth").is_none()
         {
-            let why = "keeps clients off the port between members, where the HTTP API would serve them here: set \
-                       --enforce-auth, or firewall that port and ignore this key";
+            let why = "keeps clients off the member port, but the HTTP API would serve them there: set \
+                       --local-clients-only or --enforce-auth, or firewall that port and ignore this key";
             draft.refuse(&sasl, why);
         }
     }
@@ -53,7 +55,7 @@ fn sasl_rights(draft: &mut Draft) {
     }
     match draft.take_on("allowSaslFailedClients") {
         Some(on) if on.value.eq_ignore_ascii_case("true") => draft.set("sasl-allow-failed", true),
-        Some(other) => draft.note(&other, "is off: ZooKeeper takes only `true`"),
+        Some(other) => draft.note(&other, "is off: ZooKeeper accepts only `true`"),
         None => {}
     }
 }
@@ -76,7 +78,10 @@ fn ensemble_names(draft: &mut Draft) {
     };
     for name in names.value.split(',').map(str::trim) {
         match name {
-            "*" => draft.refuse(&names, "has the name *, which would mean any name here"),
+            "*" => draft.refuse(
+                &names,
+                "contains the name *, which Otterkeeper would treat as a wildcard",
+            ),
             name => draft.push("ensemble-name", name),
         }
     }
@@ -104,7 +109,7 @@ fn enforce_schemes(draft: &mut Draft) {
             .or(draft.value("kerberos-keytab"))
             .is_none()
     {
-        let why = "SASL is enforced, but it has no users: name the JAAS file in SERVER_JVMFLAGS, or set --sasl-user or --kerberos-keytab";
+        let why = "SASL is enforced, but no users are configured: specify the JAAS file in SERVER_JVMFLAGS, or set --sasl-user or --kerberos-keytab";
         draft.notes.push(why.into());
     }
 }
@@ -120,7 +125,7 @@ pub(in crate::settings::zoo_cfg) fn guard_administration(draft: &mut Draft, caus
     match RandomId::draw() {
         Ok(unknown) => {
             draft.set("admin-token", unknown);
-            let why = "protects the port between members, so nobody can administer the cluster until you set --admin-token";
+            let why = "protects the member port, so administration is disabled until you set --admin-token";
             draft.note(cause, why);
         }
         Err(error) => draft.refuse(cause, format_args!("needs --admin-token: {error}")),

@@ -25,7 +25,32 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, ensemble: &Ense
         // A single ZooKeeper has no port that could serve data over HTTP to other machines.
         false => draft.set("listen", ANY_LOCAL_PORT),
     }
-    listen_for_clients(draft, ensemble)
+    let clients = listen_for_clients(draft, ensemble);
+    if ensemble.is_distributed {
+        confine_clients(draft);
+    }
+    clients
+}
+
+/// The member port also serves data, so it turns away other machines unless they can reach a client port too.
+fn confine_clients(draft: &mut Draft) {
+    let listen = draft.value("listen").unwrap_or_default();
+    let mut ports = ["zk-listen", "zk-tls-listen"]
+        .into_iter()
+        .filter_map(|it| draft.value(it));
+    if ports.any(|port| covers(&port, &listen)) || draft.is_given("local-clients-only") {
+        return;
+    }
+    draft.set("local-clients-only", true);
+    draft.notes.push(format!(
+        "no client port listens on the host of {listen}, so the HTTP API there serves data only to this machine: see \
+         --local-clients-only"
+    ));
+}
+
+/// Whether a port at `clients` listens on the host of `listen`.
+fn covers(clients: &str, listen: &str) -> bool {
+    is_any(clients) || host_of(clients) == host_of(listen)
 }
 
 fn listen_as_member(draft: &mut Draft, ensemble: &Ensemble) {
@@ -37,7 +62,8 @@ fn listen_as_member(draft: &mut Draft, ensemble: &Ensemble) {
     draft.set("listen", format_args!("{host}:{port}"));
     let listen = draft.value("listen").unwrap_or_default();
     if !listen.ends_with(&format!(":{port}")) && !draft.is_given("peer") {
-        let why = format_args!("sends the members to port {port}, but --listen is {listen}");
+        let why =
+            format_args!("tells the other members to use port {port}, but --listen is {listen}");
         draft.note(entry, why);
     }
 }
@@ -52,7 +78,7 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
     {
         let differs = plain.as_ref().is_some_and(|(other, _)| *other != port);
         if differs && !draft.is_given("zk-listen") {
-            draft.refuse(entry, "and clientPort name different ports for clients");
+            draft.refuse(entry, "and clientPort specify different client ports");
         }
         plain = Some((port, entry.clone()));
         let named = line.client_host.clone().filter(|host| !is_any(host));
@@ -78,7 +104,7 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
             draft.set("zk-listen", "off");
             if !draft.is_given("zk-listen") {
                 let why =
-                    "there is no port for ZooKeeper's clients: add clientPort, or set --zk-listen";
+                    "no ZooKeeper client port is configured: add clientPort, or set --zk-listen";
                 draft.notes.push(why.into());
             }
         }
@@ -94,9 +120,7 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
 /// Whether whoever reaches `listen` reaches the port for clients too.
 pub(in crate::settings::zoo_cfg) fn reaches_as_far_as_listen(draft: &Draft) -> bool {
     let [clients, listen] = ["zk-listen", "listen"].map(|it| draft.value(it).unwrap_or_default());
-    is_any(&clients)
-        || host_of(&clients) == host_of(&listen)
-        || is_loopback(&clients) && is_loopback(&listen)
+    covers(&clients, &listen) || is_loopback(&clients) && is_loopback(&listen)
 }
 
 pub(in crate::settings::zoo_cfg) fn take_port(

@@ -34,7 +34,7 @@ pub(in crate::settings::zoo_cfg) fn translate(
             for_clients = take_store(draft, cause, "ssl.keyStore", "tls-cert");
             trust_clients(draft, cause);
         }
-        None => draft.drop_unused("no port for clients has TLS", |key| {
+        None => draft.drop_unused("no client port uses TLS", |key| {
             key.starts_with("ssl.") && !is_of_members(key)
         }),
     }
@@ -44,7 +44,7 @@ pub(in crate::settings::zoo_cfg) fn translate(
             trust_members(draft, cause);
             guard_administration(draft, cause);
         }
-        None => draft.drop_unused("there is no TLS between servers", is_of_members),
+        None => draft.drop_unused("TLS between servers is off", is_of_members),
     }
     if clients.tls.is_none() && members.is_none() {
         return;
@@ -106,8 +106,8 @@ fn trust_members(draft: &mut Draft, cause: &Entry) {
     }
     draft.set("member-verify-host", true);
     if let Some(entry) = draft.take_off("ssl.quorum.allowReverseDnsLookup") {
-        let why = "is not supported: a member's certificate may name the host that reverse DNS gives, so ignore this \
-                   key if that is acceptable";
+        let why = "is not supported: a member's certificate is always allowed to match its reverse DNS name. If \
+                   that is acceptable, ignore this key";
         draft.refuse(&entry, why);
     }
 }
