@@ -1,7 +1,8 @@
-//! What a step costs a leader of three: batches of changes of 200 bytes through their whole way (proposed,
-//! written, acknowledged, committed, applied, answered), and a single ack, of nothing new and of a batch. By
-//! hand: `cargo bench -p otterkeeper-core`. The column of items is entries; a last table has allocations for
-//! each entry, of the leader alone: what stands in for its clients, disk and peers counts apart.
+//! What a write costs a cluster of three: batches of 200-byte writes to random znodes, from the request to the reply, with
+//! every message between members encoded and decoded. Also a single ack, of nothing new and of a batch. Run it with
+//! `cargo bench -p otterkeeper-core`. The items are writes, and a last table shows allocations.
+//!
+//! The work in [`fixed_rounds`] is the same in every run, so its instructions can be counted.
 
 use core::alloc::{GlobalAlloc, Layout};
 use core::cell::RefCell;
@@ -14,12 +15,14 @@ use divan::counter::ItemsCount;
 use divan::{Bencher, black_box};
 
 use bytes::Bytes;
-use otterkeeper_core::base::id::{ConnId, Index, NodeId, Term};
+use otterkeeper_core::base::id::{ConnId, Index, NodeId};
+use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::{Span, Time};
 use otterkeeper_core::config::Config;
 use otterkeeper_core::node::{Boot, Input, Node, Output};
 use otterkeeper_core::raft::message::Message as Raft;
 use otterkeeper_core::request::{Acl, Connect, CreateMode, Op, Request};
+use otterkeeper_core::wire;
 use otterkeeper_core::wire::message::Message;
 
 #[global_allocator]
@@ -50,191 +53,226 @@ unsafe impl GlobalAlloc for Counting {
     }
 }
 
-const CONN: ConnId = ConnId(1);
+const MEMBERS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
+const ZNODES: u64 = 1_000;
+/// The clients of each member, and the machines that they run on.
+const CLIENTS: u64 = 16;
+const MACHINES: u64 = 8;
+/// The batches of each size in `fixed_rounds`. The members take turns to receive them.
+const ROUNDS: u64 = 90;
 
 fn main() {
     divan::main();
-    println!("allocations of the leader for each entry");
+    println!("allocations for each write and member");
     for size in [1, 16, 256] {
-        let mut leader = Leader::new();
-        let requests: Vec<Request> = (0..size).map(|_| leader.change()).collect();
-        let ask = |leader: &mut Leader| leader.run(inputs_of(&requests));
+        let mut cluster = Cluster::new();
         // The first rounds find buffers that are still small.
-        (0..100).for_each(|_| ask(&mut leader));
-        leader.allocations = 0;
-        (0..1_000).for_each(|_| ask(&mut leader));
-        let each = leader.allocations as f64 / (1_000 * size) as f64;
+        (0..12).for_each(|_| cluster.write(size));
+        let batches = (0..ROUNDS).map(|_| cluster.batch(size)).collect();
+        let before = COUNT.load(Relaxed);
+        fixed_rounds(&mut cluster, batches);
+        let each = (COUNT.load(Relaxed) - before) as f64 / (3 * ROUNDS * size) as f64;
         println!("  batch of {size:3}: {each:.2}");
+    }
+}
+
+/// Not inlined, so that a profiler can find it by name.
+#[inline(never)]
+fn fixed_rounds(cluster: &mut Cluster, batches: Vec<Vec<Input>>) {
+    for (round, batch) in batches.into_iter().enumerate() {
+        cluster.ask(round % 3, batch);
     }
 }
 
 #[divan::bench(args = [1, 16, 256])]
 fn batch(bencher: Bencher, size: u64) {
-    let mut leader = Leader::new();
-    let requests: Vec<Request> = (0..size).map(|_| leader.change()).collect();
+    let mut cluster = Cluster::new();
     bencher
         .counter(ItemsCount::new(size))
-        .bench_local(|| leader.run(black_box(inputs_of(&requests))));
+        .bench_local(|| cluster.write(black_box(size)));
 }
 
-fn inputs_of(requests: &[Request]) -> Vec<Input> {
-    let input = |request: &Request| Input::Client {
-        conn: CONN,
-        tag: 0,
-        request: request.clone(),
-    };
-    requests.iter().map(input).collect()
-}
-
-/// An ack that says nothing new: what the protocol alone costs.
+/// An ack that says nothing new: what the protocol alone costs the leader.
 #[divan::bench]
 fn ack(bencher: Bencher) {
-    let mut leader = Leader::new();
-    let (term, matched) = (leader.term(), leader.node.view().last().index);
+    let mut cluster = Cluster::new();
+    let leader = cluster.leader();
+    let view = cluster.members[leader].view();
+    let (term, matched) = (view.term(), view.last().index);
+    let from = MEMBERS[(leader + 1) % 3];
     bencher.bench_local(|| {
         let message = Message::Raft(Raft::Appended { term, matched });
-        let from = NodeId(3);
-        leader.step(black_box(vec![Input::Peer { from, message }]));
+        cluster.inputs[leader].push(black_box(Input::Peer { from, message }));
+        cluster.step(leader);
     });
 }
 
 /// The ack that completes a majority for a batch: the leader commits, applies and answers.
-#[divan::bench(args = [1, 16, 256])]
+#[divan::bench(args = [1, 16, 256], sample_size = 1)]
 fn ack_that_commits(bencher: Bencher, size: u64) {
-    let leader = RefCell::new(Leader::new());
-    let change = leader.borrow().change();
-    let requests: Vec<Request> = (0..size).map(|_| change.clone()).collect();
+    let cluster = RefCell::new(Cluster::new());
+    let leader = cluster.borrow().leader();
     bencher
         .counter(ItemsCount::new(size))
         .with_inputs(|| {
-            let leader = &mut *leader.borrow_mut();
-            leader.rest(); // The answers of the time before.
-            leader.step(inputs_of(&requests));
-            // Both peers have it before this node's own disk does; the second one says nothing new.
-            let is_ack = |input: &Input| matches!(input, Input::Peer { .. });
-            let (acks, own): (Vec<_>, _) =
-                mem::take(&mut leader.answers).into_iter().partition(is_ack);
-            leader.step(own);
-            acks.into_iter().take(1).collect::<Vec<_>>()
+            let cluster = &mut *cluster.borrow_mut();
+            cluster.until(Cluster::is_idle);
+            cluster.inputs[leader] = cluster.batch(size);
+            cluster.awaited = size as usize;
+            let last = Index(cluster.members[leader].view().last().index.0 + size);
+            let completes = |input: &Input| match input {
+                Input::Peer { message, .. } => {
+                    matches!(message, Message::Raft(Raft::Appended { matched, .. }) if *matched == last)
+                }
+                _ => false,
+            };
+            cluster.until(|cluster| cluster.inputs[leader].iter().any(completes));
         })
-        .bench_local_values(|ack| leader.borrow_mut().step(ack));
+        .bench_local_values(|()| {
+            let cluster = &mut *cluster.borrow_mut();
+            // A large batch is applied in a step of its own.
+            while cluster.awaited != 0 {
+                cluster.step(leader);
+            }
+        });
 }
 
-/// A leader whose disk and peers answer at once.
-struct Leader {
-    node: Node,
-    now: Time,
+/// Three members with a server's settings, whose disks and network answer at once.
+struct Cluster {
+    members: [Node; 3],
+    /// What each member gets in its next step.
+    inputs: [Vec<Input>; 3],
     out: Vec<Output>,
-    answers: Vec<Input>,
-    /// What its steps asked of the allocator.
-    allocations: usize,
+    now: Time,
+    rng: Rng,
+    /// The requests that have no reply yet.
+    awaited: usize,
 }
 
-impl Leader {
+impl Cluster {
     fn new() -> Self {
-        // As a server has it.
-        let config = Config {
-            gives_way: true,
-            spares_messages: true,
-            notes: true,
-            lean: true,
-            ..Config::new(NodeId(1), (1..=3).map(NodeId).collect())
-        };
         let now = Time(1_767_225_600_000_000);
-        let node =
-            Node::boot(config, Boot::default(), [7; 32], now).expect("an empty disk is fine");
-        let mut leader = Self {
-            node,
-            now,
-            out: Vec::new(),
-            answers: Vec::new(),
-            allocations: 0,
+        let boot = |id: NodeId| {
+            let config = Config::new(id, MEMBERS.into()).for_server();
+            Node::boot(config, Boot::default(), [id.0 as u8; 32], now)
+                .expect("an empty disk is fine")
         };
-        leader.now = leader.node.deadline();
-        leader.run(Vec::new());
-        // Real clients come from somewhere, and that travels with each of their writes.
-        let address = "10.0.0.1:5000".into();
-        leader.run(vec![Input::ClientOpened {
-            conn: CONN,
-            address,
-        }]);
-        leader.ask(Request::Connect(Connect {
+        let mut cluster = Self {
+            members: MEMBERS.map(boot),
+            inputs: Default::default(),
+            out: Vec::new(),
+            now,
+            rng: Rng::new(7),
+            awaited: 0,
+        };
+        let is_ready = |member: &Node| member.view().machine().initialised();
+        cluster.until(|cluster| cluster.members.iter().all(is_ready));
+        for member in 0..3 {
+            (0..CLIENTS).for_each(|client| cluster.connect(member, client));
+        }
+        let create = |znode| Op::Create {
+            path: path(znode),
+            data: None,
+            acl: vec![Acl::open()],
+            mode: CreateMode::Persistent,
+            stat: false,
+        };
+        let creates = (0..ZNODES).map(|znode| input(0, Request::Write(create(znode))));
+        cluster.ask(0, creates.collect());
+        cluster
+    }
+
+    fn connect(&mut self, member: usize, client: u64) {
+        // The client's address travels with each of its writes.
+        self.inputs[member].push(Input::ClientOpened {
+            conn: ConnId(client),
+            address: format!("10.0.0.{}:5000", 1 + client % MACHINES),
+        });
+        let connect = Request::Connect(Connect {
             read_only: false,
             replaces: None,
             session: Default::default(),
             password: [0; 16],
             timeout_ms: 40_000,
             last_zxid: Index(0),
-        }));
-        let create = leader.create();
-        leader.ask(create);
-        assert!(leader.node.view().machine().tree().count() > 3, "it works");
-        leader
+        });
+        self.ask(member, vec![input(client, connect)]);
     }
 
-    fn term(&self) -> Term {
-        self.node.view().term()
+    fn leader(&self) -> usize {
+        let leader = self.members[0].view().leader().expect("it was elected");
+        leader.0 as usize - 1
     }
 
-    fn create(&self) -> Request {
-        Request::Write(Op::Create {
-            path: "/bench".into(),
-            data: None,
-            acl: vec![Acl::open()],
-            mode: CreateMode::Persistent,
-            stat: false,
-        })
+    /// Writes of one member's clients. Those of one client arrive together, as they do from a socket.
+    fn batch(&mut self, size: u64) -> Vec<Input> {
+        let (first, data) = (self.rng.below(CLIENTS), Bytes::from(vec![7; 200]));
+        let write = |at| {
+            let op = Op::SetData {
+                path: path(self.rng.below(ZNODES)),
+                data: Some(data.clone()),
+                version: -1,
+            };
+            input((first + at * CLIENTS / size) % CLIENTS, Request::Write(op))
+        };
+        (0..size).map(write).collect()
     }
 
-    fn change(&self) -> Request {
-        Request::Write(Op::SetData {
-            path: "/bench".into(),
-            data: Some(Bytes::from(vec![7; 200])),
-            version: -1,
-        })
+    /// Runs a batch on a random member.
+    fn write(&mut self, size: u64) {
+        let (member, batch) = (self.rng.below(3) as usize, self.batch(size));
+        self.ask(member, batch);
     }
 
-    fn ask(&mut self, request: Request) {
-        self.run(vec![Input::Client {
-            conn: CONN,
-            tag: 0,
-            request,
-        }]);
+    /// Runs until these requests to a member are answered.
+    fn ask(&mut self, member: usize, requests: Vec<Input>) {
+        self.awaited += requests.len();
+        self.inputs[member].extend(requests);
+        self.until(Self::is_idle);
     }
 
-    /// One step, then all that follows from it.
-    fn run(&mut self, inputs: Vec<Input>) {
-        self.step(inputs);
-        self.rest();
+    fn is_idle(&self) -> bool {
+        self.awaited == 0 && self.inputs.iter().all(Vec::is_empty)
     }
 
-    fn rest(&mut self) {
-        while !self.answers.is_empty() {
-            let answers = mem::take(&mut self.answers);
-            self.step(answers);
+    /// Steps the members that have something to do. If none has, time jumps to the next deadline.
+    fn until(&mut self, is_done: impl Fn(&Self) -> bool) {
+        while !is_done(self) {
+            let due = |member: usize| match self.inputs[member][..] {
+                [] => self.members[member].deadline().max(self.now),
+                _ => self.now,
+            };
+            let (time, member) = (due(0), 0).min((due(1), 1)).min((due(2), 2));
+            self.now = time;
+            self.step(member);
         }
     }
 
-    fn step(&mut self, inputs: Vec<Input>) {
-        // A microsecond a step: heartbeats come as rarely as they do in truth.
+    fn step(&mut self, member: usize) {
         self.now += Span(1);
-        let before = COUNT.load(Relaxed);
-        self.node.step(self.now, inputs, &mut self.out);
-        self.allocations += COUNT.load(Relaxed) - before;
+        let inputs = mem::take(&mut self.inputs[member]);
+        self.members[member].step(self.now, inputs, &mut self.out);
+        // Like a server, this encodes an append for both followers only once.
+        let mut last_append = None;
         for output in self.out.drain(..) {
             match output {
-                Output::Write { id, .. } => self.answers.push(Input::Written(id)),
-                Output::Save { id, .. } => self.answers.push(Input::Saved(id)),
+                Output::Write { id, .. } => self.inputs[member].push(Input::Written(id)),
+                Output::Save { id, .. } => self.inputs[member].push(Input::Saved(id)),
                 Output::Send { to, message } => {
-                    let Message::Raft(message) = message else {
-                        continue;
+                    let bytes = match (append_key(&message), &mut last_append) {
+                        (None, _) => wire::encode_message(&message),
+                        (Some(key), Some((last, bytes))) if key == *last => Bytes::clone(bytes),
+                        (Some(key), last) => {
+                            last.insert((key, wire::encode_message(&message))).1.clone()
+                        }
                     };
-                    if let Some(message) = reply(message) {
-                        self.answers.push(Input::Peer {
-                            from: to,
-                            message: Message::Raft(message),
-                        });
-                    }
+                    let message = wire::decode_message(&bytes).expect("it was just encoded");
+                    let from = MEMBERS[member];
+                    self.inputs[to.0 as usize - 1].push(Input::Peer { from, message });
+                }
+                Output::Reply { reply, .. } => {
+                    reply.result.expect("every request succeeds");
+                    self.awaited -= 1;
                 }
                 Output::Halt(why) => panic!("{why}"),
                 _ => {}
@@ -243,29 +281,27 @@ impl Leader {
     }
 }
 
-fn reply(message: Raft) -> Option<Raft> {
-    let granted = true;
-    Some(match message {
-        Raft::PreVote { term, round, .. } => Raft::PreVoteReply {
-            term,
-            granted,
-            round,
-        },
-        Raft::Vote { term, .. } => Raft::VoteReply { term, granted },
-        Raft::Append {
-            term,
+/// What distinguishes the appends of one step; `None` for other messages.
+fn append_key(message: &Message) -> Option<(Index, usize, Index)> {
+    match message {
+        Message::Raft(Raft::Append {
             prev,
             entries,
+            commit,
             ..
-        } if !entries.is_empty() || prev.index == Index(0) => Raft::Appended {
-            term,
-            matched: Index(prev.index.0 + entries.len() as u64),
-        },
-        Raft::Heartbeat { term, round, .. } => Raft::HeartbeatReply {
-            term,
-            round,
-            promised: false,
-        },
-        _ => return None,
-    })
+        }) => Some((prev.index, entries.len(), *commit)),
+        _ => None,
+    }
+}
+
+fn path(znode: u64) -> String {
+    format!("/bench-{znode:04}")
+}
+
+fn input(client: u64, request: Request) -> Input {
+    Input::Client {
+        conn: ConnId(client),
+        tag: 0,
+        request,
+    }
 }

@@ -15,7 +15,7 @@ use crate::base::map;
 use crate::base::time::Time;
 use crate::members::Configuration;
 use crate::request::{
-    self, Acl, Error, Identity, List, Listed, Once, Password, Read, ReadKind, Response,
+    self, Acl, Error, Extension, Identity, List, Listed, Once, Password, Read, ReadKind, Response,
 };
 use crate::service::acl;
 use crate::service::command::{
@@ -25,7 +25,7 @@ use crate::service::path;
 use crate::service::session::{Recall, Session, Sessions};
 pub use crate::service::stored::{StoredStat, StoredZnode};
 use crate::service::tree::{Facts, Record, Tree, Znode};
-use crate::service::znode_write::ZnodeWrite;
+use crate::service::znode_write::{ZnodeOp, ZnodeWrite};
 
 mod cleaning;
 mod extended;
@@ -76,6 +76,14 @@ pub(crate) struct Constants {
     pub(crate) features: u32,
     /// The greatest number of elements in a path.
     pub(crate) max_depth: u32,
+}
+
+/// A client's write, in each form that a log entry can give it.
+enum Write<'a> {
+    Plain(&'a WriteRequest),
+    Extended(&'a WriteRequest, &'a [Extension]),
+    /// An operation borrowed from the log, and memory for the path of its first change.
+    Borrowed(&'a ZnodeOp<'a>, String),
 }
 
 impl Machine {
@@ -140,25 +148,9 @@ impl Machine {
         changes: &mut Vec<Change>,
         spare: String,
     ) -> Applied {
-        let &ZnodeWrite {
-            session,
-            epoch,
-            number,
-            ..
-        } = write;
-        if !self.sessions.begin_write(session, epoch, number) {
-            return Applied::Nothing;
-        }
-        let mut transaction = self.transaction(moment, session, ids, changes);
-        transaction.spare = spare;
-        let result = transaction.znode_op(&write.op);
-        self.tree.sweep_acls();
-        Applied::Wrote {
-            session,
-            epoch,
-            number,
-            result,
-        }
+        let attachment = (write.session, write.epoch, write.number);
+        let write = Write::Borrowed(&write.op, spare);
+        self.write(moment, attachment, ids, write, changes)
     }
 
     fn run(
@@ -202,10 +194,8 @@ impl Machine {
                 ref ids,
                 ref request,
             } => {
-                if !self.sessions.begin_write(session, epoch, number) {
-                    return Applied::Nothing;
-                }
-                self.write(moment, (session, epoch, number), ids, request, changes)
+                let attachment = (session, epoch, number);
+                self.write(moment, attachment, ids, Write::Plain(request), changes)
             }
             Command::Reconfigure { origin, request } => {
                 if !self.initialised() || !self.sessions.take_ticket(*origin) {
@@ -525,26 +515,42 @@ impl Machine {
         }
     }
 
-    /// Runs a client's request, named by its session, its epoch and its number.
+    /// Runs a client's write, named by its session, its epoch and its number. Every write passes through here.
     fn write(
         &mut self,
         moment: (Index, u64),
         (session, epoch, number): (SessionId, Index, u64),
         ids: &[Identity],
-        request: &WriteRequest,
+        write: Write<'_>,
         changes: &mut Vec<Change>,
     ) -> Applied {
-        let result = match request {
-            WriteRequest::Op(op) => self.transaction(moment, session, ids, changes).op(op),
-            WriteRequest::Multi(ops) => {
+        if !self.sessions.begin_write(session, epoch, number) {
+            return Applied::Nothing;
+        }
+        let result = match write {
+            Write::Borrowed(op, spare) => {
+                let mut transaction = self.transaction(moment, session, ids, changes);
+                transaction.spare = spare;
+                transaction.znode_op(op)
+            }
+            Write::Extended(request, extensions) => {
+                let transaction = self.transaction(moment, session, ids, changes);
+                extended::run(transaction, request, extensions)
+            }
+            Write::Plain(WriteRequest::Op(op)) => {
+                self.transaction(moment, session, ids, changes).op(op)
+            }
+            Write::Plain(WriteRequest::Multi(ops)) => {
                 Ok(self.transaction(moment, session, ids, changes).multi(ops))
             }
-            WriteRequest::Once(once) => self.once(moment, session, ids, once, changes),
-            WriteRequest::Close => {
+            Write::Plain(WriteRequest::Once(once)) => {
+                self.once(moment, session, ids, once, changes)
+            }
+            Write::Plain(WriteRequest::Close) => {
                 self.end(moment, session, changes);
                 Ok(Response::Closed)
             }
-            WriteRequest::Reconfig(request) => {
+            Write::Plain(WriteRequest::Reconfig(request)) => {
                 let asker = Asker::Client {
                     session,
                     epoch,
@@ -553,6 +559,7 @@ impl Machine {
                 return self.reconfig(moment.0, asker, ids, request);
             }
         };
+        self.tree.sweep_acls();
         Applied::Wrote {
             session,
             epoch,

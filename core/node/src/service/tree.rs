@@ -168,7 +168,7 @@ impl Tree {
     #[must_use]
     pub fn count_below(&self, path: &str) -> u64 {
         let prefix = path::prefix(path).into_owned();
-        let behind = match prefix.strip_suffix('/') {
+        let end = match prefix.strip_suffix('/') {
             // '0' is the byte after the slash, so this key ends the subtree's part of the level.
             Some(own) if path != "/" => alloc::format!("{own}0"),
             _ => return self.count().saturating_sub(1),
@@ -181,7 +181,7 @@ impl Tree {
                     rest: rest.as_bytes(),
                 })
             };
-            match rank(&behind) - rank(&prefix) {
+            match rank(&end) - rank(&prefix) {
                 // Each level of a subtree has a znode if a deeper level has one.
                 0 => break,
                 count => total += count as u64,
@@ -354,15 +354,15 @@ impl Tree {
         (acl == acls::OPEN || self.acl(acl).is_some()) && self.put(record).is_none()
     }
 
-    /// The records after `behind`, or all records.
-    pub(crate) fn records(&self, behind: Option<Key<'_>>) -> impl Iterator<Item = &Record> {
-        let from = behind.unwrap_or(Key {
+    /// The records after the key `after`, or all records.
+    pub(crate) fn records(&self, after: Option<Key<'_>>) -> impl Iterator<Item = &Record> {
+        let from = after.unwrap_or(Key {
             first: 0,
             rest: &[],
         });
         self.znodes
             .range(from)
-            .skip_while(move |record| behind == Some(record.key()))
+            .skip_while(move |record| after == Some(record.key()))
     }
 
     /// Inserts a record, and returns the earlier record of the same path. A znode never changes its owner.

@@ -1,4 +1,5 @@
-//! A `Command::Write` that creates, changes or deletes one znode, borrowed from the log.
+//! A `Command::Write` that creates, changes or deletes one znode, borrowed from the log. It is only another way to
+//! decode the command: `Machine::write` and `Transaction` apply the same rules to both forms.
 
 use alloc::vec::Vec;
 

@@ -18,7 +18,7 @@ use crate::wire::message::Message;
 /// A message to another member, as bytes.
 #[must_use]
 pub fn encode_message(message: &Message) -> Bytes {
-    bulk::write(message).unwrap_or_else(|| encoded(format::MESSAGE, message))
+    encoded(format::MESSAGE, message)
 }
 
 /// The opposite of `encode_message`.

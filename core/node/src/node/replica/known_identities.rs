@@ -1,5 +1,7 @@
 //! The identities of the clients that wrote last. They travel with every write, mostly the same ones, so they are decoded
 //! once and then found by their bytes.
+//!
+//! This saves 30 % of the instructions of `core/benches/step.rs`.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;

@@ -3,13 +3,29 @@
 use alloc::vec::Vec;
 use core::slice;
 
-use super::Machine;
+use super::{Machine, Transaction, Write};
 use crate::base::id::Index;
 use crate::base::time::Time;
 use crate::request::{Acl, Error, Extension, Identity, Read, Response};
 use crate::service::acl;
 use crate::service::command::{Applied, Change, Command, WriteRequest};
 use crate::service::tree::Life;
+
+/// Runs a request whose operations have these extensions.
+pub(super) fn run(
+    transaction: Transaction<'_>,
+    request: &WriteRequest,
+    extensions: &[Extension],
+) -> Result<Response, Error> {
+    match request {
+        WriteRequest::Op(op) => transaction
+            .all(slice::from_ref(op), extensions)
+            .pop()
+            .unwrap_or(Err(Error::BadArguments)),
+        WriteRequest::Multi(ops) => Ok(Response::Multi(transaction.all(ops, extensions))),
+        _ => Err(Error::BadArguments),
+    }
+}
 
 impl Machine {
     /// Applies a `Directive::ExtendedWrite`, as [`Machine::apply`] does an ordinary write.
@@ -31,25 +47,8 @@ impl Machine {
         else {
             return Applied::Nothing;
         };
-        if !self.sessions.begin_write(session, epoch, number) {
-            return Applied::Nothing;
-        }
-        let transaction = self.transaction((index, stamp.as_ms()), session, ids, changes);
-        let result = match request {
-            WriteRequest::Op(op) => transaction
-                .all(slice::from_ref(op), extensions)
-                .pop()
-                .unwrap_or(Err(Error::BadArguments)),
-            WriteRequest::Multi(ops) => Ok(Response::Multi(transaction.all(ops, extensions))),
-            _ => Err(Error::BadArguments),
-        };
-        self.tree.sweep_acls();
-        Applied::Wrote {
-            session,
-            epoch,
-            number,
-            result,
-        }
+        let (moment, write) = ((index, stamp.as_ms()), Write::Extended(request, extensions));
+        self.write(moment, (session, epoch, number), ids, write, changes)
     }
 
     /// Applies the filters of these reads to their result, which must come from this state.

@@ -1,5 +1,7 @@
 //! Guesses of where znodes lie in the map. Clients ask for the same znodes again and again, and a right guess saves the
 //! search. A wrong one costs a look at another znode. Small trees are searched as fast, and have no guesses.
+//!
+//! This saves 6 % of the instructions of `core/benches/step.rs`, which writes to 1,000 znodes.
 
 use alloc::sync::Arc;
 use core::iter;

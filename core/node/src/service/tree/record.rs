@@ -171,13 +171,13 @@ impl Record {
         let data = self.data();
         let numbers = numbers_of(facts, data);
         let data = data.unwrap_or_default();
-        let (kept, behind) = (self.front().len(), self.0.len() - data.len());
+        let (kept, data_at) = (self.front().len(), self.0.len() - data.len());
         match Arc::get_mut(&mut self.0) {
-            Some(bytes) if behind - kept == numbers.bytes().len() => {
-                fill(&mut bytes[kept..behind], &[numbers.bytes()]);
+            Some(bytes) if data_at - kept == numbers.bytes().len() => {
+                fill(&mut bytes[kept..data_at], &[numbers.bytes()]);
             }
             _ => {
-                let data = &self.0[behind..];
+                let data = &self.0[data_at..];
                 *self = Self::joined([self.front(), numbers.bytes(), data, &[]]);
             }
         }
@@ -306,9 +306,9 @@ impl Item for Owned {
 /// Writes the pieces one after another. They are as long as `bytes`.
 fn fill(mut bytes: &mut [u8], pieces: &[&[u8]]) {
     for piece in pieces {
-        let (place, behind) = bytes.split_at_mut(piece.len());
+        let (place, rest) = bytes.split_at_mut(piece.len());
         place.copy_from_slice(piece);
-        bytes = behind;
+        bytes = rest;
     }
 }
 
