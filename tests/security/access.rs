@@ -155,7 +155,7 @@ fn request_to(route: &str) -> String {
 async fn try_route(caller: &Caller, request: &str) -> (bool, String) {
     let (status, answer) = caller.http(request, "").await;
     assert!(status < 500 && status != 405, "{request}: {answer}");
-    let lacks_certificate = status == 400 && answer.contains("asks for the certificate");
+    let lacks_certificate = status == 400 && answer.contains("requires a client certificate");
     (!matches!(status, 401 | 403) && !lacks_certificate, answer)
 }
 

@@ -182,8 +182,8 @@ fn members_have_their_own_stores_and_must_be_named_by_their_certificates() {
         ))
     };
     assert!(read("http").contains("requires TLS"));
-    assert!(read("https").contains("asks for the certificate"));
-    assert!(!read("--cert member1.pem https").contains("asks for the certificate"));
+    assert!(read("https").contains("requires a client certificate"));
+    assert!(!read("--cert member1.pem https").contains("requires a client certificate"));
 }
 
 #[test]

@@ -24,7 +24,7 @@ const FOLLOWED: [&str; 13] = [
     "replace-a-lost-disk",
     "restore-a-backup",
     "save-the-writes-of-a-halted-member",
-    "zookeepers-way",
+    "with-zookeepers-reconfig",
 ];
 
 #[test]
@@ -74,7 +74,7 @@ fn a_learner_is_added_and_promoted() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_member_is_added_by_reconfig() {
-    unnoticed(|_| {}, "zookeepers-way", &[1, 2, 3, 4]);
+    unnoticed(|_| {}, "with-zookeepers-reconfig", &[1, 2, 3, 4]);
 }
 
 #[test]

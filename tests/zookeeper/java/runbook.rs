@@ -12,7 +12,7 @@ use self::clients::{Clients, Outcome};
 use self::machines::{Machines, Site, runbook};
 use crate::zookeeper::migration::runtime;
 
-const SWAP: &str = "swap-the-program";
+const SWAP: &str = "swap-the-binary";
 const MIRROR: &str = "follow-and-take-over";
 const BACK: &str = "back-to-zookeeper";
 

@@ -441,7 +441,7 @@ mod tests {
         assert_eq!(left, [tables("/"), tables("/a"), tables("/a/b")].concat());
         all.forget(ConnId(1));
         all.forget(ConnId(3));
-        assert!(all.is_empty() && all.by_conn.len() == 0);
+        assert!(all.is_empty() && all.by_conn.is_empty());
         assert_eq!(clone.len(), 18);
     }
 }

@@ -19,7 +19,6 @@ mod wire;
 use core::net::SocketAddr;
 use core::ops::RangeInclusive;
 use core::time::Duration;
-use std::io::{self, IsTerminal};
 use std::net::ToSocketAddrs;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -27,13 +26,14 @@ use std::process::ExitCode;
 use anyhow::{Context, bail};
 use clap::builder::TypedValueParser;
 use hdrhistogram::Histogram;
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::ProgressBar;
 use serde_json::{Value, json};
 
 use self::floor::Floor;
 use self::link::Link;
 use self::load::Stage;
 use self::wire::{Session, Template};
+use crate::cli::console::progress::styled_progress;
 
 /// Limit on the wait for a reply while the znodes are created.
 const SETUP_SILENCE: Duration = Duration::from_secs(10);
@@ -188,7 +188,7 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
         floor: floor.as_ref(),
         seed: args.seed,
     };
-    let bar = progress_bar(args.seconds);
+    let bar = styled_progress(Some(args.seconds.as_millis() as u64), "{bar:40} {msg}");
     let figures =
         load::run(&plan, &mut |stage| show(&bar, &stage)).context("the benchmark failed")?;
     bar.finish_and_clear();
@@ -366,14 +366,6 @@ fn seconds(text: &str) -> Result<Duration, String> {
         .parse()
         .map_err(|_| format!("{text} is not a number of seconds"))?;
     Duration::try_from_secs_f64(seconds).map_err(|error| error.to_string())
-}
-
-fn progress_bar(span: Duration) -> ProgressBar {
-    if !io::stderr().is_terminal() {
-        return ProgressBar::hidden();
-    }
-    let style = ProgressStyle::with_template("{bar:40} {msg}").expect("the template is constant");
-    ProgressBar::new(span.as_millis() as u64).with_style(style)
 }
 
 fn show(bar: &ProgressBar, stage: &Stage) {

@@ -2,7 +2,6 @@
 //! invariants after each event. The last line of output is JSON.
 
 mod find;
-mod progress;
 mod regions;
 mod speed;
 
@@ -21,7 +20,7 @@ use otterkeeper_sim::sim::swarm::{Options, Outcome, Profile, Reached, run_seed};
 use otterkeeper_sim::trace::wire::encode_trace;
 use serde_json::{Map, Value, json};
 
-use self::progress::progress;
+use crate::cli::console::progress::styled_progress;
 use crate::cli::console::terminal::print_error;
 
 /// Run simulated clusters in virtual time, with random faults derived from seeds, and check invariants.
@@ -101,8 +100,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     };
     let started = Instant::now();
     let mut tally = Tally::default();
-    let bar = progress(
-        args.seeds,
+    let bar = styled_progress(
+        Some(args.seeds),
         "{bar:40} {pos}/{len} seeds, {elapsed} elapsed, {eta} left",
     );
     swarm(&args, &options, |outcome| {
@@ -206,8 +205,8 @@ fn record(seed: u64, options: &Options, path: &PathBuf) -> anyhow::Result<()> {
 fn shrink(seed: u64, options: &Options, path: &PathBuf) -> anyhow::Result<()> {
     let case = Case::of_seed(seed, options)
         .context("the run fails only with its original random faults; use --trace instead")?;
-    let bar = progress(
-        Case::RUNS.into(),
+    let bar = styled_progress(
+        Some(Case::RUNS.into()),
         "{bar:40} {pos}/{len} runs, {msg} faults left",
     );
     let small = case.shrink(Case::RUNS, |runs, faults| {

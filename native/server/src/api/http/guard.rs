@@ -114,16 +114,14 @@ fn admit(
     };
     if proof.binding.is_none() && !allows_plain {
         return Err(
-            "this port takes TLS alone: use https:// or wss://, or pass --tls-ca on the command line",
+            "this port requires TLS: use https:// or wss://, or pass --tls-ca on the command line",
         );
     }
     let needs = security.client_certificates == ClientCertificates::Need
         && proof.binding.is_some()
         && !matches!(access, Some(Access::Peer | Access::Health));
     match needs && proof.subject.is_none() && !proof.is_member {
-        true => Err(
-            "this port asks for the certificate of a client: pass --tls-cert on the command line",
-        ),
+        true => Err("this port requires a client certificate: pass --tls-cert on the command line"),
         false => Ok(()),
     }
 }
@@ -293,7 +291,7 @@ async fn may_see_everything(
         running(site)?.with_view(|view| {
             // This applies `enforce-auth`.
             view.identities(&caller.address, &caller.verified, &caller.proofs)
-                .map_err(|error| Refusal::of(error, "the header Authorization"))?;
+                .map_err(|error| Refusal::of(error, "the Authorization header"))?;
             clearance.covers(view.machine()).map(|()| clearance)
         })
     })

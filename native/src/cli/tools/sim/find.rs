@@ -8,7 +8,7 @@ use clap::builder::PossibleValuesParser;
 use otterkeeper_sim::scenario::{Search, Wanted};
 use serde_json::json;
 
-use super::progress::progress;
+use crate::cli::console::progress::styled_progress;
 
 /// Number of events between two updates of the progress bar.
 const SLICE: u64 = 20_000;
@@ -26,8 +26,8 @@ pub(super) fn find(
 ) -> anyhow::Result<ExitCode> {
     let wanted: Wanted = wanted.parse().map_err(|wrong: String| anyhow!(wrong))?;
     let mut search = Search::new(wanted, nodes, from);
-    let bar = progress(
-        wanted.seeds(),
+    let bar = styled_progress(
+        Some(wanted.seeds()),
         "{bar:40} {pos}/{len} seeds, {elapsed} elapsed",
     );
     while !search.advance(SLICE) {
