@@ -132,8 +132,8 @@ fn limits_of_connections_are_named() {
     for limit in ["--connections", "--connections-per-address"] {
         let cluster = Cluster::start_with(1, &[limit, "1"]);
         let _only = Socket::with_session(&cluster);
-        says(&cluster, &["get", "/"], 3, &format!("{limit} permits"));
-        says(&cluster, &["create", "/a"], 3, &format!("{limit} permits"));
+        says(&cluster, &["get", "/"], 3, &format!("{limit} limit"));
+        says(&cluster, &["create", "/a"], 3, &format!("{limit} limit"));
     }
 }
 

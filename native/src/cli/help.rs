@@ -162,7 +162,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use clap::{CommandFactory, FromArgMatches};
-    use otterkeeper_sim::base::words::split;
+    use otterkeeper_node::base::words::split;
 
     use super::*;
     use crate::cli::Cli;

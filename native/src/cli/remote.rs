@@ -13,7 +13,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use otterkeeper_client::{Client, ClientError, ConnectOptions};
-use otterkeeper_sim::request::{Error, Request};
+use otterkeeper_node::request::{Error, Request};
 use serde_json::json;
 
 use self::advice::{explain, explain_client};

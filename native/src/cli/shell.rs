@@ -9,8 +9,8 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
 use otterkeeper_client::SessionEvent;
-use otterkeeper_sim::base::words::split;
-use otterkeeper_sim::request::{Request, WatchKind, WatchMode};
+use otterkeeper_node::base::words::split;
+use otterkeeper_node::request::{Request, WatchKind, WatchMode};
 
 use self::line_reader::{Terminal, Typed};
 use super::args::misused::in_a_line;

@@ -7,8 +7,8 @@ use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use super::access::{ephemerals, get_acl, quota, set_acl, whoami};
 use super::cluster::{config, reconfig};
 use super::console::failure::Failure;
-use super::copying::{diff, export, import};
 use super::data::{create, delete, edit, explain, get, ls, multi, set, stat, tree};
+use super::migration::{diff, export, import};
 use super::remote::{Remote, Session};
 use super::tools::sync;
 

@@ -303,7 +303,7 @@ fn cargo(arguments: &[&str]) -> Result<(), String> {
             cargo(&[&["build", "-p", package], rest].concat())
         }
         ["fuzz", "run", target, ..] => exists(format!("tests/fuzz/targets/{target}.rs")),
-        [verb @ ("build" | "run" | "test"), rest @ ..] => {
+        [verb @ ("bench" | "build" | "run" | "test"), rest @ ..] => {
             let after = |flag: &str| {
                 let place = rest.iter().position(|argument| *argument == flag)?;
                 rest.get(place + 1).copied()

@@ -1,8 +1,8 @@
 //! `getEphemerals`: lists ephemeral znodes. In a shell these are those of its session, as in zkCli. A session of one
 //! command has none, so outside a shell it shows those of all sessions.
 
-use otterkeeper_sim::base::id::SessionId;
-use otterkeeper_sim::request::{ReadKind, Reply, Response};
+use otterkeeper_node::base::id::SessionId;
+use otterkeeper_node::request::{ReadKind, Reply, Response};
 
 use crate::cli::args::values::session_id;
 use crate::cli::console::failure::Failure;

@@ -1,7 +1,7 @@
 //! `getAcl` and `acl get`: print the ACL of a znode.
 
-use otterkeeper_sim::request::{ReadKind, Response};
-use otterkeeper_sim::service::acl;
+use otterkeeper_node::request::{ReadKind, Response};
+use otterkeeper_node::service::acl;
 
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;

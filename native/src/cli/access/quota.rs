@@ -3,9 +3,9 @@
 
 use std::process::ExitCode;
 
-use otterkeeper_sim::request::{Acl, CreateMode, Error, Op, ReadKind, Request, Response};
-use otterkeeper_sim::service::path;
-use otterkeeper_sim::service::quota::{Limits, Usage, limits_path, of_limits, stats_path};
+use otterkeeper_node::request::{Acl, CreateMode, Error, Op, ReadKind, Request, Response};
+use otterkeeper_node::service::path;
+use otterkeeper_node::service::quota::{Limits, Usage, limits_path, of_limits, stats_path};
 
 use serde_json::json;
 

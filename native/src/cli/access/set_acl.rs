@@ -1,8 +1,8 @@
 //! `setAcl` and `acl set`: replace the ACL of a znode, or of a whole subtree.
 
+use otterkeeper_node::request::{Acl, Op, Request, Response};
+use otterkeeper_node::service::acl;
 use otterkeeper_server::security::login::schemes::Algorithm;
-use otterkeeper_sim::request::{Acl, Op, Request, Response};
-use otterkeeper_sim::service::acl;
 
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;

@@ -1,6 +1,6 @@
 //! `whoami`: prints the identities of this client.
 
-use otterkeeper_sim::request::{Request, Response};
+use otterkeeper_node::request::{Request, Response};
 
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
-use otterkeeper_sim::config::MAX_REQUEST_BYTES;
+use otterkeeper_node::config::MAX_REQUEST_BYTES;
 use serde_json::{Value, json};
 
 use crate::cli::console::failure::Failure;

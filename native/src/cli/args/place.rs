@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::error::ErrorKind;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::node::Inheritance;
 use otterkeeper_server::os;
 use otterkeeper_server::settings::{Settings, Surroundings, ZooCfg};
 use otterkeeper_server::storage::new_cluster;
-use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::node::Inheritance;
 
 /// The files with a server's settings.
 #[derive(clap::Args, Clone)]

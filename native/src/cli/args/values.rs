@@ -1,8 +1,8 @@
 //! Parsers of the values that several commands take: addresses, paths of znodes, and session ids.
 
+use otterkeeper_node::base::id::SessionId;
+use otterkeeper_node::service::path;
 use otterkeeper_server::os::address::host_port;
-use otterkeeper_sim::base::id::SessionId;
-use otterkeeper_sim::service::path;
 
 /// Parses `HOST:PORT`.
 pub(crate) fn server(text: &str) -> Result<String, String> {

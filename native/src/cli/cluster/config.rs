@@ -1,7 +1,7 @@
 //! `config`: shows the members in ZooKeeper's format.
 
-use otterkeeper_sim::request::{ReadKind, Response};
-use otterkeeper_sim::service::path;
+use otterkeeper_node::request::{ReadKind, Response};
+use otterkeeper_node::service::path;
 
 use crate::cli::console::failure::Failure;
 use crate::cli::remote::Session;

@@ -10,10 +10,10 @@ use std::process::ExitCode;
 use anyhow::anyhow;
 use axum::body::HttpBody;
 use axum::http::Request;
-use otterkeeper_sim::base::time::Time;
-use otterkeeper_sim::flight::wire::{Pieces, Records, begin};
-use otterkeeper_sim::flight::{Piece, Recorder};
-use otterkeeper_sim::wire::format::FLIGHT;
+use otterkeeper_node::base::time::Time;
+use otterkeeper_node::flight::wire::{Pieces, Records, begin};
+use otterkeeper_node::flight::{Piece, Recorder};
+use otterkeeper_node::wire::format::FLIGHT;
 use tokio::time::timeout;
 
 use super::admin::survey::{Answer, survey};
@@ -176,9 +176,9 @@ fn check(bytes: &[u8]) -> anyhow::Result<Saved> {
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_sim::base::id::NodeId;
-    use otterkeeper_sim::base::time::Span;
-    use otterkeeper_sim::flight::wire::put_piece;
+    use otterkeeper_node::base::id::NodeId;
+    use otterkeeper_node::base::time::Span;
+    use otterkeeper_node::flight::wire::put_piece;
 
     use super::*;
 

@@ -3,8 +3,8 @@
 use otterkeeper_server::os::text_file;
 use std::path::PathBuf;
 
-use otterkeeper_sim::base::id::Index;
-use otterkeeper_sim::request::{Reconfig, Request, Response};
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::request::{Reconfig, Request, Response};
 
 use crate::cli::args::payload::contents;
 use crate::cli::console::failure::Failure;

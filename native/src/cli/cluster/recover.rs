@@ -9,6 +9,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, anyhow, bail};
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::members::{Member, MemberRole};
+use otterkeeper_node::node::Inheritance;
+use otterkeeper_node::request::Identity;
+use otterkeeper_node::service::acl::SUPER;
 use otterkeeper_server::driver::Clock;
 use otterkeeper_server::os;
 use otterkeeper_server::os::atomic_file::AtomicFile;
@@ -17,11 +22,6 @@ use otterkeeper_server::storage::files::Patience;
 use otterkeeper_server::storage::identity::{self, Cluster, DataDir, RandomId};
 use otterkeeper_server::storage::new_cluster::{self, NEXT_STEPS};
 use otterkeeper_server::storage::store::Store;
-use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::members::{Member, MemberRole};
-use otterkeeper_sim::node::Inheritance;
-use otterkeeper_sim::request::Identity;
-use otterkeeper_sim::service::acl::SUPER;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 

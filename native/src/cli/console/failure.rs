@@ -3,7 +3,7 @@
 use std::io;
 
 use otterkeeper_client::ClientError;
-use otterkeeper_sim::request::Error;
+use otterkeeper_node::request::Error;
 
 /// Exit code if an operation failed or the connection was lost.
 pub(crate) const FAILED: u8 = 1;

@@ -4,7 +4,7 @@
 use std::process::ExitCode;
 
 use otterkeeper_client::unique;
-use otterkeeper_sim::recipe::lock::{Kind, Lock};
+use otterkeeper_node::recipe::lock::{Kind, Lock};
 
 use super::lock::{Guarded, name, place};
 use crate::cli::remote::Remote;

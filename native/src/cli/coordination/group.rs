@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use bytes::Bytes;
 use otterkeeper_client::{ClientError, unique};
-use otterkeeper_sim::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
+use otterkeeper_node::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
 use serde_json::json;
 
 use super::lock::place;

@@ -8,10 +8,10 @@ use std::process::ExitCode;
 
 use bytes::Bytes;
 use otterkeeper_client::{ClientError, Running, unique};
-use otterkeeper_sim::base::id::Index;
-use otterkeeper_sim::recipe::lock::{Kind, Lock, LockEvent};
-use otterkeeper_sim::request::Listed;
-use otterkeeper_sim::service::path;
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent};
+use otterkeeper_node::request::Listed;
+use otterkeeper_node::service::path;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::job::{self, Job, cannot_run, exit_code};

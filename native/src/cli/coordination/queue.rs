@@ -6,11 +6,11 @@ use std::process::{ExitCode, Stdio};
 
 use bytes::Bytes;
 use otterkeeper_client::{ClientError, Running};
-use otterkeeper_sim::base::id::Index;
-use otterkeeper_sim::recipe::queue::{
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::recipe::queue::{
     Consumer, ConsumerEvent, LAST_PRIORITY, Producer, ProducerEvent,
 };
-use otterkeeper_sim::request::{Error, Listed};
+use otterkeeper_node::request::{Error, Listed};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::time::{Instant, sleep_until, timeout};

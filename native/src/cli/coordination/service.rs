@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use otterkeeper_client::{ServiceEvent, ServiceWatch};
-use otterkeeper_sim::recipe::group::GroupMember;
+use otterkeeper_node::recipe::group::GroupMember;
 use serde_json::json;
 use tokio::time::timeout;
 

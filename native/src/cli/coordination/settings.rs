@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use otterkeeper_sim::recipe::settings::{Settings, Update, Written};
-use otterkeeper_sim::request::Error;
-use otterkeeper_sim::service::path;
+use otterkeeper_node::recipe::settings::{Settings, Update, Written};
+use otterkeeper_node::request::Error;
+use otterkeeper_node::service::path;
 use serde_json::{Value, json};
 
 use super::lock::place;

@@ -1,10 +1,10 @@
 //! `create` and `put`: create a znode. On the command line, `create` keeps an ephemeral znode until it is stopped.
 
 use otterkeeper_client::ClientError;
-use otterkeeper_sim::request::{
+use otterkeeper_node::request::{
     Acl, CreateMode, Error, MAX_TTL_MS, Op, ReadKind, Reply, Request, Response,
 };
-use otterkeeper_sim::service::path;
+use otterkeeper_node::service::path;
 
 use crate::cli::access::set_acl::{AclList, list};
 use crate::cli::args::payload::{Source, StandardInput};

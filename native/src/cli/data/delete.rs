@@ -1,6 +1,6 @@
 //! `delete` and `deleteall`: delete a znode, or a whole subtree.
 
-use otterkeeper_sim::request::{Error, Op, Request, Response};
+use otterkeeper_node::request::{Error, Op, Request, Response};
 
 use serde_json::json;
 

@@ -6,8 +6,8 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 
-use otterkeeper_sim::request::{Error, Op, ReadKind, Response};
-use otterkeeper_sim::service::path;
+use otterkeeper_node::request::{Error, Op, ReadKind, Response};
+use otterkeeper_node::service::path;
 use tokio::process::Command;
 
 use crate::cli::args::values::znode;

@@ -3,8 +3,8 @@
 use core::time::Duration;
 use std::time::UNIX_EPOCH;
 
-use otterkeeper_sim::base::id::{Index, SessionId};
-use otterkeeper_sim::request::{
+use otterkeeper_node::base::id::{Index, SessionId};
+use otterkeeper_node::request::{
     ChangeKind, ChangeRecord, CreateMode, Explained, Moment, Request, Response, SessionStatus,
     Subject,
 };

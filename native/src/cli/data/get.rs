@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use core::fmt::Write;
 
-use otterkeeper_sim::request::{Read, ReadKind, Request, Response};
+use otterkeeper_node::request::{Read, ReadKind, Request, Response};
 
 use crate::cli::args::payload::is_text;
 use crate::cli::args::values::present_znode;

@@ -3,8 +3,8 @@
 use core::time::Duration;
 use std::time::UNIX_EPOCH;
 
-use otterkeeper_sim::base::id::SessionId;
-use otterkeeper_sim::request::{Error, Listed, ReadKind, Response};
+use otterkeeper_node::base::id::SessionId;
+use otterkeeper_node::request::{Error, Listed, ReadKind, Response};
 use serde_json::json;
 
 use crate::cli::args::values::present_znode;

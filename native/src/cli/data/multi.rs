@@ -6,9 +6,9 @@ use std::path::PathBuf;
 
 use clap::{CommandFactory, Parser};
 use otterkeeper_client::culprit;
+use otterkeeper_node::base::words::split;
+use otterkeeper_node::request::{Op, Request, Response};
 use otterkeeper_server::os::text_file;
-use otterkeeper_sim::base::words::split;
-use otterkeeper_sim::request::{Op, Request, Response};
 use serde_json::json;
 
 use super::delete::{self, failed};

@@ -1,6 +1,6 @@
 //! `set`: replaces the data of a znode.
 
-use otterkeeper_sim::request::{Op, Response};
+use otterkeeper_node::request::{Op, Response};
 
 use crate::cli::args::payload::{Source, StandardInput};
 use crate::cli::args::values::znode;

@@ -1,6 +1,6 @@
 //! `stat`: prints the Stat of a znode.
 
-use otterkeeper_sim::request::{Error, ReadKind, Response};
+use otterkeeper_node::request::{Error, ReadKind, Response};
 
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;

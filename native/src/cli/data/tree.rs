@@ -1,7 +1,7 @@
 //! `tree`: draws a subtree.
 
-use otterkeeper_sim::base::id::SessionId;
-use otterkeeper_sim::service::path;
+use otterkeeper_node::base::id::SessionId;
+use otterkeeper_node::service::path;
 use serde_json::json;
 
 use crate::cli::args::values::present_znode;

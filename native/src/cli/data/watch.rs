@@ -7,9 +7,9 @@ use std::process::{ExitCode, Stdio};
 
 use bytes::Bytes;
 use otterkeeper_client::SessionEvent;
-use otterkeeper_sim::base::id::Index;
-use otterkeeper_sim::request::{Error, ReadKind, Request, Response, WatchEvent, WatchMode};
-use otterkeeper_sim::wire::json;
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::request::{Error, ReadKind, Request, Response, WatchEvent, WatchMode};
+use otterkeeper_node::wire::json;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt;
 

@@ -1,7 +1,7 @@
 //! The client's error texts with advice for the command line: the flags and commands that help.
 
 use otterkeeper_client::{Client, ClientError};
-use otterkeeper_sim::request::Error;
+use otterkeeper_node::request::Error;
 
 /// The text of a server's error about the znode at `path`, with advice.
 pub(crate) fn explain(error: Error, path: &str) -> String {

@@ -1,7 +1,7 @@
 //! Lists of znodes with their Stats, page by page.
 
-use otterkeeper_sim::request::{Error, List, Listed, ReadKind, Request, Response, Stat};
-use otterkeeper_sim::service::path;
+use otterkeeper_node::request::{Error, List, Listed, ReadKind, Request, Response, Stat};
+use otterkeeper_node::service::path;
 use serde_json::json;
 
 use super::Session;

@@ -3,9 +3,9 @@
 mod output;
 
 use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
-use otterkeeper_sim::base::id::Index;
-use otterkeeper_sim::request::{Error, Op, Read, ReadKind, Reply, Request, Response};
-use otterkeeper_sim::service::path;
+use otterkeeper_node::base::id::Index;
+use otterkeeper_node::request::{Error, Op, Read, ReadKind, Reply, Request, Response};
+use otterkeeper_node::service::path;
 
 pub(crate) use self::output::name;
 use super::Remote;

@@ -1,6 +1,6 @@
 //! `sync`: waits until the server has caught up.
 
-use otterkeeper_sim::request::Request;
+use otterkeeper_node::request::Request;
 
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;

@@ -282,7 +282,7 @@ mod tests {
             ("RULE:[:$1]", "must be a number"),
             ("RULE:[1:$2]", "only to $0 to $1"),
             ("RULE:[1:$1]s/a/$1/", "only to $0 to $0"),
-            ("DEFAULT RULE:[1:$1]([)", "the rule RULE:[1:$1]([):"),
+            ("DEFAULT RULE:[1:$1]([)", "invalid rule RULE:[1:$1]([):"),
             ("RULE:[1:$1]s/(?=a)//", "look-around"),
         ] {
             let error = rules.parse::<Rules>().unwrap_err();

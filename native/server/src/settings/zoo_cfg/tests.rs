@@ -205,7 +205,7 @@ fn refusals_name_the_line_and_can_be_overridden_by_key() {
         ("zookeeper.enforce.auth.enabled=true", "is unknown"),
         ("clientPort=65536", "must be a port"),
         ("tickTime=soon", "must be a number"),
-        ("jute.maxbuffer=0x7fffffff", "--request-bytes 2147483647"),
+        ("jute.maxbuffer=0x7fffffff", "--request-bytes to 2147483647"),
         ("server.-1=d:1:2", "non-negative"),
         ("server.4=0.0.0.0:1:2", "wildcard"),
         ("server.4=d:1:2|e:1:2", "several addresses"),

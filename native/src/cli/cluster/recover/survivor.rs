@@ -5,15 +5,15 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, bail};
+use otterkeeper_node::base::id::LogId;
+use otterkeeper_node::base::time::Time;
+use otterkeeper_node::members::Configuration;
+use otterkeeper_node::node::Boot;
+use otterkeeper_node::raft::message::Payload;
+use otterkeeper_node::service::command::Command;
+use otterkeeper_node::wire;
 use otterkeeper_server::storage::identity::Identity;
 use otterkeeper_server::storage::store::Store;
-use otterkeeper_sim::base::id::LogId;
-use otterkeeper_sim::base::time::Time;
-use otterkeeper_sim::members::Configuration;
-use otterkeeper_sim::node::Boot;
-use otterkeeper_sim::raft::message::Payload;
-use otterkeeper_sim::service::command::Command;
-use otterkeeper_sim::wire;
 
 pub(super) struct Survivor {
     pub(super) identity: Identity,

@@ -6,8 +6,8 @@ use std::time::UNIX_EPOCH;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use otterkeeper_sim::request::{Error, EventKind, Reply, Stat, WatchEvent};
-use otterkeeper_sim::wire::json;
+use otterkeeper_node::request::{Error, EventKind, Reply, Stat, WatchEvent};
+use otterkeeper_node::wire::json;
 use serde_json::{Value, json};
 
 use super::Session;

@@ -6,11 +6,11 @@ use std::io::{self, BufRead, BufReader, Seek};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
+use otterkeeper_node::service::path;
 use otterkeeper_server::os::text_file::text_of;
 use otterkeeper_server::storage::export_format::{
     Checksum, End, FORMAT, FORMAT_1, Head, Kind, Line,
 };
-use otterkeeper_sim::service::path;
 
 use crate::cli::args::payload::{StandardInput, refuse_commands};
 use crate::cli::console::failure::Failure;

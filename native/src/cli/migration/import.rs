@@ -9,9 +9,9 @@ mod catch_up;
 
 use std::path::PathBuf;
 
+use otterkeeper_node::request::{Error, Request};
+use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::{Kind, Line, ZnodeLine};
-use otterkeeper_sim::request::{Error, Request};
-use otterkeeper_sim::service::path;
 use serde_json::json;
 
 use self::batch::{Batch, LOOKUPS, Tally, Znode, existing};

@@ -1,4 +1,4 @@
-//! Commands that copy data into and out of a cluster.
+//! Commands for backup and migration, which copy data into and out of a cluster.
 
 pub(crate) mod backup;
 pub(crate) mod diff;

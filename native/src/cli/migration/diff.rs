@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use otterkeeper_node::service::{acl, path};
 use otterkeeper_server::storage::export_format::{Line, ZnodeLine};
-use otterkeeper_sim::service::{acl, path};
 use serde_json::json;
 use similar::TextDiff;
 
@@ -123,7 +123,7 @@ fn difference(old: (&str, &ZnodeLine), new: (&str, &ZnodeLine)) -> Option<String
 
 #[cfg(test)]
 mod tests {
-    use otterkeeper_sim::request::{Acl, CreateMode, Stat};
+    use otterkeeper_node::request::{Acl, CreateMode, Stat};
 
     use super::*;
 

@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 
 use axum::body::HttpBody;
 use hyper::body::Incoming;
+use otterkeeper_node::request::{CreateMode, Error, ReadKind};
 use otterkeeper_server::migration::snapshot;
 use otterkeeper_server::os::atomic_file::AtomicFile;
 use otterkeeper_server::storage::export_format::End;
-use otterkeeper_sim::request::{CreateMode, Error, ReadKind};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::backup;

@@ -2,9 +2,9 @@
 //! far ahead, or that the ACL protects, are counted and left as they are.
 
 use futures_util::future::{try_join, try_join_all};
+use otterkeeper_node::request::{Acl, CreateMode, Error, Op, Request, Stat};
+use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::{ZnodeLine, children_created};
-use otterkeeper_sim::request::{Acl, CreateMode, Error, Op, Request, Stat};
-use otterkeeper_sim::service::path;
 
 use super::batch::{LOOKUPS, Tally, Znode, existing};
 use crate::cli::console::failure::Failure;

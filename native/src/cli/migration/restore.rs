@@ -4,8 +4,8 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use otterkeeper_node::node::Inheritance;
 use otterkeeper_server::storage::new_cluster::NEXT_STEPS;
-use otterkeeper_sim::node::Inheritance;
 
 use super::backup::{contents, read};
 use crate::cli::args::place::PlaceArgs;

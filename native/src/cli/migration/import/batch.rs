@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use bytes::Bytes;
+use otterkeeper_node::request::{Acl, Op, Read, ReadKind, Request, Response, Stat};
 use otterkeeper_server::storage::export_format::ZnodeLine;
-use otterkeeper_sim::request::{Acl, Op, Read, ReadKind, Request, Response, Stat};
 use serde::Serialize;
 
 use crate::cli::console::failure::Failure;

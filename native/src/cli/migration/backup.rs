@@ -11,10 +11,10 @@ use std::time::UNIX_EPOCH;
 use anyhow::{anyhow, bail};
 use axum::body::HttpBody;
 use bytes::Bytes;
+use otterkeeper_node::raft::message::SnapshotMeta;
+use otterkeeper_node::service::machine::Machine;
+use otterkeeper_node::wire::Rebuild;
 use otterkeeper_server::storage::snapshots::file;
-use otterkeeper_sim::raft::message::SnapshotMeta;
-use otterkeeper_sim::service::machine::Machine;
-use otterkeeper_sim::wire::Rebuild;
 
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::console::progress::progress;
