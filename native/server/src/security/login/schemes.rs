@@ -1,5 +1,5 @@
-//! Auth requests that the node cannot judge: digests by another algorithm than SHA-1, and names of ensembles. Every way in
-//! passes credentials through [`Schemes`] before the node sees them.
+//! Auth requests that the node cannot check: digests that do not use SHA-1, and ensemble names. Every API passes
+//! credentials through `Schemes` before the node sees them.
 
 use core::str::FromStr;
 
