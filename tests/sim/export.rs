@@ -101,9 +101,7 @@ fn a_record_is_read_as_it_was_written_and_comes_to_its_digest() {
 #[test]
 fn every_story_can_be_written_as_a_record() {
     let (mut played, mut wrong) = (0, Vec::new());
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
-    for file in fs::read_dir(folder).expect("the folder is there") {
-        let path = file.expect("it can be listed").path();
+    for (_, path) in super::script::scripts() {
         let text = fs::read_to_string(&path).expect("a script can be read");
         // Checks that only stories have are not part of the language.
         let Ok(sim) = play(&text) else { continue };

@@ -65,18 +65,19 @@ pub(crate) fn complaints(text: &str, bug: Option<Bug>) -> Vec<String> {
     complaints.map(|complaint| complaint.text).collect()
 }
 
-/// All stories, by name.
-fn scripts() -> Vec<(String, PathBuf)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
-    let files = fs::read_dir(folder).expect("the folder is there");
-    let mut scripts: Vec<(String, PathBuf)> = files
-        .map(|file| file.expect("it can be listed").path())
-        .filter(|path| path.extension().is_some_and(|extension| extension == "txt"))
-        .map(|path| {
-            let name = path.file_stem().expect("it has a name");
-            (name.to_string_lossy().into_owned(), path)
-        })
-        .collect();
+/// All stories, by name: the path below `scripts/`, without the extension.
+pub(crate) fn scripts() -> Vec<(String, PathBuf)> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
+    let (mut scripts, mut left) = (Vec::new(), vec![root.clone()]);
+    while let Some(path) = left.pop() {
+        if path.is_dir() {
+            let entries = fs::read_dir(path).expect("the folder can be read");
+            left.extend(entries.map(|entry| entry.expect("it can be listed").path()));
+        } else if path.extension().is_some_and(|extension| extension == "txt") {
+            let name = path.strip_prefix(&root).expect("it was found there");
+            scripts.push((name.with_extension("").display().to_string(), path));
+        }
+    }
     scripts.sort();
     scripts
 }
