@@ -115,7 +115,9 @@ impl Peers {
             let mut both = before.member(member.id).into_iter().chain([member]);
             said.has_new_clients &= both.all(|it| it.clients != said.clients);
             let had = before.member(member.id).map(|member| &member.address);
-            let differs = ![&member.address, ""].contains(&&*peer.listed);
+            // The configuration that a member starts with has no addresses.
+            let both_known = !member.address.is_empty() && !peer.listed.is_empty();
+            let differs = both_known && *member.address != *peer.listed;
             if differs && had != Some(&member.address) {
                 tracing::warn!(
                     "member {} is at {} according to --peer, but at {} according to the cluster configuration: trying both",
