@@ -18,7 +18,7 @@ use tokio::time::timeout;
 /// Limit on the size of a reply that is read whole.
 const REPLY_BYTES: usize = 1 << 20;
 /// The message for a reply that no Otterkeeper server would send.
-pub const NOT_OTTERKEEPER: &str = "this is not an Otterkeeper server";
+pub const NOT_OTTERKEEPER: &str = "this is not the HTTP port of an Otterkeeper server";
 
 /// Why [`fetch`] has no reply.
 #[derive(Debug)]
