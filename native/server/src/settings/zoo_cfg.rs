@@ -47,8 +47,6 @@ pub struct ZooCfg {
 pub struct ZooServer {
     /// HOST:PORT at which the leader takes the others.
     pub(crate) quorum: String,
-    /// HOST:PORT for clients.
-    pub(crate) clients: String,
     pub(crate) is_observer: bool,
 }
 
@@ -100,16 +98,9 @@ impl ZooCfg {
         if let Some(file) = values.remove("dynamicConfigFile") {
             values.extend(properties::parse(&latin1::read(Path::new(&file))?));
         }
-        let port = values.get("clientPort").or(values.get("secureClientPort"));
-        let port = port.cloned().unwrap_or_default();
         let server = |(key, value): (&String, &String)| {
             let id = key.strip_prefix("server.")?.parse::<u64>().ok();
             let server = ServerLine::parse(value).map(|line| ZooServer {
-                clients: format!(
-                    "{}:{}",
-                    line.client_host.as_deref().unwrap_or("0.0.0.0"),
-                    line.client_port.map_or(port.clone(), |own| own.to_string())
-                ),
                 quorum: line.address(),
                 is_observer: line.is_observer,
             });

@@ -529,10 +529,7 @@ fn all_servers_are_listed_whatever_their_numbers() {
     let servers = ZooCfg::servers(&case.folder.path().join("zoo.cfg")).unwrap();
     let found = [0, 300].map(|id| {
         let server = &servers[&id];
-        (&*server.quorum, &*server.clients, server.is_observer)
+        (&*server.quorum, server.is_observer)
     });
-    assert_eq!(
-        found,
-        [("a:1", "0.0.0.0:2181", false), ("b:3", "c:5", true)]
-    );
+    assert_eq!(found, [("a:1", false), ("b:3", true)]);
 }
