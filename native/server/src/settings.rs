@@ -97,7 +97,9 @@ impl Settings {
                     format!("[{}]", items.join(", "))
                 }
                 Value::Number(..) | Value::Switch(_) | Value::Flag(_) => values.concat(),
-                Value::Text(_) | Value::Secret(_) => quoted(values.first()?),
+                Value::Text(_) | Value::Path(_) | Value::Address(_) | Value::Secret(_) => {
+                    quoted(values.first()?)
+                }
             };
             Some(format!("{} = {value}\n", setting.name))
         });
@@ -260,7 +262,10 @@ fn texts(wanted: &Value, value: toml::Value) -> Option<Vec<String>> {
     let text = match (wanted, value) {
         (Value::Number(..), toml::Value::Integer(number)) => number.to_string(),
         (Value::Switch(_) | Value::Flag(_), toml::Value::Boolean(on)) => on.to_string(),
-        (Value::Text(_) | Value::Secret(_), toml::Value::String(text)) => text,
+        (
+            Value::Text(_) | Value::Path(_) | Value::Address(_) | Value::Secret(_),
+            toml::Value::String(text),
+        ) => text,
         (Value::List(_), toml::Value::Array(items)) => {
             return items.into_iter().map(|item| item.try_into().ok()).collect();
         }
@@ -273,7 +278,7 @@ fn type_name(value: &Value) -> &'static str {
     match value {
         Value::Number(..) => "a number",
         Value::Switch(_) | Value::Flag(_) => "true or false",
-        Value::Text(_) | Value::Secret(_) => "a string",
+        Value::Text(_) | Value::Path(_) | Value::Address(_) | Value::Secret(_) => "a string",
         Value::List(_) => "an array of strings",
     }
 }
@@ -336,9 +341,11 @@ fn arg(setting: &Setting) -> Arg {
             .value_name(setting.placeholder)
             .value_delimiter(',')
             .action(ArgAction::Append),
-        Value::Number(..) | Value::Text(_) | Value::Secret(_) => {
-            arg.value_name(setting.placeholder)
-        }
+        Value::Number(..)
+        | Value::Text(_)
+        | Value::Path(_)
+        | Value::Address(_)
+        | Value::Secret(_) => arg.value_name(setting.placeholder),
     }
 }
 

@@ -1,8 +1,10 @@
 //! One setting of a server: its documentation, its type, and where its value goes.
 
 use core::ops::RangeInclusive;
+use std::path::PathBuf;
 
 use super::setup::Setup;
+use crate::os::address::host_port;
 use crate::security::Secret;
 
 /// One setting of a server.
@@ -45,6 +47,10 @@ pub(super) enum Value {
     Flag(fn(&mut Setup, bool)),
     /// A string.
     Text(fn(&mut Setup, &str) -> Result<(), String>),
+    /// The path of a file or a directory.
+    Path(fn(&mut Setup, PathBuf)),
+    /// HOST:PORT.
+    Address(fn(&mut Setup, String)),
     /// A string that must not be shown, or `@FILE` for a file that holds it.
     Secret(fn(&mut Setup, Secret)),
     /// A list of strings. The function is called for each one.
@@ -65,7 +71,9 @@ impl Setting {
             Value::Number(range, _) if *range.end() == u64::MAX => "a number".into(),
             Value::Number(range, _) => format!("{} to {}", range.start(), range.end()),
             Value::Switch(_) | Value::Flag(_) => "true or false".into(),
-            Value::Text(_) | Value::Secret(_) => self.placeholder.into(),
+            Value::Text(_) | Value::Path(_) | Value::Address(_) | Value::Secret(_) => {
+                self.placeholder.into()
+            }
             Value::List(_) => format!("a list of {}", self.placeholder),
         }
     }
@@ -92,6 +100,11 @@ impl Setting {
                 Ok(())
             }
             Value::Text(set) | Value::List(set) => set(server, text),
+            Value::Path(set) => {
+                set(server, text.into());
+                Ok(())
+            }
+            Value::Address(set) => host_port(text).map(|address| set(server, address)),
             Value::Secret(set) => Secret::read(text).map(|secret| set(server, secret)),
         };
         outcome.map_err(|reason| format!("--{} {reason}", self.name))

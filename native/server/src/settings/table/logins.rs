@@ -94,10 +94,7 @@ pub(super) const SETTINGS: &[Setting] = &[
                   authentication with Kerberos.",
         caution: "Requires the MIT Kerberos library libgssapi_krb5.so.2. The keytab is reread for \
                   each login.",
-        value: Value::Text(|server, file| {
-            server.security.logins.keytab = Some(file.into());
-            Ok(())
-        }),
+        value: Value::Path(|server, file| server.security.logins.keytab = Some(file)),
     },
     Setting {
         name: "kerberos-principal",
@@ -117,10 +114,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Off,
         purpose: "Path of the krb5.conf to use instead of KRB5_CONFIG or /etc/krb5.conf.",
         caution: "Its default realm determines which principals the DEFAULT rule maps.",
-        value: Value::Text(|server, file| {
-            server.security.logins.krb5_conf = Some(file.into());
-            Ok(())
-        }),
+        value: Value::Path(|server, file| server.security.logins.krb5_conf = Some(file)),
     },
     Setting {
         name: "kerberos-rules",

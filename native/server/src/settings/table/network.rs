@@ -31,10 +31,7 @@ pub(super) const SETTINGS: &[Setting] = &[
                   exist.",
         caution: "The server refuses to start if the directory contains unrelated files or \
                   belongs to another member.",
-        value: Value::Text(|server, path| {
-            server.data = path.into();
-            Ok(())
-        }),
+        value: Value::Path(|server, path| server.data = path),
     },
     Setting {
         name: "listen",
@@ -42,10 +39,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Is("127.0.0.1:8080"),
         purpose: "Address to listen on for HTTP, WebSockets and the other members.",
         caution: "With a loopback address, members and clients on other machines cannot connect.",
-        value: Value::Text(|server, address| {
-            server.listen = host_port(address)?;
-            Ok(())
-        }),
+        value: Value::Address(|server, address| server.listen = address),
     },
     Setting {
         name: "zk-listen",
@@ -85,10 +79,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "Address of a second, TLS-only port for ZooKeeper clients, like ZooKeeper's \
                   secureClientPort.",
         caution: "Requires --tls-cert and --tls-key.",
-        value: Value::Text(|server, address| {
-            server.zk_tls_listen = Some(host_port(address)?);
-            Ok(())
-        }),
+        value: Value::Address(|server, address| server.zk_tls_listen = Some(address)),
     },
     Setting {
         name: "zk-advertise",

@@ -1,6 +1,5 @@
 //! TLS, and what members and administrators must prove.
 
-use crate::os::address::host_port;
 use crate::security::{ClientCertificates, Part};
 use crate::settings::setting::{Preset, Setting, Value};
 
@@ -13,10 +12,7 @@ pub(super) const SETTINGS: &[Setting] = &[
                   certificates. Enables TLS on both ports and between members.",
         caution: "Clients reject a certificate that does not cover the host name or address they \
                   connect to. The file is reloaded when it changes.",
-        value: Value::Text(|server, file| {
-            server.security.certificate = Some(file.into());
-            Ok(())
-        }),
+        value: Value::Path(|server, file| server.security.certificate = Some(file)),
     },
     Setting {
         name: "tls-key",
@@ -25,10 +21,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "Private key for --tls-cert, in PEM format. To use a PKCS12 or JKS key store, \
                   pass it to both settings.",
         caution: "Anyone who can read the key can impersonate this server.",
-        value: Value::Text(|server, file| {
-            server.security.key = Some(file.into());
-            Ok(())
-        }),
+        value: Value::Path(|server, file| server.security.key = Some(file)),
     },
     Setting {
         name: "tls-key-password",
@@ -46,10 +39,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "Certificate and key to present on the ZooKeeper client ports instead of \
                   --tls-cert, in a single PEM, PKCS12 or JKS file.",
         caution: "The file must contain exactly one key.",
-        value: Value::Text(|server, file| {
-            server.security.zk_key_store = Some(file.into());
-            Ok(())
-        }),
+        value: Value::Path(|server, file| server.security.zk_key_store = Some(file)),
     },
     Setting {
         name: "zk-key-store-password",
@@ -68,10 +58,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "CA certificates for verifying clients, in PEM format. The subject of a client's \
                   certificate becomes its identity in the x509 scheme.",
         caution: "These CAs control which identities clients can claim.",
-        value: Value::Text(|server, file| {
-            server.security.authorities = Some(file.into());
-            Ok(())
-        }),
+        value: Value::Path(|server, file| server.security.authorities = Some(file)),
     },
     Setting {
         name: "tls-ca-password",
@@ -133,10 +120,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "CA certificates, in PEM format, of authorities that issue certificates only to \
                   members. Members then authenticate each other with their --tls-cert.",
         caution: "Anyone with a certificate from these CAs can impersonate a member.",
-        value: Value::Text(|server, file| {
-            server.security.member_authorities = Some(file.into());
-            Ok(())
-        }),
+        value: Value::Path(|server, file| server.security.member_authorities = Some(file)),
     },
     Setting {
         name: "member-ca-password",
@@ -191,10 +175,7 @@ pub(super) const SETTINGS: &[Setting] = &[
                   on this port. Set it on all members.",
         caution: "Without --admin-token or --admin-cert, anyone who can reach this port is an \
                   administrator.",
-        value: Value::Text(|server, address| {
-            server.security.admin_listen = Some(host_port(address)?);
-            Ok(())
-        }),
+        value: Value::Address(|server, address| server.security.admin_listen = Some(address)),
     },
     Setting {
         name: "local-clients-only",
@@ -213,10 +194,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "Address of a port that serves only /commands, like ZooKeeper's AdminServer.",
         caution: "This port does not require TLS. If it is already in use, the server logs a \
                   warning and runs without it.",
-        value: Value::Text(|server, address| {
-            server.commands_listen = Some(host_port(address)?);
-            Ok(())
-        }),
+        value: Value::Address(|server, address| server.commands_listen = Some(address)),
     },
     Setting {
         name: "metrics-listen",
@@ -224,10 +202,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         default: Preset::Off,
         purpose: "Address of a port that serves only /metrics, like ZooKeeper's Prometheus provider.",
         caution: "This port does not require TLS.",
-        value: Value::Text(|server, address| {
-            server.metrics_listen = Some(host_port(address)?);
-            Ok(())
-        }),
+        value: Value::Address(|server, address| server.metrics_listen = Some(address)),
     },
     Setting {
         name: "admin-only",

@@ -81,10 +81,7 @@ pub(super) const SETTINGS: &[Setting] = &[
                   it does not exist.",
         caution: "Must be outside --data, and should be on a different disk. Backups contain all \
                   data, regardless of ACLs.",
-        value: Value::Text(|server, path| {
-            server.backups.directory = Some(path.into());
-            Ok(())
-        }),
+        value: Value::Path(|server, path| server.backups.directory = Some(path)),
     },
     Setting {
         name: "backup-interval",
@@ -113,10 +110,7 @@ pub(super) const SETTINGS: &[Setting] = &[
                   audit format. The server reopens it on SIGHUP, for log rotation.",
         caution: "Every write adds a line. If the disk cannot keep up, lines are dropped and \
                   counted.",
-        value: Value::Text(|server, file| {
-            server.audit_log = Some(file.into());
-            Ok(())
-        }),
+        value: Value::Path(|server, file| server.audit_log = Some(file)),
     },
     Setting {
         name: "log-level",
