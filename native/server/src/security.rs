@@ -214,10 +214,6 @@ impl Security {
 
     /// The identities that a certificate with this subject gives to a client.
     pub(crate) fn identities(&self, subject: Option<&str>) -> Vec<Identity> {
-        let identity = |scheme: &str, id: &str| Identity {
-            scheme: scheme.to_owned(),
-            id: id.to_owned(),
-        };
         let Some(subject) = subject else {
             return Vec::new();
         };
@@ -299,6 +295,13 @@ impl Security {
             self.closed.is_empty() || self.guards_administration(),
             "--admin-only needs --admin-token, --admin-cert or --admin-listen",
         );
+    }
+}
+
+fn identity(scheme: &str, id: impl Into<String>) -> Identity {
+    Identity {
+        scheme: scheme.to_owned(),
+        id: id.into(),
     }
 }
 

@@ -14,6 +14,7 @@ use otterkeeper_node::service::acl::SUPER;
 use self::kerberos::Acceptor;
 use self::names::Naming;
 use self::schemes::Schemes;
+use super::identity;
 
 /// The settings for logins.
 #[derive(Clone, Default, Debug)]
@@ -57,12 +58,8 @@ impl Logins {
     /// The identities of a client that has logged in by SASL.
     pub(crate) fn sasl_identities(&self, user: String) -> Vec<Identity> {
         let is_super = self.super_users.contains(&user);
-        let identity = |scheme: &str, id| Identity {
-            scheme: scheme.to_owned(),
-            id,
-        };
         let mut ids = vec![identity("sasl", user)];
-        ids.extend(is_super.then(|| identity(SUPER, String::new())));
+        ids.extend(is_super.then(|| identity(SUPER, "")));
         ids
     }
 }

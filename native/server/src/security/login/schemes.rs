@@ -10,6 +10,8 @@ use otterkeeper_node::request::{Identity, Request};
 use otterkeeper_node::service::acl::SUPER;
 use sha2::Digest;
 
+use crate::security::identity;
+
 /// The scheme that replaces one which was judged here. The node confirms it in its turn, and adds no identity for it.
 const SETTLED: &str = "ip";
 
@@ -106,16 +108,12 @@ impl Schemes {
         proof: &[u8],
     ) -> Result<Vec<Identity>, WrongEnsemble> {
         let proof = String::from_utf8_lossy(proof);
-        let identity = |scheme: &str, id| Identity {
-            scheme: scheme.to_owned(),
-            id,
-        };
         let mut ids = Vec::new();
         match scheme.as_str() {
             "digest" if self.algorithm.0.is_some() => {
                 let id = self.algorithm.id(&proof);
                 if self.super_digest.as_ref() == Some(&id) {
-                    ids.push(identity(SUPER, String::new()));
+                    ids.push(identity(SUPER, ""));
                 }
                 ids.push(identity("digest", id));
             }
