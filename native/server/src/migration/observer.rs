@@ -103,31 +103,22 @@ impl Mirror {
         let mut leader = Leader::connect(server, self.tls.as_ref())?;
         let epoch = leader.introduce(self.tree.zxid())?;
         self.leader = Some(server.to_owned());
-        match leader.read()? {
-            Packet {
-                kind: kind::SNAP,
-                zxid,
-                ..
-            } => {
+        let Packet { kind, zxid, .. } = leader.read()?;
+        match kind {
+            kind::SNAP => {
                 self.tree = snapshot::read_state(&mut leader.input)?;
                 if leader.input.text()? != "BenWasHere" {
                     return Err(malformed("no end marker after the snapshot"));
                 }
                 self.tree.set_zxid(zxid);
             }
-            Packet {
-                kind: kind::DIFF, ..
-            } => {}
-            Packet {
-                kind: kind::TRUNC, ..
-            } => {
+            kind::DIFF => {}
+            kind::TRUNC => {
                 // This copy has what the new leader never had. The next attempt gets a snapshot.
                 self.tree = Tree::new();
                 return Err(malformed("a history that diverges from this copy"));
             }
-            Packet { kind, .. } => {
-                return Err(malformed(&format!("an unknown packet type {kind}")));
-            }
+            _ => return Err(malformed(&format!("an unknown packet type {kind}"))),
         }
         loop {
             let packet = leader.read()?;
