@@ -75,15 +75,11 @@ fn data(path: &Path) -> anyhow::Result<()> {
         match path.is_dir() {
             true if path.ends_with("lost+found") => {}
             true => data(&path)?,
-            // A running server deletes old files.
-            false => {
-                permits(&path, AccessFlags::R_OK | AccessFlags::W_OK).or_else(|error| match path
-                    .exists()
-                {
-                    true => Err(error),
-                    false => Ok(()),
-                })?
-            }
+            false => match permits(&path, AccessFlags::R_OK | AccessFlags::W_OK) {
+                // A running server deletes old files.
+                Err(_) if !path.exists() => {}
+                permitted => permitted?,
+            },
         }
     }
     Ok(())
