@@ -254,17 +254,17 @@ impl DataDir {
         }
         refuse_nested(path)?;
         create_directory(path)?;
-        if let Some(name @ ("log" | "snapshots")) = foreign(path)?.as_deref() {
-            return Err(io::Error::other(format!(
-                "its identity file is missing, and this member's {name} cannot be read without \
-                 it: {START_ANEW}"
-            )));
-        }
         if let Some(name) = foreign(path)? {
-            return Err(io::Error::other(format!(
-                "it is not empty ({name}): specify an empty directory or an existing data \
-                 directory"
-            )));
+            return Err(io::Error::other(match &*name {
+                "log" | "snapshots" => format!(
+                    "its identity file is missing, and this member's {name} cannot be read without \
+                     it: {START_ANEW}"
+                ),
+                _ => format!(
+                    "it is not empty ({name}): specify an empty directory or an existing data \
+                     directory"
+                ),
+            }));
         }
         let lock = create_file(&path.join("lock")).map_err(of_file("lock"))?;
         lock.try_lock().map_err(in_use)?;
