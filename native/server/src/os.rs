@@ -54,6 +54,11 @@ fn leave_groups() -> nix::Result<()> {
     return nix::errno::Errno::result(unsafe { libc::setgroups(0, core::ptr::null()) }).map(drop);
 }
 
+/// The context of an error in reading a file or a directory.
+pub(crate) fn unreadable(path: &Path) -> String {
+    format!("{} cannot be read", path.display())
+}
+
 /// Bytes that are free for this process on the disk of `path`; `None` if the system does not say.
 pub(crate) fn free_bytes(path: &Path) -> Option<u64> {
     let disk = statvfs(path).ok()?;

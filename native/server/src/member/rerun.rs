@@ -7,6 +7,7 @@ use anyhow::{Context, bail};
 
 use crate::migration::local_files::Directories;
 use crate::os::atomic_file::AtomicFile;
+use crate::os::unreadable;
 use crate::settings::{Predecessor, Setup};
 use crate::storage::identity::Identity;
 use crate::storage::import_rules::{AFTER_A_RERUN, Fingerprint};
@@ -73,12 +74,12 @@ impl<'a> Guard<'a> {
             return Ok(Some(record.files));
         }
         let path = self.server.data.join(FILE);
-        let unreadable = || format!("{} cannot be read", path.display());
         match fs::read(&path) {
             _ if self.tolerates_zookeeper => Ok(None),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             read => {
-                serde_json::from_slice(&read.with_context(unreadable)?).with_context(unreadable)
+                let bytes = read.with_context(|| unreadable(&path))?;
+                serde_json::from_slice(&bytes).with_context(|| unreadable(&path))
             }
         }
     }

@@ -11,6 +11,7 @@ use indicatif::ProgressBar;
 use super::log::Log;
 use super::snapshot;
 use super::tree::Tree;
+use crate::os::unreadable;
 
 /// The files of one server, with the zxids in their names, in this order.
 #[derive(Default, Debug)]
@@ -46,8 +47,7 @@ pub struct Found {
 pub fn servers(directories: &[PathBuf]) -> anyhow::Result<Vec<Server>> {
     let mut servers: Vec<Server> = Vec::new();
     for directory in directories {
-        let found = Server::find(directory)
-            .with_context(|| format!("{} cannot be read", directory.display()))?;
+        let found = Server::find(directory).with_context(|| unreadable(directory))?;
         match servers.last_mut() {
             Some(before) if found.is_log_dir_of(before) => before.add_logs_of(found),
             _ if found.snapshots.is_empty() && found.logs.is_empty() => bail!(
@@ -66,7 +66,7 @@ impl Server {
     pub(super) fn of(data: &Path, logs: Option<&Path>) -> anyhow::Result<Self> {
         let find = |directory: &Path| match Self::find(&directory.join("version-2")) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
-            found => found.with_context(|| format!("{} cannot be read", directory.display())),
+            found => found.with_context(|| unreadable(directory)),
         };
         let mut server = find(data)?;
         let is_apart = |logs: &&Path| fs::canonicalize(logs).ok() != fs::canonicalize(data).ok();
@@ -85,8 +85,7 @@ impl Server {
     /// The name and size of each file.
     pub(super) fn sizes(&self) -> anyhow::Result<BTreeSet<(String, u64)>> {
         let size = |(_, path): &(u64, PathBuf)| {
-            let unreadable = || format!("{} cannot be read", path.display());
-            let size = fs::metadata(path).with_context(unreadable)?.len();
+            let size = fs::metadata(path).with_context(|| unreadable(path))?.len();
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             Ok((name.into_owned(), size))
         };
@@ -220,9 +219,8 @@ fn each(
     bar: &ProgressBar,
     mut take: impl FnMut(super::transaction::Transaction),
 ) -> anyhow::Result<()> {
-    let unreadable = || format!("{} cannot be read", path.display());
-    let mut log = Log::open(path, bar).with_context(unreadable)?;
-    while let Some(transaction) = log.next().with_context(unreadable)? {
+    let mut log = Log::open(path, bar).with_context(|| unreadable(path))?;
+    while let Some(transaction) = log.next().with_context(|| unreadable(path))? {
         take(transaction);
     }
     Ok(())

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::probe::{State, probe, resolve};
 use crate::os::address::host_port;
 use crate::os::atomic_file::AtomicFile;
+use crate::os::unreadable;
 use crate::settings::ClientPorts;
 
 /// The file in the data directory that holds [`Seen`].
@@ -65,7 +66,7 @@ impl Fence {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Seen::default()),
             bytes => anyhow::Ok(serde_json::from_slice(&bytes?)?),
         };
-        let seen = read().with_context(|| format!("{} cannot be read", path.display()))?;
+        let seen = read().with_context(|| unreadable(&path))?;
         Ok(Self {
             declared,
             path,

@@ -11,6 +11,7 @@ use indicatif::ProgressBar;
 
 use super::directory::Server;
 use super::tree::Tree;
+use crate::os::unreadable;
 use crate::storage::import_rules::{Fingerprint, Position, Report};
 
 /// A server's `dataDir`, and its `dataLogDir` if it has one.
@@ -82,12 +83,13 @@ impl Directories<'_> {
         }
         let reach = server.reach(&ProgressBar::hidden())?;
         let file = self.data.join("version-2/currentEpoch");
-        let unreadable = || format!("{} cannot be read", file.display());
         let epoch = match fs::read_to_string(&file) {
             Err(error) if error.kind() == ErrorKind::NotFound => 0,
             text => {
-                let text = text.with_context(unreadable)?;
-                text.trim().parse::<u64>().with_context(unreadable)?
+                let text = text.with_context(|| unreadable(&file))?;
+                text.trim()
+                    .parse::<u64>()
+                    .with_context(|| unreadable(&file))?
             }
         };
         let position = Position {

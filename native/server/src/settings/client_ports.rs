@@ -8,6 +8,7 @@ use anyhow::Context;
 
 use super::properties;
 use crate::os::address::{host_of, is_any};
+use crate::os::unreadable;
 
 /// What one configuration says about the ports of an ensemble.
 #[derive(Default, Debug)]
@@ -126,10 +127,6 @@ impl Listener {
             port: Some(port.parse().ok()?).filter(|port| *port != 0),
         })
     }
-}
-
-fn unreadable(path: &Path) -> String {
-    format!("{} cannot be read", path.display())
 }
 
 #[cfg(test)]

@@ -7,14 +7,14 @@ use std::path::Path;
 use anyhow::{Context, anyhow};
 
 use crate::os::text_file::text_of;
+use crate::os::unreadable;
 
 pub(super) fn read(path: &Path) -> anyhow::Result<String> {
-    let unreadable = || format!("{} cannot be read", path.display());
-    let bytes = fs::read(path).with_context(unreadable)?;
+    let bytes = fs::read(path).with_context(|| unreadable(path))?;
     match text_of(&bytes) {
         Ok(text) => Ok(text.to_owned()),
         // UTF-16 or binary.
-        Err(why) if bytes.contains(&0) => Err(anyhow!(why)).with_context(unreadable),
+        Err(why) if bytes.contains(&0) => Err(anyhow!(why)).with_context(|| unreadable(path)),
         Err(_) => Ok(bytes.into_iter().map(char::from).collect()),
     }
 }
