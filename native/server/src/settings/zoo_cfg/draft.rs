@@ -152,6 +152,11 @@ impl<'a> Draft<'a> {
         self.given(setting).or_else(translated)
     }
 
+    /// Whether a setting will have a value, other than by default.
+    pub(super) fn is_set(&self, setting: &str) -> bool {
+        self.value(setting).is_some()
+    }
+
     pub(super) fn set(&mut self, setting: &'static str, value: impl Display) {
         self.settings.insert(setting, vec![value.to_string()]);
     }

@@ -35,7 +35,7 @@ pub(super) fn add_keytab(draft: &mut Draft, file: &Entry, options: &[(String, St
 
 /// Without a keytab, the keys stay for `keys` to note.
 pub(super) fn translate(draft: &mut Draft) {
-    if draft.value("kerberos-keytab").is_none() {
+    if !draft.is_set("kerberos-keytab") {
         return;
     }
     for (key, setting) in [

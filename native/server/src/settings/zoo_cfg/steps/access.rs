@@ -23,11 +23,7 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, is_distributed:
     }
     let sasl = draft.take_on("quorum.auth.enableSasl");
     if let Some(sasl) = sasl.filter(|_| is_distributed) {
-        if draft
-            .value("member-secret")
-            .or(draft.value("member-ca"))
-            .is_none()
-        {
+        if !draft.is_set("member-secret") && !draft.is_set("member-ca") {
             let why =
                 "is not supported between members: set --member-secret or --member-ca instead";
             draft.refuse(&sasl, why);
@@ -38,7 +34,7 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, is_distributed:
         if !reaches_as_far_as_listen(draft)
             && !is_confined
             && !needs_certificate
-            && draft.value("enforce-auth").is_none()
+            && !draft.is_set("enforce-auth")
         {
             let why = "keeps clients off the member port, but the HTTP API would serve them there: set \
                        --local-clients-only or --enforce-auth, or firewall that port and ignore this key";
@@ -104,10 +100,8 @@ fn enforce_schemes(draft: &mut Draft) {
         }
     }
     if draft.value("enforce-auth").as_deref() == Some("sasl")
-        && draft
-            .value("sasl-user")
-            .or(draft.value("kerberos-keytab"))
-            .is_none()
+        && !draft.is_set("sasl-user")
+        && !draft.is_set("kerberos-keytab")
     {
         let why = "SASL is enforced, but no users are configured: specify the JAAS file in SERVER_JVMFLAGS, or set --sasl-user or --kerberos-keytab";
         draft.notes.push(why.into());
@@ -117,7 +111,7 @@ fn enforce_schemes(draft: &mut Draft) {
 /// With `cause`, ZooKeeper keeps strangers off the port between its servers. Here that port also takes administration.
 pub(in crate::settings::zoo_cfg) fn guard_administration(draft: &mut Draft, cause: &Entry) {
     let guards = ["admin-token", "admin-cert", "admin-listen"];
-    let is_guarded = guards.iter().any(|guard| draft.value(guard).is_some());
+    let is_guarded = guards.iter().any(|guard| draft.is_set(guard));
     let is_local = draft.value("listen").is_none_or(|own| is_loopback(&own));
     if is_guarded || is_local {
         return;
