@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::draft::{Draft, Surroundings};
+use super::jvm::SCRIPTS;
 use super::shell::{Shell, UNKNOWN};
 use super::steps::members;
 use super::{latin1, sources};
@@ -18,7 +19,7 @@ impl ScriptVariables {
     pub fn read(folder: &Path, values: BTreeMap<String, String>) -> anyhow::Result<Self> {
         let origins = BTreeMap::new();
         let mut shell = Shell { values, origins };
-        for name in ["zookeeper-env.sh", "java.env"] {
+        for name in SCRIPTS {
             let path = folder.join(name);
             if let Some(script) = latin1::read_if_present(&path)? {
                 // The server refuses a script that cannot be followed to its end, and names the line.

@@ -8,7 +8,7 @@ use super::latin1;
 use super::shell::{Shell, UNKNOWN};
 
 /// The scripts and the variables, in the order in which ZooKeeper applies them.
-const SCRIPTS: [&str; 2] = ["zookeeper-env.sh", "java.env"];
+pub(super) const SCRIPTS: [&str; 2] = ["zookeeper-env.sh", "java.env"];
 const VARIABLES: [&str; 2] = ["SERVER_JVMFLAGS", "JVMFLAGS"];
 /// How the properties begin that concern ZooKeeper without having its prefix.
 const UNPREFIXED: [&str; 7] = [
