@@ -48,7 +48,7 @@ struct Packet {
 
 /// A copy of a running ZooKeeper's state.
 pub(crate) struct Mirror {
-    pub tree: Tree,
+    pub(crate) tree: Tree,
     /// The last zxid that the leader has given out; `None` until it says so.
     pub(crate) leads_to: Option<u64>,
     /// The first such zxid on this connection.

@@ -279,7 +279,7 @@ impl Tree {
     }
 
     /// Adds the znodes of the system, some of which old versions do not have.
-    pub(super) fn add_system(&mut self) {
+    fn add_system(&mut self) {
         for path in ["/", path::ZOOKEEPER, path::QUOTA, path::CONFIG] {
             self.add_missing(path);
         }

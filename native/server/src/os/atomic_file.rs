@@ -24,7 +24,6 @@ impl AtomicFile {
     }
 
     /// Begins the replacement of a file, with the same owner and mode. A symbolic link is followed.
-    #[cfg_attr(not(feature = "tls"), allow(dead_code))]
     pub fn replace(path: &Path) -> io::Result<Self> {
         let old = fs::metadata(path)?;
         let new = Self::begin(path.canonicalize()?, true)?;

@@ -37,7 +37,7 @@ pub(crate) struct Listener {
 
 impl ClientPorts {
     /// Reads a `zoo.cfg` and its `dynamicConfigFile`.
-    pub fn read(path: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn read(path: &Path) -> anyhow::Result<Self> {
         let read = |path: &Path| {
             let bytes = fs::read(path).with_context(|| unreadable(path))?;
             // Comments may be in Latin-1.

@@ -26,7 +26,7 @@ pub(crate) struct Position {
 impl Position {
     /// Whether ZooKeeper has gone on after `earlier`. Servers in an epoch without transactions have the same state, although
     /// only some of them have a snapshot that is named after the epoch.
-    pub(crate) fn is_beyond(self, earlier: Self) -> bool {
+    fn is_beyond(self, earlier: Self) -> bool {
         let progress = |at: Self| at.zxid.max(at.epoch << 32);
         progress(earlier) < progress(self)
     }

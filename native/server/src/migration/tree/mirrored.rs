@@ -16,7 +16,7 @@ const BESIDE_DATA: usize = 64;
 
 impl Tree {
     /// Adds the znode that marks a mirror.
-    pub fn add_mark(&mut self) {
+    pub(crate) fn add_mark(&mut self) {
         self.add_system();
         self.add_missing(path::MIRROR);
     }

@@ -15,7 +15,7 @@ use crate::security::identity;
 /// The scheme that replaces one which was judged here. The node confirms it in its turn, and adds no identity for it.
 const SETTLED: &str = "ip";
 
-pub type Hash = fn(&[u8]) -> Vec<u8>;
+type Hash = fn(&[u8]) -> Vec<u8>;
 
 /// Java's algorithms, except MD2 and the node's own SHA-1.
 const HASHES: [(&str, Hash); 11] = [

@@ -96,7 +96,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Takes a boolean.
-    pub(super) fn take_truth(&mut self, key: &str) -> Option<(bool, Entry)> {
+    fn take_truth(&mut self, key: &str) -> Option<(bool, Entry)> {
         let entry = self.take(key)?;
         if entry.truth().is_none() {
             self.refuse(&entry, "must be true or false");
