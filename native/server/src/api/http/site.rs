@@ -6,7 +6,6 @@
 //! A browser sends a plain GET without one too: if it shows znodes, [`may_read`] tells browsers by another header.
 
 use core::net::IpAddr;
-use core::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -98,15 +97,12 @@ impl SiteHandle {
     }
 }
 
-/// What a request does on the node's thread.
-pub(super) type Work<T> = Pin<Box<dyn Future<Output = Result<T, Refusal>>>>;
-
 /// Does something on the node's thread, if the request may change something there. It goes on even if the HTTP client
 /// closes its connection.
 pub(super) async fn on_node<T: Send + 'static>(
     site: &SiteHandle,
     headers: &HeaderMap,
-    does: impl FnOnce(Rc<Site>, NodeHandle) -> Work<T> + Send + 'static,
+    does: impl AsyncFnOnce(Rc<Site>, NodeHandle) -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
     let host = text_of(headers, header::HOST);
     let origin = text_of(headers, header::ORIGIN);

@@ -36,19 +36,17 @@ pub(in crate::api::http) async fn backup(
 ) -> Result<Response, Refusal> {
     let slot = Slot::take()?;
     let caller = Caller::new(&site, &arrival, &headers)?;
-    let (meta, machine) = on_node(&site, &headers, move |_, hub| {
-        Box::pin(async move {
-            if !old {
-                // After this, the server has everything that was acknowledged before the request.
-                let mut visit = Visit::open(hub.clone(), caller).await?;
-                let path = "/".to_owned();
-                visit.call(Request::Sync { path }).await?;
-                visit.end().await;
-            }
-            let (meta, machine) = hub.with_view(|view| view.frozen());
-            clearance.covers(&machine)?;
-            Ok((meta, machine))
-        })
+    let (meta, machine) = on_node(&site, &headers, async move |_, hub| {
+        if !old {
+            // After this, the server has everything that was acknowledged before the request.
+            let mut visit = Visit::open(hub.clone(), caller).await?;
+            let path = "/".to_owned();
+            visit.call(Request::Sync { path }).await?;
+            visit.end().await;
+        }
+        let (meta, machine) = hub.with_view(|view| view.frozen());
+        clearance.covers(&machine)?;
+        Ok((meta, machine))
     })
     .await?;
     let body =

@@ -35,17 +35,15 @@ pub(in crate::api::http) async fn sessions(
     };
     let (member, plain) = (query.member.map(NodeId::of_server), query.plain);
     let _search = admit(&site, &headers).await?;
-    let found = on_node(&site, &headers, move |site, hub| {
-        Box::pin(async move {
-            let is_member = |id| hub.with_view(|view| view.configuration().member(id).is_some());
-            if let Some(id) = member
-                && !is_member(id)
-            {
-                let why = format!("{id} is not a member");
-                return Err(Refusal::new(StatusCode::NOT_FOUND, "NO_MEMBER", why));
-            }
-            Ok(cluster_report::sessions(&site.peers, filter, member, plain).await)
-        })
+    let found = on_node(&site, &headers, async move |site, hub| {
+        let is_member = |id| hub.with_view(|view| view.configuration().member(id).is_some());
+        if let Some(id) = member
+            && !is_member(id)
+        {
+            let why = format!("{id} is not a member");
+            return Err(Refusal::new(StatusCode::NOT_FOUND, "NO_MEMBER", why));
+        }
+        Ok(cluster_report::sessions(&site.peers, filter, member, plain).await)
     });
     found.await.map(Json)
 }
@@ -79,8 +77,8 @@ pub(in crate::api::http) async fn watches(
         address: address_of(query.address)?,
     };
     let _search = admit(&site, &headers).await?;
-    let found = on_node(&site, &headers, move |site, _| {
-        Box::pin(async move { Ok(cluster_report::watches(&site.peers, filter).await) })
+    let found = on_node(&site, &headers, async move |site, _| {
+        Ok(cluster_report::watches(&site.peers, filter).await)
     });
     found.await.map(Json)
 }

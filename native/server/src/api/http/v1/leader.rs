@@ -47,12 +47,10 @@ pub(in crate::api::http) async fn transfer(
             return Ok(elsewhere);
         }
         // A browser lets no page follow a redirection to another server, so this server asks the leader itself.
-        on_node(&state.0, &headers, move |site, hub| {
-            Box::pin(async move {
-                let leader = hub.with_view(|view| Ok(leader(&view)?.id))?;
-                let done = cluster_report::transfer(&site.peers, leader, id).await;
-                done.map_err(Refusal::conflict)
-            })
+        on_node(&state.0, &headers, async move |site, hub| {
+            let leader = hub.with_view(|view| Ok(leader(&view)?.id))?;
+            let done = cluster_report::transfer(&site.peers, leader, id).await;
+            done.map_err(Refusal::conflict)
         })
         .await?;
         return Ok(StatusCode::NO_CONTENT.into_response());
@@ -62,14 +60,8 @@ pub(in crate::api::http) async fn transfer(
             .with_view(|view| Ok(id.is_some() && view.leader().map(NodeId::server_id) == id))
     });
     if !leads.await?? {
-        request(
-            &state.0,
-            &headers,
-            Admin::Transfer {
-                to: id.map(NodeId::of_server),
-            },
-        )
-        .await?;
+        let to = id.map(NodeId::of_server);
+        request(&state.0, &headers, Admin::Transfer { to }).await?;
     }
     Ok(StatusCode::NO_CONTENT.into_response())
 }
@@ -96,12 +88,10 @@ pub(in crate::api::http) async fn raise_level(
     if let Some(elsewhere) = elsewhere(&site, &arrival, "feature-level").await? {
         return Ok(elsewhere);
     }
-    on_node(&site, &headers, |_, hub| {
-        Box::pin(async move {
-            hub.raise_level(FEATURE_LEVEL)
-                .await
-                .map_err(Refusal::conflict)
-        })
+    on_node(&site, &headers, async move |_, hub| {
+        hub.raise_level(FEATURE_LEVEL)
+            .await
+            .map_err(Refusal::conflict)
     })
     .await?;
     Ok(StatusCode::NO_CONTENT.into_response())
@@ -158,8 +148,8 @@ pub(in crate::api::http) async fn cancel_in_text(
 
 /// Passes a request of an operator to the node.
 async fn request(site: &SiteHandle, headers: &HeaderMap, request: Admin) -> Result<(), Refusal> {
-    on_node(site, headers, move |_, hub| {
-        Box::pin(async move { hub.admin(request).await.map_err(Refusal::conflict) })
+    on_node(site, headers, async move |_, hub| {
+        hub.admin(request).await.map_err(Refusal::conflict)
     })
     .await
 }

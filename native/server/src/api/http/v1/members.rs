@@ -98,7 +98,7 @@ pub(in crate::api::http) async fn put(
         return Err(Refusal::bad_request(why));
     }
     on_node(&state.0, &headers, move |site, hub| {
-        Box::pin(set_member(site, hub, NodeId::of_server(id), wanted))
+        set_member(site, hub, NodeId::of_server(id), wanted)
     })
     .await?;
     show(state, Path(id)).await
@@ -117,7 +117,7 @@ pub(in crate::api::http) async fn promote(
         force,
     };
     on_node(&state.0, &headers, move |site, hub| {
-        Box::pin(set_member(site, hub, NodeId::of_server(id), wanted))
+        set_member(site, hub, NodeId::of_server(id), wanted)
     })
     .await?;
     show(state, Path(id)).await
@@ -130,7 +130,7 @@ pub(in crate::api::http) async fn replace(
     headers: HeaderMap,
 ) -> Result<Json<api::Member>, Refusal> {
     on_node(&state.0, &headers, move |site, hub| {
-        Box::pin(replace_member(site, hub, NodeId::of_server(id)))
+        replace_member(site, hub, NodeId::of_server(id))
     })
     .await?;
     show(state, Path(id)).await
@@ -144,7 +144,7 @@ pub(in crate::api::http) async fn delete(
     headers: HeaderMap,
 ) -> Result<StatusCode, Refusal> {
     on_node(&site, &headers, move |site, hub| {
-        Box::pin(remove_member(site, hub, NodeId::of_server(id), force))
+        remove_member(site, hub, NodeId::of_server(id), force)
     })
     .await?;
     Ok(StatusCode::NO_CONTENT)
@@ -158,7 +158,7 @@ pub(in crate::api::http) async fn set_by_query(
     headers: HeaderMap,
 ) -> Response {
     let done = on_node(&site, &headers, move |site, hub| {
-        Box::pin(set_member(site, hub, NodeId::of_server(id), wanted))
+        set_member(site, hub, NodeId::of_server(id), wanted)
     });
     in_text(done.await)
 }
@@ -171,7 +171,7 @@ pub(in crate::api::http) async fn remove_by_query(
     headers: HeaderMap,
 ) -> Response {
     let done = on_node(&site, &headers, move |site, hub| {
-        Box::pin(remove_member(site, hub, NodeId::of_server(id), force))
+        remove_member(site, hub, NodeId::of_server(id), force)
     });
     in_text(done.await)
 }

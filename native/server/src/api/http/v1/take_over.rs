@@ -14,14 +14,14 @@ pub(in crate::api::http) async fn request(
     State(site): State<SiteHandle>,
     headers: HeaderMap,
 ) -> Result<Json<TakeOver>, Refusal> {
-    on_node(&site, &headers, |site, _| {
+    on_node(&site, &headers, async |site, _| {
         // A cluster that still waits for its members could not serve the clients that ZooKeeper loses.
         let waits_for = site.peers.waits_for();
         let mut report = mirror_state::request(waits_for.is_none());
         if let Some(report) = &mut report {
             report.obstacles.extend(waits_for);
         }
-        Box::pin(async { reply(report) })
+        reply(report)
     })
     .await
 }
@@ -31,19 +31,17 @@ pub(in crate::api::http) async fn withdraw(
     State(site): State<SiteHandle>,
     headers: HeaderMap,
 ) -> Result<Json<TakeOver>, Refusal> {
-    on_node(&site, &headers, |site, hub| {
+    on_node(&site, &headers, async |site, hub| {
         let report = mirror_state::request(false);
         // A provisional cluster has never taken over.
         let outage = hub.with_view(|view| view.outage());
         let outage = outage.filter(|_| site.peers.waits_for().is_none());
-        Box::pin(async move {
-            match outage.filter(|_| report.as_ref().is_some_and(|it| it.done.is_none())) {
-                Some(why) => Err(Refusal::conflict(format!(
-                    "this member cannot tell whether its cluster has taken over, because {why}: keep ZooKeeper's ports closed"
-                ))),
-                None => reply(report),
-            }
-        })
+        match outage.filter(|_| report.as_ref().is_some_and(|it| it.done.is_none())) {
+            Some(why) => Err(Refusal::conflict(format!(
+                "this member cannot tell whether its cluster has taken over, because {why}: keep ZooKeeper's ports closed"
+            ))),
+            None => reply(report),
+        }
     })
     .await
 }

@@ -299,13 +299,11 @@ async fn in_session<T: Send + 'static>(
     work: impl AsyncFnOnce(&mut Visit) -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
     let caller = Caller::new(site, arrival, headers)?;
-    on_node(site, headers, move |_, hub| {
-        Box::pin(async move {
-            let mut visit = Visit::open(hub, caller).await?;
-            let outcome = work(&mut visit).await;
-            visit.leave();
-            outcome
-        })
+    on_node(site, headers, async move |_, hub| {
+        let mut visit = Visit::open(hub, caller).await?;
+        let outcome = work(&mut visit).await;
+        visit.leave();
+        outcome
     })
     .await
 }
