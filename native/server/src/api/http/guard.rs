@@ -94,7 +94,7 @@ pub async fn wrong_method(request: Request) -> Refusal {
 
 fn undeclared(route: &str) -> Refusal {
     let why = format!("the route {route:?} has no row in the access table");
-    Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why)
+    Refusal::forbidden(why)
 }
 
 /// Whether a request with this access may come over such a connection.
@@ -148,7 +148,7 @@ async fn check_reach(
     let why = format!(
         "this server accepts this request only from {why} (--local-clients-only): send it from there, or pass --admin-token"
     );
-    Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why))
+    Err(Refusal::forbidden(why))
 }
 
 /// Whether another member has this address. A name that cannot be resolved matches nothing.
@@ -223,7 +223,7 @@ async fn may_administer(
     if security.admin_listen.is_some() && !arrival.is_for_administrators {
         let why =
             "administration is served on a separate port: use the server's --admin-listen address";
-        return Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why));
+        return Err(Refusal::forbidden(why));
     }
     let needs_no_proof = security.admin_token.is_none() && security.admin_certificates.is_empty();
     match needs_no_proof || proves_administration(site, arrival, headers).await? {
@@ -316,7 +316,7 @@ async fn may_see_clients(
             let why = format!(
                 "only administrators may see this: pass the servers' --admin-token, or add {word} to --four-letter-words"
             );
-            Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why))
+            Err(Refusal::forbidden(why))
         }
     }
 }

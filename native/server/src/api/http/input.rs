@@ -12,6 +12,7 @@ use futures_util::StreamExt;
 pub(super) use otterkeeper_api::flag;
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 use otterkeeper_node::request::{Error, Identity};
+use otterkeeper_node::service::path;
 use serde::de::DeserializeOwned;
 
 use super::port::Arrival;
@@ -39,6 +40,14 @@ pub fn from_json<T: DeserializeOwned>(body: &Bytes) -> Result<T, Refusal> {
         Refusal::bad_request(format!(
             "the body is not valid JSON for this request: {error}"
         ))
+    })
+}
+
+/// Refuses a path that no znode can have.
+pub(super) fn check_path(path: &str) -> Result<(), Refusal> {
+    path::check(path).map_err(|why| {
+        let why = format!("{path:?} is not a valid path: {why}");
+        Refusal::new(StatusCode::BAD_REQUEST, Error::BadArguments.name(), why)
     })
 }
 

@@ -4,6 +4,7 @@ use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::ErrorReply;
+use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::request::Error;
 
 /// Why a request is not carried out.
@@ -49,6 +50,15 @@ impl Refusal {
             _ => format!("{path}: {error}"),
         };
         Self::new(code, error.name(), message)
+    }
+
+    pub(super) fn no_member(id: NodeId) -> Self {
+        let why = format!("{id} is not a member");
+        Self::new(StatusCode::NOT_FOUND, "NO_MEMBER", why)
+    }
+
+    pub(super) fn forbidden(why: impl Into<String>) -> Self {
+        Self::new(StatusCode::FORBIDDEN, "REFUSED", why)
     }
 
     pub fn bad_request(why: impl Into<String>) -> Self {

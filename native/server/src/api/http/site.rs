@@ -206,7 +206,7 @@ pub(super) fn may_enter(
             "pages from other sites may not connect to this server: the request has Origin {origin} but Host {host}. A \
              proxy must forward the browser's Host header (in nginx, `proxy_set_header Host $http_host`), and --host-name must include that name"
         );
-        return Err(Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why));
+        return Err(Refusal::forbidden(why));
     }
     Ok(())
 }
@@ -225,7 +225,7 @@ pub(super) fn may_read(headers: &HeaderMap, names: &[String]) -> Result<(), Refu
 
 fn unknown_name() -> Refusal {
     let why = "this server is not known by that name: add it with --host-name. A proxy must forward the browser's Host header (in nginx, `proxy_set_header Host $http_host`)";
-    Refusal::new(StatusCode::FORBIDDEN, "REFUSED", why)
+    Refusal::forbidden(why)
 }
 
 /// Whether this is an IP address, localhost or one of the server's names.

@@ -7,15 +7,13 @@ use core::net::{IpAddr, SocketAddr};
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::HeaderMap;
 use otterkeeper_api::clients::{LONGEST_LIST, Sessions, SessionsQuery, Watches, WatchesQuery};
 use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::request::Error;
-use otterkeeper_node::service::path;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::api::cluster_report::{self, SessionFilter, WatchFilter, WatchPlace};
-use crate::api::http::input::Params;
+use crate::api::http::input::{Params, check_path};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, may_read, on_node};
 
@@ -40,8 +38,7 @@ pub(in crate::api::http) async fn sessions(
         if let Some(id) = member
             && !is_member(id)
         {
-            let why = format!("{id} is not a member");
-            return Err(Refusal::new(StatusCode::NOT_FOUND, "NO_MEMBER", why));
+            return Err(Refusal::no_member(id));
         }
         Ok(cluster_report::sessions(&site.peers, filter, member, plain).await)
     });
@@ -54,12 +51,8 @@ pub(in crate::api::http) async fn watches(
     Params(query): Params<WatchesQuery>,
     headers: HeaderMap,
 ) -> Result<Json<Watches>, Refusal> {
-    if let Some(path) = &query.path
-        && let Err(why) = path::check(path)
-    {
-        let why = format!("{path:?} is not a valid path: {why}");
-        let error = Error::BadArguments.name();
-        return Err(Refusal::new(StatusCode::BAD_REQUEST, error, why));
+    if let Some(path) = &query.path {
+        check_path(path)?;
     }
     let after = query.after.map(|after| {
         let place = after.parse::<WatchPlace>();

@@ -6,15 +6,14 @@
 //! it, and pages of other sites are refused.
 
 use axum::extract::{Extension, State};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::znodes::ExportQuery;
 use otterkeeper_node::request::Error;
-use otterkeeper_node::service::path;
 use tokio::task::spawn_blocking;
 
 use super::streaming_body::Slot;
-use crate::api::http::input::{Caller, Params};
+use crate::api::http::input::{Caller, Params, check_path};
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, may_enter, running, text_of};
@@ -26,11 +25,7 @@ pub(in crate::api::http) async fn export(
     Params(ExportQuery { path }): Params<ExportQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
-    if let Err(why) = path::check(&path) {
-        let why = format!("{path:?} is not a valid path: {why}");
-        let error = Error::BadArguments.name();
-        return Err(Refusal::new(StatusCode::BAD_REQUEST, error, why));
-    }
+    check_path(&path)?;
     let slot = Slot::take()?;
     let frozen = freeze(site, &arrival, path, &headers).await?;
     let checked = spawn_blocking(move || frozen.check().map(|()| frozen)).await;

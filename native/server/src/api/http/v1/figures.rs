@@ -2,7 +2,6 @@
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::StatusCode;
 use otterkeeper_api::figures::{Figures, FiguresQuery};
 use otterkeeper_node::base::id::NodeId;
 use tokio::sync::oneshot;
@@ -30,9 +29,7 @@ pub(in crate::api::http) async fn show(
             known.unwrap_or(false)
         };
         if of != own && !is_member(of) {
-            let why = format!("{of} is not a member");
-            let refusal = Refusal::new(StatusCode::NOT_FOUND, "NO_MEMBER", why);
-            return drop(sender.send(Err(refusal)));
+            return drop(sender.send(Err(Refusal::no_member(of))));
         }
         spawn_local(async move {
             let figures = cluster_report::figures(&peers, of).await;

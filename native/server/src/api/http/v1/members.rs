@@ -61,13 +61,12 @@ pub(in crate::api::http) async fn show(
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
 ) -> Result<Json<api::Member>, Refusal> {
+    let id = NodeId::of_server(id);
     site.get(move |site| {
-        running(site)?.with_view(
-            |view| match view.configuration().member(NodeId::of_server(id)) {
-                Some(member) => Ok(Json(in_json(&view, member))),
-                None => Err(no_member(NodeId::of_server(id))),
-            },
-        )
+        running(site)?.with_view(|view| match view.configuration().member(id) {
+            Some(member) => Ok(Json(in_json(&view, member))),
+            None => Err(Refusal::no_member(id)),
+        })
     })
     .await?
 }
@@ -199,7 +198,7 @@ async fn set_member(
 
 async fn replace_member(site: Rc<Site>, hub: NodeHandle, id: NodeId) -> Result<(), Refusal> {
     let old = hub.with_view(|view| view.machine().members().settled().member(id).cloned());
-    let old = old.ok_or_else(|| no_member(id))?;
+    let old = old.ok_or_else(|| Refusal::no_member(id))?;
     let new = site.peers.successor_of(&old).await;
     let (joining, leaving) = (vec![new.map_err(Refusal::conflict)?], Vec::new());
     let request = Change::Incremental { joining, leaving };
@@ -346,7 +345,7 @@ fn promoted(view: &View<'_>, id: NodeId, standing: MemberRole) -> Result<Member,
 fn may_leave(view: &View<'_>, id: NodeId) -> Result<(), Refusal> {
     let configuration = view.configuration();
     if configuration.member(id).is_none() {
-        return Err(no_member(id));
+        return Err(Refusal::no_member(id));
     }
     match configuration.voters().any(|voter| voter != id) {
         true => Ok(()),
@@ -354,9 +353,4 @@ fn may_leave(view: &View<'_>, id: NodeId) -> Result<(), Refusal> {
             "member {id} is the only voter: add another one first"
         ))),
     }
-}
-
-fn no_member(id: NodeId) -> Refusal {
-    let why = format!("{id} is not a member");
-    Refusal::new(StatusCode::NOT_FOUND, "NO_MEMBER", why)
 }

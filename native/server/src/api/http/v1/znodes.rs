@@ -10,17 +10,16 @@ use otterkeeper_api::znodes::{DeleteQuery, GetQuery, PutQuery};
 use otterkeeper_node::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response as Answer,
 };
-use otterkeeper_node::service::path;
 use otterkeeper_node::wire::json;
 use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 
 use super::request_session::Visit;
-use crate::api::http::input::{Caller, LongBody, Params};
+use crate::api::http::input::{Caller, LongBody, Params, check_path};
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{SiteHandle, may_read, on_node, running};
+use crate::api::http::site::{SiteHandle, may_read, on_node, running, stopping};
 use crate::driver::Reading;
 
 /// Limits on the data and the children that the node's thread turns into JSON.
@@ -112,7 +111,7 @@ async fn elsewhere<T: Send + 'static>(
         work()
     })
     .await;
-    done.map_err(|_| Refusal::unavailable("the server is stopping"))
+    done.map_err(|_| stopping())
 }
 
 /// `PUT /api/v1/znodes/app` stores the body as the data of a znode, which is created if it does not exist.
@@ -188,14 +187,8 @@ pub(in crate::api::http) async fn delete(
 fn znode(path: Option<Path<String>>) -> Result<String, Refusal> {
     let path = path.map_or_else(String::new, |Path(path)| path);
     let path = format!("/{}", path.strip_suffix('/').unwrap_or(&path));
-    match path::check(&path) {
-        Ok(()) => Ok(path),
-        Err(why) => Err(Refusal::new(
-            StatusCode::BAD_REQUEST,
-            Error::BadArguments.name(),
-            format!("{path:?} is not a valid path: {why}"),
-        )),
-    }
+    check_path(&path)?;
+    Ok(path)
 }
 
 fn etag(version: i32) -> String {
