@@ -240,7 +240,7 @@ async fn client(
         may_enter(host.as_deref(), origin.as_deref(), &site.host_names)?;
         Ok(websocket::message_limit(site.request_bytes))
     });
-    match checked.await.and_then(|checked| checked) {
+    match checked.await.flatten() {
         Err(refusal) => (refusal.code, format!("{}\n", refusal.message)).into_response(),
         Ok(limit) => upgrade
             .max_message_size(limit)

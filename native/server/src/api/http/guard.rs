@@ -267,7 +267,7 @@ async fn proves_administration(
     }
     site.get(move |site| {
         running(site)?.with_view(|view| {
-            let ids = view.identities(&caller.address, &caller.verified, &caller.proofs);
+            let ids = caller.identities(view);
             Ok(ids.is_ok_and(|ids| view.machine().may_reconfigure(&ids)))
         })
     })
@@ -290,7 +290,8 @@ async fn may_see_everything(
     site.get(move |site| {
         running(site)?.with_view(|view| {
             // This applies `enforce-auth`.
-            view.identities(&caller.address, &caller.verified, &caller.proofs)
+            caller
+                .identities(view)
                 .map_err(|error| Refusal::of(error, "the Authorization header"))?;
             clearance.covers(view.machine()).map(|()| clearance)
         })
@@ -304,7 +305,7 @@ async fn may_see_clients(
     arrival: &Arrival,
     headers: &HeaderMap,
 ) -> Result<(), Refusal> {
-    if site.monitor(move |monitor| monitor.allows(word)).await?
+    if site.call(move |_, monitor| monitor.allows(word)).await?
         || proves_administration(site, arrival, headers).await?
     {
         return Ok(());

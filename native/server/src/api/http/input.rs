@@ -11,6 +11,7 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 pub(super) use otterkeeper_api::flag;
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
+use otterkeeper_node::node::View;
 use otterkeeper_node::request::{Error, Identity};
 use otterkeeper_node::service::path;
 use serde::de::DeserializeOwned;
@@ -110,6 +111,11 @@ impl Caller {
             verified,
             proofs,
         })
+    }
+
+    /// All identities of this client, or the error with which the node would refuse its credentials.
+    pub(super) fn identities(&self, view: View<'_>) -> Result<Vec<Identity>, Error> {
+        view.identities(&self.address, &self.verified, &self.proofs)
     }
 }
 

@@ -74,14 +74,7 @@ impl SiteHandle {
         self.call(|site, _| call(site)).await
     }
 
-    /// Runs a closure that asks for what ZooKeeper's monitoring knows, and returns its result.
-    pub(super) async fn monitor<T: Send + 'static>(
-        &self,
-        call: impl FnOnce(&Monitor) -> T + Send + 'static,
-    ) -> Result<T, Refusal> {
-        self.call(|_, monitor| call(monitor)).await
-    }
-
+    /// As `get`, for a closure that also needs what ZooKeeper's monitoring knows.
     pub(super) async fn call<T: Send + 'static>(
         &self,
         call: impl FnOnce(&Site, &Monitor) -> T + Send + 'static,

@@ -20,7 +20,7 @@ use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request};
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
-use axum::routing::{MethodRouter, any, delete, get, post, put};
+use axum::routing::{MethodRouter, any, get, post};
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 
 use super::refusal::Refusal;
@@ -60,22 +60,20 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 18] {
         ("/api/v1/members", get(members::list)),
         (
             "/api/v1/members/{id}",
-            get(members::show)
-                .merge(put(members::put))
-                .merge(delete(members::delete)),
+            get(members::show).put(members::put).delete(members::delete),
         ),
         ("/api/v1/members/{id}/promote", post(members::promote)),
         ("/api/v1/members/{id}/replace", post(members::replace)),
         (
             "/api/v1/leader",
             get(leader::show)
-                .merge(post(leader::transfer))
-                .merge(delete(leader::cancel)),
+                .post(leader::transfer)
+                .delete(leader::cancel),
         ),
         ("/api/v1/feature-level", post(leader::raise_level)),
         (
             "/api/v1/take-over",
-            post(take_over::request).merge(delete(take_over::withdraw)),
+            post(take_over::request).delete(take_over::withdraw),
         ),
         ("/api/v1/znodes/{*path}", znodes_routes()),
         ("/api/v1/export", post(export::export)),
@@ -85,9 +83,7 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 18] {
 }
 
 fn znodes_routes() -> MethodRouter<SiteHandle> {
-    get(znodes::get)
-        .merge(put(znodes::put))
-        .merge(delete(znodes::delete))
+    get(znodes::get).put(znodes::put).delete(znodes::delete)
 }
 
 async fn describe() -> impl IntoResponse {

@@ -50,7 +50,7 @@ async fn freeze(
     let frozen = site.get(move |site| {
         may_enter(host.as_deref(), origin.as_deref(), &site.host_names)?;
         running(site)?.with_view(|view| {
-            let ids = view.identities(&caller.address, &caller.verified, &caller.proofs);
+            let ids = caller.identities(view);
             Ok(Frozen {
                 machine: view.machine().clone(),
                 zxid: view.applied(),

@@ -34,7 +34,7 @@ pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Respo
         };
         state.map_err(Refusal::unavailable)
     });
-    match leader.await.and_then(|leader| leader) {
+    match leader.await.flatten() {
         Ok(leader) => format!("ready, member {leader} leads\n").into_response(),
         Err(refusal) => {
             let sentence = format!("not ready: {}\n", refusal.message);

@@ -66,8 +66,8 @@ pub(in crate::api::http) async fn get(
         }
         let ids = hub.with_view(|view| match view.outage() {
             Some(outage) => Err(Refusal::unavailable(outage.to_string())),
-            None => view
-                .identities(&caller.address, &caller.verified, &caller.proofs)
+            None => caller
+                .identities(view)
                 .map_err(|error| Refusal::of(error, "the Authorization header")),
         })?;
         Ok(Some(hub.read(local, ids)))
