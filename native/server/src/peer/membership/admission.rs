@@ -93,12 +93,7 @@ impl Peers {
         let identity = self.0.identity.borrow();
         let own = identity.node;
         let from = hello.from;
-        let wait = |sentence: String| {
-            Err(Refusal {
-                sentence,
-                r#final: false,
-            })
-        };
+        let wait = |sentence: String| Err(Refusal::temporary(sentence));
         if hello.version != VERSION {
             let theirs = hello.version;
             return wait(format!(
@@ -178,10 +173,7 @@ impl Peers {
             Some(last) => {
                 let sentence = Halt::AcknowledgedLost { commit, last }.to_string();
                 self.stop_refused(sentence.clone());
-                Err(Refusal {
-                    sentence,
-                    r#final: false,
-                })
+                Err(Refusal::temporary(sentence))
             }
         }
     }
@@ -214,10 +206,7 @@ impl Peers {
                 Ok(())
             }
             Err((_, true)) => Err(refuse_lost_data(from)),
-            Err((sentence, false)) => Err(Refusal {
-                sentence,
-                r#final: false,
-            }),
+            Err((sentence, false)) => Err(Refusal::temporary(sentence)),
         }
     }
 }

@@ -106,12 +106,7 @@ impl Peers {
     ) -> Result<(), Refusal> {
         let gate = self.0.gate.borrow();
         let security = gate.security();
-        let refuse = |sentence: &str| {
-            Err(Refusal {
-                sentence: sentence.to_owned(),
-                r#final: false,
-            })
-        };
+        let refuse = |sentence: &str| Err(Refusal::temporary(sentence));
         let mut lacks_secret = false;
         match (&security.member_secret, &hello.proof.untrimmed) {
             (None, _) => {}

@@ -130,6 +130,16 @@ pub(in crate::peer) struct Refusal {
     pub(in crate::peer) r#final: bool,
 }
 
+impl Refusal {
+    /// A refusal after which the peer keeps trying, whatever its version.
+    pub(in crate::peer) fn temporary(sentence: impl Into<String>) -> Self {
+        Self {
+            sentence: sentence.into(),
+            r#final: false,
+        }
+    }
+}
+
 pub(in crate::peer) async fn send_handshake<S: AsyncRead + AsyncWrite + Unpin>(
     socket: &mut WebSocketStream<S>,
     handshake: &Handshake,
