@@ -53,7 +53,7 @@ use std::rc::Rc;
 use otterkeeper_node::base::id::{Index, NodeId};
 use otterkeeper_node::flow::{Limits, is_bulk};
 use otterkeeper_node::members::{Configuration, Member as Configured};
-use otterkeeper_node::node::Notice;
+use otterkeeper_node::node::{Notice, View};
 use otterkeeper_node::wire::message::Message;
 use tokio::sync::Notify;
 use tokio::task::spawn_local;
@@ -313,6 +313,11 @@ impl Peers {
     /// The node that receives the messages, once the cluster has been formed.
     pub(crate) fn node(&self) -> Option<NodeHandle> {
         self.0.hub.borrow().clone()
+    }
+
+    /// Looks at the node; `None` until the cluster has been formed.
+    pub(crate) fn with_view<R>(&self, look: impl FnOnce(View<'_>) -> R) -> Option<R> {
+        Some(self.node()?.with_view(look))
     }
 
     /// The number of this member.

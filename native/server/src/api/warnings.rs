@@ -18,9 +18,7 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
     );
     warnings.extend(backup::warning().map(of_kind("backup")));
     // The leader speaks for all members, but a server with the leader's own number greets only the others.
-    let leader = peers
-        .node()
-        .and_then(|hub| hub.with_view(|view| view.leader()));
+    let leader = peers.with_view(|view| view.leader()).flatten();
     let mut applicants = peers.applicants();
     applicants.retain(|it| [Some(peers.own_id()), Some(it.member.id)].contains(&leader));
     let advice = applicants.iter().map(|it| peers.advice_on(it));

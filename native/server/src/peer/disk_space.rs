@@ -151,7 +151,7 @@ impl Peers {
     /// Whether so many voters lack room that the rest is no majority. Those that cannot be reached count as they were last
     /// heard of: a lost majority is no full disk.
     fn is_room_short(&self) -> bool {
-        let own = self.0.identity.borrow().node;
+        let own = self.own_id();
         let lacks_room = |id: &NodeId| match *id == own {
             true => self.0.room.own_is_low.get(),
             false => self.peer(*id).is_some_and(|peer| peer.lacks_room.get()),
@@ -163,7 +163,7 @@ impl Peers {
 
     /// The voters that have room and can be reached.
     fn voters_with_room(&self) -> Vec<NodeId> {
-        let own = self.0.identity.borrow().node;
+        let own = self.own_id();
         let has_room = |id: &NodeId| match *id == own {
             true => !self.0.room.own_is_low.get(),
             false => self

@@ -314,8 +314,8 @@ impl Peers {
             .store(&identity)
             .map_err(|error| format!("cannot store the member's identity: {error}"))?;
         *self.0.identity.borrow_mut() = identity;
-        for lane in self.0.peers.borrow().values().flat_map(|peer| &peer.lanes) {
-            lane.replace();
+        for peer in self.0.peers.borrow().values() {
+            peer.disconnect();
         }
         self.0.news.notify_one();
         self.greet_now();

@@ -55,11 +55,9 @@ impl Peers {
     /// # Errors
     /// Which members are missing.
     pub fn check_quorum(&self, target: &Configuration) -> Result<(), String> {
-        let (own, present) = (self.0.identity.borrow().node, self.0.members.borrow());
-        let is_missing = |id: &NodeId| {
-            let is_up = self.peer(*id).is_some_and(|peer| peer.is_up());
-            *id != own && present.member(*id).is_some() && !is_up
-        };
+        let (own, present) = (self.own_id(), self.0.members.borrow());
+        let is_missing =
+            |id: &NodeId| *id != own && present.member(*id).is_some() && !self.is_connected(*id);
         let missing = target.voters().filter(is_missing);
         let missing: Vec<String> = missing.map(|id| id.to_string()).collect();
         let voters = target.voters().count();
@@ -107,7 +105,7 @@ impl Peers {
     /// Reports clocks that are wrong for some time, which `wrong` counts. Returns the clocks that are too far off
     /// for their members to lead, or `None` while that is uncertain.
     fn check_clocks(&self, wrong: &mut BTreeMap<NodeId, u32>) -> Option<Vec<Clock>> {
-        let own = self.0.identity.borrow().node;
+        let own = self.own_id();
         let peers = self.0.peers.borrow();
         let known = peers.iter().filter(|(_, peer)| peer.is_up());
         let known = known.filter_map(|(id, peer)| Some((*id, peer.clock.get()?)));

@@ -62,7 +62,7 @@ impl Peers {
     }
 
     pub(super) fn dial_peer(&self, id: NodeId, peer: &Rc<Peer>) {
-        let is_lower = id < self.0.identity.borrow().node;
+        let is_lower = id < self.own_id();
         for lane in [LaneKind::Control, LaneKind::Bulk] {
             let (peers, peer) = (self.clone(), Rc::clone(peer));
             match is_lower {
@@ -233,7 +233,7 @@ impl Peers {
         to: NodeId,
         address: &str,
     ) -> Option<(WebSocketStream<Stream>, Channel)> {
-        let gate = Rc::clone(&self.0.gate.borrow());
+        let gate = self.gate();
         let (stream, binding) = match gate.dial(address).await {
             Ok(connected) => connected,
             Err(error) => {

@@ -198,13 +198,11 @@ fn numbers(members: &[NodeId]) -> Vec<u64> {
 }
 
 fn members(peers: &Peers) -> Vec<NodeId> {
-    let Some(hub) = peers.node() else {
-        return Vec::new();
-    };
-    hub.with_view(|view| {
+    let ids = peers.with_view(|view| {
         let members = view.configuration().members().iter();
         members.map(|member| member.id).collect()
-    })
+    });
+    ids.unwrap_or_default()
 }
 
 /// The sessions that this member serves.
@@ -252,11 +250,11 @@ async fn search<T: Send + 'static>(
     peers: &Peers,
     look: impl FnOnce(&Present) -> T + Send + 'static,
 ) -> Option<T> {
-    let present = peers.node()?.with_view(|view| Present {
+    let present = peers.with_view(|view| Present {
         machine: view.machine().clone(),
         watches: view.watches().clone(),
         connections: view.connections(),
-    });
+    })?;
     spawn_blocking(move || look(&present)).await.ok()
 }
 

@@ -6,7 +6,6 @@ use otterkeeper_node::members::Member as Configured;
 use otterkeeper_node::raft::halt::Halt;
 
 use super::provisional::KEEP_ONE_CLUSTER;
-use crate::driver::NodeHandle;
 use crate::peer::Peers;
 use crate::peer::wire::handshake::{Hello, Refusal, SecretProof, VERSION};
 use crate::peer::wire::lane::LaneKind;
@@ -19,11 +18,7 @@ const UNANNOUNCED_LEVEL: u32 = 2;
 impl Peers {
     /// The feature level of this member's cluster, as far as it is known.
     fn level(&self) -> u32 {
-        let hub = self.0.hub.borrow();
-        let applied = hub
-            .as_ref()
-            .map(|hub| hub.with_view(|view| view.machine().features()));
-        applied
+        self.with_view(|view| view.machine().features())
             .filter(|level| *level != 0)
             .unwrap_or(self.0.level.get())
     }
@@ -45,10 +40,7 @@ impl Peers {
 
     pub(in crate::peer) fn hello(&self, to: NodeId, lane: LaneKind, proof: SecretProof) -> Hello {
         let identity = self.0.identity.borrow();
-        let hub = self.0.hub.borrow();
-        let since = hub.as_ref().map_or(Index(0), |hub| {
-            hub.with_view(|view| view.configuration_index())
-        });
+        let since = self.with_view(|view| view.configuration_index().0);
         let members = self.0.members.borrow();
         let expected = members
             .member(to)
@@ -80,7 +72,7 @@ impl Peers {
             report: self.report(),
             import: self.import(),
             listed: self.0.listed.keys().copied().collect(),
-            since: since.0,
+            since: since.unwrap_or(0),
             members: addresses
                 .map(|member| (member.id, member.address.clone()))
                 .collect(),
@@ -163,10 +155,7 @@ impl Peers {
     /// Stops this member if a peer has heard it acknowledge an entry that is not in its log. The data directory
     /// is then an old copy, whose votes are not to be trusted.
     fn compare_log(&self, hello: &Hello) -> Result<(), Refusal> {
-        let hub = self.0.hub.borrow();
-        let last = hub
-            .as_ref()
-            .map(|hub| hub.with_view(|view| view.last().index));
+        let last = self.with_view(|view| view.last().index);
         let commit = Index(hello.acknowledged);
         match last.filter(|last| *last < commit) {
             None => Ok(()),
@@ -198,9 +187,7 @@ impl Peers {
         };
         match admitted {
             Ok(()) => {
-                let behind =
-                    |hub: &NodeHandle| hub.with_view(|view| view.configuration_index() < since);
-                if self.0.hub.borrow().as_ref().is_some_and(behind) {
+                if self.with_view(|view| view.configuration_index() < since) == Some(true) {
                     self.add_members_of(hello);
                 }
                 Ok(())

@@ -101,7 +101,7 @@ impl Peers {
         before: &Configuration,
         configuration: &Configuration,
     ) {
-        let own = self.0.identity.borrow().node;
+        let own = self.own_id();
         for member in configuration.members() {
             if member.id == own {
                 self.settle_clients(&member.clients);
@@ -184,7 +184,7 @@ impl Peers {
             });
         }
         let peer = self.peer(member.id);
-        let is_own = member.id == self.0.identity.borrow().node;
+        let is_own = member.id == self.own_id();
         let is_it = |peer: &Rc<Peer>| {
             let replica = peer.replica.borrow();
             let replica = replica.as_ref().map(RandomId::number);

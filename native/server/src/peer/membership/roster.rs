@@ -19,7 +19,7 @@ const REMOVED_GRACE: Duration = Duration::from_secs(3);
 impl Peers {
     /// Adds the members that a handshake names, which may be newer than this member's log.
     pub(in crate::peer) fn add_members_of(&self, hello: &Hello) {
-        let own = self.0.identity.borrow().node;
+        let own = self.own_id();
         for (id, address) in &hello.members {
             if *id != own && !address.is_empty() {
                 self.reach(*id, address);
@@ -58,7 +58,7 @@ impl Peers {
                 tracing::info!("{sentence}");
             }
         }
-        let own = self.0.identity.borrow().node;
+        let own = self.own_id();
         for member in configuration.members() {
             if member.id != own && !member.address.is_empty() {
                 self.reach(member.id, &member.address);
