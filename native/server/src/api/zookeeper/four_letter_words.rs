@@ -162,7 +162,7 @@ pub(super) fn answer_whole(
         "crst" => writeln!(text, "Connection stats reset."),
         "srst" => writeln!(text, "Server stats reset."),
         "hash" => writeln!(text, "{:x}: {:x}", facts.zxid, facts.digest),
-        "stat" => server(&mut text, &facts, &more, clients),
+        "stat" => server(&mut text, &facts, &more, listing::clients),
         _ => server(&mut text, &facts, &more, |_, _| Ok(())),
     };
     debug_assert!(written.is_ok(), "a String takes any text");
@@ -202,26 +202,6 @@ fn server(
         (Some("leader"), None) => writeln!(text, "Proposal sizes last/min/max: -1/-1/-1"),
         _ => Ok(()),
     }
-}
-
-fn clients(text: &mut String, facts: &Facts) -> fmt::Result {
-    writeln!(text, "Clients:")?;
-    for Connection {
-        address,
-        queued,
-        received,
-        sent,
-        paused,
-        ..
-    } in &facts.connections
-    {
-        let interest = u8::from(!paused);
-        writeln!(
-            text,
-            " /{address}[{interest}](queued={queued},recved={received},sent={sent})"
-        )?;
-    }
-    writeln!(text)
 }
 
 fn monitor(text: &mut String, facts: &Facts, more: &MoreFacts) -> fmt::Result {

@@ -47,21 +47,36 @@ pub(super) fn conf(text: &mut String, facts: &Facts) -> fmt::Result {
     writeln!(text, "{}", facts.membership)
 }
 
+/// Writes what both `stat` and `cons` say of a connection, and leaves the parenthesis open.
+fn begin_line(text: &mut String, connection: &Connection) -> fmt::Result {
+    let Connection {
+        address,
+        queued,
+        received,
+        sent,
+        paused,
+        ..
+    } = connection;
+    let interest = u8::from(!paused);
+    write!(
+        text,
+        " /{address}[{interest}](queued={queued},recved={received},sent={sent}"
+    )
+}
+
+/// The list of clients in `stat`.
+pub(super) fn clients(text: &mut String, facts: &Facts) -> fmt::Result {
+    writeln!(text, "Clients:")?;
+    for connection in &facts.connections {
+        begin_line(text, connection)?;
+        writeln!(text, ")")?;
+    }
+    writeln!(text)
+}
+
 pub(super) fn cons(text: &mut String, facts: &Facts) -> fmt::Result {
     for connection in &facts.connections {
-        let Connection {
-            address,
-            queued,
-            received,
-            sent,
-            paused,
-            ..
-        } = connection;
-        let interest = u8::from(!paused);
-        write!(
-            text,
-            " /{address}[{interest}](queued={queued},recved={received},sent={sent}"
-        )?;
+        begin_line(text, connection)?;
         if connection.session != 0 {
             let (least, mean, most) = connection.latency_us;
             write!(
@@ -100,23 +115,18 @@ pub(super) fn dump(text: &mut String, facts: &Facts) -> fmt::Result {
             writeln!(text, "{:#x}\t{}ms", session.id, session.timeout_ms)?;
         }
     } else {
-        let mut sets: Vec<(u64, Vec<u64>)> = Vec::new();
         let mut by_end: Vec<_> = sessions
             .iter()
             .map(|session| (session.left_ms.unwrap_or(0) / 1_000, session.id))
             .collect();
         by_end.sort_unstable();
-        for (end, id) in by_end {
-            match sets.last_mut() {
-                Some((last, ids)) if *last == end => ids.push(id),
-                _ => sets.push((end, vec![id])),
-            }
-        }
+        let sets: Vec<_> = by_end.chunk_by(|a, b| a.0 == b.0).collect();
         writeln!(text, "Session Sets ({})/({}):", sets.len(), sessions.len())?;
-        for (end, ids) in sets {
+        for set in sets {
+            let (end, _) = set[0];
             let date = date(SystemTime::now() + Duration::from_secs(end));
-            writeln!(text, "{} expire at {date}:", ids.len())?;
-            for id in ids {
+            writeln!(text, "{} expire at {date}:", set.len())?;
+            for (_, id) in set {
                 writeln!(text, "\t{id:#x}")?;
             }
         }
