@@ -13,7 +13,7 @@ mod watch_place;
 use core::cell::RefCell;
 use core::time::Duration;
 use std::rc::Rc;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
 use futures_util::future::join_all;
 use otterkeeper_api::figures as api;
@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
+use super::ms_since_1970;
 use crate::driver::samples::{EVERY, Figures};
 use crate::peer::{NotAsked, Peers};
 
@@ -148,9 +149,4 @@ async fn ask_all(
         }
     }
     (parts, missing)
-}
-
-fn ms_since_1970(time: SystemTime) -> u64 {
-    let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }

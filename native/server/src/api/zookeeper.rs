@@ -27,6 +27,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::BytesMut;
+pub(crate) use collect::host_name;
 pub(crate) use forming::serve_words;
 use otterkeeper_node::base::id::ConnId;
 pub use sasl::Users;

@@ -83,9 +83,7 @@ impl Metrics {
         self.head(kind, name, help);
         self.sample(name, "", value);
     }
-}
 
-impl Metrics {
     /// Adds the samples of a histogram. `label` is empty, or one label without braces.
     fn histogram(&mut self, name: &str, label: &str, durations: &Durations) {
         let (below, all, sum_us) = durations.totals();

@@ -14,10 +14,6 @@ use super::{Monitor, Server};
 use crate::os::open_files;
 
 impl Monitor {
-    pub(crate) fn host_name() -> String {
-        host_name()
-    }
-
     /// Whether the settings open the read-only `/commands` to all.
     pub(crate) fn opens_commands(&self) -> bool {
         self.0
@@ -158,7 +154,7 @@ impl Peers {
 }
 
 /// The name of this machine; empty if it has none.
-pub(super) fn host_name() -> String {
+pub(crate) fn host_name() -> String {
     let name = nix::unistd::gethostname().unwrap_or_default();
     name.to_string_lossy().into_owned()
 }

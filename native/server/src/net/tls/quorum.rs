@@ -8,8 +8,8 @@ use otterkeeper_client::pem;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 
-use super::stores;
 use super::verifier::MemberVerifier;
+use super::{provider, stores};
 use crate::security::{Secret, StoreFile};
 
 #[derive(Clone)]
@@ -36,14 +36,13 @@ impl QuorumConnector {
         let authorities = stores::trusted(&pem::read(trusted)?, trusted, password)?;
         let authorities = pem::authorities(&authorities, trusted)?;
 
-        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-        let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
+        let config = ClientConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .map_err(io::Error::other)?;
         let config = if verifies_host {
             config.with_root_certificates(authorities)
         } else {
-            let any_name = Arc::new(MemberVerifier::new(Some(authorities), provider)?);
+            let any_name = Arc::new(MemberVerifier::new(Some(authorities), provider())?);
             config
                 .dangerous()
                 .with_custom_certificate_verifier(any_name)

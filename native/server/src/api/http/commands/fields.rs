@@ -1,18 +1,19 @@
 //! What the four-letter words say, as the AdminServer's JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
 use serde_json::{Number, Value, json};
 
-use crate::api::zookeeper::Monitor;
+use crate::api::ms_since_1970;
 use crate::api::zookeeper::four_letter_words::{Connection, Facts, VERSION, settings_text};
+use crate::api::zookeeper::{Monitor, host_name};
 use crate::telemetry::incidents::{Incident, count};
 
 pub(super) fn environment() -> Value {
     json!({
         "zookeeper.version": VERSION,
-        "host.name": Monitor::host_name(),
+        "host.name": host_name(),
         "os.name": std::env::consts::OS,
         "os.arch": std::env::consts::ARCH,
     })
@@ -107,8 +108,7 @@ pub(super) fn of_word(word: &str, facts: &Facts) -> Value {
 
 /// Only the leader knows when sessions expire.
 fn dump(facts: &Facts) -> Value {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    let now_ms = now.unwrap_or_default().as_millis() as u64;
+    let now_ms = ms_since_1970(SystemTime::now());
     let mut expiring: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
     let mut owned = BTreeMap::new();
     for session in &facts.listed {

@@ -6,6 +6,8 @@ use crate::api::zookeeper::Monitor;
 use crate::telemetry::durations::Durations;
 use crate::telemetry::zookeeper_metrics::{counters, summaries};
 
+const HELP: &str = "Equivalent to the ZooKeeper metric of the same name.";
+
 /// The part of requests below which a quantile lies, as Prometheus writes it.
 const QUANTILES: [(f64, &str); 3] = [(0.5, "0.5"), (0.9, "0.9"), (0.99, "0.99")];
 
@@ -16,20 +18,12 @@ pub(super) fn put(monitor: &Monitor, metrics: &mut Metrics) {
             || summaries.iter().any(|summary| key.ends_with(summary.name));
         // A version and a state are no numbers.
         if !follows && value.parse::<f64>().is_ok() {
-            metrics.head_of(
-                "gauge",
-                &key,
-                "Equivalent to the ZooKeeper metric of the same name.",
-            );
+            metrics.head_of("gauge", &key, HELP);
             metrics.sample_of(&key, "", value);
         }
     }
     for (name, value) in counters {
-        metrics.head_of(
-            "counter",
-            name,
-            "Equivalent to the ZooKeeper metric of the same name.",
-        );
+        metrics.head_of("counter", name, HELP);
         metrics.sample_of(name, "", value);
     }
     for summary in summaries {

@@ -17,6 +17,7 @@ use crate::api::zookeeper::decode::op;
 use crate::api::zookeeper::encode;
 use crate::api::zookeeper::sasl::{Conversation, Failed, Step};
 use crate::security::login::kerberos;
+use crate::storage::identity::RandomId;
 use crate::telemetry::incidents::{Incident, note};
 
 type Check = Pin<Box<dyn Future<Output = Result<kerberos::Step, kerberos::Failure>>>>;
@@ -41,8 +42,7 @@ impl Sasl {
 
 /// An unpredictable text for one SASL conversation; `None` if the system has no entropy.
 fn nonce() -> Option<String> {
-    let random = crate::storage::identity::random::<16>().ok()?;
-    Some(random.iter().map(|byte| format!("{byte:02x}")).collect())
+    Some(RandomId::draw().ok()?.to_string())
 }
 
 impl Connection {

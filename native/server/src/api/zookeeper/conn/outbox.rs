@@ -4,7 +4,7 @@
 use core::cell::RefCell;
 use core::task::Waker;
 use std::rc::Rc;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::SystemTime;
 
 use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
@@ -13,6 +13,7 @@ use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{CloseReason, DataNow};
 use otterkeeper_node::request::{Reply, Response, WatchEvent};
 
+use crate::api::ms_since_1970;
 use crate::api::zookeeper::decode::{self, op};
 use crate::api::zookeeper::encode::{self, Tag};
 use crate::api::zookeeper::keeper::Dialect;
@@ -97,11 +98,11 @@ impl Outbox {
             paused: self.is_full(),
             session: self.session.0,
             timeout_ms: self.session.1,
-            established_ms: since_1970(self.established),
+            established_ms: ms_since_1970(self.established),
             last_op: self.last.map_or("NA", |(_, op)| decode::letters(op)),
             last_xid: self.last.map(|(xid, ..)| xid),
             last_zxid: self.zxid.0,
-            last_ms: self.last.and(self.written).map_or(0, since_1970),
+            last_ms: self.last.and(self.written).map_or(0, ms_since_1970),
             last_us: self.latency.last.get(),
             latency_us: self.latency.read(),
         }
@@ -268,9 +269,4 @@ impl ClientSink for Sink {
         out.phase = Phase::Closing;
         out.wake();
     }
-}
-
-fn since_1970(time: SystemTime) -> u64 {
-    let since = time.duration_since(UNIX_EPOCH);
-    since.map_or(0, |since| since.as_millis() as u64)
 }
