@@ -155,31 +155,7 @@ fn nearest(word: &str, command: &Command) -> Option<String> {
 
 /// Number of missing, surplus, wrong and swapped letters.
 fn slips(word: &str, meant: &str) -> usize {
-    let letters = |text: &str| text.to_lowercase().chars().collect::<Vec<_>>();
-    let (word, meant) = (letters(word), letters(meant));
-    // Distances between the beginnings of `word` and `meant`, for the last three beginnings of `word`.
-    let mut rows = [
-        Vec::new(),
-        Vec::new(),
-        (0..=meant.len()).collect::<Vec<_>>(),
-    ];
-    for at in 1..=word.len() {
-        rows.rotate_left(1);
-        rows[2] = vec![at];
-        for of in 1..=meant.len() {
-            let differs = usize::from(word[at - 1] != meant[of - 1]);
-            let mut least = (rows[1][of - 1] + differs)
-                .min(rows[1][of] + 1)
-                .min(rows[2][of - 1] + 1);
-            let swapped =
-                1 < at && 1 < of && word[at - 1] == meant[of - 2] && word[at - 2] == meant[of - 1];
-            if swapped {
-                least = least.min(rows[0][of - 2] + 1);
-            }
-            rows[2].push(least);
-        }
-    }
-    rows[2][meant.len()]
+    strsim::osa_distance(&word.to_lowercase(), &meant.to_lowercase())
 }
 
 /// The option or value that clap suggests.
