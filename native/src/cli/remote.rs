@@ -100,9 +100,7 @@ impl Remote {
         self,
         work: impl AsyncFnOnce(&mut Session) -> Result<(), Failure>,
     ) -> anyhow::Result<ExitCode> {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()?;
+        let runtime = tokio::runtime::LocalRuntime::new()?;
         let outcome = runtime.block_on(async {
             let client = self.connect(&self.servers.server).await?;
             let mut session = Session::new(client, &self);

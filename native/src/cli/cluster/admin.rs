@@ -81,9 +81,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
 }
 
 pub(crate) fn status(Status { servers, json }: Status) -> anyhow::Result<ExitCode> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::LocalRuntime::new()?;
     let answers = runtime.block_on(survey(&servers));
     let reached = answers
         .values()

@@ -41,9 +41,7 @@ enum Level {
 type Finding = (Level, String);
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::LocalRuntime::new()?;
     let answers = runtime.block_on(survey(&args.servers));
     let mut findings = examine(&answers);
     findings.extend(runtime.block_on(plain::examine(&args.servers.access, &answers)));

@@ -57,9 +57,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let Command::Save(args) = &args.command;
     let output = Output::open(&args.file)?;
     let mut bytes = Vec::new();
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::LocalRuntime::new()?;
     let (saved, silent) = runtime.block_on(gather(args, &mut bytes))?;
     for (server, why) in &silent {
         print_error(&format!("cannot get a recording from {server}: {why}"));

@@ -203,9 +203,7 @@ fn export(survivor: Survivor, file: &Path) -> anyhow::Result<ExitCode> {
 /// Two clusters with the same znodes must not serve beside each other unnoticed.
 fn refuse_if_others_answer(access: &Access, survivor: &Survivor) -> anyhow::Result<()> {
     let members = survivor.members.members().iter();
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::LocalRuntime::new()?;
     for Member { id, address, .. } in members.filter(|it| it.id != survivor.identity.node) {
         if let Some(answer) = runtime.block_on(sign_of_life(access, address)) {
             bail!(

@@ -63,9 +63,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         .as_deref()
         .ok_or_else(|| anyhow!("specify a file"))?;
     let output = Output::open(path)?;
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::LocalRuntime::new()?;
     let bytes = match runtime.block_on(fetch(args))? {
         Ok(bytes) => bytes,
         Err(code) => return Ok(ExitCode::from(code)),

@@ -128,10 +128,7 @@ fn children(parent: &str) -> Option<Vec<String>> {
         "/api/v1/znodes{}?children",
         utf8_percent_encode(parent, PLAIN)
     );
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .ok()?;
+    let runtime = tokio::runtime::LocalRuntime::new().ok()?;
     let ask = async {
         for server in servers.split(',') {
             if let Ok((200, body)) =

@@ -33,9 +33,7 @@ pub(super) fn at_leader(
     operator: &Operator,
     work: impl AsyncFnOnce(&Leader<'_>) -> Result<String, Failed>,
 ) -> anyhow::Result<ExitCode> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::LocalRuntime::new()?;
     match runtime.block_on(async { work(&Leader::find(operator).await?).await }) {
         Ok(done) => operator.done(&done),
         Err(Failed(code, why)) => operator.failed(code, &why),

@@ -12,9 +12,7 @@ use crate::cli::remote::http::exchange_within;
 const LIMIT: Duration = Duration::from_secs(15);
 
 pub(super) fn raise(operator: &Operator) -> anyhow::Result<ExitCode> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::LocalRuntime::new()?;
     runtime.block_on(ask(operator))
 }
 

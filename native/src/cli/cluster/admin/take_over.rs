@@ -25,9 +25,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::LocalRuntime::new()?;
     match runtime.block_on(args.take_over()) {
         Ok(switch) => args.operator.done(&summary(&switch)),
         Err(Failed(code, why)) => args.operator.failed(code, &why),

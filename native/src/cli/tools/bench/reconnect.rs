@@ -46,9 +46,7 @@ pub(super) fn run(servers: &[SocketAddr], count: u32, authority: &Path) -> anyho
     // Real clients are processes of their own, and would not share tickets.
     config.resumption = Resumption::disabled();
     let connector = TlsConnector::from(Arc::new(config));
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::LocalRuntime::new()?;
     runtime.block_on(async {
         let fresh = servers.iter().cycle().take(count as usize);
         let fresh = fresh.map(|server| (*server, Session::default()));
