@@ -7,7 +7,7 @@ use otterkeeper_api::members::Members;
 use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use tokio::time::{Instant, sleep};
 
-use super::operator::Operator;
+use super::operator::{Failed, Operator};
 use super::survey::{leader_of, no_leader, said, several_clusters, statuses, survey};
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::remote::http::exchange_within;
@@ -17,9 +17,6 @@ use crate::cli::remote::protection::Access;
 const LIMIT: Duration = Duration::from_secs(90);
 /// How long running servers have to elect a leader. They may have been started a moment ago.
 const ELECTION: Duration = Duration::from_secs(6);
-
-/// The exit code and the message of a command that has failed.
-pub(super) struct Failed(pub(super) u8, pub(super) String);
 
 pub(super) struct Leader<'a> {
     access: &'a Access,
@@ -33,11 +30,7 @@ pub(super) fn at_leader(
     operator: &Operator,
     work: impl AsyncFnOnce(&Leader<'_>) -> Result<String, Failed>,
 ) -> anyhow::Result<ExitCode> {
-    let runtime = tokio::runtime::LocalRuntime::new()?;
-    match runtime.block_on(async { work(&Leader::find(operator).await?).await }) {
-        Ok(done) => operator.done(&done),
-        Err(Failed(code, why)) => operator.failed(code, &why),
-    }
+    operator.run(async { work(&Leader::find(operator).await?).await })
 }
 
 impl<'a> Leader<'a> {

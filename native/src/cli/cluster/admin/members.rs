@@ -6,8 +6,8 @@ use std::process::ExitCode;
 use otterkeeper_api::members::Applicant;
 use tokio::time::{Instant, sleep};
 
-use super::leader::{Failed, Leader, at_leader};
-use super::operator::Operator;
+use super::leader::{Leader, at_leader};
+use super::operator::{Failed, Operator};
 use crate::cli::console::failure::MISUSED;
 
 /// An empty server greets the members twice a second, so those that run have been noticed after this time.

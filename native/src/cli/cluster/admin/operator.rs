@@ -19,9 +19,24 @@ pub(super) struct Operator {
     json: bool,
 }
 
+/// The exit code and the message of a command that has failed.
+pub(super) struct Failed(pub(super) u8, pub(super) String);
+
 impl Operator {
+    /// Runs a command, and prints what it has done or why it has failed.
+    pub(super) fn run(
+        &self,
+        work: impl Future<Output = Result<String, Failed>>,
+    ) -> anyhow::Result<ExitCode> {
+        let runtime = tokio::runtime::LocalRuntime::new()?;
+        match runtime.block_on(work) {
+            Ok(done) => self.done(&done),
+            Err(Failed(code, why)) => self.failed(code, &why),
+        }
+    }
+
     /// Prints what was done.
-    pub(super) fn done(&self, text: &str) -> anyhow::Result<ExitCode> {
+    fn done(&self, text: &str) -> anyhow::Result<ExitCode> {
         match self.json {
             true => writeln!(io::stdout(), "{}", json!({ "done": text }))?,
             false => writeln!(io::stdout(), "{text}")?,

@@ -6,8 +6,7 @@ use std::process::ExitCode;
 use otterkeeper_api::take_over::{Switch, TakeOver};
 use tokio::time::{Instant, sleep};
 
-use super::leader::Failed;
-use super::operator::Operator;
+use super::operator::{Failed, Operator};
 use super::survey::{no_leader, said, several_clusters, statuses, survey};
 use crate::cli::args::time_spans;
 use crate::cli::console::failure::UNREACHABLE;
@@ -25,15 +24,11 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let runtime = tokio::runtime::LocalRuntime::new()?;
-    match runtime.block_on(args.take_over()) {
-        Ok(switch) => args.operator.done(&summary(&switch)),
-        Err(Failed(code, why)) => args.operator.failed(code, &why),
-    }
+    args.operator.run(args.take_over())
 }
 
 impl Args {
-    async fn take_over(&self) -> Result<Switch, Failed> {
+    async fn take_over(&self) -> Result<String, Failed> {
         let begun = Instant::now();
         let mirror = self.find_mirror().await?;
         let mut told = Vec::new();
@@ -42,7 +37,7 @@ impl Args {
             let method = if is_late { "DELETE" } else { "POST" };
             let report = self.ask(&mirror, method).await?;
             if let Some(switch) = report.done {
-                return Ok(switch);
+                return Ok(summary(&switch));
             }
             if is_late && !report.switching {
                 return Err(Failed(1, self.timed_out(&told, report.requested)));

@@ -3,7 +3,7 @@
 
 use std::process::ExitCode;
 
-use super::operator::Operator;
+use super::operator::{Failed, Operator};
 use super::survey::{leader_of, no_leader, said, survey};
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::remote::http::exchange;
@@ -21,26 +21,19 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: Args) -> anyhow::Result<ExitCode> {
-    let runtime = tokio::runtime::LocalRuntime::new()?;
-    runtime.block_on(ask(args))
+    args.operator.run(ask(&args.operator, args.to, args.cancel))
 }
 
-async fn ask(
-    Args {
-        operator,
-        to,
-        cancel,
-    }: Args,
-) -> anyhow::Result<ExitCode> {
+async fn ask(operator: &Operator, to: Option<u64>, cancel: bool) -> Result<String, Failed> {
     let answers = survey(&operator.servers).await;
     let Some(leader) = leader_of(&answers) else {
-        return operator.failed(UNREACHABLE, &no_leader(&answers));
+        return Err(Failed(UNREACHABLE, no_leader(&answers)));
     };
     let answer = answers[leader].as_ref().ok();
     if let Some(to) = to
         && answer.is_some_and(|answer| answer.status.summary.id == Some(to))
     {
-        return operator.done(&format!("member {to} is already the leader"));
+        return Ok(format!("member {to} is already the leader"));
     }
     let path = match to {
         Some(to) => format!("/api/transfer?to={to}"),
@@ -51,8 +44,8 @@ async fn ask(
         false => ("POST", "transferred"),
     };
     match exchange(&operator.servers.access, leader, method, &path).await {
-        Ok((200, _)) => operator.done(done),
-        Ok((_, why)) => operator.failed(1, &said(&why)),
-        Err(why) => operator.failed(UNREACHABLE, &format!("{leader}: {why}")),
+        Ok((200, _)) => Ok(done.to_owned()),
+        Ok((_, why)) => Err(Failed(1, said(&why))),
+        Err(why) => Err(Failed(UNREACHABLE, format!("{leader}: {why}"))),
     }
 }
