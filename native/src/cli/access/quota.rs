@@ -226,10 +226,7 @@ async fn overlapping(session: &mut Session<'_>, path: &str) -> Result<Vec<String
             );
         }
         // There is no quota here or below.
-        Err(Failure::Refused {
-            error: Error::NoNode,
-            ..
-        }) => {}
+        Err(failure) if failure.is(Error::NoNode) => {}
         Err(failure) => return Err(failure),
     }
     Ok(found)
@@ -243,10 +240,7 @@ async fn limits(session: &mut Session<'_>, path: &str) -> Result<Option<(Limits,
             stat.version,
         ))),
         Ok(_) => Ok(None),
-        Err(Failure::Refused {
-            error: Error::NoNode,
-            ..
-        }) => Ok(None),
+        Err(failure) if failure.is(Error::NoNode) => Ok(None),
         Err(failure) => Err(failure),
     }
 }
@@ -314,14 +308,7 @@ async fn create_limits(
         at = path::parent(at);
     }
     for path in above.iter().rev() {
-        match session.call(path, Request::Write(create(path, None))).await {
-            Ok(_)
-            | Err(Failure::Refused {
-                error: Error::NodeExists,
-                ..
-            }) => {}
-            Err(failure) => return Err(failure),
-        }
+        session.create_if_missing(path, vec![Acl::open()]).await?;
     }
     let limits = Some(limits.to_string().into());
     let used = Some(Usage::default().to_string().into());

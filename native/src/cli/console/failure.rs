@@ -30,6 +30,13 @@ pub(crate) enum Failure {
     Interrupted(i32),
 }
 
+impl Failure {
+    /// Whether the cluster replied with this error.
+    pub(crate) fn is(&self, expected: Error) -> bool {
+        matches!(self, Self::Refused { error, .. } | Self::Answered { error } if *error == expected)
+    }
+}
+
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
         match error {

@@ -175,10 +175,7 @@ async fn create_parents(session: &Session<'_>, op: &Op) -> Result<(), Failure> {
     while at != "/" {
         match session.look_up(ReadKind::Exists, at).await {
             Ok(_) => break,
-            Err(Failure::Refused {
-                error: Error::NoNode,
-                ..
-            }) => missing.push(at),
+            Err(failure) if failure.is(Error::NoNode) => missing.push(at),
             Err(failure) => return Err(failure),
         }
         at = path::parent(at);
@@ -187,22 +184,8 @@ async fn create_parents(session: &Session<'_>, op: &Op) -> Result<(), Failure> {
         return Ok(());
     };
     for at in missing.into_iter().rev() {
-        let parent = Op::Create {
-            path: at.to_owned(),
-            data: None,
-            acl: acl.clone(),
-            mode: CreateMode::Persistent,
-            stat: false,
-        };
-        match session.call(at, Request::Write(parent)).await {
-            // Another client may have created it meanwhile.
-            Ok(_)
-            | Err(Failure::Refused {
-                error: Error::NodeExists,
-                ..
-            }) => {}
-            Err(failure) => return Err(failure),
-        }
+        // Another client may have created it meanwhile.
+        session.create_if_missing(at, acl.clone()).await?;
     }
     Ok(())
 }

@@ -71,15 +71,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         false => session.change(args.op()).await.map(|_| ()),
     };
     match outcome {
-        Err(
-            Failure::Refused {
-                error: Error::NoNode,
-                ..
-            }
-            | Failure::Answered {
-                error: Error::NoNode,
-            },
-        ) if ignores_missing => Ok(()),
+        Err(failure) if failure.is(Error::NoNode) && ignores_missing => Ok(()),
         outcome => outcome,
     }
 }

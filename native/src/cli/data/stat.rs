@@ -23,15 +23,9 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         Ok(Response::Stat(stat)) => session.print_stat(&stat)?,
         Ok(_) => {}
         // The watch is registered even if the znode does not exist.
-        Err(
-            Failure::Refused {
-                error: Error::NoNode,
-                ..
-            }
-            | Failure::Answered {
-                error: Error::NoNode,
-            },
-        ) if watch => session.print(format_args!("{path} does not exist"))?,
+        Err(failure) if failure.is(Error::NoNode) && watch => {
+            session.print(format_args!("{path} does not exist"))?
+        }
         Err(failure) => return Err(failure),
     }
     session.await_watch(watch).await

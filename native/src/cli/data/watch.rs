@@ -128,11 +128,8 @@ impl PersistentWatch {
         }
         let data = match session.look_up(ReadKind::Data, &event.path).await {
             Ok(Response::Data { data, .. }) => Some(data.unwrap_or_default()),
-            Ok(_)
-            | Err(Failure::Refused {
-                error: Error::NoNode,
-                ..
-            }) => None,
+            Ok(_) => None,
+            Err(failure) if failure.is(Error::NoNode) => None,
             Err(failure) => return Err(failure),
         };
         if !self.command.is_empty() {

@@ -69,14 +69,8 @@ pub(crate) async fn subtree(
                         .rev()
                         .map(|child| (format!("{prefix}{}", child.name), level + 1, child.stat)),
                 ),
-                Err(Failure::Refused {
-                    error: Error::NoNode,
-                    ..
-                }) if path != root => continue,
-                Err(Failure::Refused {
-                    error: Error::NoAuth,
-                    ..
-                }) if path != root => is_closed = true,
+                Err(failure) if failure.is(Error::NoNode) && path != root => continue,
+                Err(failure) if failure.is(Error::NoAuth) && path != root => is_closed = true,
                 Err(failure) => return Err(failure),
             }
         }
@@ -93,10 +87,7 @@ pub(crate) async fn subtree(
 /// Prints the names of the children of a znode that need not exist, one a line.
 pub(crate) async fn print_names(session: &Session<'_>, path: &str) -> Result<(), Failure> {
     let children = match children(session, path, false, usize::MAX).await {
-        Err(Failure::Refused {
-            error: Error::NoNode,
-            ..
-        }) => Vec::new(),
+        Err(failure) if failure.is(Error::NoNode) => Vec::new(),
         children => children?,
     };
     for child in children {

@@ -4,7 +4,9 @@ mod output;
 
 use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::request::{Error, Op, Read, ReadKind, Reply, Request, Response};
+use otterkeeper_node::request::{
+    Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response,
+};
 use otterkeeper_node::service::path;
 
 pub(crate) use self::output::name;
@@ -179,6 +181,21 @@ impl<'a> Session<'a> {
         Ok((result.map_err(refused)?, zxid))
     }
 
+    /// Creates a persistent znode without data, unless it exists. Prints nothing.
+    pub(crate) async fn create_if_missing(&self, path: &str, acl: Vec<Acl>) -> Result<(), Failure> {
+        let create = Op::Create {
+            path: path.to_owned(),
+            data: None,
+            acl,
+            mode: CreateMode::Persistent,
+            stat: false,
+        };
+        match self.call(path, Request::Write(create)).await {
+            Err(failure) if !failure.is(Error::NodeExists) => Err(failure),
+            _ => Ok(()),
+        }
+    }
+
     /// Sends a multi without printing, and fails if one of its operations does.
     pub(crate) async fn multi(&self, path: &str, request: Request) -> Result<(), Failure> {
         all_made(path, self.call(path, request).await?)
@@ -213,14 +230,8 @@ impl<'a> Session<'a> {
             let names = match self.look_up(ReadKind::Children, &at).await {
                 Ok(Response::Children { names, .. }) => names,
                 Ok(_) => Vec::new(),
-                Err(Failure::Refused {
-                    error: Error::NoNode,
-                    ..
-                }) if at != root => continue,
-                Err(Failure::Refused {
-                    error: Error::NoAuth,
-                    ..
-                }) if at != root => {
+                Err(failure) if failure.is(Error::NoNode) && at != root => continue,
+                Err(failure) if failure.is(Error::NoAuth) && at != root => {
                     closed.push(at.clone());
                     Vec::new()
                 }
