@@ -18,7 +18,7 @@ use serde_json::json;
 
 use self::advice::{explain, explain_client};
 use self::protection::Access;
-pub(crate) use self::session::{Session, name};
+pub(crate) use self::session::{Session, first_failure, name};
 use super::args::time_spans::or_milliseconds;
 use super::args::values::server;
 use super::console::failure::{FAILED, Failure, MISUSED, UNREACHABLE};

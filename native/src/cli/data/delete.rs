@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
-use crate::cli::remote::Session;
+use crate::cli::remote::{Session, first_failure};
 
 /// Approximate size of one transaction in bytes. A request may have a mebibyte.
 pub(crate) const BATCH_BYTES: usize = 256 << 10;
@@ -111,7 +111,8 @@ async fn delete_all(session: &mut Session<'_>, path: &str, batch: usize) -> Resu
             };
             let request = Request::Multi(paths.iter().map(delete).collect());
             if let Response::Multi(results) = session.request(path, request).await?
-                && let Some((path, error)) = failed(paths, &results)
+                && let Some((at, error)) = first_failure(&results)
+                && let Some(path) = paths.get(at)
             {
                 disturbed = Some((path.clone(), error));
                 break;
@@ -141,18 +142,6 @@ fn batches(paths: &[String], count: usize) -> impl Iterator<Item = &[String]> {
         rest = others;
         (!batch.is_empty()).then_some(batch)
     })
-}
-
-/// The operation that made a multi fail.
-pub(crate) fn failed<'a, T>(
-    of: &'a [T],
-    results: &[Result<Response, Error>],
-) -> Option<(&'a T, Error)> {
-    let reason = |(of, result): (&'a T, &Result<Response, Error>)| match result {
-        Ok(_) | Err(Error::Ok | Error::RuntimeInconsistency) => None,
-        Err(error) => Some((of, *error)),
-    };
-    of.iter().zip(results).find_map(reason)
 }
 
 #[cfg(test)]

@@ -11,16 +11,15 @@ use otterkeeper_node::request::{Op, Request, Response};
 use otterkeeper_server::os::text_file;
 use serde_json::json;
 
-use super::delete::{self, failed};
-use super::{create, set};
+use super::{create, delete, set};
 use crate::cli::access::set_acl;
 use crate::cli::args::misused::in_a_line;
 use crate::cli::args::payload::StandardInput;
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::whole_file::is_standard;
-use crate::cli::remote::Session;
 use crate::cli::remote::advice::explain;
+use crate::cli::remote::{Session, first_failure};
 
 /// Apply several changes atomically, in one transaction.
 #[derive(clap::Args)]
@@ -71,10 +70,11 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     }
     let reply = session.client.call(Request::Multi(ops)).await?;
     if let Ok(Response::Multi(results)) = &reply.result
-        && let Some((line, error)) = failed(&lines, results)
+        && let Some((at, error)) = first_failure(results)
+// The check that ends a dry run has no line.
+&& let Some(line) = lines.get(at)
     {
-        let number = lines.iter().position(|other| core::ptr::eq(other, line));
-        let number = number.map_or(0, |number| number + 1);
+        let number = at + 1;
         let why = op(line).map(|op| explain(error, culprit(error, &op)));
         let why = why.unwrap_or_default();
         let why = format!("nothing was changed, because change {number} ({line:?}) failed: {why}");

@@ -368,12 +368,20 @@ fn all_made(path: &str, response: Response) -> Result<(), Failure> {
     let Response::Multi(results) = response else {
         return Ok(());
     };
-    let is_reason = |error: &Error| !matches!(error, Error::Ok | Error::RuntimeInconsistency);
-    match results.into_iter().filter_map(Result::err).find(is_reason) {
+    match first_failure(&results) {
         None => Ok(()),
-        Some(error) => Err(Failure::Refused {
+        Some((_, error)) => Err(Failure::Refused {
             error,
             path: path.to_owned(),
         }),
     }
+}
+
+/// The position and the error of the operation that made a multi fail.
+pub(crate) fn first_failure(results: &[Result<Response, Error>]) -> Option<(usize, Error)> {
+    let reason = |(at, result): (usize, &Result<Response, Error>)| match result {
+        Ok(_) | Err(Error::Ok | Error::RuntimeInconsistency) => None,
+        Err(error) => Some((at, *error)),
+    };
+    results.iter().enumerate().find_map(reason)
 }

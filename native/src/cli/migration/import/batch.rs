@@ -8,8 +8,8 @@ use otterkeeper_server::storage::export_format::ZnodeLine;
 use serde::Serialize;
 
 use crate::cli::console::failure::Failure;
-use crate::cli::data::delete::{BATCH_BYTES, failed};
-use crate::cli::remote::Session;
+use crate::cli::data::delete::BATCH_BYTES;
+use crate::cli::remote::{Session, first_failure};
 
 /// Limit on the operations of one transaction.
 const BATCH: usize = 1_000;
@@ -189,7 +189,8 @@ impl Batch {
         }
         let paths: Vec<String> = ops.iter().map(|op| op.path().to_owned()).collect();
         if let Response::Multi(results) = session.call(&first.path, Request::Multi(ops)).await?
-            && let Some((path, error)) = failed(&paths, &results)
+            && let Some((at, error)) = first_failure(&results)
+            && let Some(path) = paths.get(at)
         {
             let path = path.clone();
             return Err(Failure::Refused { error, path });
