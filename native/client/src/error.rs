@@ -55,7 +55,8 @@ pub enum ErrorKind<'a> {
 pub const MIRROR: &str =
     "this cluster mirrors a ZooKeeper, and serves only reads until it takes over";
 
-pub(crate) const CLOSED: ClientError = ClientError::Lost("the client is closed");
+/// The error of every call on a closed client.
+pub const CLOSED: ClientError = ClientError::Lost("the client is closed");
 pub(crate) const UNEXPECTED: ClientError =
     ClientError::Lost("the server sent a reply that this client cannot read");
 
@@ -75,9 +76,7 @@ impl ClientError {
             },
         }
     }
-}
 
-impl ClientError {
     /// Whether one of the servers that did not accept a connection has answered.
     #[doc(hidden)]
     #[must_use]

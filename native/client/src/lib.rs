@@ -90,9 +90,9 @@ pub use self::dial::dial;
 pub use self::dial::pem;
 #[doc(hidden)]
 pub use self::earlier::*;
-pub use self::error::{ClientError, ErrorKind};
 #[doc(hidden)]
-pub use self::error::{MIRROR, culprit, explain, why};
+pub use self::error::{CLOSED, MIRROR, culprit, explain, why};
+pub use self::error::{ClientError, ErrorKind};
 pub use self::events::{Events, SessionEvent};
 pub use self::lock::LockGuard;
 pub use self::options::ConnectOptions;

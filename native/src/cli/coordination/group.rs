@@ -4,7 +4,7 @@ use core::pin::pin;
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use otterkeeper_client::{ClientError, unique};
+use otterkeeper_client::{CLOSED, unique};
 use otterkeeper_node::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
 use serde_json::json;
 
@@ -137,5 +137,3 @@ fn show(
         }
     })
 }
-
-const CLOSED: ClientError = ClientError::Lost("the client is closed");

@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use otterkeeper_client::{ClientError, Running, unique};
+use otterkeeper_client::{CLOSED, Running, unique};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::recipe::lock::{Kind, Lock, LockEvent};
 use otterkeeper_node::request::Listed;
@@ -145,7 +145,7 @@ impl Guarded {
                     Some(LockEvent::Acquired { token }) => return Ok(token),
                     Some(LockEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
                     Some(_) => {}
-                    None => return Err(ClientError::Lost("the client is closed").into()),
+                    None => return Err(CLOSED.into()),
                 },
                 event = session.next() => {
                     let event = event?;

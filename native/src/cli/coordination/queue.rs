@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::process::{ExitCode, Stdio};
 
 use bytes::Bytes;
-use otterkeeper_client::{ClientError, Running};
+use otterkeeper_client::{CLOSED, Running};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::recipe::queue::{
     Consumer, ConsumerEvent, LAST_PRIORITY, Producer, ProducerEvent,
@@ -143,8 +143,6 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         }),
     }
 }
-
-const CLOSED: ClientError = ClientError::Lost("the client is closed");
 
 async fn take(
     session: &mut Session<'_>,

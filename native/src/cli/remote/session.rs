@@ -2,7 +2,7 @@
 
 mod output;
 
-use otterkeeper_client::{Client, ClientError, Events, SessionEvent, culprit, why};
+use otterkeeper_client::{CLOSED, Client, ClientError, Events, SessionEvent, culprit, why};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response,
@@ -328,11 +328,8 @@ impl<'a> Session<'a> {
         if self.events_closed {
             return core::future::pending().await;
         }
-        let closed = ClientError::Lost("the client is closed");
-        self.events
-            .next_event()
-            .await
-            .ok_or(Failure::Client(closed))
+
+        self.events.next_event().await.ok_or(CLOSED.into())
     }
 
     /// Waits until the session expires, and reports changes of the connection.
