@@ -3,10 +3,9 @@
 
 use std::process::ExitCode;
 
-use otterkeeper_client::unique;
-use otterkeeper_node::recipe::lock::{Kind, Lock};
+use otterkeeper_node::recipe::lock::Kind;
 
-use super::lock::{Guarded, name, place};
+use super::lock::{Guarded, place};
 use crate::cli::remote::Remote;
 
 /// Join a leader election, and run a command while elected.
@@ -26,14 +25,5 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
-    let Args {
-        remote,
-        guarded,
-        path,
-    } = args;
-    remote.run(async |session| {
-        let lock = Lock::new(&path, Kind::Exclusive, unique(), name());
-        let mut lock = session.client.start(lock);
-        guarded.run(session, &mut lock).await
-    })
+    args.guarded.run(args.remote, &args.path, Kind::Exclusive)
 }

@@ -70,24 +70,12 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
-    let Args {
-        remote,
-        read,
-        write,
-        guarded,
-        path,
-    } = args;
-    let kind = match (read, write) {
+    let kind = match (args.read, args.write) {
         (true, _) => Kind::Read,
         (_, true) => Kind::Write,
         _ => Kind::Exclusive,
     };
-    remote.run(async |session| {
-        let mut lock = session
-            .client
-            .start(Lock::new(&path, kind, unique(), name()));
-        guarded.run(session, &mut lock).await
-    })
+    args.guarded.run(args.remote, &args.path, kind)
 }
 
 /// Parses a path, or a name below `parent`.
@@ -114,16 +102,17 @@ pub(crate) fn name() -> Bytes {
 
 impl Guarded {
     /// Acquires the lock and runs the command under it.
-    pub(crate) async fn run(
-        &self,
-        session: &mut Session<'_>,
-        lock: &mut Running<Lock>,
-    ) -> Result<(), Failure> {
-        let mut signals = Signals::listen();
-        let token = self.acquire(session, lock, &mut signals).await?;
-        let outcome = self.under(lock, token, &mut signals).await;
-        release(lock).await;
-        outcome
+    pub(crate) fn run(&self, remote: Remote, path: &str, kind: Kind) -> anyhow::Result<ExitCode> {
+        remote.run(async |session| {
+            let mut lock = session
+                .client
+                .start(Lock::new(path, kind, unique(), name()));
+            let mut signals = Signals::listen();
+            let token = self.acquire(session, &mut lock, &mut signals).await?;
+            let outcome = self.under(&mut lock, token, &mut signals).await;
+            release(&mut lock).await;
+            outcome
+        })
     }
 
     /// Waits for the lock and returns its fencing token.
