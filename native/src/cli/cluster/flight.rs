@@ -1,14 +1,11 @@
 //! `otterkeeper flight save`: gathers the flight recordings of all members into one file, for the page.
 
-use core::future::poll_fn;
-use core::pin::Pin;
 use core::time::Duration;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::anyhow;
-use axum::body::HttpBody;
 use axum::http::Request;
 use otterkeeper_node::base::time::Time;
 use otterkeeper_node::flight::wire::{Pieces, Records, begin};
@@ -22,7 +19,7 @@ use crate::cli::console::progress::progress;
 use crate::cli::console::terminal::print_error;
 use crate::cli::console::whole_file::Output;
 use crate::cli::remote::administrator::Administrator;
-use crate::cli::remote::http::{NoStream, stream_of};
+use crate::cli::remote::http::{NoStream, next_part, stream};
 
 /// A member that sends nothing for this time counts as down.
 const LIMIT: Duration = Duration::from_secs(20);
@@ -120,7 +117,7 @@ async fn recording_of(args: &Save, server: &str, with_data: bool) -> anyhow::Res
         false => "/api/v1/flight",
     };
     let users = args.administrator.users();
-    let request = stream_of(
+    let request = stream(
         &args.administrator.servers.access,
         server,
         Request::get(path),
@@ -134,15 +131,13 @@ async fn recording_of(args: &Save, server: &str, with_data: bool) -> anyhow::Res
     })?;
     let bar = progress(None, "bytes saved");
     let mut bytes = Vec::new();
-    loop {
-        let frame = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx));
-        let Some(frame) = timeout(LIMIT, frame).await.map_err(|_| late())? else {
-            break;
-        };
-        if let Ok(part) = frame?.into_data() {
-            bytes.extend_from_slice(&part);
-            bar.inc(part.len() as u64);
-        }
+    while let Some(part) = timeout(LIMIT, next_part(&mut body))
+        .await
+        .map_err(|_| late())?
+    {
+        let part = part?;
+        bytes.extend_from_slice(&part);
+        bar.inc(part.len() as u64);
     }
     bar.finish_and_clear();
     Ok(bytes)

@@ -1,7 +1,5 @@
 //! `otterkeeper backup`: saves the whole state of a cluster as of one moment, and checks such a file.
 
-use core::future::poll_fn;
-use core::pin::Pin;
 use core::time::Duration;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -9,7 +7,7 @@ use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{anyhow, bail};
-use axum::body::HttpBody;
+use axum::http::Request;
 use bytes::Bytes;
 use otterkeeper_node::raft::message::SnapshotMeta;
 use otterkeeper_node::service::machine::Machine;
@@ -21,7 +19,7 @@ use crate::cli::console::progress::progress;
 use crate::cli::console::terminal::print_error;
 use crate::cli::console::whole_file::{self, Output};
 use crate::cli::remote::administrator::Administrator;
-use crate::cli::remote::http::{NoStream, stream};
+use crate::cli::remote::http::{NoStream, next_part, stream};
 
 /// Save a point-in-time backup of the entire cluster state, for use with `restore`.
 ///
@@ -81,8 +79,11 @@ async fn fetch(args: &Args) -> anyhow::Result<Result<Bytes, u8>> {
     };
     let mut reasons = Vec::new();
     for server in &args.administrator.servers.server {
-        let users = args.administrator.users();
-        let mut body = match stream(&args.administrator.servers.access, server, path, users).await {
+        let (access, users) = (
+            &args.administrator.servers.access,
+            args.administrator.users(),
+        );
+        let mut body = match stream(access, server, Request::post(path), users).await {
             Ok(body) => body,
             Err(NoStream::Lost(why)) => {
                 reasons.push(format!("{server}: {why}"));
@@ -95,13 +96,10 @@ async fn fetch(args: &Args) -> anyhow::Result<Result<Bytes, u8>> {
         };
         let bar = progress(None, "bytes received");
         let mut bytes = Vec::new();
-        while let Some(frame) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
-            let part =
-                frame.map_err(|error| anyhow!("{server} ended the backup early: {error}"))?;
-            if let Ok(part) = part.into_data() {
-                bytes.extend_from_slice(&part);
-                bar.inc(part.len() as u64);
-            }
+        while let Some(part) = next_part(&mut body).await {
+            let part = part.map_err(|error| anyhow!("{server} ended the backup early: {error}"))?;
+            bytes.extend_from_slice(&part);
+            bar.inc(part.len() as u64);
         }
         bar.finish_and_clear();
         return Ok(Ok(bytes.into()));

@@ -1,12 +1,10 @@
 //! `export`: saves a subtree as of one moment, for `import`. The server writes the lines (`api/http/v1/export.rs`).
 
-use core::future::poll_fn;
-use core::pin::Pin;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use axum::body::HttpBody;
+use axum::http::Request;
 use hyper::body::Incoming;
 use otterkeeper_node::request::{CreateMode, Error, ReadKind};
 use otterkeeper_server::migration::snapshot;
@@ -21,7 +19,7 @@ use crate::cli::console::progress::progress;
 use crate::cli::console::terminal::print_error;
 use crate::cli::console::whole_file::is_standard;
 use crate::cli::remote::Session;
-use crate::cli::remote::http::{NoStream, stream};
+use crate::cli::remote::http::{NoStream, next_part, stream};
 
 /// More bytes than the last line has.
 const END_BYTES: usize = 1_000;
@@ -85,12 +83,10 @@ async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Fa
     let mut bytes = Vec::new();
     let mut body = ask(session, "/api/v1/backup").await?;
     let bar = progress(None, "bytes read");
-    while let Some(frame) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
-        let frame = frame.map_err(|error| cut_off(&error.to_string()))?;
-        if let Ok(part) = frame.into_data() {
-            bytes.extend_from_slice(&part);
-            bar.inc(part.len() as u64);
-        }
+    while let Some(part) = next_part(&mut body).await {
+        let part = part.map_err(|error| cut_off(&error.to_string()))?;
+        bytes.extend_from_slice(&part);
+        bar.inc(part.len() as u64);
     }
     bar.finish_and_clear();
     let parsed = backup::parse("the server's response", bytes);
@@ -170,11 +166,8 @@ pub(crate) async fn lines_of(
     let mut body = ask(session, &format!("/api/v1/export?path={path}")).await?;
     let bar = progress(None, "bytes exported");
     let mut end = Vec::new();
-    while let Some(frame) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
-        let frame = frame.map_err(|error| cut_off(&error.to_string()))?;
-        let Ok(part) = frame.into_data() else {
-            continue;
-        };
+    while let Some(part) = next_part(&mut body).await {
+        let part = part.map_err(|error| cut_off(&error.to_string()))?;
         out.write_all(&part)?;
         bar.inc(part.len() as u64);
         end.extend_from_slice(&part[part.len().saturating_sub(END_BYTES)..]);
@@ -202,7 +195,13 @@ fn failed(why: &str) -> Failure {
 /// Asks the server of this session for what is at this path of its HTTP port.
 async fn ask(session: &Session<'_>, path: &str) -> Result<Incoming, Failure> {
     let server = session.client.server();
-    let answer = stream(session.access(), &server, path, session.digests()).await;
+    let answer = stream(
+        session.access(),
+        &server,
+        Request::post(path),
+        session.digests(),
+    )
+    .await;
     let lost = |why: &str| failed(&format!("cannot export from {server}: {why}"));
     answer.map_err(|why| match why {
         NoStream::Lost(why) => lost(&why),

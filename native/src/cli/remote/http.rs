@@ -1,12 +1,15 @@
 //! Short HTTP requests of commands that need no session.
 
+use core::future::poll_fn;
+use core::pin::Pin;
 use core::time::Duration;
 
-use axum::body::{Body, to_bytes};
+use axum::body::{Body, HttpBody, to_bytes};
 use axum::http::request::Builder;
 use axum::http::{Request, StatusCode, header};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use bytes::Bytes;
 use hyper::body::Incoming;
 use otterkeeper_client::dial;
 use otterkeeper_server::net::http_client::{fetch, send};
@@ -77,18 +80,8 @@ struct Refusal {
     message: String,
 }
 
-/// Sends a POST whose answer may be long. Users are given as `USER:PASSWORD`.
+/// Sends a request whose answer may be long. Users are given as `USER:PASSWORD`.
 pub(crate) async fn stream(
-    access: &Access,
-    server: &str,
-    path: &str,
-    users: impl Iterator<Item = &str>,
-) -> Result<Incoming, NoStream> {
-    stream_of(access, server, Request::post(path), users).await
-}
-
-/// As `stream`, for any request.
-pub(crate) async fn stream_of(
     access: &Access,
     server: &str,
     request: Builder,
@@ -112,6 +105,13 @@ pub(crate) async fn stream_of(
         Ok(Refusal { error, message }) => Err(NoStream::Refused { error, message }),
         Err(_) => Err(NoStream::Lost(plain_refusal(code, &text))),
     }
+}
+
+/// The next bytes of a long answer, or `None` at its end.
+pub(crate) async fn next_part(body: &mut Incoming) -> Option<hyper::Result<Bytes>> {
+    let frame = poll_fn(|cx| Pin::new(&mut *body).poll_frame(cx)).await?;
+    // Trailers have no data.
+    Some(frame.map(|frame| frame.into_data().unwrap_or_default()))
 }
 
 /// What an answer without JSON means. Only a route that is missing points to an older version.
