@@ -13,7 +13,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use otterkeeper_client::{Client, ClientError, ConnectOptions};
-use otterkeeper_node::request::{Error, Request};
+use otterkeeper_node::request::Request;
 use serde_json::json;
 
 use self::advice::{explain, explain_client};
@@ -157,7 +157,7 @@ impl Remote {
                     let why = format!(
                         "the servers do not accept {scheme}:... credentials from a client; use --auth digest:USER:PASSWORD"
                     );
-                    self.print_refusal(error, &why);
+                    self.print_failure(error.name(), &why);
                     return Err(Failure::Reported(FAILED));
                 }
                 let path = format!("--auth {scheme}");
@@ -171,7 +171,7 @@ impl Remote {
         match failure {
             Failure::Answered { .. } => ExitCode::from(FAILED),
             Failure::Refused { error, path } => {
-                self.print_refusal(*error, &explain(*error, path));
+                self.print_failure(error.name(), &explain(*error, path));
                 ExitCode::from(FAILED)
             }
             Failure::Reported(code) => ExitCode::from(*code),
@@ -185,18 +185,12 @@ impl Remote {
                     error,
                     ClientError::Unreachable(_) | ClientError::Leaderless(_)
                 );
-                if self.is_json() {
-                    let name = if unreachable {
-                        "UNREACHABLE"
-                    } else {
-                        "CONNECTION_LOST"
-                    };
-                    let line = json!({ "error": name, "message": explain_client(error) });
-                    // If standard output is closed, the exit code still reports the error.
-                    let _ = writeln!(stdout(), "{line}");
+                let name = if unreachable {
+                    "UNREACHABLE"
                 } else {
-                    print_error(&explain_client(error));
-                }
+                    "CONNECTION_LOST"
+                };
+                self.print_failure(name, &explain_client(error));
                 ExitCode::from(if unreachable { UNREACHABLE } else { FAILED })
             }
             // The reader of the output has stopped early, as in `ls -R / | head`.
@@ -210,10 +204,10 @@ impl Remote {
         }
     }
 
-    /// Prints why the cluster refused a request, as a line or as JSON.
-    fn print_refusal(&self, error: Error, why: &str) {
+    /// Prints why a command failed, as a line, or as JSON with the name of the error.
+    fn print_failure(&self, name: &str, why: &str) {
         if self.is_json() {
-            let line = json!({ "error": error.name(), "message": why });
+            let line = json!({ "error": name, "message": why });
             // If standard output is closed, the exit code still reports the error.
             let _ = writeln!(stdout(), "{line}");
         } else {

@@ -98,7 +98,7 @@ impl<'a> Session<'a> {
         match failure {
             Failure::Refused { error, path } => {
                 self.remote
-                    .print_refusal(*error, &self.explain(*error, path));
+                    .print_failure(error.name(), &self.explain(*error, path));
             }
             failure => drop(self.remote.report(failure)),
         }

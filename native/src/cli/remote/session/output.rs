@@ -35,7 +35,7 @@ impl Session<'_> {
 
     /// Prints why a request was refused, in place of the general message.
     pub(crate) fn refuse(&self, error: Error, why: &str) -> Failure {
-        self.remote.print_refusal(error, why);
+        self.remote.print_failure(error.name(), why);
         Failure::Reported(FAILED)
     }
 
