@@ -103,7 +103,7 @@ pub fn main() -> ExitCode {
     };
     hide_secrets();
     let outcome = match cli.command {
-        Command::Serve(args) => serve::run(*args),
+        Command::Serve(args) => serve::run(*args, None),
         Command::Dev(args) => dev::run(args),
         Command::ZkServer(args) => zk_server::run(&args),
         Command::Backup(args) => backup::run(&args),

@@ -31,16 +31,8 @@ pub(crate) struct Args {
     settings: Settings,
 }
 
-pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
-    run_following(args, None)
-}
-
-/// Runs a member of a cluster that mirrors a ZooKeeper, until the cluster has taken its place and beyond.
-pub(crate) fn run_as_mirror(args: Args, follower: Follower) -> anyhow::Result<ExitCode> {
-    run_following(args, Some(follower))
-}
-
-fn run_following(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitCode> {
+/// Runs a member. With a `follower`, its cluster mirrors a ZooKeeper until it has taken its place.
+pub(crate) fn run(args: Args, follower: Option<Follower>) -> anyhow::Result<ExitCode> {
     let misused = |error: anyhow::Error| {
         print_error(&format!("{error:#}; see `otterkeeper serve --help`"));
         ExitCode::from(MISUSED)

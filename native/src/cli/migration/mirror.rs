@@ -61,7 +61,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         take_over: args.take_over,
     };
     let follower = source.prepare(&server, args.serve.check)?;
-    serve::run_as_mirror(args.serve, follower)
+    serve::run(args.serve, Some(follower))
 }
 
 fn server_address(text: &str) -> Result<(u64, String), String> {
