@@ -12,6 +12,7 @@ use otterkeeper_node::config::MAX_REQUEST_BYTES;
 use serde_json::{Value, json};
 
 use crate::cli::console::failure::Failure;
+use crate::cli::console::whole_file::is_standard;
 
 /// No server takes a longer request, whatever its settings are.
 const LIMIT: u64 = MAX_REQUEST_BYTES as u64;
@@ -80,7 +81,7 @@ pub(crate) fn refuse_commands(input: StandardInput) -> Result<(), Failure> {
 
 /// The contents of a file, or of standard input if its name is `-`.
 pub(crate) fn contents(file: &Path, input: StandardInput) -> Result<Bytes, Failure> {
-    let is_input = file.as_os_str() == "-";
+    let is_input = is_standard(file);
     if is_input {
         refuse_commands(input)?;
     }

@@ -1,6 +1,6 @@
-//! Parsers of the values that several commands take: addresses, paths of znodes, and session ids.
+//! Parsers of the values that several commands take: addresses, paths of znodes, session ids and zxids.
 
-use otterkeeper_node::base::id::SessionId;
+use otterkeeper_node::base::id::{Index, SessionId};
 use otterkeeper_node::service::path;
 use otterkeeper_server::os::address::host_port;
 
@@ -37,11 +37,19 @@ pub(crate) fn new_znode(text: &str) -> Result<String, String> {
 
 /// Parses the id of a session.
 pub(crate) fn session_id(text: &str) -> Result<SessionId, String> {
+    number(text, "a session ID").map(SessionId)
+}
+
+/// Parses a zxid.
+pub(crate) fn zxid(text: &str) -> Result<Index, String> {
+    number(text, "a zxid").map(Index)
+}
+
+/// Parses a decimal number, or a hexadecimal one after `0x`.
+fn number(text: &str, what: &str) -> Result<u64, String> {
     let number = match text.strip_prefix("0x") {
         Some(digits) => u64::from_str_radix(digits, 16),
         None => text.parse(),
     };
-    number
-        .map(SessionId)
-        .map_err(|_| "expected a session ID, such as 0x1f or 31".into())
+    number.map_err(|_| format!("expected {what}, such as 0x1f or 31"))
 }

@@ -14,7 +14,7 @@ use serde_json::Value;
 use tokio::io::AsyncWriteExt;
 
 use crate::cli::args::payload::{in_json, shown};
-use crate::cli::args::values::present_znode;
+use crate::cli::args::values::{present_znode, zxid};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::signals::ended;
 use crate::cli::console::terminal::print_error;
@@ -178,14 +178,4 @@ async fn run_after(words: &[OsString], event: &WatchEvent, data: Bytes) -> Resul
         print_error(&format!("{}: {status}", words[0].to_string_lossy()));
     }
     Ok(())
-}
-
-fn zxid(text: &str) -> Result<Index, String> {
-    let number = match text.strip_prefix("0x") {
-        Some(digits) => u64::from_str_radix(digits, 16),
-        None => text.parse(),
-    };
-    number
-        .map(Index)
-        .map_err(|_| "expected a zxid, such as 0x1f or 31".into())
 }

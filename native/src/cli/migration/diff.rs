@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use otterkeeper_node::service::{acl, path};
+use otterkeeper_node::service::acl;
 use otterkeeper_server::storage::export_format::{Line, ZnodeLine};
 use serde_json::json;
 use similar::TextDiff;
 
 use super::export::lines_of;
-use super::export_file::ExportFile;
+use super::export_file::{ExportFile, below};
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::terminal::inline;
@@ -56,14 +56,6 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     match differ {
         true => Err(Failure::Reported(1)),
         false => Ok(()),
-    }
-}
-
-/// A path below a root, or a name below a file.
-fn below(root: &str, name: &str) -> String {
-    match name {
-        "" => root.to_owned(),
-        _ => format!("{}{name}", path::prefix(root)),
     }
 }
 

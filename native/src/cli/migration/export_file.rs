@@ -14,6 +14,7 @@ use otterkeeper_server::storage::export_format::{
 
 use crate::cli::args::payload::{StandardInput, refuse_commands};
 use crate::cli::console::failure::Failure;
+use crate::cli::console::whole_file::is_standard;
 
 /// A file that `export` wrote.
 pub(crate) struct ExportFile {
@@ -34,7 +35,7 @@ pub(crate) struct Contents {
 impl ExportFile {
     /// Opens the file, or keeps standard input in a temporary one if its name is `-`.
     pub(crate) fn open(file: &Path, input: StandardInput) -> Result<Self, Failure> {
-        let (name, file) = match file.as_os_str() == "-" {
+        let (name, file) = match is_standard(file) {
             true => {
                 refuse_commands(input)?;
                 ("standard input".to_owned(), kept_input())
@@ -167,6 +168,14 @@ impl ExportFile {
 
     fn wrong(&self, line: u64, why: &str) -> Failure {
         Failure::Usage(format!("{}, line {line}: {why}", self.name))
+    }
+}
+
+/// A path of an export below a root, or below the name of a file.
+pub(crate) fn below(root: &str, name: &str) -> String {
+    match name {
+        "" => root.to_owned(),
+        _ => format!("{}{name}", path::prefix(root)),
     }
 }
 

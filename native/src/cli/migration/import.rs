@@ -10,13 +10,12 @@ mod catch_up;
 use std::path::PathBuf;
 
 use otterkeeper_node::request::{Error, Request};
-use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::{Kind, Line, ZnodeLine};
 use serde_json::json;
 
 use self::batch::{Batch, LOOKUPS, Tally, Znode, existing};
 use self::catch_up::catch_up;
-use super::export_file::{Contents, ExportFile, is_of_system};
+use super::export_file::{Contents, ExportFile, below, is_of_system};
 use crate::cli::access::quota;
 use crate::cli::args::values::znode;
 use crate::cli::console::failure::Failure;
@@ -187,7 +186,7 @@ impl Import {
     ) -> Result<(), Failure> {
         for line in self.file.lines()? {
             if let Line::Quota(line) = line? {
-                let path = self.place(&line.quota);
+                let path = below(&self.root, &line.quota);
                 quota::replace(session, &path, &line.limits()).await?;
                 tally.quotas += 1;
             }
@@ -203,21 +202,13 @@ impl Import {
         };
         let znode = move |line: Result<Line, Failure>| match line {
             Ok(Line::Znode(line)) if is_kept(&line) => {
-                let path = self.place(&line.path);
+                let path = below(&self.root, &line.path);
                 Some(Ok(Znode { path, line }))
             }
             Ok(_) => None,
             Err(failure) => Some(Err(failure)),
         };
         Ok(self.file.lines()?.filter_map(znode))
-    }
-
-    /// The new path of what had this path below the exported root.
-    fn place(&self, below: &str) -> String {
-        match below {
-            "" => self.root.clone(),
-            below => format!("{}{below}", path::prefix(&self.root)),
-        }
     }
 }
 
