@@ -11,7 +11,7 @@ use std::time::Instant;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use super::link::{self, Link, Mode};
+use super::link::{self, Link};
 use super::wire::{Session, Template};
 
 /// Limit on the wait for a reply.
@@ -117,8 +117,7 @@ fn longest_gap(moments: &[Duration], period: Range<Duration>) -> Option<(Duratio
 
 /// Selects a follower, because most clients are connected to one when the leader fails.
 fn first_server(servers: &[SocketAddr]) -> usize {
-    let is_follower =
-        |&server: &SocketAddr| link::mode(server).is_ok_and(|mode| mode == Mode::Follower);
+    let is_follower = |&server: &SocketAddr| link::is_follower(server).unwrap_or(false);
     servers.iter().position(is_follower).unwrap_or(0)
 }
 

@@ -11,29 +11,16 @@ use super::wire::{self, Session, Template};
 /// Session timeout in milliseconds.
 pub(super) const SESSION_MS: u32 = 30_000;
 
-/// Role of a server in the cluster, as reported by the four-letter word `srvr`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Mode {
-    Leader,
-    Follower,
-    Other,
-}
-
-/// Asks a server for its role.
-pub(super) fn mode(server: SocketAddr) -> io::Result<Mode> {
+/// Asks a server with the four-letter word `srvr` whether it is a follower.
+pub(super) fn is_follower(server: SocketAddr) -> io::Result<bool> {
     let wait = Duration::from_secs(2);
     let mut stream = TcpStream::connect_timeout(&server, wait)?;
     stream.set_read_timeout(Some(wait))?;
     stream.write_all(b"srvr")?;
     let mut text = String::new();
     stream.read_to_string(&mut text)?;
-    Ok(
-        match text.lines().find_map(|line| line.strip_prefix("Mode: ")) {
-            Some("leader") => Mode::Leader,
-            Some("follower") => Mode::Follower,
-            _ => Mode::Other,
-        },
-    )
+    let mode = text.lines().find_map(|line| line.strip_prefix("Mode: "));
+    Ok(mode == Some("follower"))
 }
 
 pub(super) struct Link {

@@ -77,6 +77,15 @@ pub(super) struct Template {
 }
 
 impl Template {
+    /// A request in which only the number changes.
+    fn new(out: Vec<u8>) -> Self {
+        Self {
+            bytes: sealed(out),
+            key_at: None,
+            value_at: None,
+        }
+    }
+
     /// Creates a persistent znode with an open ACL.
     pub(super) fn create(path: &str, value: &[u8]) -> Self {
         let mut out = header(CREATE);
@@ -87,11 +96,7 @@ impl Template {
         put_bytes(&mut out, b"world");
         put_bytes(&mut out, b"anyone");
         out.extend(0_i32.to_be_bytes());
-        Self {
-            bytes: sealed(out),
-            key_at: None,
-            value_at: None,
-        }
+        Self::new(out)
     }
 
     /// Creates a key below `root`.
@@ -104,13 +109,7 @@ impl Template {
         let mut out = header(DELETE);
         put_bytes(&mut out, key(root, 0).as_bytes());
         out.extend((-1_i32).to_be_bytes());
-        let (bytes, key_at, value_at) = (sealed(out), None, None);
-        let delete = Self {
-            bytes,
-            key_at,
-            value_at,
-        };
-        delete.keyed(root)
+        Self::new(out).keyed(root)
     }
 
     /// Marks the key in a request that begins with a path below `root`.
@@ -123,14 +122,12 @@ impl Template {
     pub(super) fn set_data(root: &str, value: &[u8]) -> Self {
         let mut out = header(SET_DATA);
         put_bytes(&mut out, key(root, 0).as_bytes());
-        let key_at = out.len() - KEY_DIGITS;
         put_bytes(&mut out, value);
         let value_at = (8 <= value.len()).then(|| out.len() - value.len());
         out.extend((-1_i32).to_be_bytes());
         Self {
-            bytes: sealed(out),
-            key_at: Some(key_at),
             value_at,
+            ..Self::new(out).keyed(root)
         }
     }
 
@@ -138,33 +135,20 @@ impl Template {
     pub(super) fn get_data(root: &str) -> Self {
         let mut out = header(GET_DATA);
         put_bytes(&mut out, key(root, 0).as_bytes());
-        let key_at = out.len() - KEY_DIGITS;
         out.push(0);
-        Self {
-            bytes: sealed(out),
-            key_at: Some(key_at),
-            value_at: None,
-        }
+        Self::new(out).keyed(root)
     }
 
     /// Makes a server catch up with the leader.
     pub(super) fn sync(path: &str) -> Self {
         let mut out = header(SYNC);
         put_bytes(&mut out, path.as_bytes());
-        Self {
-            bytes: sealed(out),
-            key_at: None,
-            value_at: None,
-        }
+        Self::new(out)
     }
 
     /// Closes the session.
     pub(super) fn close() -> Self {
-        Self {
-            bytes: sealed(header(CLOSE)),
-            key_at: None,
-            value_at: None,
-        }
+        Self::new(header(CLOSE))
     }
 
     /// Appends the request to `out`.
