@@ -71,8 +71,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
     let reply = session.client.call(Request::Multi(ops)).await?;
     if let Ok(Response::Multi(results)) = &reply.result
         && let Some((at, error)) = first_failure(results)
-// The check that ends a dry run has no line.
-&& let Some(line) = lines.get(at)
+        // The check that ends a dry run has no line.
+        && let Some(line) = lines.get(at)
     {
         let number = at + 1;
         let why = op(line).map(|op| explain(error, culprit(error, &op)));
