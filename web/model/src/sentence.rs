@@ -256,30 +256,28 @@ pub fn percent(per_mille: u32) -> String {
     }
 }
 
+/// A sentence about a node, with the other numbers that it names.
+fn of_node(words: &Words, node: u64, key: &str, numbers: &[(&str, u64)]) -> String {
+    let mut arguments = vec![("node", node.into())];
+    arguments.extend(numbers.iter().map(|&(name, number)| (name, number.into())));
+    words.with(key, &arguments)
+}
+
 fn noted(words: &Words, node: u64, note: &Note) -> String {
-    let simple = |key: &str| words.with(key, &[("node", node.into())]);
+    let say = |key: &str, numbers: &[(&str, u64)]| of_node(words, node, key, numbers);
     match note {
         Note::Raft(note) => raft_note(words, node, note),
-        Note::SessionExpiring { session } => words.with(
-            "session-expiring",
-            &[("node", node.into()), ("session", session.0.into())],
-        ),
-        Note::SessionOpened { session } => words.with(
-            "session-opened",
-            &[("node", node.into()), ("session", session.0.into())],
-        ),
+        Note::SessionExpiring { session } => say("session-expiring", &[("session", session.0)]),
+        Note::SessionOpened { session } => say("session-opened", &[("session", session.0)]),
         Note::SessionClosed { session, expired } => {
             let key = if *expired {
                 "session-expired"
             } else {
                 "session-closed"
             };
-            words.with(key, &[("node", node.into()), ("session", session.0.into())])
+            say(key, &[("session", session.0)])
         }
-        Note::StallForgiven { us } => words.with(
-            "stall-forgiven",
-            &[("node", node.into()), ("ms", (us / 1_000).into())],
-        ),
+        Note::StallForgiven { us } => say("stall-forgiven", &[("ms", us / 1_000)]),
         Note::Snapshot { last, stage } => {
             let key = match stage {
                 SnapshotStage::Taken => "snapshot-taken",
@@ -287,119 +285,75 @@ fn noted(words: &Words, node: u64, note: &Note) -> String {
                 SnapshotStage::Offered => "snapshot-offered",
                 SnapshotStage::Installed => "snapshot-installed",
             };
-            words.with(key, &[("node", node.into()), ("index", last.0.into())])
+            say(key, &[("index", last.0)])
         }
-        Note::Applied { .. } | Note::ReadServed { .. } => simple("nothing"),
+        Note::Applied { .. } | Note::ReadServed { .. } => say("nothing", &[]),
     }
 }
 
 fn raft_note(words: &Words, node: u64, note: &RaftNote) -> String {
+    let say = |key: &str, numbers: &[(&str, u64)]| of_node(words, node, key, numbers);
     match note {
-        RaftNote::Role { role, term, why } => {
-            let next = term.next().0.into();
-            words.with(
-                role_key(*role, *why),
-                &[
-                    ("node", node.into()),
-                    ("term", term.0.into()),
-                    ("next", next),
-                ],
-            )
-        }
+        RaftNote::Role { role, term, why } => say(
+            role_key(*role, *why),
+            &[("term", term.0), ("next", term.next().0)],
+        ),
         RaftNote::Voted {
             candidate,
             term,
             pre,
             refused,
         } => {
-            let common = [
+            let key = match (pre, refused) {
+                (true, None) => "pre-voted",
+                (false, None) => "voted",
+                (true, Some(_)) => "pre-vote-refused",
+                (false, Some(_)) => "vote-refused",
+            };
+            let why = refused.as_ref().map(|refusal| refusal_text(words, refusal));
+            let arguments = [
                 ("node", node.into()),
                 ("candidate", candidate.0.into()),
                 ("term", term.0.into()),
+                ("why", why.unwrap_or_default().into()),
             ];
-            match refused {
-                None if *pre => words.with("pre-voted", &common),
-                None => words.with("voted", &common),
-                Some(refusal) => {
-                    let why = refusal_text(words, refusal);
-                    let key = if *pre {
-                        "pre-vote-refused"
-                    } else {
-                        "vote-refused"
-                    };
-                    let [node, candidate, term] = common;
-                    words.with(key, &[node, candidate, term, ("why", why.into())])
-                }
-            }
+            words.with(key, &arguments)
         }
-        RaftNote::Truncated { from, to, leader } if from == to => words.with(
-            "truncated-one",
-            &[
-                ("node", node.into()),
-                ("index", from.0.into()),
-                ("leader", leader.0.into()),
-            ],
-        ),
-        RaftNote::Truncated { from, to, leader } => words.with(
+        RaftNote::Truncated { from, to, leader } if from == to => {
+            say("truncated-one", &[("index", from.0), ("leader", leader.0)])
+        }
+        RaftNote::Truncated { from, to, leader } => say(
             "truncated",
-            &[
-                ("node", node.into()),
-                ("from", from.0.into()),
-                ("to", to.0.into()),
-                ("leader", leader.0.into()),
-            ],
+            &[("from", from.0), ("to", to.0), ("leader", leader.0)],
         ),
-        RaftNote::Committed { index } => words.with(
-            "committed",
-            &[("node", node.into()), ("index", index.0.into())],
-        ),
-        RaftNote::Refused { leader, prev, hint } => words.with(
+        RaftNote::Committed { index } => say("committed", &[("index", index.0)]),
+        RaftNote::Refused { leader, prev, hint } => say(
             "append-refused",
             &[
-                ("node", node.into()),
-                ("leader", leader.0.into()),
-                ("prev", prev.index.0.into()),
-                ("hint", hint.index.0.into()),
+                ("leader", leader.0),
+                ("prev", prev.index.0),
+                ("hint", hint.index.0),
             ],
         ),
-        RaftNote::Stream { peer, state, why } => {
-            let key = match (state, why) {
-                (PeerState::Replicate, _) => "streams",
-                (PeerState::Snapshot, _) => "streams-snapshot",
-                (PeerState::Probe, _) => "streams-no-more",
+        RaftNote::Stream { peer, state, .. } => {
+            let key = match state {
+                PeerState::Replicate => "streams",
+                PeerState::Snapshot => "streams-snapshot",
+                PeerState::Probe => "streams-no-more",
             };
-            words.with(key, &[("node", node.into()), ("peer", peer.0.into())])
+            say(key, &[("peer", peer.0)])
         }
-        RaftNote::Rewound { peer, next } => words.with(
-            "rewound",
-            &[
-                ("node", node.into()),
-                ("peer", peer.0.into()),
-                ("next", next.0.into()),
-            ],
-        ),
-        RaftNote::ClockBehind { by } => words.with(
-            "clock-behind",
-            &[
-                ("node", node.into()),
-                ("seconds", (by.as_ms() / 1_000).into()),
-            ],
-        ),
-        RaftNote::ReadConfirmed { index, .. } => words.with(
-            "read-confirmed",
-            &[("node", node.into()), ("index", index.0.into())],
-        ),
-        RaftNote::ReadsLost { count } => words.with(
-            "reads-lost",
-            &[("node", node.into()), ("count", (*count).into())],
-        ),
+        RaftNote::Rewound { peer, next } => say("rewound", &[("peer", peer.0), ("next", next.0)]),
+        RaftNote::ClockBehind { by } => say("clock-behind", &[("seconds", by.as_ms() / 1_000)]),
+        RaftNote::ReadConfirmed { index, .. } => say("read-confirmed", &[("index", index.0)]),
+        RaftNote::ReadsLost { count } => say("reads-lost", &[("count", *count)]),
         RaftNote::Configured { index, joint } => {
             let key = if *joint {
                 "configured-joint"
             } else {
                 "configured"
             };
-            words.with(key, &[("node", node.into()), ("index", index.0.into())])
+            say(key, &[("index", index.0)])
         }
         RaftNote::Transfer { to, stage } => {
             let key = match stage {
@@ -410,7 +364,7 @@ fn raft_note(words: &Words, node: u64, note: &RaftNote) -> String {
                 TransferStage::Ended(TransferEnd::Cancelled) => "transfer-cancelled",
                 TransferStage::Ended(TransferEnd::Overtaken(_)) => "transfer-overtaken",
             };
-            words.with(key, &[("node", node.into()), ("to", to.0.into())])
+            say(key, &[("to", to.0)])
         }
     }
 }
