@@ -10,78 +10,60 @@ use otterkeeper_sim::sim::{ClientEvent, ClientId};
 
 use super::{client_name, close_reason};
 use crate::command;
-use crate::i18n::Words;
+use crate::i18n::{Word, Words};
 
 /// What happened at a client, as a sentence.
 pub fn client_sentence(words: &Words, client: ClientId, event: &ClientEvent) -> String {
-    let name = client_name(client);
-    let said = |key: &str| words.with(key, &[("client", name.as_str().into())]);
+    let say = |key: &str, mut arguments: Vec<(&str, Word)>| {
+        arguments.push(("client", client_name(client).into()));
+        words.with(key, &arguments)
+    };
     match event {
-        ClientEvent::Connecting { node } => words.with(
-            "client-connecting",
-            &[("client", name.into()), ("node", node.0.into())],
-        ),
-        ClientEvent::Attached { node, session } => words.with(
+        ClientEvent::Connecting { node } => say("client-connecting", vec![("node", node.0.into())]),
+        ClientEvent::Attached { node, session } => say(
             "client-attached",
-            &[
-                ("client", name.into()),
-                ("node", node.0.into()),
-                ("session", session.0.into()),
-            ],
+            vec![("node", node.0.into()), ("session", session.0.into())],
         ),
-        ClientEvent::Disconnected { reason } => words.with(
+        ClientEvent::Disconnected { reason } => say(
             "client-disconnected",
-            &[
-                ("client", name.into()),
-                ("why", close_reason(words, *reason).into()),
-            ],
+            vec![("why", close_reason(words, *reason).into())],
         ),
-        ClientEvent::Expired { session } => words.with(
-            "client-expired",
-            &[("client", name.into()), ("session", session.0.into())],
+        ClientEvent::Expired { session } => {
+            say("client-expired", vec![("session", session.0.into())])
+        }
+        ClientEvent::Called { request, .. } => {
+            say("did-ask", vec![("what", command::typed(request).into())])
+        }
+        ClientEvent::CalledAgain { request, .. } => say(
+            "client-again",
+            vec![("what", command::typed(request).into())],
         ),
-        ClientEvent::Called { request, .. } | ClientEvent::CalledAgain { request, .. } => words
-            .with(
-                match event {
-                    ClientEvent::Called { .. } => "did-ask",
-                    _ => "client-again",
-                },
-                &[
-                    ("client", name.into()),
-                    ("what", command::typed(request).into()),
-                ],
-            ),
-        ClientEvent::Returned { reply, .. } => match &reply.result {
-            Ok(Response::Created { path, .. }) => words.with(
-                "client-created",
-                &[
-                    ("client", name.into()),
-                    ("path", path.as_str().into()),
-                    ("zxid", reply.zxid.0.into()),
-                ],
-            ),
-            Ok(_) => words.with(
-                "client-returned",
-                &[("client", name.into()), ("zxid", reply.zxid.0.into())],
-            ),
-            Err(error) => words.with(
-                "client-failed",
-                &[
-                    ("client", name.into()),
-                    ("error", command::error_name(*error).into()),
-                ],
-            ),
-        },
-        ClientEvent::Unknown { .. } => said("client-unknown"),
-        ClientEvent::Watch(event) => words.with(
+        ClientEvent::Returned { reply, .. } => {
+            let zxid = ("zxid", reply.zxid.0.into());
+            match &reply.result {
+                Ok(Response::Created { path, .. }) => {
+                    say("client-created", vec![("path", path.as_str().into()), zxid])
+                }
+                Ok(_) => say("client-returned", vec![zxid]),
+                Err(error) => say(
+                    "client-failed",
+                    vec![("error", command::error_name(*error).into())],
+                ),
+            }
+        }
+        ClientEvent::Unknown { .. } => say("client-unknown", Vec::new()),
+        ClientEvent::Watch(event) => say(
             "client-watch",
-            &[
-                ("client", name.into()),
+            vec![
                 ("event", command::event_name(event.kind).into()),
                 ("path", event.path.as_str().into()),
             ],
         ),
-        ClientEvent::Recipe(event) => recipe_sentence(words, name, event),
+        ClientEvent::Recipe(event) => {
+            let (path, key, number) = recipe_parts(event);
+            let token = number.to_string().into();
+            say(key, vec![("path", path.into()), ("token", token)])
+        }
         ClientEvent::Stored {
             path,
             value,
@@ -93,21 +75,20 @@ pub fn client_sentence(words: &Words, client: ClientId, event: &ClientEvent) -> 
                 Some(_) => "client-store-refused",
             };
             let seen = refused.map_or(0, |seen| seen.0);
-            let arguments = [
-                ("client", name.into()),
+            let arguments = vec![
                 ("path", path.as_str().into()),
                 ("value", value.as_str().into()),
                 ("token", token.0.into()),
                 ("seen", seen.into()),
             ];
-            words.with(key, &arguments)
+            say(key, arguments)
         }
     }
 }
 
-/// A recipe event, as a sentence.
-fn recipe_sentence(words: &Words, client: String, event: &RecipeEvent) -> String {
-    let (path, key, number) = match event {
+/// The path of a recipe event, the key of its sentence, and the number that the sentence names.
+fn recipe_parts(event: &RecipeEvent) -> (&str, &'static str, i64) {
+    match event {
         RecipeEvent::Lock { path, told } => match told {
             lock::LockEvent::Acquired { token } => (path, "lock-acquired", token.0.cast_signed()),
             lock::LockEvent::Suspended => (path, "lock-doubtful", 0),
@@ -182,13 +163,5 @@ fn recipe_sentence(words: &Words, client: String, event: &RecipeEvent) -> String
             DirectoryEvent::Went(seat) => (path, "service-went", seat.token.0.cast_signed()),
             DirectoryEvent::Failed(_) => (path, "recipe-failed", 0),
         },
-    };
-    words.with(
-        key,
-        &[
-            ("client", client.into()),
-            ("path", path.as_str().into()),
-            ("token", number.to_string().into()),
-        ],
-    )
+    }
 }
