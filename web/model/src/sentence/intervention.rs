@@ -16,6 +16,11 @@ pub fn intervention_text(words: &Words, intervention: &Intervention) -> String {
     };
     let client = |key: &str, id: &ClientId| words.with(key, &[("client", client_name(*id).into())]);
     let number = |key: &str, number: u64| words.with(key, &[("n", number.into())]);
+    let chance = |key: &str, per_mille| words.with(key, &[("percent", percent(per_mille).into())]);
+    let on = |ends: &Option<(NodeId, NodeId)>, said: String| match ends {
+        Some((from, to)) => format!("{said} {}", link("did-on-link", from, to)),
+        None => said,
+    };
     match intervention {
         Intervention::Kill(id) | Intervention::Crash { node: id, .. } => node("did-kill", id),
         Intervention::Restart(id) => node("did-restart", id),
@@ -39,46 +44,15 @@ pub fn intervention_text(words: &Words, intervention: &Intervention) -> String {
             "did-clock-jump",
             &[("node", id.0.into()), ("ms", by.as_ms().into())],
         ),
-        Intervention::Loss {
-            link: Some((from, to)),
-            ..
+        Intervention::Loss { link, per_mille } => on(link, chance("did-loss", *per_mille)),
+        Intervention::Delay { link, min, max } => {
+            let range = [("min", min.as_ms().into()), ("max", max.as_ms().into())];
+            on(link, words.with("did-delay", &range))
         }
-        | Intervention::Delay {
-            link: Some((from, to)),
-            ..
+        Intervention::Duplicate { link, per_mille } => {
+            on(link, chance("did-duplicate", *per_mille))
         }
-        | Intervention::Duplicate {
-            link: Some((from, to)),
-            ..
-        }
-        | Intervention::Reorder {
-            link: Some((from, to)),
-            ..
-        } => {
-            let mut of_all = intervention.clone();
-            if let Intervention::Loss { link, .. }
-            | Intervention::Delay { link, .. }
-            | Intervention::Duplicate { link, .. }
-            | Intervention::Reorder { link, .. } = &mut of_all
-            {
-                *link = None;
-            }
-            let said = intervention_text(words, &of_all);
-            format!("{said} {}", link("did-on-link", from, to))
-        }
-        Intervention::Loss { per_mille, .. } => {
-            words.with("did-loss", &[("percent", percent(*per_mille).into())])
-        }
-        Intervention::Delay { min, max, .. } => words.with(
-            "did-delay",
-            &[("min", min.as_ms().into()), ("max", max.as_ms().into())],
-        ),
-        Intervention::Duplicate { per_mille, .. } => {
-            words.with("did-duplicate", &[("percent", percent(*per_mille).into())])
-        }
-        Intervention::Reorder { per_mille, .. } => {
-            words.with("did-reorder", &[("percent", percent(*per_mille).into())])
-        }
+        Intervention::Reorder { link, per_mille } => on(link, chance("did-reorder", *per_mille)),
         Intervention::DropFlight(_) => words.get("did-drop"),
         Intervention::DelayFlight { by, .. } => number("did-delay-message", by.as_ms()),
         Intervention::DuplicateFlight(_) => words.get("did-duplicate-message"),
