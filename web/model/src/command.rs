@@ -396,7 +396,9 @@ fn replied(request: Option<&Request>, reply: &Reply) -> Vec<Body> {
             Response::Created { path, .. } => said(format!("Created {path}")),
             Response::Deleted => said(format!("Deleted {}", path.unwrap_or_default())),
             Response::Data { data, .. } => said(show(data.as_deref())),
-            Response::Children { names, .. } => said(format!("[{}]", names.join(", "))),
+            Response::Children { names, .. } | Response::Paths(names) => {
+                said(format!("[{}]", names.join(", ")))
+            }
             Response::Stat(stat) => match request {
                 Some(Request::Read(_) | Request::Latest(_)) => said(
                     stat_lines(stat)
@@ -418,7 +420,6 @@ fn replied(request: Option<&Request>, reply: &Reply) -> Vec<Body> {
             Response::Synced { .. } => said("Sync is OK".to_owned()),
             Response::Multi(results) => said(format!("{} results", results.len())),
             Response::Count(count) => said(count.to_string()),
-            Response::Paths(paths) => said(format!("[{}]", paths.join(", "))),
             Response::Page { znodes, .. } => {
                 let names: Vec<_> = znodes.iter().map(|child| &*child.name).collect();
                 said(format!("[{}]", names.join(", ")))

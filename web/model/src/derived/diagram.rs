@@ -167,13 +167,10 @@ impl Diagram {
                 SimEventKind::Violated(_) => (None, true),
                 SimEventKind::Intervened(intervention) => {
                     match intervention {
-                        Intervention::Restart(node) => {
+                        Intervention::Restart(node) | Intervention::Resume(node) => {
                             change(self, *node, at, State::Up(Role::Follower), None);
                         }
                         Intervention::Pause(node) => change(self, *node, at, State::Paused, None),
-                        Intervention::Resume(node) => {
-                            change(self, *node, at, State::Up(Role::Follower), None);
-                        }
                         _ => {}
                     }
                     (intervention.members().next(), false)

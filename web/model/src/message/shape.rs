@@ -39,18 +39,14 @@ pub fn of(cargo: &Cargo) -> Shape {
                 ..shape("client", SQUARE)
             },
             Message::Digest { .. } | Message::Touch { .. } => shape("client small", DOT),
-            #[allow(unreachable_patterns)]
-            _ => shape("beat", DOT),
         },
-        Cargo::PeerLost => shape("broken", BROKEN),
-        Cargo::Open { .. } => shape("client", DIAMOND),
-        Cargo::Request { .. } => shape("client", DIAMOND),
+        Cargo::PeerLost | Cargo::End { .. } => shape("broken", BROKEN),
+        Cargo::Open { .. } | Cargo::Request { .. } => shape("client", DIAMOND),
         Cargo::Reply { reply, .. } => match reply.result {
             Ok(_) => shape("client reply", DIAMOND),
             Err(_) => shape("client reply no", DIAMOND),
         },
         Cargo::Watch { .. } => shape("bell", BELL),
-        Cargo::End { .. } => shape("broken", BROKEN),
     }
 }
 
@@ -70,15 +66,13 @@ pub fn of_raft(message: &Raft) -> Shape {
         Raft::Vote { .. } => shape("vote", TRIANGLE, ""),
         Raft::VoteReply { granted: true, .. } => shape("vote reply", TRIANGLE, "\u{2713}"),
         Raft::VoteReply { granted: false, .. } => shape("vote reply no", TRIANGLE, "\u{00d7}"),
-        Raft::Append { entries, .. } if entries.is_empty() => shape("append", SQUARE, "0"),
         Raft::Append { entries, .. } => shape("append", SQUARE, &entries.len().to_string()),
         Raft::Appended { .. } => shape("append reply", SQUARE, "\u{2713}"),
         Raft::Rejected { .. } => shape("append reply no", SQUARE, "\u{00d7}"),
         Raft::Heartbeat { .. } => shape("beat", DOT, ""),
         Raft::HeartbeatReply { .. } => shape("beat reply", DOT, ""),
-        Raft::SnapshotOffer { .. } => shape("append", STACK, ""),
+        Raft::SnapshotOffer { .. } | Raft::SnapshotPart { .. } => shape("append", STACK, ""),
         Raft::SnapshotPull { .. } => shape("append reply", STACK, ""),
-        Raft::SnapshotPart { .. } => shape("append", STACK, ""),
         Raft::ReadIndex { .. } => shape("beat", DOT, "?"),
         Raft::ReadIndexReply { .. } => shape("beat reply", DOT, "\u{2713}"),
         Raft::TimeoutNow { .. } => shape("vote", TRIANGLE, "!"),

@@ -43,16 +43,10 @@ pub fn says(words: &Words, message: &Raft) -> String {
                 ("last", last.term.0.into()),
             ],
         ),
-        Raft::PreVoteReply {
-            granted: true,
-            term,
-            ..
-        } => words.with("says-pre-vote-yes", &[("term", term.0.into())]),
-        Raft::PreVoteReply {
-            granted: false,
-            term,
-            ..
-        } => words.with("says-pre-vote-no", &[("term", term.0.into())]),
+        Raft::PreVoteReply { granted, term, .. } => match granted {
+            true => words.with("says-pre-vote-yes", &[("term", term.0.into())]),
+            false => words.with("says-pre-vote-no", &[("term", term.0.into())]),
+        },
         Raft::Vote { term, last, .. } => words.with(
             "says-vote",
             &[
@@ -61,16 +55,10 @@ pub fn says(words: &Words, message: &Raft) -> String {
                 ("last", last.term.0.into()),
             ],
         ),
-        Raft::VoteReply {
-            granted: true,
-            term,
-            ..
-        } => words.with("says-vote-yes", &[("term", term.0.into())]),
-        Raft::VoteReply {
-            granted: false,
-            term,
-            ..
-        } => words.with("says-vote-no", &[("term", term.0.into())]),
+        Raft::VoteReply { granted, term, .. } => match granted {
+            true => words.with("says-vote-yes", &[("term", term.0.into())]),
+            false => words.with("says-vote-no", &[("term", term.0.into())]),
+        },
         Raft::Append {
             prev,
             entries,

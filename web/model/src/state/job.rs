@@ -216,7 +216,6 @@ impl Model {
             let mut run = Run::of_lesson(&clusters::name_of(&record.config, record.seed));
             run.schedule(record.deeds.clone());
             self.reset(run);
-            self.playback.playing = true;
         }
         self.course.lesson = Some(lesson);
         self.jobs.shortest = shortest;

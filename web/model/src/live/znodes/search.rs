@@ -46,10 +46,8 @@ impl Search {
         // The beginning of a whole path is looked up directly, which works in a tree of any size.
         if let Some((parent, prefix)) = self.query.rsplit_once('/') {
             let parent = if parent.is_empty() { "/" } else { parent };
-            if path::is_valid(parent) && !prefix.is_empty() {
+            if path::is_valid(parent) && (parent != "/" || !prefix.is_empty()) {
                 self.waiting.push_back(list(parent, "", prefix));
-            } else if path::is_valid(parent) && parent != "/" {
-                self.waiting.push_back(list(parent, "", ""));
             }
         }
         if !self.query.is_empty() {

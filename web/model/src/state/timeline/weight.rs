@@ -48,10 +48,7 @@ pub fn weight(what: &SimEventKind) -> u8 {
             Note::StallForgiven { .. } => 1,
             _ => 0,
         },
-        SimEventKind::Lost { why, cargo, .. } => match (why, cargo) {
-            (LossReason::Dropped, _) => 1,
-            _ => 0,
-        },
+        SimEventKind::Lost { why, .. } => u8::from(*why == LossReason::Dropped),
         SimEventKind::Booted { .. }
         | SimEventKind::Synced { .. }
         | SimEventKind::Delivered { .. } => 0,
