@@ -25,9 +25,10 @@ pub const BUBBLE: Point = at(156.0, 66.0);
 const SEATS: usize = 12;
 
 /// The shape of the frame that a stage has to fill.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Aspect {
     /// Islands side by side, and the clients' cards to their left and right.
+    #[default]
     Wide,
     /// The same without room for cards.
     Compact,

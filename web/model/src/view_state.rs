@@ -13,10 +13,11 @@ pub enum Selection {
 }
 
 /// The tabs of the right side, and on a narrow screen those of the sheet.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Tab {
     Lesson,
     Story,
+    #[default]
     Inspect,
     Znodes,
     Clients,

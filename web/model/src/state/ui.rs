@@ -10,6 +10,7 @@ use super::{Notice, Sheet};
 use crate::view_state::Tab;
 
 /// The layout of the page, and which of its parts are open.
+#[derive(Default)]
 pub struct UiState {
     pub tab: Tab,
     /// Whether a wide page shows all panels, and not only stage, story, log and time.
@@ -32,26 +33,6 @@ pub struct UiState {
     pub heartbeats_hidden: bool,
     /// How many columns the log table is scrolled back from the newest entry.
     pub log_back: u64,
-}
-
-impl Default for UiState {
-    fn default() -> Self {
-        Self {
-            tab: Tab::Inspect,
-            more: false,
-            narrow: false,
-            embedded: false,
-            sheet: None,
-            notice: None,
-            help: false,
-            export_menu: false,
-            shortcuts_off: false,
-            promises: false,
-            details: false,
-            heartbeats_hidden: false,
-            log_back: 0,
-        }
-    }
 }
 
 impl UiState {

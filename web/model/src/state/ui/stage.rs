@@ -19,6 +19,7 @@ struct Placed {
 }
 
 /// Which stage is shown, and the room that it has.
+#[derive(Default)]
 pub struct StageState {
     /// Whether the sandbox shows the ZooKeeper stage, and not the raft.
     pub is_tree: bool,
@@ -31,19 +32,6 @@ pub struct StageState {
     /// Whether a stroke on the stage cuts links.
     pub scissors: bool,
     placed: RefCell<Option<Placed>>,
-}
-
-impl Default for StageState {
-    fn default() -> Self {
-        Self {
-            is_tree: false,
-            aspect: Aspect::Wide,
-            room: None,
-            moved: Moved::default(),
-            scissors: false,
-            placed: RefCell::default(),
-        }
-    }
 }
 
 impl StageState {
