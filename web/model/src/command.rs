@@ -59,19 +59,8 @@ pub enum Body {
 }
 
 impl Line {
-    pub fn help(typed: &str) -> Self {
-        Self::of_the_page(Body::Help(typed.to_owned()))
-    }
-
-    pub fn typed(typed: &str) -> Self {
-        Self::of_the_page(Body::Typed(typed.to_owned()))
-    }
-
-    pub fn mistake(typed: &str, mistake: Mistake) -> Self {
-        Self::of_the_page(Body::Mistake(typed.to_owned(), mistake))
-    }
-
-    const fn of_the_page(body: Body) -> Self {
+    /// A line that comes from the page and not from a client.
+    pub(crate) const fn of_the_page(body: Body) -> Self {
         Self {
             client: None,
             event: 0,

@@ -51,15 +51,6 @@ impl Format {
         }
     }
 
-    const fn mime(self) -> &'static str {
-        match self {
-            Self::Trace => "application/octet-stream",
-            Self::Perfetto => "application/json",
-            Self::Lanes | Self::Svg => "image/svg+xml",
-            Self::Scenario | Self::Rust | Self::ShiViz => "text/plain",
-        }
-    }
-
     /// The core's export for formats that need the run to be executed again.
     pub const fn kind(self) -> Option<Kind> {
         match self {
@@ -86,6 +77,11 @@ impl Download {
     }
 
     pub const fn mime(&self) -> &'static str {
-        self.format.mime()
+        match self.format {
+            Format::Trace => "application/octet-stream",
+            Format::Perfetto => "application/json",
+            Format::Lanes | Format::Svg => "image/svg+xml",
+            Format::Scenario | Format::Rust | Format::ShiViz => "text/plain",
+        }
     }
 }

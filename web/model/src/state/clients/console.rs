@@ -6,7 +6,7 @@ use otterkeeper_sim::scenario;
 use otterkeeper_sim::service::tree::Tree;
 use otterkeeper_sim::sim::{ClientId, ClientView, Intervention, SimEventKind};
 
-use crate::command::{self, Line};
+use crate::command::{self, Body, Line};
 use crate::state::{Client, Guest, Model};
 
 /// How many znodes one transaction of `deleteall` deletes, as in zkCli.
@@ -39,7 +39,7 @@ pub struct Console {
     /// Whether the next client repeats a call whose reply was lost.
     pub repeat: bool,
     /// Lines of the console that come from the page and not from a client, with the event that they follow.
-    pub page_lines: Vec<(u64, Line)>,
+    page_lines: Vec<(u64, Line)>,
     /// The client that writes on the majority side of the last split.
     pub(crate) split_writer: Option<ClientId>,
 }
@@ -232,24 +232,27 @@ impl Model {
         if typed.is_empty() {
             return;
         }
-        let event = self.sim().events();
         match command::parse(typed) {
             Ok(command::Parsed::Request(request)) => self.call(vec![request]),
             Ok(command::Parsed::DeleteAll(path)) => self.call(self.deletes(&path)),
-            Ok(command::Parsed::Help) => self.console.page_lines.push((event, Line::help(typed))),
+            Ok(command::Parsed::Help) => self.print(Body::Help(typed.to_owned())),
             Err(mistake) => {
                 let interventions = match mistake {
                     command::Mistake::Unknown(_) => self.scripted(typed),
                     _ => Vec::new(),
                 };
-                let line = match interventions.is_empty() {
-                    true => Line::mistake(typed, mistake),
-                    false => Line::typed(typed),
-                };
-                self.console.page_lines.push((event, line));
+                self.print(match interventions.is_empty() {
+                    true => Body::Mistake(typed.to_owned(), mistake),
+                    false => Body::Typed(typed.to_owned()),
+                });
                 self.act(interventions);
             }
         }
+    }
+
+    fn print(&mut self, body: Body) {
+        let line = (self.sim().events(), Line::of_the_page(body));
+        self.console.page_lines.push(line);
     }
 
     /// Has the selected client send requests.
