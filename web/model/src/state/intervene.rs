@@ -151,10 +151,15 @@ impl Model {
 
     /// Carries out one line of a script. A line that makes no sense at this moment does nothing.
     pub(super) fn run_script_line(&mut self, line: &str) {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        for intervention in scenario::interventions(self.sim(), &words).unwrap_or_default() {
+        for intervention in self.meant(line) {
             self.run.act(intervention);
         }
+    }
+
+    /// What a script line would do at this moment.
+    pub(super) fn meant(&self, line: &str) -> Vec<Intervention> {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        scenario::interventions(self.sim(), &words).unwrap_or_default()
     }
 
     fn is_frozen(&self, id: NodeId) -> bool {

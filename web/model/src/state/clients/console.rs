@@ -302,7 +302,7 @@ impl Model {
             Ok(more) => interventions.extend(more),
             Err(_) => {
                 self.console.client = before;
-                interventions = scenario::interventions(self.sim(), &words).unwrap_or_default();
+                interventions = self.meant(typed);
             }
         }
         let nodes = self.run.nodes;

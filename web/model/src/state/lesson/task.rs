@@ -7,7 +7,7 @@ use std::rc::Rc;
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::request::Request;
-use otterkeeper_sim::scenario::{self, Order, PATIENCE, Progress};
+use otterkeeper_sim::scenario::{Order, PATIENCE, Progress};
 use otterkeeper_sim::sim::{Event, Intervention};
 
 use super::names::target;
@@ -112,12 +112,6 @@ impl Model {
             None => (deeds.deadline, self.playback.playing) = (Some(Span(now.0 + GRACE.0)), true),
             Some(deadline) => deeds.gave_up |= deadline <= now,
         }
-    }
-
-    /// What a script line would do at this moment.
-    pub(super) fn meant(&self, line: &str) -> Vec<Intervention> {
-        let words: Vec<&str> = line.split(' ').collect();
-        scenario::interventions(self.sim(), &words).unwrap_or_default()
     }
 
     /// Ticks off the next line if the visitor has just done it by hand, so that the button does not do it again. If only
