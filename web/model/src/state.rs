@@ -289,8 +289,7 @@ impl Model {
             let took = (self.run.now().0 - from.0) as f64 / f64::from(self.playback.speed).exp2();
             left -= took;
             self.follow_events(took);
-            let journal = self.run.journal();
-            let new = journal[known.min(journal.len())..].to_vec();
+            let new = self.run.journal_from(known).to_vec();
             if is_directed {
                 self.is_reached(&new);
             }

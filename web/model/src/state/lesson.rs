@@ -13,7 +13,6 @@ use std::rc::Rc;
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::scenario::{Lesson, Progress, Step};
-use otterkeeper_sim::sim::Event;
 
 pub use self::names::{CLIENT_NAMES, NODE_NAMES};
 use self::task::Deeds;
@@ -152,9 +151,8 @@ impl LessonProgress {
     }
 
     /// Shows the checks the events that they have not observed yet.
-    fn observe(&mut self, journal: &[Rc<Event>]) {
-        let new = journal.partition_point(|event| event.number <= self.observed);
-        for event in &journal[new..] {
+    fn observe(&mut self, run: &Run) {
+        for event in run.journal_after(self.observed) {
             let before = self.checks.clone();
             self.checks.observe(event);
             if self.checks != before {
@@ -369,7 +367,7 @@ impl Model {
                 progress.turn_to_deed(next);
             }
         }
-        progress.observe(self.run.journal());
+        progress.observe(&self.run);
         progress.observed = progress.observed.max(events);
         if events < progress.since || !progress.checks.is_done(&self.run.sim) {
             return;

@@ -168,11 +168,8 @@ impl Model {
                 Order::Run(time) => progress.deeds.wait = Some(Wait::Time(Span(now.0 + time.0))),
                 Order::Until(condition) => {
                     let mut condition = conditions([condition.as_str()]);
-                    let journal = self.run.journal();
-                    let new = journal.partition_point(|event| event.number <= progress.since);
-                    journal[new..]
-                        .iter()
-                        .for_each(|event| condition.observe(event));
+                    let new = self.run.journal_after(progress.since).iter();
+                    new.for_each(|event| condition.observe(event));
                     let limit = Span(now.0 + PATIENCE.0);
                     progress.deeds.wait = Some(Wait::Condition(condition, limit));
                 }
@@ -232,10 +229,9 @@ impl Model {
                     let limit = Span(self.run.now().0 + PATIENCE.0);
                     let mut read = since;
                     for _ in 0..ORDER_EVENTS {
-                        let journal = self.run.journal();
-                        let new = journal[read.min(journal.len())..].iter();
+                        let new = self.run.journal_from(read).iter();
                         new.for_each(|event| condition.observe(event));
-                        read = journal.len();
+                        read = self.run.journal().len();
                         let late = limit < self.run.now();
                         if late || condition.is_done(&self.run.sim) || !self.run.step() {
                             break;

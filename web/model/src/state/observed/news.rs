@@ -131,8 +131,7 @@ impl Model {
         if known.branch != self.run.branch || self.events() < known.event {
             *known = Chronicled::default();
         }
-        let journal = self.run.journal();
-        for event in &journal[journal.partition_point(|event| event.number <= known.event)..] {
+        for event in self.run.journal_after(known.event) {
             let at = self.run.since_start(event.time).as_ms();
             known.chronicle.read(event, at);
             known.event = event.number;

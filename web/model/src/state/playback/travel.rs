@@ -207,8 +207,7 @@ impl Model {
             if self.run.now() > until || !self.run.step() {
                 break;
             }
-            let journal = self.run.journal();
-            let mut new = journal[before.min(journal.len())..].iter();
+            let mut new = self.run.journal_from(before).iter();
             if new.any(|event| is_turn(event)) {
                 break;
             }

@@ -192,6 +192,17 @@ impl Run {
         &all[..all.partition_point(|event| event.number <= events)]
     }
 
+    /// What the journal has gained since it had this length.
+    pub(crate) fn journal_from(&self, known: usize) -> &[Rc<Event>] {
+        self.journal().get(known..).unwrap_or_default()
+    }
+
+    /// The journal after the event with this number.
+    pub(crate) fn journal_after(&self, number: u64) -> &[Rc<Event>] {
+        let journal = self.journal();
+        &journal[journal.partition_point(|event| event.number <= number)..]
+    }
+
     /// The messages that ended up to the present moment.
     pub fn traces(&self) -> &[MessageTrace] {
         let all = &self.current().traces;
