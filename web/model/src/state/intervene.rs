@@ -113,7 +113,7 @@ impl Model {
                     split.extend(self.first_writes(&clients));
                     let (wait, hurried) = rehearse(self.sim(), &split, &sides[0], writer);
                     split.extend(hurried);
-                    self.run.advance(Span(self.run.now().0 + wait.0), u64::MAX);
+                    self.run.advance(self.run.now() + wait, u64::MAX);
                 }
                 split
             }

@@ -1,6 +1,7 @@
 //! The command line: what is typed becomes calls of a client, and what clients report becomes lines.
 
 use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::cluster_view::ClusterView;
 use otterkeeper_sim::request::{CreateMode, Op, Request};
 use otterkeeper_sim::scenario;
 use otterkeeper_sim::service::tree::Tree;
@@ -269,10 +270,7 @@ impl Model {
     /// Requests that delete a znode and all that its node sees below it, children before their parents. If
     /// another client creates a child meanwhile, a request fails as a whole.
     fn deletes(&self, path: &str) -> Vec<Request> {
-        let tree = self
-            .sim()
-            .node(self.console.at)
-            .map(|view| view.machine().tree());
+        let tree = self.sim().tree(self.console.at);
         let prefix = format!("{path}/");
         let found = tree.into_iter().flat_map(Tree::iter);
         let below = found.filter(|znode| znode.path().starts_with(&prefix));

@@ -109,7 +109,7 @@ impl Model {
             return;
         };
         match deeds.deadline {
-            None => (deeds.deadline, self.playback.playing) = (Some(Span(now.0 + GRACE.0)), true),
+            None => (deeds.deadline, self.playback.playing) = (Some(now + GRACE), true),
             Some(deadline) => deeds.gave_up |= deadline <= now,
         }
     }
@@ -165,12 +165,12 @@ impl Model {
                 return true;
             }
             match progress.current().deeds[progress.deeds.done.len()].clone() {
-                Order::Run(time) => progress.deeds.wait = Some(Wait::Time(Span(now.0 + time.0))),
+                Order::Run(time) => progress.deeds.wait = Some(Wait::Time(now + time)),
                 Order::Until(condition) => {
                     let mut condition = conditions([condition.as_str()]);
                     let new = self.run.journal_after(progress.since).iter();
                     new.for_each(|event| condition.observe(event));
-                    let limit = Span(now.0 + PATIENCE.0);
+                    let limit = now + PATIENCE;
                     progress.deeds.wait = Some(Wait::Condition(condition, limit));
                 }
                 Order::Do(line) => {
@@ -221,12 +221,12 @@ impl Model {
             match order {
                 Order::Do(line) => self.run_script_line(line),
                 Order::Run(time) => {
-                    let until = Span(self.run.now().0 + time.0);
+                    let until = self.run.now() + *time;
                     self.run.advance(until, ORDER_EVENTS);
                 }
                 Order::Until(condition) => {
                     let mut condition = conditions([condition.as_str()]);
-                    let limit = Span(self.run.now().0 + PATIENCE.0);
+                    let limit = self.run.now() + PATIENCE;
                     let mut read = since;
                     for _ in 0..ORDER_EVENTS {
                         let new = self.run.journal_from(read).iter();

@@ -1,7 +1,6 @@
 //! The speed that follows the events: slow while there is something to see, quick while time only has to pass.
 
 use otterkeeper_sim::base::id::{NodeId, SessionId};
-use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::node::Note;
 use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
 use otterkeeper_sim::sim::{Cargo, End, Flight, SimEventKind};
@@ -76,7 +75,7 @@ impl Model {
         };
         let silent = cluster.clock(id).since(member.election_timer.0);
         let beat = self.sim().config().node.heartbeat;
-        member.role != Role::Leader && Span(beat.0 * BEATS) < silent
+        member.role != Role::Leader && beat.times(BEATS) < silent
     }
 
     /// How many candidates there were since the last leader, beyond those that are worth a slow look.

@@ -106,7 +106,7 @@ impl Model {
     /// Goes to a time. What lies ahead of the branch's end is executed up to a limit; false if that came
     /// first.
     pub(crate) fn go_to(&mut self, at: Span) -> bool {
-        let far = Span(self.run.current().end.0.saturating_add(ORDER_SPAN.0));
+        let far = self.run.current().end + ORDER_SPAN;
         let mut arrived = false;
         self.travel(|run| arrived = run.go_to(at.min(far), ORDER_EVENTS));
         arrived
@@ -128,7 +128,7 @@ impl Model {
 
     fn wait_for(&mut self, until: Until) -> bool {
         self.playback.playing = false;
-        let end = Span(self.run.now().0 + ORDER_SPAN.0);
+        let end = self.run.now() + ORDER_SPAN;
         let mut budget = ORDER_EVENTS;
         // The states before and after are compared, so that the answer does not depend on how this moment was
         // reached.
@@ -200,7 +200,7 @@ impl Model {
             self.travel(|run| run.go_to_event(event));
             return;
         }
-        let until = Span(self.run.now().0 + ORDER_SPAN.0);
+        let until = self.run.now() + ORDER_SPAN;
         let budget = if forward { ORDER_EVENTS } else { 0 };
         for _ in 0..budget {
             let before = self.run.journal().len();
@@ -236,8 +236,8 @@ impl Model {
         let (first, now) = (self.run.interventions().len(), self.run.now());
         for one in &press {
             let later = one.time.since(press[0].time);
-            if later != Span(0) && self.run.now().0 < now.0 + later.0 {
-                self.run.advance(Span(now.0 + later.0), ORDER_EVENTS);
+            if later != Span(0) && self.run.now() < now + later {
+                self.run.advance(now + later, ORDER_EVENTS);
             }
             self.run.act(one.intervention.clone());
         }
