@@ -1,12 +1,11 @@
 //! What has just happened, in one sentence, and the elections so far. No sentence claims more than the cluster shows.
 
 use otterkeeper_sim::base::id::{NodeId, Term};
-use otterkeeper_sim::node::Note;
-use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
+use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{Event, Intervention, SimEventKind};
 
 use crate::i18n::Word;
-use crate::state::{Model, Outcome, together};
+use crate::state::{Model, Outcome, new_role, together};
 
 /// Something that was done to the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -68,17 +67,10 @@ impl Chronicle {
     }
 
     fn read(&mut self, event: &Event, at: u64) {
-        match &event.what {
-            SimEventKind::Note {
-                node,
-                note:
-                    Note::Raft(RaftNote::Role {
-                        role: Role::Leader,
-                        term,
-                        ..
-                    }),
-            } => self.elected(*term, *node, at),
-            SimEventKind::Intervened(intervention) => match intervention {
+        if let Some((node, Role::Leader, term)) = new_role(&event.what) {
+            self.elected(term, node, at);
+        } else if let SimEventKind::Intervened(intervention) = &event.what {
+            match intervention {
                 Intervention::Kill(id) => self.done(Deed::Killed(*id), at),
                 Intervention::Pause(id) => self.done(Deed::Froze(*id), at),
                 Intervention::Cut { .. } | Intervention::Isolate(_) => self.done(Deed::Cut, at),
@@ -88,8 +80,7 @@ impl Chronicle {
                 | Intervention::Resume(_)
                 | Intervention::Restart(_) => self.done(Deed::Healed, at),
                 _ => {}
-            },
-            _ => {}
+            }
         }
     }
 }

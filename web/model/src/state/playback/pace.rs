@@ -1,12 +1,11 @@
 //! The speed that follows the events: slow while there is something to see, quick while time only has to pass.
 
 use otterkeeper_sim::base::id::{NodeId, SessionId};
-use otterkeeper_sim::node::Note;
-use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
-use otterkeeper_sim::sim::{Cargo, End, Flight, SimEventKind};
+use otterkeeper_sim::raft::note::Role;
+use otterkeeper_sim::sim::{Cargo, End, Flight};
 
 use crate::message::shape;
-use crate::state::{Model, is_heartbeat, together};
+use crate::state::{Model, is_heartbeat, new_role, together};
 
 /// Speeds as powers of two of real time: while votes are under way, while entries or calls of clients are, while election
 /// timers run out, while nothing happens, and while a session has to end.
@@ -80,18 +79,8 @@ impl Model {
 
     /// How many candidates there were since the last leader, beyond those that are worth a slow look.
     fn lost_rounds(&self) -> i32 {
-        let roles = self
-            .run
-            .journal()
-            .iter()
-            .rev()
-            .filter_map(|event| match event.what {
-                SimEventKind::Note {
-                    note: Note::Raft(RaftNote::Role { role, .. }),
-                    ..
-                } => Some(role),
-                _ => None,
-            });
+        let events = self.run.journal().iter().rev();
+        let roles = events.filter_map(|event| new_role(&event.what).map(|(_, role, _)| role));
         let since = roles.take_while(|role| *role != Role::Leader);
         let candidates = since.filter(|role| *role == Role::Candidate).count();
         candidates.saturating_sub(ROUNDS).min(5) as i32

@@ -7,15 +7,15 @@ use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::cluster_view::ClusterView;
 use otterkeeper_sim::playback::recording::Recording;
 use otterkeeper_sim::playback::replayed::Replayed;
-use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
+use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::SimEventKind;
-use otterkeeper_sim::{node::Note, wire::WireError};
+use otterkeeper_sim::wire::WireError;
 
 use crate::i18n::{Word, Words};
 use crate::shared_run::OpenError;
 
 use super::run::LOST;
-use crate::state::{Action, MessageTrace, Model, Run, Timeline, Travel, is_in_journal};
+use crate::state::{Action, MessageTrace, Model, Run, Timeline, Travel, is_in_journal, new_role};
 
 /// Records of usual messages that the page takes from a file, the newest.
 const MOST: usize = 400_000;
@@ -105,14 +105,7 @@ impl Run {
         let mut elected = None;
         while recording.step(&mut events) {
             for event in events.drain(..) {
-                if let SimEventKind::Note {
-                    note:
-                        Note::Raft(RaftNote::Role {
-                            role: Role::Leader, ..
-                        }),
-                    ..
-                } = event.what
-                {
+                if let Some((_, Role::Leader, _)) = new_role(&event.what) {
                     elected = Some(event.time);
                 }
                 branch.traces.extend(MessageTrace::of(&event));

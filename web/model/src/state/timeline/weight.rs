@@ -1,12 +1,13 @@
 //! How important events are.
 
+use otterkeeper_sim::base::id::{NodeId, Term};
 use otterkeeper_sim::node::Note;
 use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
 use otterkeeper_sim::request::Request;
 use otterkeeper_sim::sim::{Cargo, ClientEvent, Intervention, LossReason, SimEventKind};
 
 /// Whether the journal keeps an event.
-pub fn is_in_journal(what: &SimEventKind) -> bool {
+pub(crate) fn is_in_journal(what: &SimEventKind) -> bool {
     let detail = match what {
         SimEventKind::Note { note, .. } => matches!(
             note,
@@ -66,6 +67,17 @@ pub fn weight(what: &SimEventKind) -> u8 {
             Intervention::DropFlight(_) => 0,
             _ => 2,
         },
+    }
+}
+
+/// The node, its new role and its term, if an event is a change of roles.
+pub(crate) const fn new_role(what: &SimEventKind) -> Option<(NodeId, Role, Term)> {
+    match *what {
+        SimEventKind::Note {
+            node,
+            note: Note::Raft(RaftNote::Role { role, term, .. }),
+        } => Some((node, role, term)),
+        _ => None,
     }
 }
 
