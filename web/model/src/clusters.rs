@@ -37,6 +37,9 @@ const SOURCES: [&str; 19] = [
 /// its own.
 const EXPLAIN_BYTES: u64 = 32 << 10;
 
+/// Clients from this number on belong to the workload.
+pub(crate) const WORKLOAD: u32 = 1_000;
+
 /// A cluster without faults, whose workload rests.
 pub fn plain(nodes: u8) -> SimConfig {
     let mut config = SimConfig::new(nodes);

@@ -18,6 +18,7 @@ pub use self::client::client_sentence;
 pub use self::finding::{finding, halt, misfit};
 pub use self::intervention::intervention_text;
 pub use self::message::{end, flight, kind, says};
+use crate::clusters::WORKLOAD;
 use crate::i18n::Words;
 
 /// The source of an event.
@@ -111,7 +112,7 @@ pub fn client_name(client: ClientId) -> String {
         // Scripts call these clients `a` to `z`. They have capital letters, because the page's own clients
         // have small ones.
         id @ 97..=122 => char::from(b'A' + (id - 97) as u8).to_string(),
-        id @ 1_000.. => format!("w{}", id - 999),
+        id @ WORKLOAD.. => format!("w{}", id - WORKLOAD + 1),
         id => format!("c{id}"),
     }
 }

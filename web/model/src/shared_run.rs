@@ -14,7 +14,7 @@ use otterkeeper_sim::sim::{DRIFT_PER_MILLE, Intervention, TimedIntervention};
 use serde::{Deserialize, Serialize};
 
 pub use self::error::OpenError;
-use crate::clusters;
+use crate::clusters::{self, WORKLOAD};
 use crate::view_state::ViewState;
 
 /// The name of this page's core: a hash of its sources and of the lock file.
@@ -255,7 +255,7 @@ pub(crate) fn is_sane(intervention: &Intervention, nodes: u8) -> bool {
         Intervention::Delay { link, min, max } => ends(link) && spans(min, max),
         Intervention::SlowDisk { node: id, min, max } => node(id) && spans(min, max),
         Intervention::DelayFlight { by, .. } => by.0 <= 60_000_000,
-        Intervention::OpenClient { client, node: id } => node(id) && client.0 < 1_000,
+        Intervention::OpenClient { client, node: id } => node(id) && client.0 < WORKLOAD,
         Intervention::OpenClientWith {
             client,
             servers,
@@ -263,21 +263,21 @@ pub(crate) fn is_sane(intervention: &Intervention, nodes: u8) -> bool {
             ..
         } => {
             let few = servers.len() <= usize::from(nodes);
-            few && servers.iter().all(node) && client.0 < 1_000 && *timeout_ms <= 60_000
+            few && servers.iter().all(node) && client.0 < WORKLOAD && *timeout_ms <= 60_000
         }
         Intervention::Store {
             client,
             path,
             value,
             ..
-        } => client.0 < 1_000 && path.len() <= 1_000 && value.len() <= 1_000,
+        } => client.0 < WORKLOAD && path.len() <= 1_000 && value.len() <= 1_000,
         Intervention::Client { client, .. }
         | Intervention::CloseClient(client)
         | Intervention::KillClient(client)
         | Intervention::DropClient(client)
         | Intervention::PauseClient(client)
         | Intervention::ResumeClient(client)
-        | Intervention::Recipe { client, .. } => client.0 < 1_000,
+        | Intervention::Recipe { client, .. } => client.0 < WORKLOAD,
         Intervention::Workload { ops_per_second } => *ops_per_second <= 1_000,
         Intervention::HealAll
         | Intervention::DropFlight(_)

@@ -6,6 +6,7 @@ use otterkeeper_sim::node::Note;
 use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
 use otterkeeper_sim::sim::{ClientId, End, Intervention, SimEventKind};
 
+use crate::clusters::WORKLOAD;
 use crate::derived::causality::Lens;
 use crate::message::kind::KINDS;
 use crate::sentence;
@@ -18,7 +19,7 @@ const FOOT: f64 = 20.0;
 const TRACES: usize = 1_500;
 /// The least height of a lane. All clients of the workload share one lane.
 const LANE: f64 = 15.0;
-const LOAD: ClientId = ClientId(1_000);
+const LOAD: ClientId = ClientId(WORKLOAD);
 
 /// The state of a node for some time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

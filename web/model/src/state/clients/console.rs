@@ -7,6 +7,7 @@ use otterkeeper_sim::scenario;
 use otterkeeper_sim::service::tree::Tree;
 use otterkeeper_sim::sim::{ClientId, ClientView, Intervention, SimEventKind};
 
+use crate::clusters::WORKLOAD;
 use crate::command::{self, Body, Line};
 use crate::state::{Client, Guest, Model};
 
@@ -14,8 +15,6 @@ use crate::state::{Client, Guest, Model};
 const DELETED_AT_ONCE: usize = 1_000;
 /// How many lines the console shows.
 const LINES: usize = 200;
-/// Clients from this number on belong to the workload.
-pub(crate) const WORKLOAD: u32 = 1_000;
 /// The session timeout of a client that repeats calls.
 const TIMEOUT_MS: u32 = 10_000;
 /// The znode whose value the otters hold.

@@ -6,7 +6,8 @@ use otterkeeper_sim::request::{Op, Request, Response};
 use otterkeeper_sim::service::tree::Tree;
 use otterkeeper_sim::sim::{CallEnd, ClientId, ClientView, Intervention};
 
-use super::console::{OTTER, WORKLOAD};
+use super::console::OTTER;
+use crate::clusters::WORKLOAD;
 use crate::command;
 use crate::layout::Layout;
 use crate::layout::geometry::Point;

@@ -6,6 +6,8 @@ use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
 use otterkeeper_sim::request::Request;
 use otterkeeper_sim::sim::{Cargo, ClientEvent, Intervention, LossReason, SimEventKind};
 
+use crate::clusters::WORKLOAD;
+
 /// Whether the journal keeps an event.
 pub(crate) fn is_in_journal(what: &SimEventKind) -> bool {
     let detail = match what {
@@ -16,7 +18,7 @@ pub(crate) fn is_in_journal(what: &SimEventKind) -> bool {
             )
         ),
         SimEventKind::Client { client, event } => {
-            client.0 < 1_000 && matches!(event, ClientEvent::Called { .. })
+            client.0 < WORKLOAD && matches!(event, ClientEvent::Called { .. })
         }
         SimEventKind::Lost { .. } => true,
         _ => false,
@@ -55,7 +57,7 @@ pub fn weight(what: &SimEventKind) -> u8 {
         | SimEventKind::Delivered { .. } => 0,
         SimEventKind::Died { .. } | SimEventKind::Halted { .. } | SimEventKind::Violated(_) => 2,
         SimEventKind::Client { client, event } => match event {
-            _ if client.0 >= 1_000 => 0,
+            _ if client.0 >= WORKLOAD => 0,
             ClientEvent::Called { .. } | ClientEvent::Connecting { .. } => 0,
             _ => 1,
         },
