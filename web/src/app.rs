@@ -73,7 +73,7 @@ impl Component for App {
         let redraw = link.callback(|()| Msg::Acted);
         let save = Callback::from(|file| export::download(&file));
         let handle = ModelHandle::new(model, redraw, save);
-        if live::is_served() {
+        if live::server().is_some() {
             live::start(&handle);
             dev::start(&handle);
         }

@@ -14,16 +14,17 @@ use wasm_bindgen::JsValue;
 use wasm_bindgen::closure::Closure;
 
 use self::session::ask;
-use crate::browser::js;
+use crate::browser::{dom, js};
 use crate::model_handle::ModelHandle;
 
 /// How often the members add a value to their figures, in ms.
 const SAMPLE_MS: u64 = 10_000;
 
-/// Whether a server gives this page. `www/start.js` has found out.
-pub(crate) fn is_served() -> bool {
-    let page = web_sys::window().and_then(|window| window.document()?.document_element());
-    page.is_some_and(|page| page.has_attribute("data-served"))
+/// The kind of server that gives this page, if one does. `www/start.js` has found out.
+pub(crate) fn server() -> Option<String> {
+    dom::document()?
+        .document_element()?
+        .get_attribute("data-served")
 }
 
 /// Follows the cluster for as long as the page is open.

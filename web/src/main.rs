@@ -8,10 +8,7 @@ mod view;
 
 fn main() {
     browser::panic_screen::tell_console();
-    let root = web_sys::window()
-        .and_then(|window| window.document())
-        .and_then(|document| document.get_element_by_id("app"));
-    if let Some(root) = root {
+    if let Some(root) = browser::dom::element("app") {
         yew::Renderer::<app::App>::with_root(root).render();
     }
 }

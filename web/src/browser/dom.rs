@@ -1,7 +1,7 @@
 //! Elements of the document, and what their events carry.
 
 use wasm_bindgen::JsCast;
-use web_sys::{Element, Event, HtmlInputElement, HtmlSelectElement};
+use web_sys::{Document, Element, Event, HtmlInputElement, HtmlSelectElement};
 
 /// How long the page takes to draw what an action has opened, in ms.
 const DRAWN_MS: u32 = 30;
@@ -15,9 +15,18 @@ pub(crate) fn number(text: &str) -> Option<f64> {
     number
 }
 
+pub(crate) fn document() -> Option<Document> {
+    web_sys::window()?.document()
+}
+
+/// The element that has the focus.
+pub(crate) fn focused() -> Option<Element> {
+    document()?.active_element()
+}
+
 /// The element with an id.
 pub(crate) fn element(id: &str) -> Option<Element> {
-    web_sys::window()?.document()?.get_element_by_id(id)
+    document()?.get_element_by_id(id)
 }
 
 /// The target of an event, if it is an element of this type.

@@ -44,8 +44,7 @@ pub(crate) fn save_file(name: &str, mime: &str, bytes: &[u8]) {
     let Ok(url) = Url::create_object_url_with_blob(&blob) else {
         return;
     };
-    let link = web_sys::window()
-        .and_then(|window| window.document())
+    let link = dom::document()
         .and_then(|document| document.create_element("a").ok())
         .and_then(|link| link.dyn_into::<HtmlElement>().ok());
     if let Some(link) = link {

@@ -15,12 +15,12 @@ use otterkeeper_web_model::message::shape;
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, Ui, is_heartbeat, is_up};
 use otterkeeper_web_model::view_state::Selection;
+use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
-use wasm_bindgen::{JsCast, JsValue};
 use web_sys::Element;
 use yew::Callback;
 
-use crate::browser::dom::element;
+use crate::browser::dom::{document, element};
 use crate::model_handle::{ModelHandle, Part, Turns};
 
 const SVG: &str = "http://www.w3.org/2000/svg";
@@ -408,9 +408,5 @@ fn left_of(now: Time, due: Time, all: Span) -> f64 {
 }
 
 fn create(name: &str) -> Option<Element> {
-    let document = web_sys::window()?.document()?;
-    document
-        .create_element_ns(Some(SVG), name)
-        .map_err(|_: JsValue| ())
-        .ok()
+    document()?.create_element_ns(Some(SVG), name).ok()
 }

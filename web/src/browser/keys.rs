@@ -29,7 +29,7 @@ pub(crate) fn listen(handle: &ModelHandle) {
     let keys = Closure::<dyn Fn(KeyboardEvent)>::new(move |event: KeyboardEvent| {
         pressed(&handle, &event, clicked.take());
     });
-    if let Some(document) = web_sys::window().and_then(|window| window.document()) {
+    if let Some(document) = dom::document() {
         for (event, listener) in [
             ("pointerdown", pointer.as_ref()),
             ("keydown", keys.as_ref()),
@@ -199,10 +199,7 @@ fn by_letter(handle: &ModelHandle, letter: &str, shift: bool) -> Option<Action> 
 
 /// Whether arrow keys go from message to message: a message is selected, or their group has the focus.
 fn on_messages(model: &Model) -> bool {
-    let focused = web_sys::window()
-        .and_then(|window| window.document())
-        .and_then(|document| document.active_element())
-        .is_some_and(|element| element.id() == "messages");
+    let focused = dom::focused().is_some_and(|element| element.id() == "messages");
     focused || matches!(model.focus.selection, Some(Selection::Message(_)))
 }
 

@@ -12,14 +12,9 @@ const ROUTE: &str = "api/v1/dev";
 /// The time between a report and the request for the next.
 const AGAIN_MS: u32 = 150;
 
-/// Follows the nodes whenever the stage shows them. `www/start.js` has found out who serves the page.
+/// Follows the nodes whenever the stage shows them.
 pub(crate) fn start(handle: &ModelHandle) {
-    let page = web_sys::window().and_then(|window| window.document()?.document_element());
-    if page
-        .and_then(|page| page.get_attribute("data-served"))
-        .as_deref()
-        == Some("dev")
-    {
+    if super::server().as_deref() == Some("dev") {
         handle.write().dev = Some(Dev::default());
         poll(handle.clone());
     }

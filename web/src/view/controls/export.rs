@@ -5,7 +5,7 @@ use otterkeeper_web_model::state::Ui;
 use wasm_bindgen::JsCast;
 use yew::prelude::*;
 
-use crate::browser::export;
+use crate::browser::{dom, export};
 use crate::model_handle::PanelProps;
 
 #[component]
@@ -18,7 +18,7 @@ pub(crate) fn ExportMenu(props: &PanelProps) -> Html {
         Callback::from(move |_: MouseEvent| {
             handle.act(Ui::ExportMenu(!open));
             if !open {
-                crate::browser::dom::focus_later("export-first");
+                dom::focus_later("export-first");
             }
         })
     };
@@ -58,7 +58,7 @@ fn items(props: &PanelProps) -> Html {
         Callback::from(move |event: Event| export::picked(&handle, &event))
     };
     let pick = Callback::from(|_: MouseEvent| {
-        let input = crate::browser::dom::element("import-file");
+        let input = dom::element("import-file");
         if let Some(input) = input.and_then(|input| input.dyn_into::<web_sys::HtmlElement>().ok()) {
             input.click();
         }
@@ -86,15 +86,16 @@ fn moved(props: &PanelProps) -> Callback<KeyboardEvent> {
             "Escape" if handle.read().ui.export_menu => {
                 event.stop_propagation();
                 handle.act(Ui::ExportMenu(false));
-                crate::browser::dom::focus("export-button");
+                dom::focus("export-button");
                 return;
             }
             _ => return,
         };
         event.prevent_default();
         event.stop_propagation();
-        let document = web_sys::window().and_then(|window| window.document());
-        let Some(document) = document else { return };
+        let Some(document) = dom::document() else {
+            return;
+        };
         let Ok(items) = document.query_selector_all(".menu-items [role=menuitem]") else {
             return;
         };
@@ -102,11 +103,7 @@ fn moved(props: &PanelProps) -> Callback<KeyboardEvent> {
         let focused = document.active_element();
         let here = (0..count).find(|place| {
             let item = items.item(*place);
-            item.is_some_and(|item| {
-                focused
-                    .as_ref()
-                    .is_some_and(|focused| item.is_same_node(Some(focused)))
-            })
+            item.is_some_and(|item| item.is_same_node(focused.as_deref()))
         });
         let next = match (here, up) {
             (Some(here), false) => (here + 1) % count.max(1),

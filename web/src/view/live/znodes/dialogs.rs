@@ -184,7 +184,7 @@ struct ModalProps {
 #[component]
 fn Modal(props: &ModalProps) -> Html {
     use_effect_with((), |()| {
-        let opener = web_sys::window().and_then(|window| window.document()?.active_element());
+        let opener = dom::focused();
         if let Some(dialog) = dom::element("dialog") {
             call(&dialog, "showModal", &JsValue::UNDEFINED);
         }
