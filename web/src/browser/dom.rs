@@ -1,6 +1,6 @@
 //! Elements of the document, and what their events carry.
 
-use wasm_bindgen::JsCast;
+use wasm_bindgen::{JsCast, JsValue};
 use web_sys::{Document, Element, Event, HtmlInputElement, HtmlSelectElement};
 
 /// How long the page takes to draw what an action has opened, in ms.
@@ -82,14 +82,19 @@ pub(crate) fn choice(event: &Event) -> Option<(usize, String)> {
     ))
 }
 
+/// Calls a method that the page's bindings leave out.
+pub(crate) fn call(object: &JsValue, method: &str, argument: &JsValue) {
+    let method = js_sys::Reflect::get(object, &method.into()).ok();
+    if let Some(method) = method.and_then(|one| one.dyn_into::<js_sys::Function>().ok()) {
+        // It fails only for an element that has left the page.
+        let _ = method.call1(object, argument);
+    }
+}
+
 pub(crate) fn focus(id: &str) {
-    let Some(element) = element(id) else { return };
-    // Elements of an SVG can have the focus, but are no `HtmlElement`.
-    let focus = js_sys::Reflect::get(&element, &"focus".into()).ok();
-    let focus = focus.and_then(|focus| focus.dyn_into::<js_sys::Function>().ok());
-    if let Some(focus) = focus {
-        // An element that cannot have the focus leaves it where it is.
-        let _ = focus.call0(&element);
+    if let Some(element) = element(id) {
+        // Elements of an SVG can have the focus, but are no `HtmlElement`.
+        call(&element, "focus", &JsValue::UNDEFINED);
     }
 }
 

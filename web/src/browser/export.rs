@@ -8,14 +8,14 @@ use otterkeeper_sim::flight::wire::MAGIC;
 use otterkeeper_web_model::export_format::{Download, Format};
 use otterkeeper_web_model::shared_run::{OpenError, SharedRun};
 use otterkeeper_web_model::state::{Recorded, Ui, Work};
+use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
-use wasm_bindgen::{JsCast, JsValue};
 use web_sys::{
     Blob, BlobPropertyBag, DragEvent, Element, Event, File, HtmlElement, HtmlInputElement, Url,
     XmlSerializer,
 };
 
-use crate::browser::dom;
+use crate::browser::{dom, js};
 use crate::model_handle::ModelHandle;
 
 /// Saves the run as a file. The picture of the stage is made here, every other format by the model.
@@ -100,16 +100,10 @@ fn open(handle: &ModelHandle, file: &File) {
         return;
     }
     let handle = handle.clone();
-    let read = Closure::once_into_js(move |bytes: JsValue| {
+    let read = js::once(move |bytes| {
         load(&handle, &Uint8Array::new(&bytes));
     });
-    let promise: JsValue = file.array_buffer().into();
-    let then = js_sys::Reflect::get(&promise, &"then".into())
-        .ok()
-        .and_then(|then| then.dyn_into::<js_sys::Function>().ok());
-    if let Some(then) = then {
-        let _ = then.call1(&promise, &read);
-    }
+    dom::call(&file.array_buffer(), "then", &read);
 }
 
 /// Opens the run in a file. If it is refused, returns why.

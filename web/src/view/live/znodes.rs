@@ -10,8 +10,6 @@ use otterkeeper_sim::request::Error;
 use otterkeeper_web_model::command::error_name;
 use otterkeeper_web_model::i18n::{Word, Words};
 use otterkeeper_web_model::live::{Ask, BROWSER, Dialog, Live, Znodes};
-use wasm_bindgen::{JsCast, JsValue};
-use web_sys::Element;
 use yew::prelude::*;
 
 use crate::live;
@@ -110,14 +108,5 @@ impl Page<'_> {
             _ => "browser-refused",
         };
         self.words.with(key, &[("error", error_name(error).into())])
-    }
-}
-
-/// Calls a method that the page's bindings leave out.
-fn call(element: &Element, method: &str, argument: &JsValue) {
-    let method = js_sys::Reflect::get(element, &method.into()).ok();
-    if let Some(method) = method.and_then(|one| one.dyn_into::<js_sys::Function>().ok()) {
-        // It fails only for an element that has left the page.
-        let _ = method.call1(element, argument);
     }
 }

@@ -6,9 +6,9 @@ use otterkeeper_web_model::live::{Dialog, Doomed, Znodes};
 use wasm_bindgen::JsValue;
 use yew::prelude::*;
 
+use super::Page;
 use super::details::PERMISSIONS;
-use super::{Page, call};
-use crate::browser::dom;
+use crate::browser::dom::{self, call};
 use crate::live;
 use crate::view::live::credentials::credentials;
 use crate::view::widgets::icon::{self, icon};

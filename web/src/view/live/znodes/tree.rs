@@ -7,8 +7,8 @@ use wasm_bindgen::JsValue;
 use web_sys::Element;
 use yew::prelude::*;
 
-use super::{Page, call};
-use crate::browser::dom;
+use super::Page;
+use crate::browser::dom::{self, call};
 use crate::live;
 use crate::model_handle::ModelHandle;
 use crate::view::widgets::icon::{self, icon};
