@@ -5,11 +5,11 @@ use otterkeeper_web_model::i18n::Lang;
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, NODES, SEED, Ui};
 use otterkeeper_web_model::view_state::{Selection, Tab};
-use wasm_bindgen::JsCast;
-use wasm_bindgen::closure::Closure;
 use yew::prelude::*;
 
-use crate::browser::{address, export, frame, keys, local_storage, panic_screen, share, test_api};
+use crate::browser::{
+    address, dom, export, frame, keys, local_storage, panic_screen, share, test_api,
+};
 use crate::live::{self, dev};
 use crate::model_handle::{ModelHandle, PanelProps, Part};
 use crate::view::controls::dock::Dock;
@@ -275,12 +275,9 @@ fn chosen(model: &Model) -> String {
 }
 
 fn listen(event: &str, callback: Callback<Event>) {
-    let closure = Closure::<dyn Fn(Event)>::new(move |event| callback.emit(event));
     if let Some(window) = web_sys::window() {
-        let _ = window.add_event_listener_with_callback(event, closure.as_ref().unchecked_ref());
+        dom::listen(&window, event, Box::new(move |event| callback.emit(event)));
     }
-    // The listener lives as long as the page.
-    closure.forget();
 }
 
 fn preferred_language() -> Lang {

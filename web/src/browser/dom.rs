@@ -1,7 +1,8 @@
 //! Elements of the document, and what their events carry.
 
+use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};
-use web_sys::{Document, Element, Event, HtmlInputElement, HtmlSelectElement};
+use web_sys::{Document, Element, Event, EventTarget, HtmlInputElement, HtmlSelectElement};
 
 /// How long the page takes to draw what an action has opened, in ms.
 const DRAWN_MS: u32 = 30;
@@ -27,6 +28,12 @@ pub(crate) fn focused() -> Option<Element> {
 /// The element with an id.
 pub(crate) fn element(id: &str) -> Option<Element> {
     document()?.get_element_by_id(id)
+}
+
+/// Adds a listener that lives as long as the page.
+pub(crate) fn listen(target: &EventTarget, event: &str, listener: Box<dyn Fn(Event)>) {
+    let listener = Closure::wrap(listener).into_js_value();
+    let _ = target.add_event_listener_with_callback(event, listener.unchecked_ref());
 }
 
 /// The target of an event, if it is an element of this type.

@@ -9,7 +9,6 @@ use otterkeeper_web_model::export_format::{Download, Format};
 use otterkeeper_web_model::shared_run::{OpenError, SharedRun};
 use otterkeeper_web_model::state::{Recorded, Ui, Work};
 use wasm_bindgen::JsCast;
-use wasm_bindgen::closure::Closure;
 use web_sys::{
     Blob, BlobPropertyBag, DragEvent, Element, Event, File, HtmlElement, HtmlInputElement, Url,
     XmlSerializer,
@@ -64,21 +63,16 @@ pub(crate) fn listen(handle: &ModelHandle) {
     let Some(window) = web_sys::window() else {
         return;
     };
-    let over = Closure::<dyn Fn(Event)>::new(|event: Event| event.prevent_default());
     let handle = handle.clone();
-    let drop = Closure::<dyn Fn(DragEvent)>::new(move |event: DragEvent| {
+    let dropped = move |event: Event| {
         event.prevent_default();
-        let files = event.data_transfer().and_then(|data| data.files());
-        if let Some(file) = files.and_then(|files| files.get(0)) {
+        let data = event.unchecked_ref::<DragEvent>().data_transfer();
+        if let Some(file) = data.and_then(|data| data.files()?.get(0)) {
             open(&handle, &file);
         }
-    });
-    for (name, listener) in [
-        ("dragover", over.into_js_value()),
-        ("drop", drop.into_js_value()),
-    ] {
-        let _ = window.add_event_listener_with_callback(name, listener.unchecked_ref());
-    }
+    };
+    dom::listen(&window, "dragover", Box::new(|it| it.prevent_default()));
+    dom::listen(&window, "drop", Box::new(dropped));
 }
 
 /// Opens the file that was chosen in a file dialog.

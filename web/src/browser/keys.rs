@@ -7,7 +7,6 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_web_model::state::{Action, Client, Intervene, Lanes, Model, Travel, Ui};
 use otterkeeper_web_model::view_state::{Selection, Tab};
 use wasm_bindgen::JsCast;
-use wasm_bindgen::closure::Closure;
 use web_sys::{Element, Event, HtmlElement, KeyboardEvent};
 
 use crate::browser::dom::{self, focus, focus_later};
@@ -18,27 +17,20 @@ use crate::model_handle::ModelHandle;
 type Clicked = Rc<RefCell<Option<Element>>>;
 
 pub(crate) fn listen(handle: &ModelHandle) {
+    let Some(document) = dom::document() else {
+        return;
+    };
     let handle = handle.clone();
     let clicked = Clicked::default();
     let note = Rc::clone(&clicked);
-    let pointer = Closure::<dyn Fn(Event)>::new(move |event: Event| {
+    let pointer = move |event: Event| {
         let target = dom::target::<Element>(&event);
         let button = target.and_then(|target| target.closest("button, a").ok().flatten());
         *note.borrow_mut() = button;
-    });
-    let keys = Closure::<dyn Fn(KeyboardEvent)>::new(move |event: KeyboardEvent| {
-        pressed(&handle, &event, clicked.take());
-    });
-    if let Some(document) = dom::document() {
-        for (event, listener) in [
-            ("pointerdown", pointer.as_ref()),
-            ("keydown", keys.as_ref()),
-        ] {
-            let _ = document.add_event_listener_with_callback(event, listener.unchecked_ref());
-        }
-    }
-    pointer.forget();
-    keys.forget();
+    };
+    let keys = move |event: Event| pressed(&handle, event.unchecked_ref(), clicked.take());
+    dom::listen(&document, "pointerdown", Box::new(pointer));
+    dom::listen(&document, "keydown", Box::new(keys));
 }
 
 fn pressed(handle: &ModelHandle, event: &KeyboardEvent, clicked: Option<Element>) {
