@@ -41,6 +41,23 @@ pub(crate) fn target<T: JsCast>(event: &Event) -> Option<T> {
     event.target()?.dyn_into().ok()
 }
 
+/// The closest element around the target of an event that matches a selector.
+pub(crate) fn closest(event: &Event, selector: &str) -> Option<Element> {
+    target::<Element>(event)?.closest(selector).ok()?
+}
+
+/// The number in an attribute of the closest element that has it.
+pub(crate) fn closest_number(event: &Event, attribute: &str) -> Option<u64> {
+    let element = closest(event, &format!("[{attribute}]"))?;
+    element.get_attribute(attribute)?.parse().ok()
+}
+
+/// Keeps a key from the page's shortcuts and from the browser, which give it another meaning.
+pub(crate) fn consume(event: &Event) {
+    event.stop_propagation();
+    event.prevent_default();
+}
+
 /// The text of the field that an event comes from.
 pub(crate) fn input(event: &Event) -> Option<String> {
     target(event).and_then(text)

@@ -23,19 +23,14 @@ pub(crate) fn listen(handle: &ModelHandle) {
     let handle = handle.clone();
     let clicked = Clicked::default();
     let note = Rc::clone(&clicked);
-    let pointer = move |event: Event| {
-        let target = dom::target::<Element>(&event);
-        let button = target.and_then(|target| target.closest("button, a").ok().flatten());
-        *note.borrow_mut() = button;
-    };
+    let pointer = move |event: Event| *note.borrow_mut() = dom::closest(&event, "button, a");
     let keys = move |event: Event| pressed(&handle, event.unchecked_ref(), clicked.take());
     dom::listen(&document, "pointerdown", Box::new(pointer));
     dom::listen(&document, "keydown", Box::new(keys));
 }
 
 fn pressed(handle: &ModelHandle, event: &KeyboardEvent, clicked: Option<Element>) {
-    let target = event.target();
-    let target = target.and_then(|target| target.dyn_into::<Element>().ok());
+    let target = dom::target::<Element>(event);
     let name = target.as_ref().map(Element::tag_name);
     let name = name.unwrap_or_default().to_ascii_lowercase();
     let key = event.key();

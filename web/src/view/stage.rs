@@ -16,7 +16,6 @@ use otterkeeper_sim::sim::FlightId;
 use otterkeeper_web_model::layout::geometry::Point;
 use otterkeeper_web_model::state::{Learn, Model, Ui};
 use otterkeeper_web_model::view_state::Selection;
-use web_sys::Element;
 use yew::prelude::*;
 
 pub(crate) use self::otter::form;
@@ -88,10 +87,7 @@ fn messages(handle: &ModelHandle, model: &Model) -> Html {
     }
     let handle = handle.clone();
     let pick = Callback::from(move |event: MouseEvent| {
-        let target = dom::target::<Element>(&event);
-        let message = target.and_then(|target| target.closest("g[data-flight]").ok().flatten());
-        let id = message.and_then(|message| message.get_attribute("data-flight")?.parse().ok());
-        if let Some(id) = id {
+        if let Some(id) = dom::closest_number(&event, "data-flight") {
             handle.act(Ui::Select(Some(Selection::Message(FlightId(id)))));
         }
     });

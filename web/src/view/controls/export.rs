@@ -91,8 +91,7 @@ fn moved(props: &PanelProps) -> Callback<KeyboardEvent> {
             }
             _ => return,
         };
-        event.prevent_default();
-        event.stop_propagation();
+        dom::consume(&event);
         let Some(document) = dom::document() else {
             return;
         };

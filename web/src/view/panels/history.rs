@@ -18,7 +18,6 @@ use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Model, Panel, Travel};
-use web_sys::Element;
 use yew::prelude::*;
 
 use crate::browser::dom;
@@ -335,9 +334,7 @@ fn fate(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
 fn go(props: &PanelProps) -> Callback<MouseEvent> {
     let handle = props.handle.clone();
     Callback::from(move |event: MouseEvent| {
-        let target = dom::target::<Element>(&event);
-        let call = target.and_then(|target| target.closest("[data-at]").ok().flatten());
-        if let Some(us) = call.and_then(|call| call.get_attribute("data-at")?.parse().ok()) {
+        if let Some(us) = dom::closest_number(&event, "data-at") {
             handle.act(Travel::To(Span(us)));
         }
     })

@@ -162,9 +162,7 @@ fn keys(handle: &ModelHandle) -> Callback<KeyboardEvent> {
             "-" => Lanes::Zoom(1),
             _ => return,
         };
-        // The page gives these keys another meaning.
-        event.stop_propagation();
-        event.prevent_default();
+        dom::consume(&event);
         handle.act(action);
     })
 }
@@ -204,9 +202,7 @@ fn grip(handle: &ModelHandle, model: &Model) -> Html {
                 "ArrowDown" => height.saturating_sub(40),
                 _ => return,
             };
-            // The page gives these keys another meaning.
-            event.stop_propagation();
-            event.prevent_default();
+            dom::consume(&event);
             handle.act(Lanes::Height(height));
         })
     };

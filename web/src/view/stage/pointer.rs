@@ -8,7 +8,6 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_web_model::layout::Layout;
 use otterkeeper_web_model::layout::geometry::{Point, cross};
 use otterkeeper_web_model::state::{Intervene, Ui};
-use web_sys::Element;
 use yew::prelude::*;
 
 use crate::browser::dom::{self, element};
@@ -41,14 +40,9 @@ pub(super) fn listeners(
         let Some(at) = point(size, &event).filter(|_| event.button() == 0) else {
             return;
         };
-        let target = dom::target::<Element>(&event);
-        let on = |what: &str| {
-            let target = target.as_ref();
-            target.and_then(|target| target.closest(what).ok().flatten())
-        };
         let has_scissors = held.read().stage.scissors;
-        let is_on_water = on("[role=button], [role=img]").is_none();
-        let node = on("[data-node]").and_then(|node| node.get_attribute("data-node")?.parse().ok());
+        let is_on_water = dom::closest(&event, "[role=button], [role=img]").is_none();
+        let node = dom::closest_number(&event, "data-node");
         *note.borrow_mut() = match node {
             Some(id) if !has_scissors => Grip::Node(NodeId(id), at, held.read().stage.moved.of(id)),
             _ if has_scissors => Grip::Stroke(vec![at]),

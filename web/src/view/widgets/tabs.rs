@@ -43,9 +43,7 @@ pub(crate) fn tabs(
             "End" => count - 1,
             _ => return,
         };
-        // The page gives these keys another meaning.
-        event.stop_propagation();
-        event.prevent_default();
+        dom::consume(&event);
         let (place, id) = there[next];
         choose.emit(place);
         dom::focus_later(id);

@@ -229,8 +229,7 @@ fn pressed(props: &PanelProps, row: usize, branches: Vec<usize>) -> Callback<Key
             }
             _ => return,
         };
-        event.prevent_default();
-        event.stop_propagation();
+        dom::consume(&event);
         dom::focus(&lane_id(branches[next]));
     })
 }
