@@ -20,6 +20,7 @@ use crate::model_handle::{ModelHandle, PanelProps};
 use crate::view::panels::verdicts::majority;
 use crate::view::stage::RaftStage;
 use crate::view::widgets::tabs::{TabName, tabs};
+use crate::view::widgets::term::term_class;
 
 /// How many changes are listed.
 const CHANGES: usize = 60;
@@ -84,7 +85,7 @@ fn story(model: &Model, live: &Live) -> Html {
     let lines = told.map(|change| {
         let big = (change.role == Role::Leader).then_some("big");
         html! {
-            <li key={format!("{}-{}", change.member, change.at_ms)} class={classes!(format!("t{}", change.term.0 % 8), big)}>
+            <li key={format!("{}-{}", change.member, change.at_ms)} class={classes!(term_class(change.term.0), big)}>
                 <button><span class="who" aria-hidden="true">{ change.member.0 }</span><span class="said">{ said(model, change) }<time>{ clock(change.at_ms) }</time></span></button>
             </li>
         }

@@ -4,3 +4,4 @@ pub(super) mod field;
 pub(super) mod filter;
 pub(crate) mod icon;
 pub(crate) mod tabs;
+pub(super) mod term;

@@ -6,6 +6,7 @@ use yew::prelude::*;
 
 use crate::browser::address;
 use crate::model_handle::PanelProps;
+use crate::view::widgets::term::term_class;
 
 /// The time that one bar stands for, in ms.
 const BAR_MS: u64 = 500;
@@ -72,7 +73,7 @@ fn bars(words: &Words, demo: &Demo, chronicle: &Chronicle) -> Html {
     let bars = demo.rate.iter().enumerate().map(|(place, count)| {
         let end = now.saturating_sub((demo.rate.len() - 1 - place) as u64 * BAR_MS);
         let election = chronicle.elections.iter().rfind(|it| it.at <= end);
-        let class = election.map(|it| format!("t{}", it.term.0 % 8));
+        let class = election.map(|it| term_class(it.term.0));
         let title = words.with("demo-rate", &[("n", Word::Number(count * 2))]);
         html! { <i {class} {title} style={format!("height:{}%", count * 100 / most)}></i> }
     });

@@ -6,6 +6,7 @@ use otterkeeper_web_model::view_state::Tab;
 use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
+use crate::view::widgets::term::term_class;
 
 /// How many elections have room.
 const SHOWN: usize = 3;
@@ -24,7 +25,7 @@ pub(super) fn Elections(props: &PanelProps) -> Html {
             false => ("elections-at", format!("{}.{}", election.at / 1_000, election.at / 100 % 10)),
         };
         html! {
-            <li key={place} class={format!("t{}", election.term.0 % 8)}>
+            <li key={place} class={term_class(election.term.0)}>
                 <b class="term">{ term(election.term.0) }</b><span>{ said(words, election) }</span>
                 { for is_seen.then(|| html! { <time>{ words.with(when.0, &[("s", when.1.into())]) }</time> }) }
             </li>

@@ -9,6 +9,7 @@ use yew::prelude::*;
 use crate::model_handle::PanelProps;
 use crate::view::lesson::damage::damage;
 use crate::view::widgets::icon::{self, icon};
+use crate::view::widgets::term::term_class;
 
 const RECIPES: &str = "https://zookeeper.apache.org/doc/current/recipes.html";
 
@@ -60,7 +61,7 @@ fn styled(model: &Model, text: &str) -> Html {
         Piece::Client => html! { <b class="of-client">{ text }</b> },
         Piece::Node(id) => {
             let member = model.cluster().member(id);
-            let hue = member.map(|member| format!("t{}", member.term.0 % 8));
+            let hue = member.map(|member| term_class(member.term.0));
             html! { <b class={classes!("of-node", hue)}>{ text }</b> }
         }
     });
@@ -76,7 +77,7 @@ fn colour_of(model: &Model, term: &str) -> Option<String> {
         let newest = members
             .filter_map(|id| Some(cluster.member(id)?.term.0))
             .max();
-        return Some(format!("t{}", newest? % 8));
+        return Some(term_class(newest?));
     }
     let mut others = [
         ("terms-of-clients", "of-client"),

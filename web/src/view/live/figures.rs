@@ -8,6 +8,7 @@ use yew::prelude::*;
 
 use super::{bytes, clock};
 use crate::browser::dom;
+use crate::view::widgets::term::term_class;
 
 /// What is plotted: the key of its name, and its values.
 const FIGURES: [(&str, Figure); 9] = [
@@ -70,7 +71,7 @@ fn Plot(props: &PlotProps) -> Html {
     };
     let (mut lines, mut legend) = (Vec::new(), Vec::new());
     for (turn, (id, values)) in chart.series.iter().enumerate() {
-        let (class, dashes) = (format!("t{}", turn % 8), DASHES[turn % DASHES.len()]);
+        let (class, dashes) = (term_class(turn as u64), DASHES[turn % DASHES.len()]);
         let value = values[place].map_or_else(|| "\u{2013}".to_owned(), say);
         let [line, dots] = chart.paths(values);
         lines.push(html! { <g class={class.clone()}><path stroke-dasharray={dashes} d={line} /><path class="trend-dots" d={dots} /></g> });

@@ -19,6 +19,7 @@ use crate::browser::dom;
 use crate::live;
 use crate::model_handle::PanelProps;
 use crate::view::stage::form;
+use crate::view::widgets::term::term_chip;
 
 /// The most nodes that the playground shows.
 const MOST_NODES: usize = 9;
@@ -193,7 +194,7 @@ fn one(props: &PanelProps, model: &Model, member: &Member) -> Html {
         warnings.map(|(_, key)| html! { <p {key} class="quote bad">{ words.get(key) }</p> });
     let warnings: Vec<Html> = warnings.collect();
     html! {
-        <><div class="title">{ title }<span class={classes!("chip", format!("t{}", view.term.0 % 8))}>{ words.with("term", &[("term", view.term.0.into())]) }</span><small>{ role(words, member, report) }</small>{ close }</div>{ warnings }<dl class="facts">{ facts }</dl>{ links(words, report) }</>
+        <><div class="title">{ title }{ term_chip(words, view.term.0) }<small>{ role(words, member, report) }</small>{ close }</div>{ warnings }<dl class="facts">{ facts }</dl>{ links(words, report) }</>
     }
 }
 

@@ -19,6 +19,7 @@ use yew::prelude::*;
 
 use crate::model_handle::PanelProps;
 use crate::view::panels::values::values;
+use crate::view::widgets::term::{term_chip, term_class};
 
 /// How many sessions of a node are listed.
 const SESSIONS: usize = 12;
@@ -309,7 +310,7 @@ fn message(props: &PanelProps, model: &Model, flight: &Flight) -> Html {
         html! { <button key={id} class="btn" data-testid={id} onclick={props.handle.on(action)}>{ words.get(name) }<kbd aria-hidden="true">{ key }</kbd></button> }
     };
     let boxes = entries.iter().map(|(id, label)| {
-        html! { <div key={id.index.0} class={classes!("entry", format!("t{}", id.term.0 % 8))}><b>{ id.term.0 }</b><span>{ format!("{} {label}", id.index) }</span></div> }
+        html! { <div key={id.index.0} class={classes!("entry", term_class(id.term.0))}><b>{ id.term.0 }</b><span>{ format!("{} {label}", id.index) }</span></div> }
     });
     let boxes: Vec<Html> = boxes.collect();
     let took = ended.since(flight.sent).0;
@@ -383,7 +384,7 @@ fn title(words: &Words, id: NodeId, term: u64, role: &str) -> Html {
     html! {
         <div class="title">
             <span>{ format!("{} {id}", words.get("tool-node")) }</span>
-            <span class={classes!("chip", format!("t{}", term % 8))}>{ words.with("term", &[("term", term.into())]) }</span>
+            { term_chip(words, term) }
             <small>{ role }</small>
         </div>
     }

@@ -13,6 +13,7 @@ use yew::prelude::*;
 use crate::model_handle::{ModelHandle, PanelProps};
 use crate::view::stage::form;
 use crate::view::widgets::icon::{self, icon};
+use crate::view::widgets::term::term_class;
 
 /// The number of columns.
 const COLUMNS: u64 = 8;
@@ -253,7 +254,7 @@ fn LogRow(row: &Row) -> Html {
             Cell::Snapshot => html! { <span class="snap" title={row.states[0].clone()}>{ row.states[0].clone() }</span> },
             Cell::OnDisk => html! { <span class="snap">{ row.states[4].clone() }</span> },
             Cell::Entry { term, label, committed, durable } => {
-                let class = classes!("entry", format!("t{}", term % 8), (!committed).then_some("open"), (!durable).then_some("wet"));
+                let class = classes!("entry", term_class(*term), (!committed).then_some("open"), (!durable).then_some("wet"));
                 let state = match (committed, durable) {
                     (true, _) => &row.states[3],
                     (false, true) => &row.states[1],

@@ -16,6 +16,7 @@ use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
 use crate::model_handle::{ModelHandle, PanelProps};
+use crate::view::widgets::term::term_class;
 
 /// The limit of lines.
 const SHOWN: usize = 60;
@@ -187,7 +188,7 @@ fn term(event: &Event) -> Option<String> {
         SimEventKind::Note {
             note: Note::Raft(Raft::Role { term, .. } | Raft::Voted { term, .. }),
             ..
-        } => Some(format!("t{}", term.0 % 8)),
+        } => Some(term_class(term.0)),
         _ => None,
     }
 }

@@ -15,6 +15,7 @@ use yew::prelude::*;
 use super::text::{clipped, plate, text};
 use crate::browser::dom;
 use crate::model_handle::ModelHandle;
+use crate::view::widgets::term::term_class;
 
 const TIMER: &str = "M37.500-41.600A56 56 0 1 1-37.500-41.600";
 
@@ -146,7 +147,7 @@ pub(crate) const fn form(role: Role) -> &'static str {
 
 /// The class that gives a node its colour.
 pub(super) fn hue(member: Option<MemberView>) -> String {
-    member.map_or_else(|| "dead".into(), |it| format!("t{}", it.term.0 % 8))
+    member.map_or_else(|| "dead".into(), |it| term_class(it.term.0))
 }
 
 #[component]
@@ -158,7 +159,7 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
         if otter.form == "down" {
             "dead".into()
         } else {
-            format!("t{}", otter.term % 8)
+            term_class(otter.term)
         },
         format!("is-{}", otter.form),
         otter.is_outdated.then_some("outdated"),
