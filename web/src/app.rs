@@ -114,14 +114,11 @@ impl Component for App {
             }
             Msg::Resized => {
                 let narrow = is_narrow();
-                let changed =
-                    core::mem::replace(&mut self.handle.write().ui.narrow, narrow) != narrow;
-                if changed {
-                    // A wide screen shows the contents of some tabs all the time and has no tab for them.
-                    let tab = self.handle.read().ui.tab;
-                    if !narrow && tab.is_narrow() {
-                        self.handle.write().ui.tab = Tab::Inspect;
-                    }
+                let ui = &mut self.handle.write().ui;
+                let changed = core::mem::replace(&mut ui.narrow, narrow) != narrow;
+                // A wide screen shows the contents of some tabs all the time and has no tab for them.
+                if changed && !narrow && ui.tab.is_narrow() {
+                    ui.tab = Tab::Inspect;
                 }
                 changed
             }
@@ -167,8 +164,7 @@ impl Component for App {
             <div class="near" data-testid="near"><button class="btn icon quiet" aria-label={model.words.get("close")} onclick={self.handle.on(Ui::Select(None))}>{ icon(icon::CROSS) }</button><Inspect ..of(Part::Right) /></div>
         });
         if classroom::is_open(&model) {
-            let spoken = self.spoken.as_ref().map(|(_, text)| text.as_str());
-            return classroom(&model, of, near, spoken);
+            return classroom(&model, of, near, self.speech());
         }
         let floating = html! { <>{ for near }{ menu(&self.handle, &model) }</> };
         let is_real = model.shown_dev().is_some();
@@ -190,13 +186,18 @@ impl Component for App {
                 { main }{ for times }{ for (!is_front).then(|| html! { <Verdicts ..of(Part::Story) /> }) }
                 <Help ..of(Part::Frame) />
                 <p class="sr" aria-live="polite" data-testid="chosen">{ chosen(&model) }</p>
-                <p class="sr" aria-live="polite">{ self.spoken.as_ref().map(|(_, text)| text.clone()).unwrap_or_default() }</p>
+                <p class="sr" aria-live="polite">{ self.speech() }</p>
             </div>
         }
     }
 }
 
 impl App {
+    /// The text of the live region.
+    fn speech(&self) -> &str {
+        self.spoken.as_ref().map_or("", |(_, text)| text)
+    }
+
     /// The stage among the panels. `floating` is what opens over it.
     fn workbench(&self, model: &Model, of: impl Fn(Part) -> PanelProps, floating: Html) -> Html {
         let tab = model.ui.tab;
@@ -220,7 +221,7 @@ impl App {
                 </div>
                 <div class="centre"><Stage ..of(Part::Stage) /><Dock ..of(Part::Story) />{ floating }</div>
                 <Logs ..of(Part::Logs) />
-                { self.tabs(model, model.ui.narrow) }
+                { self.tabs(model) }
                 <div class="slot">{ right }</div>
             </main>
         }
@@ -246,12 +247,13 @@ impl App {
                 <div class="times"><SpaceTime ..of(Part::Diagram) /><Time ..of(Part::Time) /></div>
                 <Help ..of(Part::Frame) />
                 <a class="whole" href={whole} target="_blank" rel="noopener" data-testid="whole">{ model.words.get("embed-open") }</a>
-                <p class="sr" aria-live="polite">{ self.spoken.as_ref().map(|(_, text)| text.clone()).unwrap_or_default() }</p>
+                <p class="sr" aria-live="polite">{ self.speech() }</p>
             </div>
         }
     }
 
-    fn tabs(&self, model: &Model, narrow: bool) -> Html {
+    fn tabs(&self, model: &Model) -> Html {
+        let narrow = model.ui.narrow;
         let on_wide = (!narrow && model.ui.tab.is_narrow()).then(|| model.right_tab());
         let chosen = on_wide.unwrap_or(model.ui.tab);
         let shown = |tab: &Tab| model.course.learning || *tab != Tab::Lesson;

@@ -119,9 +119,8 @@ fn open_place(model: &mut Model, place: &str) {
         let rules = place == "#/rule";
         return model.update(Learn::List { rules });
     }
-    if let Some(lesson) = place.strip_prefix("#/learn/") {
-        learn(model, lesson);
-    } else if let Some(lesson) = place.strip_prefix("#/rule/") {
+    let lesson = place.strip_prefix("#/learn/");
+    if let Some(lesson) = lesson.or_else(|| place.strip_prefix("#/rule/")) {
         learn(model, lesson);
     } else if let Some(name) = place.strip_prefix("#/embed/") {
         model.course.plays_on = !name.ends_with("/text");

@@ -4,12 +4,10 @@
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::sim::SimEventKind;
 use otterkeeper_web_model::i18n::seconds;
-use otterkeeper_web_model::state::weight;
-use otterkeeper_web_model::state::{Lanes, Model, SPEEDS, Travel};
+use otterkeeper_web_model::state::{Lanes, Model, SPEEDS, Travel, weight};
 use yew::prelude::*;
 
-use crate::browser::dom;
-use crate::browser::dom::element;
+use crate::browser::dom::{self, element};
 use crate::model_handle::PanelProps;
 use crate::view::widgets::icon::{self, icon};
 
@@ -25,12 +23,7 @@ pub(crate) fn Time(props: &PanelProps) -> Html {
     let now = model.run.now().0;
     let end = model.run.current().end.0.max(now).max(1);
     let button = |id: &'static str, path: &'static str, action: Travel, class: &'static str| {
-        let name = words.get(match id {
-            "step" => "step",
-            "step-back" => "step-back",
-            "start" => "start",
-            _ => "newest",
-        });
+        let name = words.get(id);
         html! { <button key={id} class={classes!("btn", "icon", class)} data-testid={id} aria-label={name.clone()} title={name} onclick={props.handle.on(action)}>{ icon(path) }</button> }
     };
     let speed = {
@@ -98,7 +91,7 @@ pub(crate) fn Time(props: &PanelProps) -> Html {
 }
 
 /// A speed in relation to real time.
-pub(crate) fn speed_name(speed: i32) -> String {
+fn speed_name(speed: i32) -> String {
     match speed {
         0.. => format!("{}\u{d7}", 1_u32 << speed.min(30)),
         _ => format!("1/{}\u{d7}", 1_u32 << (-speed).min(30)),

@@ -26,7 +26,7 @@ pub(crate) fn classroom(
     model: &Model,
     of: impl Fn(Part) -> PanelProps,
     card: Option<Html>,
-    spoken: Option<&str>,
+    spoken: &str,
 ) -> Html {
     let progress = model.course.lesson.as_ref();
     let shows_logs = progress.is_some_and(|one| one.screen().shows_logs);
@@ -40,7 +40,7 @@ pub(crate) fn classroom(
                 <Lesson ..of(Part::Story) />
             </main>
             <Help ..of(Part::Frame) />
-            <p class="sr" aria-live="polite">{ spoken.unwrap_or_default() }</p>
+            <p class="sr" aria-live="polite">{ spoken }</p>
         </div>
     }
 }

@@ -35,10 +35,8 @@ pub(crate) fn Runs(props: &PanelProps) -> Html {
     let chosen = {
         let handle = props.handle.clone();
         Callback::from(move |event: Event| {
-            let chosen = dom::choice(&event);
             let named = |(_, name)| Until::all().find(|until| until.name() == name);
-            let found = chosen.and_then(named);
-            if let Some(until) = found {
+            if let Some(until) = dom::choice(&event).and_then(named) {
                 handle.act(Travel::Until(until));
             }
         })

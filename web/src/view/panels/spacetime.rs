@@ -239,10 +239,9 @@ fn picked(model: &Model, (width, height): (f64, f64), (x, y): (f64, f64)) -> Act
 /// Selects a message at a moment at which it was under way. With the lens the moment stays, because it shows
 /// both causes and effects.
 fn go(model: &Model, diagram: &Diagram, trace: &MessageTrace) -> Action {
-    match trace.event {
-        0 => Ui::Select(Some(Selection::Message(trace.flight))).into(),
-        _ if model.diagram.lens => Ui::Select(Some(Selection::Message(trace.flight))).into(),
-        _ => Travel::ToFlight(trace.flight, Span(diagram.middle(trace))).into(),
+    match trace.event == 0 || model.diagram.lens {
+        true => Ui::Select(Some(Selection::Message(trace.flight))).into(),
+        false => Travel::ToFlight(trace.flight, Span(diagram.middle(trace))).into(),
     }
 }
 

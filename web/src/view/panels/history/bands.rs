@@ -7,7 +7,7 @@ use otterkeeper_sim::sim::{Event, Intervention, SimEventKind};
 use otterkeeper_web_model::state::Model;
 
 /// How many bands are shown, the newest.
-pub(super) const BANDS: usize = 5;
+const BANDS: usize = 5;
 
 /// Something that was broken from one moment to another.
 pub(super) struct Band {

@@ -9,7 +9,7 @@ use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
-use super::bands::{BANDS, Band, bands};
+use super::bands::{Band, bands};
 use super::{Bar, LEFT, WIDTH, commits, committed, go, moment, plot};
 use crate::model_handle::PanelProps;
 
@@ -72,7 +72,7 @@ pub(super) fn chart(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html
     let axis = axis(model, bars, &bands, (from, now));
     let x = |at: Span| LEFT + (WIDTH - LEFT) * axis.part(at);
     let layout = Layout::of(bars);
-    let top = STRIP * bands.len().min(BANDS) as f64 + 4.0;
+    let top = STRIP * bands.len() as f64 + 4.0;
     let mut bottom = top;
     let mut tops: LiteMap<ClientId, f64> = LiteMap::new();
     let names = layout.lanes.iter().map(|(client, rows)| {
@@ -122,7 +122,7 @@ fn axis(model: &Model, bars: &[Bar<'_>], bands: &[Band], (from, to): (Span, Span
 
 /// What was broken, as strips with names at the top and shadows behind the bars.
 fn strips(bands: &[Band], bottom: f64, x: &impl Fn(Span) -> f64) -> Vec<Html> {
-    let strips = bands.iter().take(BANDS).enumerate().map(|(row, band)| {
+    let strips = bands.iter().enumerate().map(|(row, band)| {
         let (left, right) = (x(band.from), x(band.to));
         let (left, wide) = (format!("{left:.1}"), format!("{:.1}", (right - left).max(2.0)));
         let y = (row as f64 * STRIP).to_string();
