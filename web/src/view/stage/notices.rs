@@ -67,44 +67,36 @@ pub(super) fn notice(handle: &ModelHandle, model: &Model) -> Html {
         return html! {};
     };
     let hash = |hash: &u64| format!("{hash:016x}");
-    let (text, bad) = match notice {
-        Notice::Reproduced(ours) => (
-            words.with("notice-reproduced", &[("hash", hash(ours).into())]),
-            false,
-        ),
+    let text = match notice {
+        Notice::Reproduced(ours) => words.with("notice-reproduced", &[("hash", hash(ours).into())]),
         Notice::Differs { theirs, ours, core } => {
             let key = if *core {
                 "notice-differs"
             } else {
                 "notice-differs-core"
             };
-            (
-                words.with(
-                    key,
-                    &[("theirs", hash(theirs).into()), ("ours", hash(ours).into())],
-                ),
-                true,
-            )
+            let hashes = [("theirs", hash(theirs).into()), ("ours", hash(ours).into())];
+            words.with(key, &hashes)
         }
-        Notice::BadLink(error) => (words.get(error.key()), true),
-        Notice::Replaying(part) => (
-            words.with(
-                "notice-replaying",
-                &[("percent", (u64::from(*part) / 10).into())],
-            ),
-            false,
+        Notice::BadLink(error) => words.get(error.key()),
+        Notice::Replaying(part) => words.with(
+            "notice-replaying",
+            &[("percent", (u64::from(*part) / 10).into())],
         ),
-        Notice::Copied => (words.get("notice-copied"), false),
-        Notice::NewRun => (words.get("notice-new-run"), false),
-        Notice::Filed => (words.get("notice-filed"), false),
-        Notice::Link(link) => (link.clone(), false),
-        Notice::NotReached => (words.get("notice-not-reached"), true),
-        Notice::Promise(promise) => (sentence::promise(words, *promise), false),
-        Notice::Working(part) => (
-            words.with("notice-working", &[("percent", u64::from(*part).into())]),
-            false,
-        ),
+        Notice::Copied => words.get("notice-copied"),
+        Notice::NewRun => words.get("notice-new-run"),
+        Notice::Filed => words.get("notice-filed"),
+        Notice::Link(link) => link.clone(),
+        Notice::NotReached => words.get("notice-not-reached"),
+        Notice::Promise(promise) => sentence::promise(words, *promise),
+        Notice::Working(part) => {
+            words.with("notice-working", &[("percent", u64::from(*part).into())])
+        }
     };
+    let bad = matches!(
+        notice,
+        Notice::Differs { .. } | Notice::BadLink(_) | Notice::NotReached
+    );
     // The page with the core that made the link can still open it.
     let foreign = matches!(
         notice,
