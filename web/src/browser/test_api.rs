@@ -8,8 +8,7 @@ use otterkeeper_web_model::state::{Model, Travel, Ui, Until};
 use wasm_bindgen::JsValue;
 use wasm_bindgen::closure::Closure;
 
-use crate::browser::export;
-use crate::browser::js;
+use crate::browser::{export, js};
 use crate::model_handle::ModelHandle;
 
 /// A function without arguments.

@@ -1,5 +1,6 @@
 //! The fewest interventions that break the promise of a lesson.
 
+use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Job, Model, Work};
 use yew::prelude::*;
@@ -31,19 +32,13 @@ pub(crate) fn damage(props: &PanelProps, model: &Model) -> Html {
     let counts = [
         ("before", (shortest.before as u64).into()),
         ("after", (shortest.after as u64).into()),
-        (
-            "from",
-            otterkeeper_web_model::i18n::seconds(shortest.spans.0.0).into(),
-        ),
-        (
-            "to",
-            otterkeeper_web_model::i18n::seconds(shortest.spans.1.0).into(),
-        ),
+        ("from", seconds(shortest.spans.0.0).into()),
+        ("to", seconds(shortest.spans.1.0).into()),
         ("nodes", u64::from(shortest.record.config.nodes).into()),
     ];
     let start = shortest.record.config.start;
     let rows = shortest.record.deeds.iter().enumerate().map(|(place, one)| {
-        let at = otterkeeper_web_model::i18n::seconds(one.time.since(start).0);
+        let at = seconds(one.time.since(start).0);
         html! { <li key={place}><time>{ at }</time><span>{ sentence::intervention_text(words, &one.intervention) }</span></li> }
     });
     let rows: Vec<Html> = rows.collect();

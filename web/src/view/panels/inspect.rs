@@ -9,11 +9,9 @@ use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{Cargo, DiskView, End, Flight};
 use otterkeeper_sim::wire::message::Message;
 use otterkeeper_web_model::command;
-use otterkeeper_web_model::i18n::seconds;
-use otterkeeper_web_model::i18n::{Word, Words};
+use otterkeeper_web_model::i18n::{Word, Words, seconds};
 use otterkeeper_web_model::sentence;
-use otterkeeper_web_model::state::is_up;
-use otterkeeper_web_model::state::{Intervene, Model, Travel};
+use otterkeeper_web_model::state::{Intervene, Model, Travel, is_up};
 use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 

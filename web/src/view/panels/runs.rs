@@ -11,8 +11,7 @@ use otterkeeper_web_model::state::{Branch, Model, Timeline, Travel, Until};
 use yew::prelude::*;
 
 use self::find::Find;
-use crate::browser::dom;
-use crate::browser::local_storage;
+use crate::browser::{dom, local_storage};
 use crate::model_handle::PanelProps;
 use crate::view::controls::export::ExportMenu;
 use crate::view::widgets::field::Field;

@@ -8,10 +8,9 @@ use otterkeeper_sim::sim::{
 };
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::derived::causality::Lens;
-use otterkeeper_web_model::i18n::{Lang, Word};
+use otterkeeper_web_model::i18n::{Lang, Word, seconds};
 use otterkeeper_web_model::sentence::{self, Actor};
-use otterkeeper_web_model::state::weight;
-use otterkeeper_web_model::state::{Model, Travel, Ui};
+use otterkeeper_web_model::state::{Model, Travel, Ui, weight};
 use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
@@ -146,7 +145,7 @@ fn Line(line: &LineProps) -> Html {
         <li {class}>
             <button {onclick}>
                 <span class={classes!("who", visitor.then_some("you"))} aria-hidden="true">{ sign }</span>
-                <span class="said">{ said }<time>{ otterkeeper_web_model::i18n::seconds(model.run.since_start(event.time).0) }</time></span>
+                <span class="said">{ said }<time>{ seconds(model.run.since_start(event.time).0) }</time></span>
             </button>
         </li>
     }

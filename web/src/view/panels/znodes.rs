@@ -6,8 +6,7 @@ use otterkeeper_sim::request::{Acl, CreateMode};
 use otterkeeper_sim::service::tree::{Tree, Znode};
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::derived::rows::{self, SHOWN, page};
-use otterkeeper_web_model::i18n::seconds;
-use otterkeeper_web_model::i18n::{Word, Words};
+use otterkeeper_web_model::i18n::{Word, Words, seconds};
 use otterkeeper_web_model::state::{Action, Client, HeldTree, Model, Panel};
 use yew::prelude::*;
 

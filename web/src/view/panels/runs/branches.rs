@@ -5,8 +5,7 @@ use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::state::{Branch, Fork, Model, Run, Timeline, Travel};
 use yew::prelude::*;
 
-use crate::browser::dom;
-use crate::browser::dom::element;
+use crate::browser::dom::{self, element};
 use crate::model_handle::PanelProps;
 use crate::view::panels::runs::compare;
 
