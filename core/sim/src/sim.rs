@@ -511,14 +511,9 @@ impl Sim {
     fn deliver(&mut self, flight: Flight) {
         match flight.to {
             End::Node(id) if self.member(id).is_none_or(|member| !member.is_up()) => {
-                if let (Cargo::Open { conn }, client @ End::Client(_)) =
-                    (&flight.cargo, flight.from)
-                {
-                    let end = Cargo::End {
-                        conn: *conn,
-                        reason: None,
-                    };
-                    self.net.stream(self.now, flight.to, client, *conn, end);
+                if let (&Cargo::Open { conn }, End::Client(client)) = (&flight.cargo, flight.from) {
+                    let end = Cargo::End { conn, reason: None };
+                    self.net.member_sends(self.now, id, client, end);
                 }
                 self.lost(flight, LossReason::Down);
             }

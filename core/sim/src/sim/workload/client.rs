@@ -31,7 +31,7 @@ use crate::sim::event::{Call, CallEnd, ClientEvent};
 use crate::sim::verify::oracle::{Oracle, Verdict};
 use crate::sim::world::clock::{Clocks, Since};
 use crate::sim::world::net::Net;
-use crate::sim::{Cargo, ClientId, ClientView, End, Store};
+use crate::sim::{Cargo, ClientId, ClientView, Store};
 
 /// Calls that are kept of one client.
 pub(crate) const HISTORY: u64 = 1_024;
@@ -425,9 +425,8 @@ impl Client {
 
     fn close_connection(&self, context: &mut ClientContext<'_>) {
         if let Some((conn, _, node)) = self.conn {
-            let (from, to) = (End::Client(self.id), End::Node(node));
             let end = Cargo::End { conn, reason: None };
-            context.net.stream(context.now, from, to, conn, end);
+            context.net.client_sends(context.now, self.id, node, end);
         }
     }
 
@@ -442,10 +441,8 @@ impl Client {
         let conn = ConnId(*context.conns);
         let node = self.node(server);
         (self.conn, self.was_frozen) = (Some((conn, link, node)), false);
-        let (from, to) = (End::Client(self.id), End::Node(node));
-        context
-            .net
-            .stream(context.now, from, to, conn, Cargo::Open { conn });
+        let open = Cargo::Open { conn };
+        context.net.client_sends(context.now, self.id, node, open);
     }
 
     fn send(
@@ -511,14 +508,8 @@ impl Client {
             after,
             first,
         });
-        let (from, to) = (End::Client(self.id), End::Node(node));
-        context.net.stream(
-            context.now,
-            from,
-            to,
-            conn,
-            Cargo::Request { conn, tag, request },
-        );
+        let cargo = Cargo::Request { conn, tag, request };
+        context.net.client_sends(context.now, self.id, node, cargo);
     }
 
     /// Handles an event of the core's client.

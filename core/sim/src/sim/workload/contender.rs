@@ -13,7 +13,7 @@ use crate::request::{
     Response, SetWatches, WatchEvent, WatchMode,
 };
 use crate::sim::world::net::Net;
-use crate::sim::{Cargo, ClientId, End, Guarantee, Sim};
+use crate::sim::{Cargo, ClientId, Guarantee, Sim};
 
 /// Contenders have the numbers from this one on.
 const FIRST: u32 = 900;
@@ -153,10 +153,8 @@ impl Contender {
             return self.connect(world);
         };
         if self.gives_up() <= world.now {
-            let (from, end) = (End::Client(self.id), Cargo::End { conn, reason: None });
-            world
-                .net
-                .stream(world.now, from, End::Node(node), conn, end);
+            let end = Cargo::End { conn, reason: None };
+            world.net.client_sends(world.now, self.id, node, end);
             self.lose(world.now, None);
         } else if self.acts() <= world.now {
             let op = self.next_op();
@@ -196,10 +194,8 @@ impl Contender {
         *world.conns += 1;
         let conn = ConnId(*world.conns);
         (self.conn, self.heard) = (Some((conn, node)), world.now);
-        let (from, open) = (End::Client(self.id), Cargo::Open { conn });
-        world
-            .net
-            .stream(world.now, from, End::Node(node), conn, open);
+        let open = Cargo::Open { conn };
+        world.net.client_sends(world.now, self.id, node, open);
         let connect = Connect {
             session: self.session.0,
             password: self.session.1,
@@ -217,11 +213,9 @@ impl Contender {
         };
         self.sent = world.now;
         self.pending.push_back(request.clone());
-        let (from, tag) = (End::Client(self.id), 0);
+        let tag = 0;
         let cargo = Cargo::Request { conn, tag, request };
-        world
-            .net
-            .stream(world.now, from, End::Node(node), conn, cargo);
+        world.net.client_sends(world.now, self.id, node, cargo);
     }
 
     fn lose(&mut self, now: Time, reason: Option<CloseReason>) {

@@ -375,8 +375,7 @@ impl Sim {
         }
         for (conn, client) in conns {
             let end = Cargo::End { conn, reason: None };
-            self.net
-                .stream(now, End::Node(id), End::Client(client), conn, end);
+            self.net.member_sends(now, id, client, end);
         }
         for peer in self.nodes().filter(|peer| *peer != id) {
             self.send(id, peer, Cargo::PeerLost);
@@ -486,8 +485,7 @@ impl Sim {
                         self.checker.durable_before_shown(id, reply.zxid, disk);
                     }
                     let cargo = Cargo::Reply { conn, tag, reply };
-                    self.net
-                        .stream(self.now, End::Node(id), End::Client(client), conn, cargo);
+                    self.net.member_sends(now, id, client, cargo);
                     return;
                 }
                 Input::Client { conn, tag, request }
@@ -631,15 +629,13 @@ impl Sim {
             Output::Reply { conn, tag, reply } => {
                 if let Some(client) = client(self, conn) {
                     let cargo = Cargo::Reply { conn, tag, reply };
-                    self.net
-                        .stream(now, End::Node(id), End::Client(client), conn, cargo);
+                    self.net.member_sends(now, id, client, cargo);
                 }
             }
             Output::Notify { conn, event } => {
                 if let Some(client) = client(self, conn) {
                     let cargo = Cargo::Watch { conn, event };
-                    self.net
-                        .stream(now, End::Node(id), End::Client(client), conn, cargo);
+                    self.net.member_sends(now, id, client, cargo);
                 }
             }
             Output::Hangup { conn, reason } => {
@@ -648,8 +644,7 @@ impl Sim {
                         conn,
                         reason: Some(reason),
                     };
-                    self.net
-                        .stream(now, End::Node(id), End::Client(client), conn, cargo);
+                    self.net.member_sends(now, id, client, cargo);
                 }
             }
             Output::Note(note) => {

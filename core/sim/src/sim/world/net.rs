@@ -11,7 +11,7 @@ use crate::base::id::{ConnId, NodeId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
 use crate::sim::profile::LinkProfile;
-use crate::sim::{Cargo, End, Flight, FlightId, LinkState};
+use crate::sim::{Cargo, ClientId, End, Flight, FlightId, LinkState};
 
 #[derive(Clone)]
 struct Link {
@@ -204,8 +204,19 @@ impl Net {
         None
     }
 
-    /// Sends a message on a client connection, after the earlier ones.
-    pub(crate) fn stream(&mut self, now: Time, from: End, to: End, conn: ConnId, cargo: Cargo) {
+    /// Sends a client's message to the member at the other end of its connection.
+    pub(crate) fn client_sends(&mut self, now: Time, from: ClientId, to: NodeId, cargo: Cargo) {
+        self.stream(now, End::Client(from), End::Node(to), cargo);
+    }
+
+    /// Sends a member's message to the client at the other end of its connection.
+    pub(crate) fn member_sends(&mut self, now: Time, from: NodeId, to: ClientId, cargo: Cargo) {
+        self.stream(now, End::Node(from), End::Client(to), cargo);
+    }
+
+    /// Sends a message on its client connection, after the earlier ones.
+    fn stream(&mut self, now: Time, from: End, to: End, cargo: Cargo) {
+        let conn = cargo.conn().expect("a message of a client connection");
         let delay = Span(
             self.rng
                 .between(self.client_link.delay_min.0, self.client_link.delay_max.0),
