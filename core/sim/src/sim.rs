@@ -15,6 +15,7 @@ mod hash;
 mod intervention;
 mod operator;
 mod profile;
+pub(crate) mod requests;
 pub mod swarm;
 mod verify;
 mod view;

@@ -16,8 +16,8 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use self::service::{Service, guard};
-use super::ClientId;
 use super::verify::oracle::{EXPIRABLES, GUARDED, QUEUE, REGISTERS, TOGGLES, mark_text};
+use super::{ClientId, requests};
 use crate::base::id::SessionId;
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
@@ -281,17 +281,8 @@ fn register(path: &str) -> Option<usize> {
     path.strip_prefix("/k")?.parse().ok()
 }
 
-const fn read(kind: ReadKind, path: String) -> Read {
-    let watch = false;
-    Read { kind, path, watch }
-}
-
 fn set(path: String, mark: String, version: i32) -> Op {
-    Op::SetData {
-        path,
-        data: Some(Bytes::from(mark)),
-        version,
-    }
+    requests::set(path, Some(Bytes::from(mark)), version)
 }
 
 fn create(path: String, mark: String, mode: CreateMode) -> Op {

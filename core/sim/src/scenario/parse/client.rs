@@ -3,7 +3,6 @@
 
 use alloc::format;
 use alloc::string::{String, ToString};
-use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -12,9 +11,9 @@ use super::{list, node, number, span};
 use crate::base::id::NodeId;
 use crate::recipe::lock::Kind;
 use crate::recipe::{RecipeCommand, RecipeStatus};
-use crate::request::{Acl, CreateMode, Op, Read, ReadKind, Request};
+use crate::request::{CreateMode, Op, Read, ReadKind, Request};
 use crate::scenario::format::client_name;
-use crate::sim::{ClientId, ClientView, Intervention, Sim};
+use crate::sim::{ClientId, ClientView, Intervention, Sim, requests};
 
 /// The priority of values that scripts put into a queue.
 const PRIORITY: u16 = 100;
@@ -92,6 +91,8 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<Inte
             watch,
         })
     };
+    let create = |path: &str, rest, mode| Request::Write(requests::create(path, data(rest), mode));
+    let set = |path: &str, rest, version| Request::Write(requests::set(path, data(rest), version));
     let request = match *words {
         ["at", id] => {
             let node = node(sim, id)?;
@@ -110,26 +111,20 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<Inte
                 fenced: verb == "store-fenced",
             });
         }
-        ["create", path, ref rest @ ..] => create(path, data(rest), CreateMode::Persistent),
-        ["create-ephemeral", path, ref rest @ ..] => {
-            create(path, data(rest), CreateMode::Ephemeral)
-        }
+        ["create", path, ref rest @ ..] => create(path, rest, CreateMode::Persistent),
+        ["create-ephemeral", path, ref rest @ ..] => create(path, rest, CreateMode::Ephemeral),
         ["create-sequential", path, ref rest @ ..] => {
-            create(path, data(rest), CreateMode::PersistentSequential)
+            create(path, rest, CreateMode::PersistentSequential)
         }
-        ["set", path, ref rest @ ..] => set(path, -1, data(rest)),
-        ["set-if", version, path, ref rest @ ..] => set(path, version_of(version)?, data(rest)),
+        ["set", path, ref rest @ ..] => set(path, rest, -1),
+        ["set-if", version, path, ref rest @ ..] => set(path, rest, version_of(version)?),
         ["delete", path] => Request::Write(Op::Delete {
             path: path.into(),
             version: -1,
         }),
         ["get", path] => read(ReadKind::Data, path, false),
         ["get-watch", path] => read(ReadKind::Data, path, true),
-        ["latest", path] => Request::Latest(Read {
-            kind: ReadKind::Data,
-            path: path.into(),
-            watch: false,
-        }),
+        ["latest", path] => Request::Latest(requests::read(ReadKind::Data, path)),
         ["watch", path] => read(ReadKind::Exists, path, true),
         ["ls", path] => read(ReadKind::Children, path, false),
         ["ls-watch", path] => read(ReadKind::Children, path, true),
@@ -208,22 +203,4 @@ fn data(words: &[&str]) -> Option<Bytes> {
 
 fn version_of(text: &str) -> Result<i32, String> {
     i32::try_from(number(text)?).map_err(|_| alloc::format!("{text} is not a version"))
-}
-
-fn create(path: &str, data: Option<Bytes>, mode: CreateMode) -> Request {
-    Request::Write(Op::Create {
-        path: path.into(),
-        data,
-        acl: vec![Acl::open()],
-        mode,
-        stat: false,
-    })
-}
-
-fn set(path: &str, version: i32, data: Option<Bytes>) -> Request {
-    Request::Write(Op::SetData {
-        path: path.into(),
-        data,
-        version,
-    })
 }

@@ -12,12 +12,12 @@ use crate::base::id::{NodeId, SessionId};
 use crate::base::time::Span;
 use crate::node::View;
 use crate::raft::note::Role;
-use crate::request::{Acl, CreateMode, Error, Identity, Op, Read, ReadKind, Request};
+use crate::request::{CreateMode, Error, Identity, ReadKind, Request};
 use crate::sim::verify::judge::Judgement;
 use crate::sim::verify::oracle::{Complaint, Verdict, audit_reads};
 use crate::sim::workload::client::Client;
 use crate::sim::world::member::Member;
-use crate::sim::{CallEnd, ClientId, End, Intervention, Invariant, LinkProfile, Sim};
+use crate::sim::{CallEnd, ClientId, End, Intervention, Invariant, LinkProfile, Sim, requests};
 
 /// Longest election timeouts that a healed cluster may take to recover, beside the time to transfer its log.
 const RECOVERY_TIMEOUTS: u64 = 30;
@@ -90,13 +90,7 @@ fn transfer_time(sim: &Sim) -> Span {
 
 /// A client writes, to see whether the cluster has recovered.
 fn open_probe(sim: &mut Sim) {
-    let create = Op::Create {
-        path: "/probe".into(),
-        data: None,
-        acl: vec![Acl::open()],
-        mode: CreateMode::Persistent,
-        stat: false,
-    };
+    let create = requests::create("/probe", None, CreateMode::Persistent);
     let node = sim.leader().unwrap_or(NodeId(1));
     sim.apply(&Intervention::OpenClient {
         client: PROBE,
@@ -189,11 +183,7 @@ fn overdue(sim: &Sim) -> Option<String> {
     let leader = sim.leader().and_then(|leader| sim.node(leader))?;
     let (_, paths) = sim.oracle.ending();
     paths.into_iter().find(|path| {
-        let read = Read {
-            kind: ReadKind::Exists,
-            path: path.clone(),
-            watch: false,
-        };
+        let read = requests::read(ReadKind::Exists, path);
         leader.machine().read(SessionId(0), &read, &[]).is_ok()
     })
 }

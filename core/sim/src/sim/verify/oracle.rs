@@ -33,6 +33,7 @@ use self::znodes::{State, Znodes};
 use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
 use crate::request::{Error, Op, Read, ReadKind, Reply, Request, Response, Stat};
+use crate::sim::requests::changes;
 use crate::sim::world::clock::{Clocks, Since};
 use crate::sim::{ClientId, Invariant};
 
@@ -441,15 +442,6 @@ impl Oracle {
             }
         }
         Ok(())
-    }
-}
-
-/// The operations of a request that may change something.
-fn changes(request: &Request) -> Option<&[Op]> {
-    match request {
-        Request::Write(op) => Some(core::slice::from_ref(op)),
-        Request::Multi(ops) => Some(ops),
-        _ => None,
     }
 }
 

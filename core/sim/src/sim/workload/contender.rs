@@ -9,9 +9,10 @@ use alloc::vec::Vec;
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::time::{Span, Time};
 use crate::request::{
-    Acl, CloseReason, Connect, CreateMode, Error, Op, Password, Read, ReadKind, Reply, Request,
-    Response, SetWatches, WatchEvent, WatchMode,
+    CloseReason, Connect, CreateMode, Error, Op, Password, ReadKind, Reply, Request, Response,
+    SetWatches, WatchEvent, WatchMode,
 };
+use crate::sim::requests::{create, read, set};
 use crate::sim::world::net::Net;
 use crate::sim::{Cargo, ClientId, Guarantee, Sim};
 
@@ -165,26 +166,15 @@ impl Contender {
     }
 
     fn next_op(&mut self) -> Op {
-        let create = |path: &str, mode| Op::Create {
-            path: path.into(),
-            data: None,
-            acl: Vec::from([Acl::open()]),
-            mode,
-            stat: false,
-        };
         match self.task {
-            Task::Lock => create(LOCK, CreateMode::Ephemeral),
+            Task::Lock => create(LOCK, None, CreateMode::Ephemeral),
             Task::Unlock => {
                 self.token = None;
                 let path = LOCK.into();
                 Op::Delete { path, version: -1 }
             }
-            Task::Write if self.writes == 0 => create(BEAT, CreateMode::Persistent),
-            Task::Write => Op::SetData {
-                path: BEAT.into(),
-                data: None,
-                version: -1,
-            },
+            Task::Write if self.writes == 0 => create(BEAT, None, CreateMode::Persistent),
+            Task::Write => set(BEAT, None, -1),
         }
     }
 
@@ -302,12 +292,7 @@ impl Contender {
             }
             // The reply to an earlier attempt may have been lost, so the owner decides.
             (Task::Lock, Ok(Response::Created { .. }) | Err(Error::NodeExists)) => {
-                let read = Read {
-                    kind: ReadKind::Exists,
-                    path: LOCK.into(),
-                    watch: false,
-                };
-                self.send(world, Request::Read(read));
+                self.send(world, Request::Read(read(ReadKind::Exists, LOCK)));
             }
             (Task::Lock, Ok(Response::Stat(stat))) if stat.ephemeral_owner == self.session.0 => {
                 self.token = Some(stat.czxid);

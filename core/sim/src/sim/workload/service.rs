@@ -9,12 +9,13 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::{create, read, set};
+use super::{create, set};
 use crate::base::rng::Rng;
 use crate::node::digest_id;
 use crate::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, WatchKind, WatchMode,
 };
+use crate::sim::requests::read;
 use crate::sim::verify::oracle::{
     EXPIRABLES, GUARDED, QUEUE, REGISTERS, TOGGLES, USERS, user_name,
 };
@@ -94,7 +95,7 @@ impl Service {
                 read(ReadKind::Data, format!("/k{}", rng.below(REGISTERS))),
                 read(ReadKind::Exists, format!("/t{}", rng.below(TOGGLES))),
                 read(ReadKind::Data, guarded),
-                read(ReadKind::Children, QUEUE.into()),
+                read(ReadKind::Children, QUEUE),
             ]),
             _ => persistent(rng, stays),
         }
@@ -187,8 +188,8 @@ fn persistent(rng: &mut Rng, stays: Option<(&str, WatchMode)>) -> Request {
     match rng.below(12) {
         0 => Request::RemoveWatches { path, kind },
         1..3 => Request::CheckWatches { path, kind },
-        3 => Request::Read(read(ReadKind::Children, QUEUE.into())),
-        _ if path == "/" || path == QUEUE => Request::Read(read(ReadKind::Children, QUEUE.into())),
+        3 => Request::Read(read(ReadKind::Children, QUEUE)),
+        _ if path == "/" || path == QUEUE => Request::Read(read(ReadKind::Children, QUEUE)),
         _ => Request::Read(read(ReadKind::Exists, path)),
     }
 }

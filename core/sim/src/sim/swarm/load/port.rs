@@ -3,7 +3,7 @@
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::{mem, slice};
+use core::mem;
 
 use bytes::Bytes;
 
@@ -13,7 +13,8 @@ use crate::base::id::ConnId;
 use crate::base::time::{Span, Time};
 use crate::flow::{self, Limits, NAME_BYTES, Room, SendBuffer, Turn, Turns, Window, WriteLine};
 use crate::node::{Input, Node, Output, View};
-use crate::request::{Request, Response};
+use crate::request::{Op, Request, Response};
+use crate::sim::requests::changes;
 
 /// The bytes of a request, reply or event beside its paths and data.
 const HEADER: usize = 32;
@@ -250,16 +251,8 @@ impl Conn {
 
 /// The length of a request; `None` unless it is a write.
 fn write_bytes(request: &Request) -> Option<usize> {
-    let ops = match request {
-        Request::Write(op) => slice::from_ref(op),
-        Request::Multi(ops) => ops,
-        _ => return None,
-    };
-    Some(
-        ops.iter()
-            .map(|op| HEADER + op.path().len() + op.data_len())
-            .sum(),
-    )
+    let length = |op: &Op| HEADER + op.path().len() + op.data_len();
+    Some(changes(request)?.iter().map(length).sum())
 }
 
 /// The bytes of a response, and the work of building it.

@@ -12,8 +12,8 @@ use super::client::Client;
 use super::{Flow, Load, Over, per_tick, scaled};
 use crate::base::id::{ConnId, NodeId};
 use crate::base::time::Span;
-use crate::request::{Acl, CreateMode, Op, Read, ReadKind, Request, WatchMode};
-use crate::sim::{Guarantee, Intervention};
+use crate::request::{CreateMode, Op, Read, ReadKind, Request, WatchMode};
+use crate::sim::{Guarantee, Intervention, requests};
 
 /// The time in which every job is done.
 const PATIENCE: Span = Span::from_ms(30_000);
@@ -55,13 +55,7 @@ fn value(bytes: u64) -> Option<Bytes> {
 }
 
 fn create(path: String, bytes: u64, mode: CreateMode) -> Op {
-    Op::Create {
-        path,
-        data: value(bytes),
-        acl: vec![Acl::open()],
-        mode,
-        stat: false,
-    }
+    requests::create(path, value(bytes), mode)
 }
 
 fn persistent(path: &str, bytes: u64) -> Request {
@@ -69,12 +63,7 @@ fn persistent(path: &str, bytes: u64) -> Request {
 }
 
 fn set(path: &str, bytes: u64) -> Request {
-    let (path, data, version) = (path.into(), value(bytes), -1);
-    Request::Write(Op::SetData {
-        path,
-        data,
-        version,
-    })
+    Request::Write(requests::set(path, value(bytes), -1))
 }
 
 fn read(kind: ReadKind, path: &str, watch: bool) -> Request {

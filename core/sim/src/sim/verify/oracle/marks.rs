@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use crate::request::{Read, ReadKind};
 use crate::sim::ClientId;
+use crate::sim::requests::read;
 
 /// Znodes of the workload that are set but never deleted.
 pub(crate) const REGISTERS: u64 = 8;
@@ -61,16 +62,11 @@ pub(super) fn below_queue(path: &str) -> Option<&str> {
 
 /// Reads that show everything that the workload made.
 pub(crate) fn audit_reads() -> Vec<Read> {
-    let read = |kind, path: String| Read {
-        kind,
-        path,
-        watch: false,
-    };
     let registers = (0..REGISTERS).map(|n| read(ReadKind::Data, format!("/k{n}")));
     let toggles = (0..TOGGLES).map(|n| read(ReadKind::Data, format!("/t{n}")));
     let guarded = (0..GUARDED).map(|n| read(ReadKind::Data, format!("/a{n}")));
     let lists = (0..GUARDED).map(|n| read(ReadKind::Acl, format!("/a{n}")));
-    let queue = read(ReadKind::Children, QUEUE.into());
+    let queue = read(ReadKind::Children, QUEUE);
     let all = registers.chain(toggles).chain(guarded).chain(lists);
     all.chain([queue]).collect()
 }

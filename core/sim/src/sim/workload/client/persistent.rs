@@ -15,6 +15,7 @@ use crate::request::{
     Error, EventKind, Read, ReadKind, Reply, Request, Response, WatchEvent, WatchMode,
 };
 use crate::sim::Invariant;
+use crate::sim::requests::read;
 use crate::sim::verify::oracle::{EXPIRABLES, QUEUE, Verdict, broken, is_open_to_all};
 
 /// What the client knows of a znode below the watch.
@@ -208,11 +209,6 @@ impl PersistentWatches {
     pub(super) fn reads(&self) -> Vec<Read> {
         let Some(watch) = self.watch.as_ref().filter(|watch| watch.is_set) else {
             return Vec::new();
-        };
-        let read = |kind, path: &str| Read {
-            kind,
-            path: path.into(),
-            watch: false,
         };
         let znodes = watch.znodes.keys();
         let mut reads: Vec<Read> = znodes.map(|path| read(ReadKind::Exists, path)).collect();
