@@ -477,9 +477,18 @@ impl Sim {
     /// The leader of the highest term, among the members that are up.
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
-        let views = self.members.iter().filter_map(Member::view);
-        let leaders = views.filter(|view| view.role() == Role::Leader);
-        leaders.max_by_key(View::term).map(|view| view.id())
+        self.leader_view().map(|view| view.id())
+    }
+
+    /// The state of that leader.
+    pub(crate) fn leader_view(&self) -> Option<View<'_>> {
+        let leaders = self.views().filter(|view| view.role() == Role::Leader);
+        leaders.max_by_key(View::term)
+    }
+
+    /// The states of the members that are up.
+    pub(crate) fn views(&self) -> impl Iterator<Item = View<'_>> {
+        self.members.iter().filter_map(Member::view)
     }
 
     fn next_due(&self) -> Option<(Time, Due)> {

@@ -39,7 +39,6 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
         let found = sim.nodes().filter(is).count();
         number(text).map(|wanted| wanted == found as u64)
     };
-    let views = || sim.nodes().filter_map(|id| sim.node(id));
     let clients = |id: ClientId| sim.clients().filter(move |client| client.id == id);
     Ok(match *words {
         ["leader"] => sim.leader().is_some(),
@@ -51,12 +50,12 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
         })?,
         ["role", id, role] => role_name(view(sim, id)?.role()) == role,
         ["one", "term"] => {
-            let mut terms = views().map(|view| view.term());
+            let mut terms = sim.views().map(|view| view.term());
             let first = terms.next();
             terms.all(|term| Some(term) == first)
         }
         ["same"] => {
-            let views: Vec<View<'_>> = views().collect();
+            let views: Vec<View<'_>> = sim.views().collect();
             let states: Vec<_> = views
                 .iter()
                 .map(|v| (v.last(), v.commit(), v.tree_digest()))
@@ -73,7 +72,7 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
             sim.nodes()
                 .any(|id| lacks(id).saturating_add(entries) <= sim.committed().0)
         }
-        ["all", "vote"] => views().all(|view| {
+        ["all", "vote"] => sim.views().all(|view| {
             let configuration = view.configuration();
             !configuration.is_joint()
                 && view.voters().len() == sim.nodes().count()

@@ -180,7 +180,7 @@ fn await_ends(sim: &mut Sim, gathered: &mut Gathered) -> Span {
 
 /// An expirable znode that should be gone.
 fn overdue(sim: &Sim) -> Option<String> {
-    let leader = sim.leader().and_then(|leader| sim.node(leader))?;
+    let leader = sim.leader_view()?;
     let (_, paths) = sim.oracle.ending();
     paths.into_iter().find(|path| {
         let read = requests::read(ReadKind::Exists, path);

@@ -150,14 +150,10 @@ impl Load {
 
     fn elect(&mut self) -> Flow {
         let is_ready = |view: View<'_>| view.outage().is_none() && view.machine().initialised();
-        let are_ready = |load: &Self| load.views().all(is_ready);
+        let are_ready = |load: &Self| load.sim.views().all(is_ready);
         self.demand(Span::from_ms(10_000), "a leader is elected", are_ready)?;
-        self.term = self.views().map(|view| view.term()).max();
+        self.term = self.sim.views().map(|view| view.term()).max();
         Ok(())
-    }
-
-    fn views(&self) -> impl Iterator<Item = View<'_>> {
-        self.sim.nodes().filter_map(|id| self.sim.node(id))
     }
 
     /// Lets time pass until a condition holds. Returns false if it does not hold within `limit`.

@@ -320,7 +320,7 @@ impl<'a> Ordeal<'a> {
 
 /// Whether there is a leader with a committed configuration, no change is pending, and all members are ready.
 fn is_settled(sim: &Sim) -> bool {
-    let Some(leader) = sim.leader().and_then(|id| sim.node(id)) else {
+    let Some(leader) = sim.leader_view() else {
         return false;
     };
     let is_ready =

@@ -305,7 +305,7 @@ impl Reached {
 /// Counts the events since the last look.
 pub(super) fn count(sim: &mut Sim, gathered: &mut Gathered) {
     let reached = &mut gathered.reached;
-    let leader = sim.leader().and_then(|leader| sim.node(leader));
+    let leader = sim.leader_view();
     reached.leases_held += u64::from(leader.is_some_and(|leader| leader.lease().is_some()));
     if 2 * gathered.keep < gathered.last.len() {
         gathered.last.drain(..gathered.last.len() - gathered.keep);

@@ -249,7 +249,7 @@ impl Sim {
 
     /// The configuration of the latest leader.
     pub(crate) fn latest_configuration(&self) -> Option<&Configuration> {
-        Some(self.node(self.leader()?)?.configuration())
+        Some(self.leader_view()?.configuration())
     }
 
     /// Whether the latest configuration names this member with the disk that it has at this moment.
@@ -264,7 +264,7 @@ impl Sim {
     /// Whether all members are up with the disks that the latest configuration names, and no change of it is
     /// pending.
     pub(crate) fn all_settled(&self) -> bool {
-        let Some(leader) = self.leader().and_then(|leader| self.node(leader)) else {
+        let Some(leader) = self.leader_view() else {
             return false;
         };
         let newest = leader.configuration_index();

@@ -171,7 +171,7 @@ impl Load {
         };
         self.ask(main, paths.iter().map(fill).chain([Request::Close]))?;
         let are_gone = |load: &Self| {
-            let mut trees = load.views().map(|view| view.machine().tree());
+            let mut trees = load.sim.views().map(|view| view.machine().tree());
             trees.all(|tree| tree.expirable_count() == 0)
         };
         self.demand(PATIENCE, "empty containers are removed", are_gone)

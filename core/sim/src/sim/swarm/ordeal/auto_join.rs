@@ -25,7 +25,7 @@ impl Ordeal<'_> {
     /// Lets the empty servers join a new cluster of one, except those that the lost cluster had removed.
     pub(super) fn grow(&mut self) -> Flow {
         let is_whole = |sim: &Sim| {
-            let Some(leader) = sim.leader().and_then(|id| sim.node(id)) else {
+            let Some(leader) = sim.leader_view() else {
                 return false;
             };
             let members = leader.machine().members();
@@ -116,7 +116,7 @@ impl Ordeal<'_> {
 
     /// Offers the leader an empty server with this number. If the member is well, that server is an impostor.
     fn apply_as(&mut self, id: NodeId, past: &Past) -> Flow {
-        let Some(leader) = self.sim.leader().and_then(|id| self.sim.node(id)) else {
+        let Some(leader) = self.sim.leader_view() else {
             return Ok(());
         };
         let is_well = self.sim.is_counted_on(id);

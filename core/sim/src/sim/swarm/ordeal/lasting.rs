@@ -265,11 +265,7 @@ impl Ordeal<'_> {
             if writes != last_write.0 {
                 last_write = (writes, now);
             }
-            let term = self
-                .sim
-                .leader()
-                .and_then(|id| self.sim.node(id))
-                .map(|it| it.term());
+            let term = self.sim.leader_view().map(|it| it.term());
             if term != reign.as_ref().map(|it| it.term) {
                 let since = now;
                 reign = term.map(|term| Reign {
