@@ -725,10 +725,15 @@ impl Sim {
     }
 
     fn member(&self, id: NodeId) -> Option<&Member> {
-        self.members.get((id.0 as usize).wrapping_sub(1))
+        self.members.get(place_of(id))
     }
 
     fn member_mut(&mut self, id: NodeId) -> Option<&mut Member> {
-        self.members.get_mut((id.0 as usize).wrapping_sub(1))
+        self.members.get_mut(place_of(id))
     }
+}
+
+/// The place of a member in a list of all members. A number that no member has lies beyond the end.
+const fn place_of(id: NodeId) -> usize {
+    (id.0 as usize).wrapping_sub(1)
 }

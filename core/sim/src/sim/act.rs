@@ -2,7 +2,7 @@
 
 use super::{
     Cargo, Client, ClientId, End, FIRST_WORKER, Flight, FlightId, Intervention, LossReason, Sim,
-    SimEventKind, Start, TimedIntervention,
+    SimEventKind, Start, TimedIntervention, place_of,
 };
 use crate::base::id::{ConnId, NodeId};
 use crate::members::{Change, MemberRole};
@@ -100,8 +100,7 @@ impl Sim {
                 }
             }
             Intervention::ThawDisk(id) => {
-                let place = (id.0 as usize).wrapping_sub(1);
-                if let Some(member) = self.members.get_mut(place) {
+                if let Some(member) = self.members.get_mut(place_of(id)) {
                     member.disk.thaw(now, &mut self.disk_rng);
                 }
             }

@@ -17,7 +17,9 @@ use crate::sim::verify::judge::Judgement;
 use crate::sim::verify::oracle::{Complaint, Verdict, audit_reads};
 use crate::sim::workload::client::Client;
 use crate::sim::world::member::Member;
-use crate::sim::{CallEnd, ClientId, End, Intervention, Invariant, LinkProfile, Sim, requests};
+use crate::sim::{
+    CallEnd, ClientId, End, Intervention, Invariant, LinkProfile, Sim, place_of, requests,
+};
 
 /// Longest election timeouts that a healed cluster may take to recover, beside the time to transfer its log.
 const RECOVERY_TIMEOUTS: u64 = 30;
@@ -255,7 +257,7 @@ impl Sim {
     }
 
     fn audit_member(&mut self, id: NodeId) -> Verdict {
-        let Some(view) = self.members.get(id.0 as usize - 1).and_then(Member::view) else {
+        let Some(view) = self.members.get(place_of(id)).and_then(Member::view) else {
             return Ok(());
         };
         let zxid = view.applied();

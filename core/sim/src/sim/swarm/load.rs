@@ -25,7 +25,7 @@ use crate::base::time::Span;
 use crate::config::Flaw;
 use crate::flow::Limits;
 use crate::node::{Input, Note, Notice, Output, View};
-use crate::sim::{Cargo, Guarantee, LinkProfile, Sim, SimConfig};
+use crate::sim::{Cargo, Guarantee, LinkProfile, Sim, SimConfig, place_of};
 
 /// How many bytes of a server one byte stands for.
 const SCALE: usize = 32;
@@ -235,7 +235,7 @@ impl Load {
         match output {
             Output::Send { to, message } => {
                 host.owed += length_of(&message);
-                if !host.links[to.0 as usize - 1].push(message) {
+                if !host.links[place_of(to)].push(message) {
                     let lost = Input::PeerLost { peer: to };
                     self.sim.input(host.id, Vec::from([lost]));
                 }

@@ -19,9 +19,9 @@ use crate::base::time::{Span, Time};
 use crate::members::Configuration;
 use crate::node::View;
 use crate::raft::note::Role;
-use crate::sim::SimConfig;
 use crate::sim::cow_vec::CowVec;
 use crate::sim::world::disk::Disk;
+use crate::sim::{SimConfig, place_of};
 
 /// A broken invariant.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -297,7 +297,7 @@ impl Checker {
         if view.role() != Role::Leader {
             return;
         }
-        let Some(disk) = disks.get(id.0 as usize - 1) else {
+        let Some(disk) = disks.get(place_of(id)) else {
             return;
         };
         if let Some(oldest) = disk.oldest()
@@ -311,5 +311,5 @@ impl Checker {
 }
 
 fn shadow(shadows: &mut [Shadow], id: NodeId) -> Option<&mut Shadow> {
-    shadows.get_mut((id.0 as usize).wrapping_sub(1))
+    shadows.get_mut(place_of(id))
 }

@@ -21,7 +21,7 @@ use crate::sim::hash::mix;
 use crate::sim::verify::monitor::Observed;
 use crate::sim::{
     Cargo, ClientId, DiskProfile, DiskView, End, Finding, Flight, Invariant, LossReason, Sim,
-    SimEventKind,
+    SimEventKind, place_of,
 };
 use crate::trace::{DIGEST_EVERY, Step, with_bug};
 
@@ -201,7 +201,7 @@ impl Sim {
                 if self.config.record {
                     self.trace.push(step);
                 }
-                if let Some(view) = self.members[id.0 as usize - 1].view() {
+                if let Some(view) = self.members[place_of(id)].view() {
                     self.checker.booted(id, view);
                 }
                 self.note(|| SimEventKind::Booted { node: id });
@@ -419,8 +419,7 @@ impl Sim {
 
     pub(crate) fn disk_reports(&mut self, id: NodeId) {
         let now = self.now;
-        let place = (id.0 as usize).wrapping_sub(1);
-        let Some(member) = self.members.get_mut(place) else {
+        let Some(member) = self.members.get_mut(place_of(id)) else {
             return;
         };
         let took = member.disk.oldest().map_or(Span(0), |it| now.since(it));
@@ -481,7 +480,7 @@ impl Sim {
                         member.touched.insert(place, conn);
                     }
                     if self.config.checks {
-                        let disk = &self.members[id.0 as usize - 1].disk;
+                        let disk = &self.members[place_of(id)].disk;
                         self.checker.durable_before_shown(id, reply.zxid, disk);
                     }
                     let cargo = Cargo::Reply { conn, tag, reply };
@@ -523,7 +522,7 @@ impl Sim {
     /// Executes one step of a node, and carries out its outputs.
     pub(crate) fn call(&mut self, id: NodeId, mut inputs: Vec<Input>) {
         let now = self.now;
-        let place = (id.0 as usize).wrapping_sub(1);
+        let place = place_of(id);
         let mut out = core::mem::take(&mut self.out);
         let Some(member) = self.members.get_mut(place) else {
             return;
@@ -584,7 +583,7 @@ impl Sim {
 
     fn carry_out_output(&mut self, id: NodeId, output: Output) {
         let now = self.now;
-        let place = id.0 as usize - 1;
+        let place = place_of(id);
         let client = |sim: &Self, conn: ConnId| sim.members[place].conns.get(&conn).copied();
         if self.config.checks {
             let disk = &self.members[place].disk;

@@ -11,7 +11,7 @@ use crate::base::id::{ConnId, NodeId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
 use crate::sim::profile::LinkProfile;
-use crate::sim::{Cargo, ClientId, End, Flight, FlightId, LinkState};
+use crate::sim::{Cargo, ClientId, End, Flight, FlightId, LinkState, place_of};
 
 #[derive(Clone)]
 struct Link {
@@ -83,14 +83,11 @@ impl Net {
     }
 
     pub(crate) fn is_isolated(&self, node: NodeId) -> bool {
-        self.isolated
-            .get((node.0 as usize).wrapping_sub(1))
-            .copied()
-            .unwrap_or(false)
+        self.isolated.get(place_of(node)) == Some(&true)
     }
 
     pub(crate) fn isolate(&mut self, node: NodeId, isolated: bool) {
-        if let Some(place) = self.isolated.get_mut((node.0 as usize).wrapping_sub(1)) {
+        if let Some(place) = self.isolated.get_mut(place_of(node)) {
             *place = isolated;
         }
     }
@@ -321,8 +318,7 @@ impl Net {
     }
 
     fn place(&self, from: NodeId, to: NodeId) -> Option<usize> {
-        let from = (from.0 as usize).wrapping_sub(1);
-        let to = (to.0 as usize).wrapping_sub(1);
+        let (from, to) = (place_of(from), place_of(to));
         (from < self.members && to < self.members && from != to).then(|| from * self.members + to)
     }
 

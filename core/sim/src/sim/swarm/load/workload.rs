@@ -13,7 +13,7 @@ use super::{Flow, Load, Over, per_tick, scaled};
 use crate::base::id::{ConnId, NodeId};
 use crate::base::time::Span;
 use crate::request::{CreateMode, Op, Read, ReadKind, Request, WatchMode};
-use crate::sim::{Guarantee, Intervention, requests};
+use crate::sim::{Guarantee, Intervention, place_of, requests};
 
 /// The time in which every job is done.
 const PATIENCE: Span = Span::from_ms(30_000);
@@ -114,9 +114,7 @@ impl Load {
     fn open(&mut self, at: NodeId) -> usize {
         let place = self.clients.len();
         self.clients.push(Client::new(self.sim.now()));
-        self.hosts[at.0 as usize - 1]
-            .port
-            .open(ConnId(place as u64));
+        self.hosts[place_of(at)].port.open(ConnId(place as u64));
         place
     }
 

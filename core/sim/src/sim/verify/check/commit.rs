@@ -8,6 +8,7 @@ use super::{Checker, Committed, Finding, Invariant, KEPT, Shadow, shadow};
 use crate::base::id::{Index, LogId, NodeId};
 use crate::node::View;
 use crate::raft::note::Role;
+use crate::sim::place_of;
 use crate::sim::world::disk::Disk;
 
 impl Checker {
@@ -112,7 +113,7 @@ impl Checker {
         let sets: [Vec<NodeId>; 2] = [members.voters().collect(), members.old_voters().collect()];
         for voters in sets {
             let has = |voter: &&NodeId| {
-                let place = (voter.0 as usize).wrapping_sub(1);
+                let place = place_of(**voter);
                 let on_disk = |disk: &&Disk| disk.surely_has(entry);
                 let was_acknowledged = |shadow: &Shadow| shadow.before.has_acknowledged(entry);
                 disks.get(place).is_some_and(on_disk)

@@ -10,6 +10,7 @@ use crate::members::{Configuration, MemberRole};
 use crate::node::View;
 use crate::raft::message::Payload;
 use crate::raft::note::Role;
+use crate::sim::place_of;
 use crate::sim::world::disk::Disk;
 
 /// The index of the entry that made each replica a learner, in the log of the latest leader.
@@ -54,8 +55,7 @@ impl Checker {
     /// A leader changes the configuration only when the change before it, and an entry of its own term, are
     /// committed. A learner gets a vote only when it has caught up.
     pub(super) fn one_change(&mut self, id: NodeId, view: View<'_>, disks: &[&Disk]) {
-        let place = |id: NodeId| (id.0 as usize).wrapping_sub(1);
-        let Some(shadow) = self.shadows.get(place(id)) else {
+        let Some(shadow) = self.shadows.get(place_of(id)) else {
             return;
         };
         if view.role() != Role::Leader || shadow.changes.last() <= Some(&shadow.seen_change) {
@@ -94,8 +94,8 @@ impl Checker {
                     self.joined.insert(replica, at);
                 }
                 // The disk of another replica proves nothing about this one.
-                let there = self.shadows.get(place(member.id)).map(|own| own.replica);
-                let disk = disks.get(place(member.id));
+                let there = self.shadows.get(place_of(member.id)).map(|own| own.replica);
+                let disk = disks.get(place_of(member.id));
                 let has = disk.map_or(Index(0), |disk| disk.last());
                 if member.standing == MemberRole::Incoming
                     && there == Some(member.replica)
