@@ -19,13 +19,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 pub(crate) use self::marks::{
-    EXPIRABLES, GUARDED, QUEUE, REGISTERS, TOGGLES, USERS, audit_reads, is_open_to_all, mark_text,
-    user_name,
+    EXPIRABLES, GUARDED, QUEUE, REGISTERS, TOGGLES, USERS, audit_reads, below_queue,
+    is_open_to_all, mark_text, user_name,
 };
 
 use self::authors::{Authors, Sent};
 use self::expirables::Expirables;
-use self::marks::{Mark, Place, below_queue, parse_item, parse_mark, place};
+use self::marks::{Mark, Place, parse_item, parse_mark, place};
 use self::permits::Permits;
 use self::queue::{Item, Queue};
 use self::sessions::Sessions;

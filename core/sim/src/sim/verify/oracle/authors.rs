@@ -89,12 +89,14 @@ impl Authors {
         }
     }
 
+    fn get_mut(&mut self, (client, tag): Mark) -> Option<&mut Sent> {
+        let all = self.sent.get_mut(&client)?;
+        all.get_mut(find(all, tag)?)
+    }
+
     /// A write without a reply is sent again, so it can still take effect.
     pub(super) fn send_again(&mut self, client: ClientId, tag: u64) {
-        if let Some(all) = self.sent.get_mut(&client)
-            && let Some(at) = find(all, tag)
-            && let Some(sent) = all.get_mut(at)
-        {
+        if let Some(sent) = self.get_mut((client, tag)) {
             sent.until = None;
         }
     }
@@ -114,10 +116,7 @@ impl Authors {
     }
 
     pub(super) fn refuse(&mut self, client: ClientId, tag: u64) {
-        if let Some(all) = self.sent.get_mut(&client)
-            && let Some(at) = find(all, tag)
-            && let Some(sent) = all.get_mut(at)
-        {
+        if let Some(sent) = self.get_mut((client, tag)) {
             sent.refused = true;
         }
     }
@@ -136,11 +135,7 @@ impl Authors {
             Known::Forgotten => return Ok(Vec::new()),
             Known::Sent(_) => {}
         }
-        let (client, tag) = mark;
-        let Some(all) = self.sent.get_mut(&client) else {
-            return unknown();
-        };
-        let Some(sent) = find(all, tag).and_then(|at| all.get_mut(at)) else {
+        let Some(sent) = self.get_mut(mark) else {
             return unknown();
         };
         let text = if sent.refused {

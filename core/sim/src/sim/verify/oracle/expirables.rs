@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::marks::{EXPIRABLES as PARENT, Mark, below_expirables, mark_text};
+use super::marks::{EXPIRABLES as PARENT, Mark, below_expirables, mark_text, of_mark};
 use super::{Answered, Verdict, broken};
 use crate::base::id::Index;
 use crate::base::map::{Item, Key, Map};
@@ -35,34 +35,17 @@ struct Expirable {
 
 impl Item for Expirable {
     fn key(&self) -> Key<'_> {
-        key(self.mark)
+        of_mark(self.mark)
     }
 }
 
-const fn key((client, tag): Mark) -> Key<'static> {
-    Key {
-        first: (client.0 as u64) << 32 | tag,
-        rest: &[],
-    }
-}
-
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct Expirables {
     all: Map<Expirable>,
     /// The number of znodes that were seen to be gone.
     pub(super) gone: u64,
     /// The number of znodes that were dropped.
     pub(super) forgotten: u64,
-}
-
-impl Default for Expirables {
-    fn default() -> Self {
-        Self {
-            all: Map::new(),
-            gone: 0,
-            forgotten: 0,
-        }
-    }
 }
 
 impl Expirables {
@@ -72,7 +55,7 @@ impl Expirables {
             return;
         };
         if let Some((mark, true)) = below_expirables(path)
-            && let Some(znode) = self.all.get_mut(key(mark))
+            && let Some(znode) = self.all.get_mut(of_mark(mark))
         {
             match op {
                 Op::Delete { .. } => znode.may_end = true,
@@ -95,7 +78,7 @@ impl Expirables {
     /// A client of an intervention changes the znode, which is not checked from here on.
     pub(super) fn wild(&mut self, path: &str) {
         if let Some((mark, _)) = below_expirables(path) {
-            self.all.remove(key(mark));
+            self.all.remove(of_mark(mark));
         }
     }
 
@@ -105,7 +88,7 @@ impl Expirables {
             let is_gone = matches!(answered.reply.result, Ok(_) | Err(Error::NoNode));
             if is_gone
                 && let Some((mark, true)) = below_expirables(path)
-                && let Some(znode) = self.all.get_mut(key(mark))
+                && let Some(znode) = self.all.get_mut(of_mark(mark))
             {
                 znode.is_empty = true;
             }
@@ -127,7 +110,7 @@ impl Expirables {
             self.born(answered, mark, *mode);
             return Ok(());
         }
-        let Some(znode) = self.all.get_mut(key(mark)) else {
+        let Some(znode) = self.all.get_mut(of_mark(mark)) else {
             return Ok(());
         };
         match result {
@@ -172,7 +155,7 @@ impl Expirables {
         if KEPT < self.all.len()
             && let Some(first) = self.all.iter().next().map(|znode| znode.mark)
         {
-            self.all.remove(key(first));
+            self.all.remove(of_mark(first));
             self.forgotten += 1;
         }
     }

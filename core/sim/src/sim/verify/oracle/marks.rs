@@ -5,6 +5,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::base::id::Index;
+use crate::base::map::Key;
 use crate::request::{Read, ReadKind};
 use crate::sim::ClientId;
 use crate::sim::requests::read;
@@ -24,6 +26,20 @@ pub(crate) const QUEUE: &str = "/q";
 
 /// The mark of a write: its client, and the number of the call.
 pub(super) type Mark = (ClientId, u64);
+
+/// A mark as a key. The client's number takes the upper 32 bits, because no client makes that many calls.
+pub(super) const fn of_mark((client, tag): Mark) -> Key<'static> {
+    of_number((client.0 as u64) << 32 | tag)
+}
+
+/// A zxid as a key. The latest comes first, because lookups want the latest fact up to some zxid.
+pub(super) const fn of_zxid(zxid: Index) -> Key<'static> {
+    of_number(u64::MAX - zxid.0)
+}
+
+pub(super) const fn of_number(first: u64) -> Key<'static> {
+    Key { first, rest: &[] }
+}
 
 /// A place in the tree that the workload uses.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -56,7 +72,7 @@ pub(super) fn place(path: &str) -> Option<Place> {
 }
 
 /// The part of a path below the queue.
-pub(super) fn below_queue(path: &str) -> Option<&str> {
+pub(crate) fn below_queue(path: &str) -> Option<&str> {
     path.strip_prefix(QUEUE)?.strip_prefix('/')
 }
 

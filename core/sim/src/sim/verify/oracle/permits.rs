@@ -6,7 +6,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::marks::{Mark, Place, USERS, parse_mark, place, user_name};
+use super::marks::{Mark, Place, USERS, of_mark, of_zxid, parse_mark, place, user_name};
 use super::{Answered, Verdict, broken};
 use crate::base::id::Index;
 use crate::base::map::{Item, Key, Map};
@@ -81,27 +81,12 @@ impl Item for Sent {
 
 impl Item for Fact {
     fn key(&self) -> Key<'_> {
-        at(self.at)
-    }
-}
-
-const fn of_mark((client, tag): Mark) -> Key<'static> {
-    Key {
-        first: (client.0 as u64) << 32 | tag,
-        rest: &[],
-    }
-}
-
-/// The latest state comes first.
-const fn at(zxid: Index) -> Key<'static> {
-    Key {
-        first: u64::MAX - zxid.0,
-        rest: &[],
+        of_zxid(self.at)
     }
 }
 
 /// The lists of one znode.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 struct Lists {
     sent: Map<Sent>,
     /// By each state, at least this version was in force.
@@ -113,15 +98,6 @@ struct Lists {
 }
 
 impl Lists {
-    fn new() -> Self {
-        Self {
-            sent: Map::new(),
-            reached: Map::new(),
-            exact: Map::new(),
-            wild: false,
-        }
-    }
-
     /// The list with this mark is this version.
     fn name(&mut self, place: Place, mark: Mark, version: i32) -> Verdict {
         let same = |sent: &&Sent| sent.version == Some(version) && sent.mark != mark;
@@ -167,7 +143,7 @@ impl Lists {
 
     /// The lowest version that can have been in force in a state.
     fn low(&self, zxid: Index) -> i32 {
-        let mut facts = self.reached.range(at(zxid));
+        let mut facts = self.reached.range(of_zxid(zxid));
         facts.next().map_or(0, |fact| fact.version)
     }
 
@@ -183,7 +159,7 @@ impl Lists {
         let from = self.low(low);
         let known = self.sent.iter().filter_map(|sent| sent.version).max()?;
         // A list without a reply may be in force, unless its connection was replaced before `low`.
-        let settled = self.exact.range(at(low)).next().map(|fact| fact.at);
+        let settled = self.exact.range(of_zxid(low)).next().map(|fact| fact.at);
         let is_open = |sent: &Sent| {
             let late = sent.until.is_some() && sent.until <= settled;
             sent.version.is_none() && !sent.refused && !late
@@ -211,7 +187,7 @@ impl Permits {
         let Place::Guarded(number) = place else {
             return None;
         };
-        let lists = self.lists.entry(number).or_insert_with(Lists::new);
+        let lists = self.lists.entry(number).or_default();
         if !lists.wild && FACTS < lists.sent.len().max(lists.reached.len()) {
             lists.wild = true;
             self.forgotten += 1;

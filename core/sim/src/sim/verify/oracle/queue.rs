@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::authors::{Authors, Known};
-use super::marks::{Mark, QUEUE, parse_item};
+use super::marks::{Mark, QUEUE, of_mark, of_number, parse_item};
 use super::sessions::Sessions;
 use super::{Verdict, broken};
 use crate::base::id::{Index, SessionId};
@@ -34,7 +34,7 @@ pub(super) struct Item {
 
 impl Keyed for Item {
     fn key(&self) -> Key<'_> {
-        key(self.number)
+        of_number(self.number)
     }
 }
 
@@ -47,23 +47,11 @@ struct Made {
 
 impl Keyed for Made {
     fn key(&self) -> Key<'_> {
-        made(self.mark)
+        of_mark(self.mark)
     }
 }
 
-const fn key(number: u64) -> Key<'static> {
-    Key {
-        first: number,
-        rest: &[],
-    }
-}
-
-/// The client's number takes the upper 32 bits, because no client makes that many calls.
-const fn made((client, tag): Mark) -> Key<'static> {
-    key((client.0 as u64) << 32 | tag)
-}
-
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct Queue {
     items: Map<Item>,
     by_mark: Map<Made>,
@@ -73,21 +61,10 @@ pub(super) struct Queue {
     pub(super) forgotten: u64,
 }
 
-impl Default for Queue {
-    fn default() -> Self {
-        Self {
-            items: Map::new(),
-            by_mark: Map::new(),
-            wild: false,
-            forgotten: 0,
-        }
-    }
-}
-
 impl Queue {
     /// A delete of this znode was sent.
     pub(super) fn deleting(&mut self, number: u64) {
-        if let Some(item) = self.items.get_mut(key(number)) {
+        if let Some(item) = self.items.get_mut(of_number(number)) {
             item.deleting = true;
         }
     }
@@ -100,7 +77,7 @@ impl Queue {
         after: Index,
         zxid: Index,
     ) -> Verdict {
-        let Some(item) = self.items.get_mut(key(number)) else {
+        let Some(item) = self.items.get_mut(of_number(number)) else {
             return Ok(());
         };
         if item.gone.is_some_and(|gone| gone <= after) {
@@ -120,7 +97,7 @@ impl Queue {
         if new.exact {
             self.in_order(&new)?;
         }
-        if let Some(item) = self.items.get_mut(key(number)) {
+        if let Some(item) = self.items.get_mut(of_number(number)) {
             if item.mark != new.mark {
                 let text = format!(
                     "item {number} was given to {:?} and to {:?}",
@@ -137,7 +114,7 @@ impl Queue {
             item.seen = item.seen.max(new.seen);
             return Ok(());
         }
-        if let Some(first) = self.by_mark.get(made(new.mark)) {
+        if let Some(first) = self.by_mark.get(of_mark(new.mark)) {
             let text = format!("{:?} made {} and {number}", new.mark, first.number);
             return broken(Invariant::ExactlyOnce, text);
         }
@@ -159,7 +136,7 @@ impl Queue {
         let low = new.number.saturating_sub(64);
         let (before, after): (Vec<&Item>, Vec<&Item>) = self
             .items
-            .range(key(low))
+            .range(of_number(low))
             .take_while(|item| item.number <= new.number + 64)
             .filter(known)
             .partition(|item| item.number < new.number);
@@ -177,8 +154,8 @@ impl Queue {
             .or(self.items.iter().next())
             .map(|item| (item.number, item.mark))
         {
-            self.items.remove(key(number));
-            self.by_mark.remove(made(mark));
+            self.items.remove(of_number(number));
+            self.by_mark.remove(of_mark(mark));
             self.forgotten += 1;
         }
     }
@@ -216,7 +193,7 @@ impl Queue {
             shown.push(number);
             // The reply to the create says whether the znode belongs to a session.
             let owner = SessionId(0);
-            if let Some(item) = self.items.get(key(number)) {
+            if let Some(item) = self.items.get(of_number(number)) {
                 if item.exact && zxid < item.born {
                     let text = format!("{name} made at {} is listed at {zxid}", item.born);
                     return broken(Invariant::NoLostWrite, text);
@@ -271,7 +248,7 @@ impl Queue {
             vanished.push(number);
         }
         for number in vanished {
-            if let Some(item) = self.items.get_mut(key(number)) {
+            if let Some(item) = self.items.get_mut(of_number(number)) {
                 item.gone = Some(zxid);
             }
         }

@@ -6,7 +6,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 
-use super::marks::{Mark, Place};
+use super::marks::{Mark, Place, of_zxid};
 use super::{Verdict, broken};
 use crate::base::id::Index;
 use crate::base::map::{Item, Key, Map};
@@ -34,21 +34,13 @@ struct Fact {
     until: Index,
 }
 
-/// The latest change comes first, because lookups want the latest one up to some zxid.
 impl Item for Fact {
     fn key(&self) -> Key<'_> {
-        key(self.at)
+        of_zxid(self.at)
     }
 }
 
-const fn key(at: Index) -> Key<'static> {
-    Key {
-        first: u64::MAX - at.0,
-        rest: &[],
-    }
-}
-
-#[derive(Clone)]
+#[derive(Clone, Default)]
 struct History {
     facts: Map<Fact>,
     /// Changes before this zxid are not kept.
@@ -63,19 +55,9 @@ struct History {
 }
 
 impl History {
-    fn new() -> Self {
-        Self {
-            facts: Map::new(),
-            kept_from: Index(0),
-            deleted: None,
-            writes: 0,
-            wild: false,
-        }
-    }
-
     /// The latest known change up to a zxid.
     fn newest(&self, zxid: Index) -> Option<Fact> {
-        self.facts.range(key(zxid)).next().copied()
+        self.facts.range(of_zxid(zxid)).next().copied()
     }
 
     /// Keeps a change. Returns whether the oldest one was dropped for it.
@@ -90,7 +72,7 @@ impl History {
         let newer = self.facts.iter().take(CHANGES).last().copied();
         let oldest = self.facts.iter().last().map(|fact| fact.at);
         if let (Some(newer), Some(oldest)) = (newer, oldest) {
-            self.facts.remove(key(oldest));
+            self.facts.remove(of_zxid(oldest));
             self.kept_from = newer.at;
         }
         true
@@ -106,7 +88,7 @@ pub(super) struct Znodes {
 
 impl Znodes {
     fn of(&mut self, place: Place) -> &mut History {
-        self.histories.entry(place).or_insert_with(History::new)
+        self.histories.entry(place).or_default()
     }
 
     /// A write was sent.
@@ -127,7 +109,7 @@ impl Znodes {
     /// Whether the znode surely existed at or before a zxid.
     pub(super) fn was_there(&self, place: Place, zxid: Index) -> bool {
         self.histories.get(&place).is_some_and(|history| {
-            let mut facts = history.facts.range(key(zxid));
+            let mut facts = history.facts.range(of_zxid(zxid));
             !history.wild && facts.any(|fact| fact.state != State::Gone)
         })
     }
@@ -201,7 +183,7 @@ impl Znodes {
                 ));
             }
         }
-        match history.facts.get_mut(key(changed)) {
+        match history.facts.get_mut(of_zxid(changed)) {
             Some(fact) => {
                 fact.until = fact.until.max(zxid);
                 merge(place, changed, &mut fact.state, state)?;
@@ -241,7 +223,7 @@ impl Znodes {
                 ));
             }
         }
-        if history.facts.get(key(zxid)).is_none() {
+        if history.facts.get(of_zxid(zxid)).is_none() {
             let forgot = history.learn(Fact {
                 at: zxid,
                 state: State::Gone,

@@ -16,7 +16,7 @@ use crate::request::{
 };
 use crate::sim::Invariant;
 use crate::sim::requests::read;
-use crate::sim::verify::oracle::{EXPIRABLES, QUEUE, Verdict, broken, is_open_to_all};
+use crate::sim::verify::oracle::{EXPIRABLES, QUEUE, Verdict, below_queue, broken, is_open_to_all};
 
 /// What the client knows of a znode below the watch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -401,7 +401,7 @@ impl Watch {
     fn follow(&mut self, event: &WatchEvent) -> Verdict {
         let WatchEvent { kind, path, zxid } = event;
         let wrong = |what: &str| wrong(event, what);
-        if !is_followed(path) && name_in_queue(path).is_none() {
+        if !is_followed(path) && below_queue(path).is_none() {
             return Ok(());
         }
         let before = self.znodes.get(path).copied();
@@ -427,7 +427,7 @@ impl Watch {
                 version: Some(0),
             },
         };
-        if let Some(name) = name_in_queue(path) {
+        if let Some(name) = below_queue(path) {
             // Of znodes in the queue, only the names are followed.
             if let Some(names) = &mut self.names {
                 let news = match now {
@@ -554,11 +554,6 @@ fn wrong(event: &WatchEvent, what: &str) -> Verdict {
 /// Whether the state of a znode is followed. Znodes that not every client may read are left out, and those
 /// that come and go without end.
 fn is_followed(path: &str) -> bool {
-    let endless =
-        path.starts_with(EXPIRABLES) && path != EXPIRABLES || name_in_queue(path).is_some();
+    let endless = path.starts_with(EXPIRABLES) && path != EXPIRABLES || below_queue(path).is_some();
     is_open_to_all(path) && !endless
-}
-
-fn name_in_queue(path: &str) -> Option<&str> {
-    path.strip_prefix(QUEUE)?.strip_prefix('/')
 }
