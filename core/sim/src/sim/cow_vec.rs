@@ -127,6 +127,13 @@ impl<T: Clone, const CHUNK: u64> CowVec<T, CHUNK> {
         self.first = number;
     }
 
+    /// Removes all items but the last `most`. Returns whether there were more.
+    pub(crate) fn keep_last(&mut self, most: u64) -> bool {
+        let has_more = most < self.next - self.first;
+        self.drop_before(self.next.saturating_sub(most));
+        has_more
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
         let skip = (self.first - self.origin) as usize;
         self.chunks.iter().flat_map(|chunk| chunk.iter()).skip(skip)

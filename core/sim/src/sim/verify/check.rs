@@ -280,9 +280,7 @@ impl Checker {
             }
             _ => {}
         }
-        if KEPT < self.digests.next() - self.digests.first() {
-            self.digests.drop_before(self.digests.next() - KEPT);
-        }
+        self.digests.keep_last(KEPT);
     }
 
     /// A leader whose disk has stopped answering steps down in time.

@@ -482,9 +482,7 @@ impl Client {
                 invoked: context.now,
                 end: None,
             });
-            if HISTORY < self.calls.next() - self.calls.first() {
-                self.calls.drop_before(self.calls.next() - HISTORY);
-            }
+            self.calls.keep_last(HISTORY);
             context.events.push(ClientEvent::Called {
                 tag,
                 request: plain.clone(),

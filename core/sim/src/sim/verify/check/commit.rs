@@ -91,9 +91,7 @@ impl Checker {
                 self.configurations.insert(Index(index), members.clone());
             }
         }
-        if KEPT < self.committed.next() - self.committed.first() {
-            self.committed.drop_before(self.committed.next() - KEPT);
-        }
+        self.committed.keep_last(KEPT);
         true
     }
 

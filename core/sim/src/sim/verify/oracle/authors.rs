@@ -66,10 +66,7 @@ impl Authors {
     pub(super) fn send(&mut self, client: ClientId, sent: Sent) {
         let all = self.sent.entry(client).or_insert_with(|| CowVec::new(0));
         all.push(sent);
-        if WRITES < all.next() - all.first() {
-            all.drop_before(all.next() - WRITES);
-            self.forgotten += 1;
-        }
+        self.forgotten += u64::from(all.keep_last(WRITES));
     }
 
     pub(super) fn known(&self, (client, tag): Mark) -> Known<'_> {
