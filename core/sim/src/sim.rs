@@ -242,12 +242,11 @@ impl Sim {
 
     /// Executes exactly one event. Returns false if there is none.
     pub fn step_event(&mut self) -> bool {
-        let next = self.next_due();
-        let is_some = next.is_some();
-        if let Some((time, due)) = next {
-            self.happen(time, due);
-        }
-        is_some
+        let Some((time, due)) = self.next_due() else {
+            return false;
+        };
+        self.happen(time, due);
+        true
     }
 
     fn happen(&mut self, time: Time, due: Due) {
@@ -356,7 +355,7 @@ impl Sim {
     /// The state of a member's disk, which outlives the member's process.
     #[must_use]
     pub fn disk(&self, id: NodeId) -> Option<DiskView> {
-        Some(self.member(id)?.disk_view())
+        Some(self.member(id)?.disk.view())
     }
 
     /// All messages under way, in the order in which they were sent.
@@ -519,32 +518,25 @@ impl Sim {
     }
 
     fn deliver(&mut self, flight: Flight) {
+        if let End::Node(id) = flight.to
+            && self.member(id).is_none_or(|member| !member.is_up())
+        {
+            if let (&Cargo::Open { conn }, End::Client(client)) = (&flight.cargo, flight.from) {
+                let end = Cargo::End { conn, reason: None };
+                self.net.member_sends(self.now, id, client, end);
+            }
+            return self.lost(flight, LossReason::Down);
+        }
+        self.note(|| SimEventKind::Delivered {
+            flight: flight.id,
+            from: flight.from,
+            to: flight.to,
+            sent: flight.sent,
+            cargo: flight.cargo.clone(),
+        });
         match flight.to {
-            End::Node(id) if self.member(id).is_none_or(|member| !member.is_up()) => {
-                if let (&Cargo::Open { conn }, End::Client(client)) = (&flight.cargo, flight.from) {
-                    let end = Cargo::End { conn, reason: None };
-                    self.net.member_sends(self.now, id, client, end);
-                }
-                self.lost(flight, LossReason::Down);
-            }
-            End::Node(id) => {
-                self.note(|| SimEventKind::Delivered {
-                    flight: flight.id,
-                    from: flight.from,
-                    to: flight.to,
-                    sent: flight.sent,
-                    cargo: flight.cargo.clone(),
-                });
-                self.arrive_at_node(id, flight);
-            }
+            End::Node(id) => self.arrive_at_node(id, flight),
             End::Client(id) => {
-                self.note(|| SimEventKind::Delivered {
-                    flight: flight.id,
-                    from: flight.from,
-                    to: flight.to,
-                    sent: flight.sent,
-                    cargo: flight.cargo.clone(),
-                });
                 if let Cargo::End { conn, .. } = &flight.cargo {
                     self.net.forget(*conn);
                 }

@@ -42,10 +42,7 @@ impl Sim {
             Intervention::Resume(id) => self.resume(id),
             Intervention::Isolate(id) => {
                 self.net.isolate(id, true);
-                for other in self.nodes() {
-                    self.cut_off(id, other);
-                    self.cut_off(other, id);
-                }
+                self.cut_off_member(id);
             }
             Intervention::Rejoin(id) => self.net.isolate(id, false),
             Intervention::Cut { from, to } => {
@@ -211,8 +208,16 @@ impl Sim {
         self.clients.insert(id, client);
     }
 
+    /// Loses the messages under way between a member and all others.
+    pub(crate) fn cut_off_member(&mut self, id: NodeId) {
+        for other in self.nodes() {
+            self.cut_off(id, other);
+            self.cut_off(other, id);
+        }
+    }
+
     /// Loses the messages under way on a direction that went down.
-    pub(crate) fn cut_off(&mut self, from: NodeId, to: NodeId) {
+    fn cut_off(&mut self, from: NodeId, to: NodeId) {
         for flight in self.net.take_between(from, to) {
             self.lost(flight, LossReason::Cut);
         }

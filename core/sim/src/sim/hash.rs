@@ -11,13 +11,11 @@ pub(crate) const fn mix(hash: u64, value: u64) -> u64 {
 /// Adds bytes and their number to a hash.
 pub(crate) fn mix_bytes(mut hash: u64, bytes: &[u8]) -> u64 {
     hash = mix(hash, bytes.len() as u64);
-    let mut words = bytes.chunks_exact(8);
-    for word in &mut words {
-        let word = <[u8; 8]>::try_from(word).expect("chunks_exact gives 8 bytes");
-        hash = mix(hash, u64::from_le_bytes(word));
+    let (words, rest) = bytes.as_chunks::<8>();
+    for word in words {
+        hash = mix(hash, u64::from_le_bytes(*word));
     }
     let mut last = [0; 8];
-    let rest = words.remainder();
     last[..rest.len()].copy_from_slice(rest);
     mix(hash, u64::from_le_bytes(last))
 }

@@ -310,13 +310,13 @@ impl Contender {
 }
 
 impl Sim {
-    /// Adds a contender that tries the servers in this order. Returns its position.
+    /// Adds a contender that tries the servers in this order.
     pub(crate) fn add_contender(
         &mut self,
         (library, task): (Library, Task),
         servers: Vec<NodeId>,
         timeout: Span,
-    ) -> usize {
+    ) {
         let place = self.contenders.len();
         self.contenders.push(Contender {
             id: ClientId(FIRST + place as u32),
@@ -338,7 +338,6 @@ impl Sim {
             writes: 0,
             disconnects: 0,
         });
-        place
     }
 
     /// The position of the contender with this number, if there is one.

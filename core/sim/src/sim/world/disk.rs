@@ -15,7 +15,7 @@ use crate::node::{Boot, Records, SavePart, SnapshotImage};
 use crate::raft::message::{Entry, Payload, SnapshotMeta, Vote};
 use crate::sim::cow_vec::CowVec;
 use crate::sim::hash::{mix, mix_bytes};
-use crate::sim::profile::DiskProfile;
+use crate::sim::{DiskProfile, DiskView};
 
 /// Latency of a group of writes that asks for no sync, and so only reaches the page cache.
 const UNSYNCED_WRITE: Span = Span(50);
@@ -266,10 +266,6 @@ impl Disk {
         self.begin_save(now, rng);
     }
 
-    pub(crate) const fn is_frozen(&self) -> bool {
-        self.frozen
-    }
-
     /// When the oldest write was handed over that is not reported yet.
     pub(crate) fn oldest(&self) -> Option<Time> {
         self.queue
@@ -278,12 +274,17 @@ impl Disk {
             .map(|queued| queued.since)
     }
 
-    pub(crate) fn waiting(&self) -> usize {
-        self.queue.iter().filter(|queued| !queued.reported).count()
-    }
-
-    pub(crate) fn syncing_until(&self) -> Option<Time> {
-        self.syncing.map(|(_, done)| done)
+    pub(crate) fn view(&self) -> DiskView {
+        DiskView {
+            frozen: self.frozen,
+            waiting: self.queue.iter().filter(|queued| !queued.reported).count(),
+            oldest: self.oldest(),
+            syncing_until: self.syncing.map(|(_, done)| done),
+            vote: self.vote(),
+            last: self.last(),
+            snapshot: self.snapshot_last(),
+            profile: self.profile,
+        }
     }
 
     /// The vote that survives a crash at this moment.
@@ -297,7 +298,7 @@ impl Disk {
         log.max(self.snapshot_last())
     }
 
-    pub(crate) fn snapshot_last(&self) -> Index {
+    fn snapshot_last(&self) -> Index {
         self.synced
             .snapshot
             .as_ref()

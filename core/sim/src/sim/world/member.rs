@@ -20,8 +20,8 @@ use crate::raft::halt::Halt;
 use crate::sim::hash::mix;
 use crate::sim::verify::monitor::Observed;
 use crate::sim::{
-    Cargo, ClientId, DiskProfile, DiskView, End, Finding, Flight, Invariant, LossReason, Sim,
-    SimEventKind, place_of,
+    Cargo, ClientId, DiskProfile, End, Finding, Flight, Invariant, LossReason, Sim, SimEventKind,
+    place_of,
 };
 use crate::trace::{DIGEST_EVERY, Step, with_bug};
 
@@ -115,20 +115,6 @@ impl Member {
             Time::NEVER
         } else {
             self.due
-        }
-    }
-
-    pub(crate) fn disk_view(&self) -> DiskView {
-        let disk = &self.disk;
-        DiskView {
-            frozen: disk.is_frozen(),
-            waiting: disk.waiting(),
-            oldest: disk.oldest(),
-            syncing_until: disk.syncing_until(),
-            vote: disk.vote(),
-            last: disk.last(),
-            snapshot: disk.snapshot_last(),
-            profile: disk.profile,
         }
     }
 
@@ -293,10 +279,7 @@ impl Sim {
         let now = self.now;
         self.kill(id, 0);
         // Connections end with the replica, so that its messages are not taken for those of the new one.
-        for other in self.nodes() {
-            self.cut_off(id, other);
-            self.cut_off(other, id);
-        }
+        self.cut_off_member(id);
         let profile = self.config.disk;
         let Some(member) = self.member_mut(id) else {
             return;
@@ -311,26 +294,23 @@ impl Sim {
 
     /// Ends a member's process, and boots the same replica on an older copy of its disk.
     pub(crate) fn put_back_disk(&mut self, id: NodeId) {
-        if !self.member(id).is_some_and(|member| member.disk.has_copy()) {
-            return;
+        if self.member(id).is_some_and(|member| member.disk.has_copy()) {
+            self.boot_on_older_disk(id, Disk::put_back);
         }
-        self.kill(id, 0);
-        let Some(member) = self.member_mut(id) else {
-            return;
-        };
-        member.forgetful = member.disk.put_back();
-        let replica = member.replica;
-        self.checker.forgot(id, replica);
-        self.boot(id);
     }
 
     /// Ends a member's process, and tries to boot it with only the part of its log that was copied.
     pub(crate) fn lose_log_end(&mut self, id: NodeId) {
+        self.boot_on_older_disk(id, Disk::lose_end);
+    }
+
+    /// Ends a member's process, and boots it after `go_back`, which returns whether it has changed the disk.
+    fn boot_on_older_disk(&mut self, id: NodeId, go_back: fn(&mut Disk) -> bool) {
         self.kill(id, 0);
         let Some(member) = self.member_mut(id) else {
             return;
         };
-        member.forgetful = member.disk.lose_end();
+        member.forgetful = go_back(&mut member.disk);
         let replica = member.replica;
         self.checker.forgot(id, replica);
         self.boot(id);
