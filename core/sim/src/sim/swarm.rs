@@ -117,6 +117,11 @@ pub struct Outcome {
     pub trace: Option<Trace>,
 }
 
+/// A guarantee is broken, or a phase cannot go on for another reason.
+struct Over;
+
+type Flow = Result<(), Over>;
+
 /// What is gathered while a seed runs.
 #[derive(Default)]
 struct Gathered {
@@ -236,14 +241,19 @@ pub fn digest_of_seed(seed: u64, events: u64) -> u64 {
 /// A run with too many events counts as a failure to recover.
 fn stuck(sim: &Sim) -> Option<Failure> {
     (MOST_EVENTS <= sim.events()).then(|| {
-        let after = sim.now().since(sim.config().start);
-        Failure {
-            name: LIVENESS,
-            event: sim.events(),
-            after,
-            text: format!("{} events took {} ms", sim.events(), after.as_ms()),
-        }
+        let ms = sim.now().since(sim.config().start).as_ms();
+        not_live(sim, format!("{} events took {ms} ms", sim.events()))
     })
+}
+
+/// A failure to recover, at this moment.
+fn not_live(sim: &Sim, text: String) -> Failure {
+    Failure {
+        name: LIVENESS,
+        event: sim.events(),
+        after: sim.now().since(sim.config().start),
+        text,
+    }
 }
 
 /// The first violation of a guarantee, as a failure.

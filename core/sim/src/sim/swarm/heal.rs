@@ -7,7 +7,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::reached::count;
-use super::{Failure, Gathered, SLICE, first_violation};
+use super::{Failure, Gathered, SLICE, first_violation, not_live};
 use crate::base::id::{NodeId, SessionId};
 use crate::base::time::Span;
 use crate::node::View;
@@ -146,12 +146,7 @@ fn not_recovered(sim: &Sim, limit: Span, is_answered: bool) -> Failure {
     if !is_answered {
         text += " and the probe's write has no reply";
     }
-    Failure {
-        name: LIVENESS,
-        event: sim.events(),
-        after: sim.now().since(sim.config().start),
-        text,
-    }
+    not_live(sim, text)
 }
 
 /// Waits until expirable znodes are removed, if that does not take long. Returns the time that it took.

@@ -18,7 +18,7 @@ use self::client::Client;
 use self::link::{Link, length_of};
 use self::port::Port;
 use self::workload::Workload;
-use super::{Failure, first_violation};
+use super::{Failure, Flow, Over, first_violation};
 use crate::base::id::{Index, NodeId, Term};
 use crate::base::rng::Rng;
 use crate::base::time::Span;
@@ -47,11 +47,6 @@ const fn scaled(bytes: u64) -> usize {
 const fn per_tick(bytes_per_second: u64) -> usize {
     scaled(bytes_per_second / (1_000_000 / TICK.0))
 }
-
-/// A guarantee is broken.
-struct Over;
-
-type Flow = Result<(), Over>;
 
 /// A member's thread, and what it serves.
 struct Host {

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 
 use self::lasting::Lasting;
 use super::reached::count;
-use super::{Failure, Gathered, first_violation};
+use super::{Failure, Flow, Gathered, Over, first_violation};
 use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
@@ -37,11 +37,6 @@ const OURS: [ClientId; 2] = [ClientId(2), ClientId(3)];
 const HOLDER: usize = 0;
 const WAITER: usize = 1;
 const WRITER: usize = 2;
-
-/// A guarantee is broken, or the ordeal cannot go on for another reason.
-struct Over;
-
-type Flow = Result<(), Over>;
 
 pub(super) struct Ordeal<'a> {
     sim: &'a mut Sim,
@@ -169,10 +164,7 @@ impl<'a> Ordeal<'a> {
             voters: voters.clone(),
             learners,
         });
-        let is_done = |sim: &Sim| {
-            let members = sim.latest_configuration();
-            is_settled(sim) && members.is_some_and(|it| it.voters().eq(voters.iter().copied()))
-        };
+        let is_done = |sim: &Sim| is_settled_with(sim, &voters);
         self.demand(
             Guarantee::MajorityCommits,
             SET_UP,
@@ -329,4 +321,10 @@ fn is_settled(sim: &Sim) -> bool {
     leader.machine().members().pending().is_none()
         && leader.machine().members().settled() == leader.configuration()
         && members.all(|it| sim.is_counted_on(it.id) && sim.node(it.id).is_some_and(is_ready))
+}
+
+/// Whether the cluster is settled, and has exactly these voters.
+fn is_settled_with(sim: &Sim, voters: &[NodeId]) -> bool {
+    let members = sim.latest_configuration();
+    is_settled(sim) && members.is_some_and(|it| it.voters().eq(voters.iter().copied()))
 }

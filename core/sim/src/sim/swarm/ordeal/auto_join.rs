@@ -2,7 +2,7 @@
 
 use alloc::format;
 
-use super::{Flow, Ordeal, Over, SET_UP, TICK, is_settled};
+use super::{Flow, Ordeal, Over, SET_UP, TICK, is_settled, is_settled_with};
 use crate::base::id::{NodeId, ReplicaId};
 use crate::base::time::{Span, Time};
 use crate::members::{Member, MemberRole};
@@ -81,10 +81,7 @@ impl Ordeal<'_> {
         self.sim.apply(&Intervention::Kill(id));
         self.sim.apply(&Intervention::Restart(id));
         let voters = self.voters.clone();
-        let is_whole = |sim: &Sim| {
-            let members = sim.latest_configuration();
-            is_settled(sim) && members.is_some_and(|it| it.voters().eq(voters.iter().copied()))
-        };
+        let is_whole = |sim: &Sim| is_settled_with(sim, &voters);
         self.demand_joins(&past, "the lost disks are replaced", is_whole)
     }
 
