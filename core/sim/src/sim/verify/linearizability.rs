@@ -269,6 +269,15 @@ pub(crate) struct Start {
     pub(crate) gone: Vec<usize>,
 }
 
+impl Start {
+    /// The keys that may change without an operation: their values are not known, or can vanish.
+    fn unsteady(&self) -> BTreeSet<usize> {
+        let is_mortal = |key: &usize| self.cells[*key].is_some_and(|cell| cell.mortal);
+        let mortal = (0..self.cells.len()).filter(is_mortal);
+        self.vague.iter().copied().chain(mortal).collect()
+    }
+}
+
 /// The possible results of a history.
 pub(crate) struct Outcomes {
     /// The possible states after the history: the first, or all of them if there was room.
@@ -329,16 +338,12 @@ impl History {
                 let found = match found {
                     Err(Verdict::Broken(why)) => return Err(Failure::Broken(why)),
                     Ok(found) if found.complete || most == 1 => found,
+                    Err(_) if room != 0 => return Err(Failure::Hard(group.clone())),
                     // The groups together leave too many possible states.
-                    Ok(_) => {
+                    _ => {
                         forked.extend(group);
                         return Err(Failure::Hard(forked));
                     }
-                    Err(_) if room == 0 => {
-                        forked.extend(group);
-                        return Err(Failure::Hard(forked));
-                    }
-                    Err(_) => return Err(Failure::Hard(group.clone())),
                 };
                 forks |= 1 < found.ways.len();
                 for (way, placed) in found.ways {

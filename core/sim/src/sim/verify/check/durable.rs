@@ -152,20 +152,7 @@ impl Shadow {
 const fn stated_term(message: &Raft) -> Term {
     match message {
         Raft::PreVote { .. } | Raft::PreVoteReply { granted: true, .. } => Term(0),
-        Raft::PreVoteReply { term, .. }
-        | Raft::Vote { term, .. }
-        | Raft::VoteReply { term, .. }
-        | Raft::Append { term, .. }
-        | Raft::Appended { term, .. }
-        | Raft::Rejected { term, .. }
-        | Raft::Heartbeat { term, .. }
-        | Raft::HeartbeatReply { term, .. }
-        | Raft::SnapshotOffer { term, .. }
-        | Raft::SnapshotPull { term, .. }
-        | Raft::SnapshotPart { term, .. }
-        | Raft::TimeoutNow { term, .. }
-        | Raft::ReadIndex { term, .. }
-        | Raft::ReadIndexReply { term, .. } => *term,
+        _ => message.term(),
     }
 }
 

@@ -17,6 +17,16 @@ pub(super) fn top(path: &str) -> &str {
     &path[..end.map_or(path.len(), |end| end + 1)]
 }
 
+/// The tree that most of these paths lie in.
+pub(super) fn fullest_top<'a>(paths: impl Iterator<Item = &'a str>) -> Option<String> {
+    let mut counts: LiteMap<&str, usize> = LiteMap::new();
+    for path in paths {
+        *counts.entry(top(path)).or_default() += 1;
+    }
+    let most = counts.into_iter().max_by_key(|(_, count)| *count);
+    most.map(|(top, _)| top.into())
+}
+
 /// The path of the parent, which is empty for znodes directly below the root.
 pub(super) fn parent(path: &str) -> Option<&str> {
     Some(&path[..path.rfind('/')?])
@@ -80,14 +90,8 @@ impl Hidden {
     /// Gives trees up while there is too much to remember. Returns false if even that does not help.
     pub(super) fn fits(&mut self) -> bool {
         while STEMS < self.stems.len() {
-            let mut counts: LiteMap<&str, usize> = LiteMap::new();
-            for stem in &self.stems {
-                if parent(stem) != Some("") {
-                    *counts.entry(top(stem)).or_default() += 1;
-                }
-            }
-            let most = counts.into_iter().max_by_key(|(_, count)| *count);
-            let Some(most) = most.map(|(top, _)| String::from(top)) else {
+            let in_trees = self.stems.iter().filter(|stem| parent(stem) != Some(""));
+            let Some(most) = fullest_top(in_trees.map(String::as_str)) else {
                 return false;
             };
             self.stems

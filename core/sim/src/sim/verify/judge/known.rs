@@ -5,9 +5,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use litemap::LiteMap;
 
-use super::hidden::top;
+use super::hidden::fullest_top;
 use crate::sim::ClientId;
 
 /// Znodes that are kept of a state. Beyond that, the tree with the most znodes is given up.
@@ -41,11 +40,6 @@ impl Base {
         if self.cells.len() <= KNOWN {
             return None;
         }
-        let mut counts: LiteMap<&str, usize> = LiteMap::new();
-        for known in &self.cells {
-            *counts.entry(top(&known.path)).or_default() += 1;
-        }
-        let most = counts.into_iter().max_by_key(|(_, count)| *count);
-        most.map(|(top, _)| top.into())
+        fullest_top(self.cells.iter().map(|known| &*known.path))
     }
 }

@@ -268,7 +268,7 @@ impl Judge {
         let mut tries = 0;
         loop {
             let window = self.window(calls, ends, &skipped);
-            let outcomes = match self.search(&window, most, &mut budget) {
+            match self.search(&window, most, &mut budget) {
                 Err(Hard(tops)) => {
                     tries += 1;
                     skipped.extend(tops);
@@ -276,15 +276,15 @@ impl Judge {
                         let recorded = &window.recorder.recorded;
                         skipped.extend(recorded.tops(0..recorded.calls.len()));
                     }
-                    continue;
                 }
-                Ok(outcomes) => outcomes,
-            };
-            return Found {
-                window,
-                outcomes,
-                skipped,
-            };
+                Ok(outcomes) => {
+                    return Found {
+                        window,
+                        outcomes,
+                        skipped,
+                    };
+                }
+            }
         }
     }
 
@@ -307,13 +307,10 @@ impl Judge {
                 recorder.take(*client, call, before, until);
             }
         }
-        let mut starts = recorder.starts(&self.bases);
-        let mut count = 0;
-        while count < starts.len() {
-            let (before, others) = starts.split_at(count);
-            match before.contains(&others[0]) {
-                true => drop(starts.remove(count)),
-                false => count += 1,
+        let mut starts = Vec::new();
+        for start in recorder.starts(&self.bases) {
+            if !starts.contains(&start) {
+                starts.push(start);
             }
         }
         Window {

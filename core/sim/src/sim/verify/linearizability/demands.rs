@@ -32,10 +32,7 @@ impl Demands {
     pub(super) fn new(history: &History, start: &Start, group: &[usize]) -> Self {
         let all = || group.iter().map(|n| &history.operations[*n].what);
         let mut rising = BTreeSet::new();
-        let mut falling = start.vague.clone();
-        let cells = start.cells.iter().enumerate();
-        falling
-            .extend(cells.filter_map(|(key, cell)| cell.filter(|cell| cell.mortal).map(|_| key)));
+        let mut falling = start.unsteady();
         let mut held = BTreeMap::new();
         for what in all() {
             if let Outcome::Look { key, .. } = what {

@@ -74,9 +74,7 @@ impl Kin {
 
     /// The keys that may change. Operations that only read the same unchanging key are independent.
     pub(super) fn moving(history: &History, start: &Start) -> BTreeSet<usize> {
-        let mut moving = start.vague.clone();
-        let cells = start.cells.iter().enumerate();
-        moving.extend(cells.filter_map(|(key, cell)| cell.filter(|cell| cell.mortal).map(|_| key)));
+        let mut moving = start.unsteady();
         for operation in &history.operations {
             if let Outcome::Done(steps) | Outcome::Unknown(steps) = &operation.what {
                 let writes = steps

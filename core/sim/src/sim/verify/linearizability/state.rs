@@ -315,25 +315,22 @@ impl<'a> State<'a> {
             let kind = if cell.mortal { 5 } else { 1 };
             [kind, key as u64, cell.value, cell.version]
         };
-        if let Some(cell) = cell {
-            if let Some(old) = self.cells.insert(key, cell) {
-                self.mix_in(part(old));
-            }
+        let old = match cell {
+            Some(cell) => self.cells.insert(key, cell),
+            None => self.cells.remove(&key),
+        };
+        for cell in old.into_iter().chain(cell) {
             self.mix_in(part(cell));
-        } else if let Some(old) = self.cells.remove(&key) {
-            self.mix_in(part(old));
         }
     }
 
     fn count(&mut self, parent: usize, number: Option<u64>) {
-        let part = |number: u64| [2, parent as u64, number, 0];
-        if let Some(number) = number {
-            if let Some(old) = self.counters.insert(parent, number) {
-                self.mix_in(part(old));
-            }
-            self.mix_in(part(number));
-        } else if let Some(old) = self.counters.remove(&parent) {
-            self.mix_in(part(old));
+        let old = match number {
+            Some(number) => self.counters.insert(parent, number),
+            None => self.counters.remove(&parent),
+        };
+        for number in old.into_iter().chain(number) {
+            self.mix_in([2, parent as u64, number, 0]);
         }
     }
 
