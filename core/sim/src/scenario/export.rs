@@ -9,10 +9,12 @@ use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::IntoIter;
+use core::iter::Peekable;
 
 use super::record::Record;
+use super::write;
 use crate::base::time::Time;
-use crate::sim::{Event, Flight, FlightId, Sim, SimEventKind, TimedIntervention};
+use crate::sim::{Event, Flight, FlightId, Intervention, Sim, SimEventKind, TimedIntervention};
 
 /// The format of an exported run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,8 +40,7 @@ trait Writer {
 /// An export under way.
 pub struct Export {
     sim: Sim,
-    interventions: IntoIter<TimedIntervention>,
-    next: Option<TimedIntervention>,
+    interventions: Peekable<IntoIter<TimedIntervention>>,
     event: u64,
     time: Time,
     /// The message that was sent last.
@@ -53,8 +54,6 @@ impl Export {
     pub fn new(kind: Kind, record: Record) -> Self {
         let mut sim = Sim::new(record.config, record.seed);
         sim.take_log();
-        let mut interventions = record.deeds.into_iter();
-        let next = interventions.next();
         let writer: Box<dyn Writer> = match kind {
             Kind::Perfetto => Box::new(perfetto::Perfetto::new(&sim)),
             Kind::ShiViz => Box::<shiviz::ShiViz>::default(),
@@ -62,8 +61,7 @@ impl Export {
         };
         let mut export = Self {
             sim,
-            interventions,
-            next,
+            interventions: record.deeds.into_iter().peekable(),
             event: record.event,
             time: record.time,
             last: FlightId(0),
@@ -76,15 +74,15 @@ impl Export {
     /// Executes at most this many events. Returns true at the end of the run.
     pub fn advance(&mut self, events: u64) -> bool {
         for _ in 0..events {
-            let due = self.next.as_ref().map_or(self.event, |next| next.event);
+            let next = self.interventions.peek();
+            let due = next.map_or(self.event, |next| next.event);
             if self.sim.events() < due {
                 if !self.sim.step_event() {
                     return true;
                 }
-            } else if let Some(next) = self.next.take() {
+            } else if let Some(next) = self.interventions.next() {
                 self.sim.run_to(next.event, next.time);
                 self.sim.apply(&next.intervention);
-                self.next = self.interventions.next();
             } else {
                 self.sim.run_to(self.event, self.time);
                 return true;
@@ -125,6 +123,11 @@ impl Export {
             self.last = self.last.max(flight.id);
         }
     }
+}
+
+/// An intervention in the words of scripts, if they have some for it.
+fn described(intervention: &Intervention) -> String {
+    write::intervention(intervention).unwrap_or_else(|| format!("{intervention:?}"))
 }
 
 /// Writes a run as a Rust test, which plays the run and compares its digest.

@@ -365,11 +365,14 @@ pub fn cargo(cargo: &Cargo) -> String {
 /// The way of a message, such as `1->2`.
 #[must_use]
 pub fn ends(from: End, to: End) -> String {
-    let end = |end| match end {
+    format!("{}->{}", end_name(from), end_name(to))
+}
+
+pub(super) fn end_name(end: End) -> String {
+    match end {
         End::Node(id) => id.to_string(),
         End::Client(id) => client_name(id),
-    };
-    format!("{}->{}", end(from), end(to))
+    }
 }
 
 /// A client's name: a letter if a script opened the client, otherwise its number.

@@ -8,11 +8,10 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
-use super::Writer;
+use super::{Writer, described};
 use crate::base::time::Time;
 use crate::raft::note::Role;
-use crate::scenario::format::{cargo, client_name, role_name};
-use crate::scenario::write;
+use crate::scenario::format::{cargo, end_name, role_name};
 use crate::sim::{Cargo, End, Event, Flight, FlightId, Sim, SimEventKind};
 
 /// The height of a row, the width of a lane, and the room at the left.
@@ -185,9 +184,7 @@ impl Writer for Lanes {
                 ..
             } => (flight, *from, *to, cargo, Some(*at_per_mille)),
             SimEventKind::Intervened(intervention) => {
-                let said = write::intervention(intervention)
-                    .unwrap_or_else(|| format!("{intervention:?}"));
-                return self.across("intervention", &said, event.time);
+                return self.across("intervention", &described(intervention), event.time);
             }
             SimEventKind::Violated(broken) => {
                 return self.across("bad", &broken.seen.to_string(), event.time);
@@ -211,7 +208,7 @@ impl Writer for Lanes {
             sim.digest()
         );
         for (place, host) in self.hosts.iter().enumerate() {
-            let (x, name) = (LEFT + LANE * place as u64, name(*host));
+            let (x, name) = (LEFT + LANE * place as u64, end_name(*host));
             let _ = writeln!(
                 all,
                 "<path class=\"lane\" d=\"M{x} {TOP}V{height}\"/><text class=\"name\" x=\"{x}\" y=\"24\">{name}</text>"
@@ -225,13 +222,6 @@ impl Writer for Lanes {
 
 fn y(row: u64) -> u64 {
     TOP + ROW * row
-}
-
-fn name(end: End) -> String {
-    match end {
-        End::Node(id) => format!("{id}"),
-        End::Client(client) => client_name(client),
-    }
 }
 
 fn escaped(text: &str) -> String {

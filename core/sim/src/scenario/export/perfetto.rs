@@ -7,10 +7,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
-use super::Writer;
+use super::{Writer, described};
 use crate::base::time::Time;
 use crate::scenario::format::{cargo, client_name, role_name, sentence};
-use crate::scenario::write;
 use crate::sim::{Cargo, ClientEvent, End, Event, Flight, FlightId, Sim, SimEventKind};
 
 /// The rows of a member.
@@ -183,21 +182,17 @@ impl Writer for Perfetto {
                 self.instant(&format!("synced to write {}", write.0), node.0, DISK, at);
             }
             SimEventKind::Intervened(intervention) => {
-                let text = write::intervention(intervention)
-                    .unwrap_or_else(|| format!("{intervention:?}"));
-                self.instant(&text, INTERVENTIONS, ROLE, at);
+                self.instant(&described(intervention), INTERVENTIONS, ROLE, at);
             }
-            SimEventKind::Client { client, event } => {
+            what @ SimEventKind::Client { client, event } => {
                 let process = self.process(End::Client(*client));
                 let (phase, tag, name) = match event {
-                    ClientEvent::Called { tag, .. } => {
-                        ('b', tag, sentence(&wrap(*client, event), true))
-                    }
+                    ClientEvent::Called { tag, .. } => ('b', tag, sentence(what, true)),
                     ClientEvent::Returned { tag, .. } | ClientEvent::Unknown { tag } => {
                         ('e', tag, None)
                     }
                     _ => {
-                        if let Some(text) = sentence(&wrap(*client, event), true) {
+                        if let Some(text) = sentence(what, true) {
                             self.instant(&text, process, ROLE, at);
                         }
                         return;
@@ -234,13 +229,6 @@ impl Writer for Perfetto {
             sim.digest()
         );
         text
-    }
-}
-
-fn wrap(client: crate::sim::ClientId, event: &ClientEvent) -> SimEventKind {
-    SimEventKind::Client {
-        client,
-        event: event.clone(),
     }
 }
 
