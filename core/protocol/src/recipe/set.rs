@@ -273,22 +273,43 @@ struct One {
     state: State,
 }
 
-/// Declares the state of each kind of recipe: its type, the method that gets it, and the variant of its events.
+/// The path of a recipe, and the kind if it is a lock. A set has one recipe of each type at an address.
+type Address<'a> = (&'a str, Option<Kind>);
+
+/// A type of recipe that a set can run.
+trait Runnable: Recipe {
+    fn into_state(self) -> State;
+    /// The recipe in this state, if it is of this type.
+    fn of(state: &mut State) -> Option<&mut Self>;
+    fn event(path: String, told: Self::Told) -> RecipeEvent;
+}
+
+/// Declares the state of each kind of recipe: its type, and the variant of its events.
 macro_rules! kinds {
-    ($($kind:ident($recipe:ty), $get:ident, $told:ident;)*) => {
+    ($($kind:ident($recipe:ty),  $told:ident;)*) => {
         #[derive(Clone, PartialEq, Eq, Debug)]
         enum State {
             $($kind($recipe),)*
         }
 
-        impl State {
-            $(fn $get(&mut self) -> Option<&mut $recipe> {
-                match self {
-                    Self::$kind(one) => Some(one),
+        $(impl Runnable for $recipe {
+            fn into_state(self) -> State {
+                State::$kind(self)
+            }
+
+            fn of(state: &mut State) -> Option<&mut Self> {
+                match state {
+                    State::$kind(one) => Some(one),
                     _ => None,
                 }
-            })*
+            }
 
+            fn event(path: String, told: Self::Told) -> RecipeEvent {
+                RecipeEvent::$told { path, told }
+            }
+        })*
+
+        impl State {
             fn standing(&self) -> (RecipeKind, RecipeStatus) {
                 match self {
                     $(Self::$kind(one) => (RecipeKind::$kind, one.standing()),)*
@@ -298,14 +319,9 @@ macro_rules! kinds {
 
         impl One {
             fn handle(&mut self, place: usize, event: &Event, output: &mut RecipeOutput) {
-                let path = &self.path;
                 match &mut self.state {
                     $(State::$kind(one) => {
-                        let told = |told| {
-                            let path = path.clone();
-                            RecipeEvent::$told { path, told }
-                        };
-                        run(output, place, one, told, |one, out| one.handle(event, out));
+                        run(output, place, &self.path, one, |one, out| one.handle(event, out));
                     })*
                 }
             }
@@ -314,17 +330,17 @@ macro_rules! kinds {
 }
 
 kinds! {
-    Lock(Lock), lock, Lock;
-    Election(Election), election, Election;
-    Producer(Producer), producer, Put;
-    Consumer(Consumer), consumer, Take;
-    Member(Member), member, Member;
-    Roll(GroupWatcher), roll, Roll;
-    Barrier(DoubleBarrier), barrier, Barrier;
-    Counter(Counter), counter, Counter;
-    Reader(Reader), reader, Read;
-    Writer(Writer), writer, Changed;
-    Directory(Directory), directory, Directory;
+    Lock(Lock), Lock;
+    Election(Election), Election;
+    Producer(Producer), Put;
+    Consumer(Consumer), Take;
+    Member(Member), Member;
+    Roll(GroupWatcher), Roll;
+    Barrier(DoubleBarrier), Barrier;
+    Counter(Counter), Counter;
+    Reader(Reader), Read;
+    Writer(Writer), Changed;
+    Directory(Directory), Directory;
 }
 
 /// The recipes of one client.
@@ -345,18 +361,19 @@ pub struct RecipeOutput {
 }
 
 /// Calls a recipe and collects its output.
-fn run<R: Recipe>(
+fn run<R: Runnable>(
     output: &mut RecipeOutput,
     place: usize,
+    path: &str,
     recipe: &mut R,
-    told: impl FnMut(R::Told) -> RecipeEvent,
     act: impl FnOnce(&mut R, &mut Out<R::Told>),
 ) {
     let mut out = Out::default();
     act(recipe, &mut out);
     let requests = out.requests.into_iter().map(|request| (place, request));
     output.requests.extend(requests);
-    output.told.extend(out.told.into_iter().map(told));
+    let event = |told| R::event(path.into(), told);
+    output.told.extend(out.told.into_iter().map(event));
 }
 
 impl RecipeSet {
@@ -371,105 +388,62 @@ impl RecipeSet {
     ) {
         let path = command.path();
         let data = || Bytes::copy_from_slice(name.as_bytes());
-        let own = || path.into();
+        let at = match *command {
+            RecipeCommand::Lock { kind, .. } | RecipeCommand::Unlock { kind, .. } => {
+                (path, Some(kind))
+            }
+            _ => (path, None),
+        };
         match *command {
             RecipeCommand::Lock { kind, .. } => {
-                let new = State::Lock(Lock::new(path, kind, unique, data()));
-                let place = self.place(path, Some(kind), State::lock, new);
-                let told = |told| RecipeEvent::Lock { path: own(), told };
-                self.act(place, State::lock, output, told, Lock::acquire);
+                self.start(at, Lock::new(path, kind, unique, data()));
+                self.act(at, output, Lock::acquire);
             }
-            RecipeCommand::Unlock { kind, .. } => {
-                let place = self.find(path, Some(kind), State::lock);
-                let told = |told| RecipeEvent::Lock { path: own(), told };
-                self.act(place, State::lock, output, told, Lock::release);
-            }
+            RecipeCommand::Unlock { .. } => self.act(at, output, Lock::release),
             RecipeCommand::Stand { .. } => {
-                let new = State::Election(Election::new(path, unique, name.into()));
-                let place = self.place(path, None, State::election, new);
-                let told = |told| RecipeEvent::Election { path: own(), told };
-                self.act(place, State::election, output, told, Election::stand);
+                self.start(at, Election::new(path, unique, name.into()));
+                self.act(at, output, Election::stand);
             }
-            RecipeCommand::Withdraw { .. } => {
-                let place = self.find(path, None, State::election);
-                let told = |told| RecipeEvent::Election { path: own(), told };
-                self.act(place, State::election, output, told, Election::withdraw);
-            }
+            RecipeCommand::Withdraw { .. } => self.act(at, output, Election::withdraw),
             RecipeCommand::Put {
                 priority,
                 ref value,
                 ..
             } => {
-                let new = State::Producer(Producer::new(path));
-                let place = self.place(path, None, State::producer, new);
-                let told = |told| RecipeEvent::Put { path: own(), told };
                 let value = Bytes::copy_from_slice(value.as_bytes());
-                self.act(place, State::producer, output, told, |one, out| {
-                    one.put(priority, value, out);
-                });
+                self.start(at, Producer::new(path));
+                self.act::<Producer>(at, output, |one, out| one.put(priority, value, out));
             }
             RecipeCommand::Take { .. } => {
-                let new = State::Consumer(Consumer::new(path, name));
-                let place = self.place(path, None, State::consumer, new);
-                let told = |told| RecipeEvent::Take { path: own(), told };
-                self.act(place, State::consumer, output, told, Consumer::take);
+                self.start(at, Consumer::new(path, name));
+                self.act(at, output, Consumer::take);
             }
-            RecipeCommand::Finish { .. } => {
-                let place = self.find(path, None, State::consumer);
-                let told = |told| RecipeEvent::Take { path: own(), told };
-                self.act(place, State::consumer, output, told, Consumer::finish);
-            }
-            RecipeCommand::GiveBack { .. } => {
-                let place = self.find(path, None, State::consumer);
-                let told = |told| RecipeEvent::Take { path: own(), told };
-                self.act(place, State::consumer, output, told, Consumer::give_back);
-            }
+            RecipeCommand::Finish { .. } => self.act(at, output, Consumer::finish),
+            RecipeCommand::GiveBack { .. } => self.act(at, output, Consumer::give_back),
             RecipeCommand::Join { .. } => {
-                let new = State::Member(Member::new(path, unique, data()));
-                let place = self.place(path, None, State::member, new);
-                let told = |told| RecipeEvent::Member { path: own(), told };
-                self.act(place, State::member, output, told, Member::join);
+                self.start(at, Member::new(path, unique, data()));
+                self.act(at, output, Member::join);
             }
-            RecipeCommand::Leave { .. } => {
-                let place = self.find(path, None, State::member);
-                let told = |told| RecipeEvent::Member { path: own(), told };
-                self.act(place, State::member, output, told, Member::leave);
-            }
+            RecipeCommand::Leave { .. } => self.act(at, output, Member::leave),
             RecipeCommand::Call { .. } => {
-                let place = self.place(
-                    path,
-                    None,
-                    State::roll,
-                    State::Roll(GroupWatcher::new(path)),
-                );
-                let told = |told| RecipeEvent::Roll { path: own(), told };
-                self.act(place, State::roll, output, told, GroupWatcher::call);
+                self.start(at, GroupWatcher::new(path));
+                self.act(at, output, GroupWatcher::call);
             }
             RecipeCommand::Enter { parties, .. } => {
                 let barrier = DoubleBarrier::new(path, parties as usize, unique, data());
-                let place = self.place(path, None, State::barrier, State::Barrier(barrier));
-                let told = |told| RecipeEvent::Barrier { path: own(), told };
-                self.act(place, State::barrier, output, told, DoubleBarrier::enter);
+                self.start(at, barrier);
+                self.act(at, output, DoubleBarrier::enter);
             }
-            RecipeCommand::Exit { .. } => {
-                let place = self.find(path, None, State::barrier);
-                let told = |told| RecipeEvent::Barrier { path: own(), told };
-                self.act(place, State::barrier, output, told, DoubleBarrier::leave);
-            }
+            RecipeCommand::Exit { .. } => self.act(at, output, DoubleBarrier::leave),
             RecipeCommand::Read { .. } => {
-                let new = State::Reader(Reader::new(path));
-                let place = self.place(path, None, State::reader, new);
-                let told = |told| RecipeEvent::Read { path: own(), told };
-                self.act(place, State::reader, output, told, Reader::read);
+                self.start(at, Reader::new(path));
+                self.act(at, output, Reader::read);
             }
             RecipeCommand::Change {
                 version,
                 ref values,
                 ..
             } => {
-                let new = State::Writer(Writer::new(path, unique));
-                let place = self.place(path, None, State::writer, new);
-                let told = |told| RecipeEvent::Changed { path: own(), told };
                 let bytes = |value: &String| Bytes::copy_from_slice(value.as_bytes());
                 let values = values.iter();
                 let values = values.map(|(key, value)| (key.clone(), value.as_ref().map(bytes)));
@@ -477,23 +451,16 @@ impl RecipeSet {
                     version,
                     values: values.collect(),
                 };
-                self.act(place, State::writer, output, told, |one, out| {
-                    one.update(update, out);
-                });
+                self.start(at, Writer::new(path, unique));
+                self.act::<Writer>(at, output, |one, out| one.update(update, out));
             }
             RecipeCommand::Look { .. } => {
-                let new = State::Directory(Directory::new(path));
-                let place = self.place(path, None, State::directory, new);
-                let told = |told| RecipeEvent::Directory { path: own(), told };
-                self.act(place, State::directory, output, told, Directory::look);
+                self.start(at, Directory::new(path));
+                self.act(at, output, Directory::look);
             }
             RecipeCommand::Add { number, .. } => {
-                let new = State::Counter(Counter::new(path));
-                let place = self.place(path, None, State::counter, new);
-                let told = |told| RecipeEvent::Counter { path: own(), told };
-                self.act(place, State::counter, output, told, |one, out| {
-                    one.add(number, out);
-                });
+                self.start(at, Counter::new(path));
+                self.act::<Counter>(at, output, |one, out| one.add(number, out));
             }
         }
     }
@@ -564,50 +531,30 @@ impl RecipeSet {
         })
     }
 
-    fn find<R>(
-        &mut self,
-        path: &str,
-        kind: Option<Kind>,
-        get: fn(&mut State) -> Option<&mut R>,
-    ) -> Option<usize> {
-        self.recipes
-            .iter_mut()
-            .position(|one| one.path == path && one.kind == kind && get(&mut one.state).is_some())
+    /// The recipe of this type at an address, and its place.
+    fn find<R: Runnable>(&mut self, (path, kind): Address<'_>) -> Option<(usize, &mut R)> {
+        let all = self.recipes.iter_mut().enumerate();
+        let mut there = all.filter(|(_, one)| one.path == path && one.kind == kind);
+        there.find_map(|(place, one)| Some((place, R::of(&mut one.state)?)))
     }
 
-    /// The place of a recipe, which is added if there is none.
-    fn place<R>(
-        &mut self,
-        path: &str,
-        kind: Option<Kind>,
-        get: fn(&mut State) -> Option<&mut R>,
-        new: State,
-    ) -> Option<usize> {
-        let found = self.find(path, kind, get);
-        if found.is_none() {
-            let path = path.into();
-            self.recipes.push(One {
-                path,
-                kind,
-                state: new,
-            });
+    /// Adds a recipe, unless there is one of its type at the address.
+    fn start<R: Runnable>(&mut self, (path, kind): Address<'_>, new: R) {
+        if self.find::<R>((path, kind)).is_none() {
+            let (path, state) = (path.into(), new.into_state());
+            self.recipes.push(One { path, kind, state });
         }
-        found.or(Some(self.recipes.len() - 1))
     }
 
-    fn act<R: Recipe>(
+    /// Calls the recipe at an address, if there is one.
+    fn act<R: Runnable>(
         &mut self,
-        place: Option<usize>,
-        get: fn(&mut State) -> Option<&mut R>,
+        (path, kind): Address<'_>,
         output: &mut RecipeOutput,
-        told: impl FnMut(R::Told) -> RecipeEvent,
         act: impl FnOnce(&mut R, &mut Out<R::Told>),
     ) {
-        if let Some(place) = place
-            && let Some(one) = self.recipes.get_mut(place)
-            && let Some(recipe) = get(&mut one.state)
-        {
-            run(output, place, recipe, told, act);
+        if let Some((place, recipe)) = self.find((path, kind)) {
+            run(output, place, path, recipe, act);
         }
     }
 }
