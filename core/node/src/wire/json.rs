@@ -499,16 +499,7 @@ fn op(fields: &mut Fields) -> Result<Op, String> {
             path: path(fields)?,
             data: fields.data.take().map(|data| data.0),
             acl: fields.acl.take().unwrap_or_else(|| vec![Acl::open()]),
-            mode: match fields.mode.take().unwrap_or(Mode::Persistent) {
-                Mode::Persistent => CreateMode::Persistent,
-                Mode::Ephemeral => CreateMode::Ephemeral,
-                Mode::PersistentSequential => CreateMode::PersistentSequential,
-                Mode::EphemeralSequential => CreateMode::EphemeralSequential,
-                Mode::Container => CreateMode::Container,
-                Mode::Ttl => CreateMode::Ttl { ms: ttl(fields)? },
-                Mode::TtlSequential => CreateMode::TtlSequential { ms: ttl(fields)? },
-                Mode::ContainerSequential => CreateMode::ContainerSequential,
-            },
+            mode: mode(fields)?,
             stat: fields.stat.take().unwrap_or(false),
         },
         Some(Verb::Delete) => Op::Delete {
@@ -587,9 +578,10 @@ fn path(fields: &mut Fields) -> Result<String, String> {
         .ok_or_else(|| "this op needs a path".into())
 }
 
-fn ttl(fields: &mut Fields) -> Result<u64, String> {
-    let wanted = || "this mode needs ttl_ms".into();
-    fields.ttl_ms.take().ok_or_else(wanted)
+fn mode(fields: &mut Fields) -> Result<CreateMode, &'static str> {
+    let mode = fields.mode.take().unwrap_or(Mode::Persistent);
+    mode.read(&mut fields.ttl_ms)
+        .ok_or("this mode needs ttl_ms")
 }
 
 fn version(fields: &mut Fields) -> i32 {
@@ -636,26 +628,17 @@ fn op_fields(op: &Op) -> Fields {
             acl,
             mode,
             stat,
-        } => Fields {
-            data: data.clone().map(Data),
-            acl: (*acl != [Acl::open()]).then(|| acl.clone()),
-            mode: match mode {
-                CreateMode::Persistent => None,
-                CreateMode::Ephemeral => Some(Mode::Ephemeral),
-                CreateMode::PersistentSequential => Some(Mode::PersistentSequential),
-                CreateMode::EphemeralSequential => Some(Mode::EphemeralSequential),
-                CreateMode::Container => Some(Mode::Container),
-                CreateMode::Ttl { .. } => Some(Mode::Ttl),
-                CreateMode::TtlSequential { .. } => Some(Mode::TtlSequential),
-                CreateMode::ContainerSequential => Some(Mode::ContainerSequential),
-            },
-            ttl_ms: match *mode {
-                CreateMode::Ttl { ms } | CreateMode::TtlSequential { ms } => Some(ms),
-                _ => None,
-            },
-            stat: stat.then_some(true),
-            ..of(Verb::Create, path)
-        },
+        } => {
+            let (mode, ttl_ms) = Mode::of(*mode);
+            Fields {
+                data: data.clone().map(Data),
+                acl: (*acl != [Acl::open()]).then(|| acl.clone()),
+                mode: (mode != Mode::Persistent).then_some(mode),
+                ttl_ms,
+                stat: stat.then_some(true),
+                ..of(Verb::Create, path)
+            }
+        }
         Op::Delete { path, version } => Fields {
             version: any(*version),
             ..of(Verb::Delete, path)

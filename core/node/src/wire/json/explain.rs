@@ -2,26 +2,14 @@
 
 use super::shape::{Changed, Decimal, LastChange, Mode, Status, Success};
 use crate::base::id::NodeId;
-use crate::request::{ChangeKind, ChangeRecord, CreateMode, Explained, Moment, SessionStatus};
+use crate::request::{ChangeKind, ChangeRecord, Explained, Moment, SessionStatus};
 
 /// The JSON form of a history.
 pub(super) fn success(explained: &Explained) -> Success {
     match explained {
         Explained::Znode { mode, last, since } => Success::ZnodeExplained {
-            mode: mode.map(|mode| match mode {
-                CreateMode::Persistent => Mode::Persistent,
-                CreateMode::PersistentSequential => Mode::PersistentSequential,
-                CreateMode::Ephemeral => Mode::Ephemeral,
-                CreateMode::EphemeralSequential => Mode::EphemeralSequential,
-                CreateMode::Container => Mode::Container,
-                CreateMode::ContainerSequential => Mode::ContainerSequential,
-                CreateMode::Ttl { .. } => Mode::Ttl,
-                CreateMode::TtlSequential { .. } => Mode::TtlSequential,
-            }),
-            ttl_ms: match *mode {
-                Some(CreateMode::Ttl { ms } | CreateMode::TtlSequential { ms }) => Some(ms),
-                _ => None,
-            },
+            mode: mode.map(|mode| Mode::of(mode).0),
+            ttl_ms: mode.and_then(|mode| Mode::of(mode).1),
             last: last.as_ref().map(last_change),
             since: Decimal(since.0),
         },
@@ -118,22 +106,13 @@ pub(super) fn read(good: Success) -> Option<Explained> {
     Some(match good {
         Success::ZnodeExplained {
             mode,
-            ttl_ms,
+            mut ttl_ms,
             last,
             since,
         } => Explained::Znode {
             mode: match mode {
                 None => None,
-                Some(mode) => Some(match mode {
-                    Mode::Persistent => CreateMode::Persistent,
-                    Mode::PersistentSequential => CreateMode::PersistentSequential,
-                    Mode::Ephemeral => CreateMode::Ephemeral,
-                    Mode::EphemeralSequential => CreateMode::EphemeralSequential,
-                    Mode::Container => CreateMode::Container,
-                    Mode::ContainerSequential => CreateMode::ContainerSequential,
-                    Mode::Ttl => CreateMode::Ttl { ms: ttl_ms? },
-                    Mode::TtlSequential => CreateMode::TtlSequential { ms: ttl_ms? },
-                }),
+                Some(mode) => Some(mode.read(&mut ttl_ms)?),
             },
             last: last.map(|last_change| ChangeRecord {
                 zxid: last_change.zxid.into(),

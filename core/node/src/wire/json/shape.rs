@@ -12,7 +12,7 @@ use bytes::Bytes;
 use serde::de::{Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::request::{Acl, Identity, Stat};
+use crate::request::{Acl, CreateMode, Identity, Stat};
 
 /// A request. The operation decides which other fields are allowed.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
@@ -177,6 +177,36 @@ pub(super) enum Mode {
     Ttl,
     TtlSequential,
     ContainerSequential,
+}
+
+impl Mode {
+    /// The name of a mode, and its `ttl_ms`.
+    pub(super) const fn of(mode: CreateMode) -> (Self, Option<u64>) {
+        match mode {
+            CreateMode::Persistent => (Self::Persistent, None),
+            CreateMode::Ephemeral => (Self::Ephemeral, None),
+            CreateMode::PersistentSequential => (Self::PersistentSequential, None),
+            CreateMode::EphemeralSequential => (Self::EphemeralSequential, None),
+            CreateMode::Container => (Self::Container, None),
+            CreateMode::Ttl { ms } => (Self::Ttl, Some(ms)),
+            CreateMode::TtlSequential { ms } => (Self::TtlSequential, Some(ms)),
+            CreateMode::ContainerSequential => (Self::ContainerSequential, None),
+        }
+    }
+
+    /// The opposite of `of`. Only a mode with a time to live takes `ttl_ms`, and is `None` without it.
+    pub(super) fn read(self, ttl_ms: &mut Option<u64>) -> Option<CreateMode> {
+        Some(match self {
+            Self::Persistent => CreateMode::Persistent,
+            Self::Ephemeral => CreateMode::Ephemeral,
+            Self::PersistentSequential => CreateMode::PersistentSequential,
+            Self::EphemeralSequential => CreateMode::EphemeralSequential,
+            Self::Container => CreateMode::Container,
+            Self::Ttl => CreateMode::Ttl { ms: ttl_ms.take()? },
+            Self::TtlSequential => CreateMode::TtlSequential { ms: ttl_ms.take()? },
+            Self::ContainerSequential => CreateMode::ContainerSequential,
+        })
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
