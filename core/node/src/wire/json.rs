@@ -29,8 +29,8 @@ use serde::{Deserialize, Serialize};
 use super::client::ServerFrame;
 use crate::base::id::{Index, SessionId};
 use crate::request::{
-    Acl, Change, CloseReason, Connect, CreateMode, Error, EventKind, List, Once, Op, Read,
-    ReadKind, Reconfig, Reply, Request, SetWatches, Subject, WatchEvent, WatchKind, WatchMode,
+    Acl, Change, CloseReason, Connect, CreateMode, Error, List, Once, Op, Read, ReadKind, Reconfig,
+    Reply, Request, SetWatches, Subject, WatchEvent, WatchKind, WatchMode,
 };
 
 mod answer;
@@ -142,13 +142,13 @@ pub fn encode_request(id: u64, request: &Request) -> String {
         Request::CheckWatches { path, kind } => Fields {
             op: Some(Verb::CheckWatches),
             path: Some(path.clone()),
-            kind: Some((*kind).into()),
+            kind: Some(Kind(*kind)),
             ..Fields::default()
         },
         Request::RemoveWatches { path, kind } => Fields {
             op: Some(Verb::RemoveWatches),
             path: Some(path.clone()),
-            kind: Some((*kind).into()),
+            kind: Some(Kind(*kind)),
             ..Fields::default()
         },
         Request::Once(Once {
@@ -260,12 +260,7 @@ fn refusal(id: Option<u64>, error: &str, message: &str) -> String {
 #[must_use]
 pub fn encode_event(event: &WatchEvent) -> String {
     write(&ServerText {
-        event: Some(match event.kind {
-            EventKind::NodeCreated => EventName::Created,
-            EventKind::NodeDeleted => EventName::Deleted,
-            EventKind::NodeDataChanged => EventName::DataChanged,
-            EventKind::NodeChildrenChanged => EventName::ChildrenChanged,
-        }),
+        event: Some(EventName(event.kind)),
         path: Some(event.path.clone()),
         zxid: Some(Decimal(event.zxid.0)),
         ..ServerText::default()
@@ -275,19 +270,8 @@ pub fn encode_event(event: &WatchEvent) -> String {
 /// Writes the reason for which the server closes the connection.
 #[must_use]
 pub fn encode_bye(reason: CloseReason) -> String {
-    let bye = match reason {
-        CloseReason::Closed => Bye::Closed,
-        CloseReason::Expired => Bye::Expired,
-        CloseReason::Moved => Bye::Moved,
-        CloseReason::Behind => Bye::Behind,
-        CloseReason::Leaderless => Bye::Leaderless,
-        CloseReason::SnapshotInstalled => Bye::SnapshotInstalled,
-        CloseReason::AuthFailed => Bye::AuthFailed,
-        CloseReason::ReadOnlyOver => Bye::ReadOnlyOver,
-        CloseReason::Refused => Bye::Refused,
-    };
     write(&ServerText {
-        bye: Some(bye),
+        bye: Some(Bye(reason)),
         ..ServerText::default()
     })
 }
@@ -309,29 +293,11 @@ pub fn decode_server(text: &str) -> Result<ServerFrame, JsonError> {
     };
     match said {
         ServerText {
-            event: Some(event),
+            event: Some(EventName(kind)),
             path: Some(path),
             ..
-        } => {
-            let kind = match event {
-                EventName::Created => EventKind::NodeCreated,
-                EventName::Deleted => EventKind::NodeDeleted,
-                EventName::DataChanged => EventKind::NodeDataChanged,
-                EventName::ChildrenChanged => EventKind::NodeChildrenChanged,
-            };
-            Ok(ServerFrame::Event(WatchEvent { kind, path, zxid }))
-        }
-        ServerText { bye: Some(bye), .. } => Ok(ServerFrame::Bye(match bye {
-            Bye::Closed => CloseReason::Closed,
-            Bye::Expired => CloseReason::Expired,
-            Bye::Moved => CloseReason::Moved,
-            Bye::Behind => CloseReason::Behind,
-            Bye::Leaderless => CloseReason::Leaderless,
-            Bye::SnapshotInstalled => CloseReason::SnapshotInstalled,
-            Bye::AuthFailed => CloseReason::AuthFailed,
-            Bye::ReadOnlyOver => CloseReason::ReadOnlyOver,
-            Bye::Refused => CloseReason::Refused,
-        })),
+        } => Ok(ServerFrame::Event(WatchEvent { kind, path, zxid })),
+        ServerText { bye: Some(bye), .. } => Ok(ServerFrame::Bye(bye.0)),
         ServerText {
             id: Some(id),
             result,
@@ -550,25 +516,7 @@ fn read(fields: &mut Fields) -> Result<Read, String> {
 }
 
 fn kind(fields: &mut Fields) -> WatchKind {
-    match fields.kind.take().unwrap_or(Kind::Any) {
-        Kind::Children => WatchKind::Children,
-        Kind::Data => WatchKind::Data,
-        Kind::Any => WatchKind::Any,
-        Kind::Persistent => WatchKind::Persistent,
-        Kind::Recursive => WatchKind::Recursive,
-    }
-}
-
-impl From<WatchKind> for Kind {
-    fn from(kind: WatchKind) -> Self {
-        match kind {
-            WatchKind::Children => Self::Children,
-            WatchKind::Data => Self::Data,
-            WatchKind::Any => Self::Any,
-            WatchKind::Persistent => Self::Persistent,
-            WatchKind::Recursive => Self::Recursive,
-        }
-    }
+    fields.kind.take().map_or(WatchKind::Any, |kind| kind.0)
 }
 
 fn path(fields: &mut Fields) -> Result<String, String> {

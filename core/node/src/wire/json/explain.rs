@@ -1,8 +1,8 @@
 //! The history of a znode or a session as JSON.
 
-use super::shape::{Changed, Decimal, LastChange, Mode, Status, Success};
+use super::shape::{Decimal, LastChange, Mode, Status, Success};
 use crate::base::id::NodeId;
-use crate::request::{ChangeKind, ChangeRecord, Explained, Moment, SessionStatus};
+use crate::request::{ChangeRecord, Explained, Moment, SessionStatus};
 
 /// The JSON form of a history.
 pub(super) fn success(explained: &Explained) -> Success {
@@ -19,14 +19,7 @@ pub(super) fn success(explained: &Explained) -> Success {
 
 fn last_change(record: &ChangeRecord) -> LastChange {
     LastChange {
-        what: match record.what {
-            ChangeKind::Created => Changed::Created,
-            ChangeKind::DataSet => Changed::DataSet,
-            ChangeKind::AclSet => Changed::AclSet,
-            ChangeKind::Deleted => Changed::Deleted,
-            ChangeKind::Ended => Changed::SessionEnded,
-            ChangeKind::Cleaned => Changed::Cleaned,
-        },
+        what: record.what,
         zxid: Decimal(record.zxid.0),
         at_ms: record.at_ms,
         session: Decimal(record.session.0),
@@ -117,14 +110,7 @@ pub(super) fn read(good: Success) -> Option<Explained> {
             last: last.map(|last_change| ChangeRecord {
                 zxid: last_change.zxid.into(),
                 at_ms: last_change.at_ms,
-                what: match last_change.what {
-                    Changed::Created => ChangeKind::Created,
-                    Changed::DataSet => ChangeKind::DataSet,
-                    Changed::AclSet => ChangeKind::AclSet,
-                    Changed::Deleted => ChangeKind::Deleted,
-                    Changed::SessionEnded => ChangeKind::Ended,
-                    Changed::Cleaned => ChangeKind::Cleaned,
-                },
+                what: last_change.what,
                 session: last_change.session.into(),
                 ids: last_change.ids,
             }),

@@ -12,7 +12,9 @@ use bytes::Bytes;
 use serde::de::{Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::request::{Acl, CreateMode, Identity, Stat};
+use crate::request::{
+    Acl, ChangeKind, CloseReason, CreateMode, EventKind, Identity, Stat, WatchKind,
+};
 
 /// A request. The operation decides which other fields are allowed.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
@@ -124,10 +126,14 @@ pub(super) struct Child {
     pub(super) data: Option<Data>,
 }
 
-/// The kinds of watches.
+/// The kind of a watch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Kind {
+#[serde(transparent)]
+pub(super) struct Kind(#[serde(with = "WatchKinds")] pub(super) WatchKind);
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "WatchKind", rename_all = "snake_case")]
+enum WatchKinds {
     Children,
     Data,
     Any,
@@ -348,21 +354,23 @@ pub(super) enum Success {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LastChange {
-    pub(super) what: Changed,
+    #[serde(with = "ChangeKinds")]
+    pub(super) what: ChangeKind,
     pub(super) zxid: Decimal,
     pub(super) at_ms: u64,
     pub(super) session: Decimal,
     pub(super) ids: Vec<Identity>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Changed {
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "ChangeKind", rename_all = "snake_case")]
+enum ChangeKinds {
     Created,
     DataSet,
     AclSet,
     Deleted,
-    SessionEnded,
+    #[serde(rename = "session_ended")]
+    Ended,
     Cleaned,
 }
 
@@ -377,21 +385,29 @@ pub(super) enum Status {
     Unknown,
 }
 
+/// The kind of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) enum EventName {
-    #[serde(rename = "node_created")]
-    Created,
-    #[serde(rename = "node_deleted")]
-    Deleted,
-    #[serde(rename = "node_data_changed")]
-    DataChanged,
-    #[serde(rename = "node_children_changed")]
-    ChildrenChanged,
+#[serde(transparent)]
+pub(super) struct EventName(#[serde(with = "EventKinds")] pub(super) EventKind);
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "EventKind", rename_all = "snake_case")]
+#[allow(clippy::enum_variant_names, reason = "they are those of `EventKind`")]
+enum EventKinds {
+    NodeCreated,
+    NodeDeleted,
+    NodeDataChanged,
+    NodeChildrenChanged,
 }
 
+/// The reason for closing a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Bye {
+#[serde(transparent)]
+pub(super) struct Bye(#[serde(with = "CloseReasons")] pub(super) CloseReason);
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "CloseReason", rename_all = "snake_case")]
+enum CloseReasons {
     Closed,
     Expired,
     Moved,

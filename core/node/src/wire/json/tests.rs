@@ -5,8 +5,8 @@ use bytes::Bytes;
 use super::*;
 use crate::base::id::NodeId;
 use crate::request::{
-    ChangeKind, ChangeRecord, Error, Explained, Identity, Listed, Moment, Response, SessionStatus,
-    Stat,
+    ChangeKind, ChangeRecord, Error, EventKind, Explained, Identity, Listed, Moment, Response,
+    SessionStatus, Stat,
 };
 
 /// Texts with the requests that they stand for, in both directions.
