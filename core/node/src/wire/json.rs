@@ -86,7 +86,6 @@ pub fn decode_request(text: &str) -> Result<(u64, Request), JsonError> {
 pub fn encode_request(id: u64, request: &Request) -> String {
     let fields = match request {
         Request::Connect(connect) => Fields {
-            op: Some(Verb::Connect),
             session: (connect.session != SessionId(0)).then_some(Decimal(connect.session.0)),
             password: (connect.session != SessionId(0)).then_some(Secret(connect.password)),
             timeout_ms: Some(connect.timeout_ms),
@@ -96,7 +95,7 @@ pub fn encode_request(id: u64, request: &Request) -> String {
                 session: Decimal(session.0),
                 password: Secret(password),
             }),
-            ..Fields::default()
+            ..fields_of(Verb::Connect)
         },
         Request::Write(op) => op_fields(op),
         Request::Multi(ops) => multi_fields(ops),
@@ -106,29 +105,23 @@ pub fn encode_request(id: u64, request: &Request) -> String {
             ..read_fields(read)
         },
         Request::MultiRead(reads) => Fields {
-            op: Some(Verb::MultiRead),
             ops: Some(reads.iter().map(read_fields).collect()),
-            ..Fields::default()
+            ..fields_of(Verb::MultiRead)
         },
         Request::List(list) => Fields {
-            op: Some(Verb::List),
-            path: Some(list.path.clone()),
             after: (!list.after.is_empty()).then(|| list.after.clone()),
             prefix: (!list.prefix.is_empty()).then(|| list.prefix.clone()),
             limit: Some(list.limit),
             with_data: list.data.then_some(true),
             read: list.latest.then_some(Consistency::Linearizable),
-            ..Fields::default()
+            ..fields_at(Verb::List, &list.path)
         },
         Request::AddWatch { path, mode, since } => Fields {
             since: since.map(|zxid| Decimal(zxid.0)),
-            op: Some(Verb::AddWatch),
-            path: Some(path.clone()),
             recursive: (*mode == WatchMode::Recursive).then_some(true),
-            ..Fields::default()
+            ..fields_at(Verb::AddWatch, path)
         },
         Request::SetWatches(had) => Fields {
-            op: Some(Verb::SetWatches),
             since: Some(Decimal(had.zxid.0)),
             watches: Some(WatchPaths {
                 data: had.data.clone(),
@@ -137,19 +130,15 @@ pub fn encode_request(id: u64, request: &Request) -> String {
                 persistent: had.persistent.clone(),
                 recursive: had.recursive.clone(),
             }),
-            ..Fields::default()
+            ..fields_of(Verb::SetWatches)
         },
         Request::CheckWatches { path, kind } => Fields {
-            op: Some(Verb::CheckWatches),
-            path: Some(path.clone()),
             kind: Some(Kind(*kind)),
-            ..Fields::default()
+            ..fields_at(Verb::CheckWatches, path)
         },
         Request::RemoveWatches { path, kind } => Fields {
-            op: Some(Verb::RemoveWatches),
-            path: Some(path.clone()),
             kind: Some(Kind(*kind)),
-            ..Fields::default()
+            ..fields_at(Verb::RemoveWatches, path)
         },
         Request::Once(Once {
             number,
@@ -160,16 +149,11 @@ pub fn encode_request(id: u64, request: &Request) -> String {
             answered: (*answered != 0).then_some(*answered),
             ..change_fields(change)
         },
-        Request::Sync { path } => Fields {
-            op: Some(Verb::Sync),
-            path: Some(path.clone()),
-            ..Fields::default()
-        },
+        Request::Sync { path } => fields_at(Verb::Sync, path),
         Request::Auth { scheme, proof } => Fields {
-            op: Some(Verb::Auth),
             scheme: Some(scheme.clone()),
             data: Some(Data(proof.clone())),
-            ..Fields::default()
+            ..fields_of(Verb::Auth)
         },
         Request::Reconfig(Reconfig {
             joining,
@@ -181,36 +165,21 @@ pub fn encode_request(id: u64, request: &Request) -> String {
         }) => {
             let said = |text: &String| (!text.is_empty()).then(|| text.clone());
             Fields {
-                op: Some(Verb::Reconfig),
                 joining: said(joining),
                 leaving: said(leaving),
                 members: said(members),
                 members_version: version.map(|version| Decimal(version.0)),
-                ..Fields::default()
+                ..fields_of(Verb::Reconfig)
             }
         }
-        Request::Explain(Subject::Znode(path)) => Fields {
-            op: Some(Verb::Explain),
-            path: Some(path.clone()),
-            ..Fields::default()
-        },
+        Request::Explain(Subject::Znode(path)) => fields_at(Verb::Explain, path),
         Request::Explain(Subject::Session(session)) => Fields {
-            op: Some(Verb::Explain),
             session: Some(Decimal(session.0)),
-            ..Fields::default()
+            ..fields_of(Verb::Explain)
         },
-        Request::WhoAmI => Fields {
-            op: Some(Verb::Whoami),
-            ..Fields::default()
-        },
-        Request::Ping => Fields {
-            op: Some(Verb::Ping),
-            ..Fields::default()
-        },
-        Request::Close => Fields {
-            op: Some(Verb::Close),
-            ..Fields::default()
-        },
+        Request::WhoAmI => fields_of(Verb::Whoami),
+        Request::Ping => fields_of(Verb::Ping),
+        Request::Close => fields_of(Verb::Close),
     };
     write(&Fields {
         id: Some(id),
@@ -547,6 +516,20 @@ fn nothing_left(fields: &Fields) -> Result<(), String> {
     Err(format!("this op does not take {}", write(&left)))
 }
 
+fn fields_of(verb: Verb) -> Fields {
+    Fields {
+        op: Some(verb),
+        ..Fields::default()
+    }
+}
+
+fn fields_at(verb: Verb, path: &str) -> Fields {
+    Fields {
+        path: Some(path.into()),
+        ..fields_of(verb)
+    }
+}
+
 fn change_fields(change: &Change) -> Fields {
     match change {
         Change::One(op) => op_fields(op),
@@ -556,18 +539,12 @@ fn change_fields(change: &Change) -> Fields {
 
 fn multi_fields(ops: &[Op]) -> Fields {
     Fields {
-        op: Some(Verb::Multi),
         ops: Some(ops.iter().map(op_fields).collect()),
-        ..Fields::default()
+        ..fields_of(Verb::Multi)
     }
 }
 
 fn op_fields(op: &Op) -> Fields {
-    let of = |verb, path: &str| Fields {
-        op: Some(verb),
-        path: Some(path.into()),
-        ..Fields::default()
-    };
     let any = |version: i32| (version != -1).then_some(version);
     match op {
         Op::Create {
@@ -584,12 +561,12 @@ fn op_fields(op: &Op) -> Fields {
                 mode: (mode != Mode::Persistent).then_some(mode),
                 ttl_ms,
                 stat: stat.then_some(true),
-                ..of(Verb::Create, path)
+                ..fields_at(Verb::Create, path)
             }
         }
         Op::Delete { path, version } => Fields {
             version: any(*version),
-            ..of(Verb::Delete, path)
+            ..fields_at(Verb::Delete, path)
         },
         Op::SetData {
             path,
@@ -598,33 +575,32 @@ fn op_fields(op: &Op) -> Fields {
         } => Fields {
             data: data.clone().map(Data),
             version: any(*version),
-            ..of(Verb::Set, path)
+            ..fields_at(Verb::Set, path)
         },
         Op::SetAcl { path, acl, version } => Fields {
             acl: Some(acl.clone()),
             version: any(*version),
-            ..of(Verb::SetAcl, path)
+            ..fields_at(Verb::SetAcl, path)
         },
         Op::Check { path, version } => Fields {
             version: any(*version),
-            ..of(Verb::Check, path)
+            ..fields_at(Verb::Check, path)
         },
     }
 }
 
 fn read_fields(read: &Read) -> Fields {
+    let verb = match read.kind {
+        ReadKind::Exists => Verb::Exists,
+        ReadKind::Data => Verb::Get,
+        ReadKind::Acl => Verb::GetAcl,
+        ReadKind::Children => Verb::Children,
+        ReadKind::Descendants => Verb::Count,
+        ReadKind::Ephemerals => Verb::Ephemerals,
+    };
     Fields {
-        op: Some(match read.kind {
-            ReadKind::Exists => Verb::Exists,
-            ReadKind::Data => Verb::Get,
-            ReadKind::Acl => Verb::GetAcl,
-            ReadKind::Children => Verb::Children,
-            ReadKind::Descendants => Verb::Count,
-            ReadKind::Ephemerals => Verb::Ephemerals,
-        }),
-        path: Some(read.path.clone()),
         watch: read.watch.then_some(true),
-        ..Fields::default()
+        ..fields_at(verb, &read.path)
     }
 }
 
