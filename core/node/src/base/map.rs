@@ -37,6 +37,13 @@ pub struct Key<'a> {
     pub rest: &'a [u8],
 }
 
+impl Key<'static> {
+    /// The least key with this number.
+    pub const fn least(first: u64) -> Self {
+        Self { first, rest: &[] }
+    }
+}
+
 /// An item that holds its own key.
 pub trait Item: Clone {
     /// How many items at the front of a page are found without a look at their keys.
@@ -234,10 +241,7 @@ impl<T: Item> Map<T> {
 
     /// All items in order.
     pub fn iter(&self) -> Items<'_, T> {
-        self.range(Key {
-            first: 0,
-            rest: &[],
-        })
+        self.range(Key::least(0))
     }
 
     /// The number of items before `key`. As fast as `get`.

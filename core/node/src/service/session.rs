@@ -326,10 +326,7 @@ const fn words(before: u64, origin: Origin) -> [u64; 4] {
 }
 
 const fn key(id: SessionId) -> Key<'static> {
-    Key {
-        first: id.0,
-        rest: &[],
-    }
+    Key::least(id.0)
 }
 
 impl Item for Live {

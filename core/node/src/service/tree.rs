@@ -274,7 +274,7 @@ impl Tree {
     /// The number of a session's ephemeral znodes.
     #[must_use]
     pub(crate) fn ephemeral_count_of(&self, owner: SessionId) -> usize {
-        let rank = |first| self.ephemerals.rank(Key { first, rest: &[] });
+        let rank = |first| self.ephemerals.rank(Key::least(first));
         rank(owner.0.saturating_add(1)) - rank(owner.0)
     }
 
@@ -356,10 +356,7 @@ impl Tree {
 
     /// The records after the key `after`, or all records.
     pub(crate) fn records(&self, after: Option<Key<'_>>) -> impl Iterator<Item = &Record> {
-        let from = after.unwrap_or(Key {
-            first: 0,
-            rest: &[],
-        });
+        let from = after.unwrap_or(Key::least(0));
         self.znodes
             .range(from)
             .skip_while(move |record| after == Some(record.key()))

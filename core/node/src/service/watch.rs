@@ -139,15 +139,7 @@ impl Watches {
 
     /// Removes all watches of a connection.
     pub fn forget(&mut self, conn: ConnId) {
-        let from = Key {
-            first: conn.0,
-            rest: &[],
-        };
-        let entries = self
-            .by_conn
-            .range(from)
-            .take_while(|entry| entry.first == conn.0);
-        let entries: Vec<Entry> = entries.cloned().collect();
+        let entries: Vec<Entry> = self.entries_of(conn).cloned().collect();
         for entry in entries {
             if let Some((path, table)) = entry.path_and_table() {
                 self.take_one(conn, table, path);
@@ -197,7 +189,7 @@ impl Watches {
     /// The number of watches of a connection.
     #[must_use]
     pub fn count_of(&self, conn: ConnId) -> usize {
-        let rank = |first| self.by_conn.rank(Key { first, rest: &[] });
+        let rank = |first| self.by_conn.rank(Key::least(first));
         rank(conn.0 + 1) - rank(conn.0)
     }
 
@@ -209,14 +201,15 @@ impl Watches {
 
     /// The watches of a connection: the path and the kind of each.
     pub fn of(&self, conn: ConnId) -> impl Iterator<Item = (&str, WatchKind)> {
-        self.by_conn
-            .range(Key {
-                first: conn.0,
-                rest: &[],
-            })
-            .take_while(move |entry| entry.first == conn.0)
+        self.entries_of(conn)
             .filter_map(Entry::path_and_table)
             .map(|(path, table)| (path, table.kind()))
+    }
+
+    /// The entries of a connection in `by_conn`.
+    fn entries_of(&self, conn: ConnId) -> impl Iterator<Item = &Entry> {
+        let from_there = self.by_conn.range(Key::least(conn.0));
+        from_there.take_while(move |entry| entry.first == conn.0)
     }
 
     fn put(&mut self, conn: ConnId, table: Table, path: &str) {

@@ -41,16 +41,10 @@ impl Machine {
         (many, limit_bytes): (usize, usize),
         now_ms: u64,
     ) -> (Vec<ExpiredZnode>, Option<Cursor>) {
-        let key = from.as_ref().map_or(
-            Key {
-                first: 0,
-                rest: &[],
-            },
-            |cursor| Key {
-                first: cursor.owner.0,
-                rest: cursor.path.as_bytes(),
-            },
-        );
+        let key = from.as_ref().map_or(Key::least(0), |cursor| Key {
+            first: cursor.owner.0,
+            rest: cursor.path.as_bytes(),
+        });
         let mut expirables = self.tree.expirables(key).peekable();
         let (mut found, mut bytes) = (Vec::new(), 0);
         for _ in 0..many {

@@ -71,10 +71,7 @@ impl Machine {
     /// Makes the znodes of this session ephemeral, which were taken for TTL znodes. None of them can be a real one:
     /// ZooKeeper allows TTLs only with server ids below 255, and only higher ones give such session ids.
     fn claim_znodes(&mut self, id: SessionId) {
-        let all = self.tree.expirables(Key {
-            first: id.0,
-            rest: &[],
-        });
+        let all = self.tree.expirables(Key::least(id.0));
         let own = all.take_while(|owned| owned.owner() == id);
         let paths: Vec<String> = own.map(|owned| owned.path().into()).collect();
         for path in paths {

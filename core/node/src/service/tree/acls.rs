@@ -204,10 +204,7 @@ fn digest(number: u32, packed: &[u8]) -> u64 {
 }
 
 const fn by_number(number: u32) -> Key<'static> {
-    Key {
-        first: number as u64,
-        rest: &[],
-    }
+    Key::least(number as u64)
 }
 
 const fn by_list(packed: &[u8]) -> Key<'_> {
