@@ -14,7 +14,7 @@ use crate::base::id::{Index, LogId, NodeId, Term};
 use crate::base::time::{Span, Time};
 use crate::base::varint::{self, Reader};
 use crate::flight::{Header, Kind, Piece, Progress, Record, What};
-use crate::wire::codec::{Append, body};
+use crate::wire::codec::{append, body};
 use crate::wire::{WireError, format};
 
 /// The upper two bits of a tag say what a record is. Those of a message have the kind in the lower five bits, and `yes` in
@@ -45,7 +45,7 @@ pub fn put_record(what: &What, elapsed: Span, out: &mut Vec<u8>) {
         What::PeerLost { peer } => put_numbers(PEER_LOST, &[elapsed.0, peer.0], out),
         What::Standing(standing) => {
             put_numbers(STANDING, &[elapsed.0], out);
-            put_value(standing, out);
+            append(standing, out);
         }
         What::Progress(progress) => {
             let Progress {
@@ -67,7 +67,7 @@ pub fn put_record(what: &What, elapsed: Span, out: &mut Vec<u8>) {
         }
         What::Note(note) => {
             put_numbers(NOTE, &[elapsed.0], out);
-            put_value(note, out);
+            append(note, out);
         }
     }
 }
@@ -75,11 +75,6 @@ pub fn put_record(what: &What, elapsed: Span, out: &mut Vec<u8>) {
 fn put_numbers(tag: u8, numbers: &[u64], out: &mut Vec<u8>) {
     out.push(tag);
     numbers.iter().for_each(|number| varint::put(*number, out));
-}
-
-fn put_value(value: &impl serde::Serialize, out: &mut Vec<u8>) {
-    let end = postcard::serialize_with_flavor(value, Append(out));
-    debug_assert!(end.is_ok());
 }
 
 fn put_message(way: u8, peer: NodeId, header: &Header, elapsed: Span, out: &mut Vec<u8>) {
@@ -229,7 +224,7 @@ pub fn begin() -> Vec<u8> {
 
 /// Appends a piece to a file.
 pub fn put_piece(piece: &Piece, out: &mut Vec<u8>) {
-    put_value(piece, out);
+    append(piece, out);
 }
 
 /// The pieces of a file.

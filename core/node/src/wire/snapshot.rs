@@ -11,7 +11,7 @@ use core::mem;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::codec::{Append, body};
+use super::codec::{append, body};
 use super::{WireError, format};
 use crate::base::id::SessionId;
 use crate::base::map::{Item, Key};
@@ -149,8 +149,7 @@ impl Serialize for Raw<'_> {
 
 fn put<T: Serialize>(kind: u8, item: &T, out: &mut Vec<u8>) {
     out.push(kind);
-    let end = postcard::serialize_with_flavor(item, Append(out));
-    debug_assert!(end.is_ok());
+    append(item, out);
 }
 
 impl<'a> Cursor<'a> {

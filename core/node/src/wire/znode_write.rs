@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
 
-use super::codec::{Append, body};
+use super::codec::{append, body};
 use super::{format, put};
 use crate::base::id::{Index, SessionId};
 use crate::base::varint::Reader;
@@ -78,9 +78,7 @@ pub(crate) fn encode_write(
     put([u64::from(format::COMMAND.version), WRITE.into()], room);
     put([session.0, epoch.0, number], room);
     room.extend_from_slice(ids);
-    let end = postcard::serialize_with_flavor(request, Append(room));
-    // Fails only if a value refuses to be serialised or a sequence hides its length; ours do neither.
-    debug_assert!(end.is_ok());
+    append(request, room);
     room.split().freeze()
 }
 

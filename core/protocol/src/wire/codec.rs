@@ -11,6 +11,12 @@ use super::format::{Format, WireError};
 /// Appends the version of the format and then the value.
 pub fn encode<T: Serialize>(format: Format, value: &T, out: &mut Vec<u8>) {
     out.push(format.version);
+    append(value, out);
+}
+
+/// Appends a value without a version.
+#[inline]
+pub fn append(value: &impl Serialize, out: &mut impl BufMut) {
     let end = postcard::serialize_with_flavor(value, Append(out));
     // Fails only if a value refuses to be serialised or a sequence hides its length; ours do neither.
     debug_assert!(end.is_ok());
@@ -48,7 +54,7 @@ pub fn body(format: Format, bytes: &[u8]) -> Result<&[u8], WireError> {
 }
 
 /// Lets postcard append to an existing buffer.
-pub struct Append<'a, T>(pub &'a mut T);
+struct Append<'a, T>(&'a mut T);
 
 impl<T: BufMut> Flavor for Append<'_, T> {
     type Output = ();
