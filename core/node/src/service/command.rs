@@ -8,6 +8,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::slice;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::members::{self, Configuration};
 use crate::request::{
-    Acl, Error, EventKind, Extension, Identity, Once, Op, Password, Reconfig, Response,
+    self, Acl, Error, EventKind, Extension, Identity, Once, Op, Password, Reconfig, Response,
 };
 use crate::service::stored::StoredStat;
 
@@ -232,6 +233,21 @@ pub enum WriteRequest {
     Reconfig(Reconfig),
     /// A numbered change, which takes effect once.
     Once(Once),
+}
+
+impl WriteRequest {
+    /// The operations on znodes.
+    pub(crate) fn operations(&self) -> &[Op] {
+        match self {
+            Self::Op(op) => slice::from_ref(op),
+            Self::Multi(ops) => ops,
+            Self::Once(once) => match &once.change {
+                request::Change::One(op) => slice::from_ref(op),
+                request::Change::All(ops) => ops,
+            },
+            Self::Close | Self::Reconfig(_) => &[],
+        }
+    }
 }
 
 /// The result of a command, for the node whose client waits for it.

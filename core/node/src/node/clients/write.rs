@@ -4,7 +4,6 @@
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::slice;
 
 use bytes::Bytes;
 
@@ -16,9 +15,7 @@ use crate::base::id::{ConnId, Index, NodeId, ReplicaId, SessionId};
 use crate::config::{EXTENSIONS_LEVEL, SHORT_REQUEST_BYTES};
 use crate::node::io::Output;
 use crate::node::replica::Replica;
-use crate::request::{
-    Change, CloseReason, CreateMode, Error, Extension, Op, Reconfig, Reply, Response,
-};
+use crate::request::{CloseReason, Error, Extension, Op, Reconfig, Reply, Response};
 use crate::service::command::{Command, Directive, WriteRequest};
 use crate::wire;
 
@@ -33,31 +30,13 @@ fn stores_data(op: &Op) -> bool {
 }
 
 fn creates_ephemeral(op: &Op) -> bool {
-    let Op::Create { mode, .. } = op else {
-        return false;
-    };
-    matches!(
-        mode,
-        CreateMode::Ephemeral | CreateMode::EphemeralSequential
-    )
-}
-
-fn operations(request: &WriteRequest) -> &[Op] {
-    match request {
-        WriteRequest::Op(op) => slice::from_ref(op),
-        WriteRequest::Multi(ops) => ops,
-        WriteRequest::Once(once) => match &once.change {
-            Change::One(op) => slice::from_ref(op),
-            Change::All(ops) => ops,
-        },
-        WriteRequest::Close | WriteRequest::Reconfig(_) => &[],
-    }
+    matches!(op, Op::Create { mode, .. } if mode.is_ephemeral())
 }
 
 /// Whether a request of this length exceeds a limit. Only data may make it long: a million operations would hold up every
 /// member for a second, and snapshot parts repeat paths.
 fn is_too_long(request: &WriteRequest, length: usize, replica: &Replica) -> bool {
-    let beside_data = || length.saturating_sub(operations(request).iter().map(Op::data_len).sum());
+    let beside_data = || length.saturating_sub(request.operations().iter().map(Op::data_len).sum());
     let short = SHORT_REQUEST_BYTES as usize;
     (replica.request_bytes() as usize) < length || short < length && short < beside_data()
 }
@@ -184,12 +163,12 @@ impl Clients {
         if !extensions.is_empty() && replica.machine.features() < EXTENSIONS_LEVEL {
             return Err(Error::Unimplemented);
         }
-        if self.only_deletes && operations(&request).iter().any(stores_data) {
+        if self.only_deletes && request.operations().iter().any(stores_data) {
             return Err(Error::QuotaExceeded);
         }
         let limit = replica.config.ephemerals_per_session as usize;
         if limit != 0
-            && operations(&request).iter().any(creates_ephemeral)
+            && request.operations().iter().any(creates_ephemeral)
             && limit <= replica.machine.tree().ephemeral_count_of(session)
         {
             return Err(Error::QuotaExceeded);

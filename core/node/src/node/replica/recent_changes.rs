@@ -11,7 +11,7 @@ use crate::base::cow_deque::CowDeque;
 use crate::base::hash;
 use crate::base::id::{Index, SessionId};
 use crate::request::{
-    self, ChangeKind, ChangeRecord, Error, EventKind, Identity, Moment, Op, Response, SessionStatus,
+    ChangeKind, ChangeRecord, Error, EventKind, Identity, Moment, Op, Response, SessionStatus,
 };
 use crate::service::acl;
 use crate::service::command::{Applied, Change, Command, IdleSession, WriteRequest};
@@ -314,20 +314,11 @@ fn acls_set(command: &Command, result: &Result<Response, Error>, mut set: impl F
     let Command::Write { request, .. } = command else {
         return;
     };
-    let ops: &[Op] = match request {
-        WriteRequest::Op(op) => core::slice::from_ref(op),
-        WriteRequest::Multi(ops) => ops,
-        WriteRequest::Once(once) => match &once.change {
-            request::Change::One(op) => core::slice::from_ref(op),
-            request::Change::All(ops) => ops,
-        },
-        WriteRequest::Close | WriteRequest::Reconfig(_) => return,
-    };
     let succeeded = match result {
         Ok(Response::Multi(results)) => results.iter().all(Result::is_ok),
         result => result.is_ok(),
     };
-    for op in ops.iter().filter(|_| succeeded) {
+    for op in request.operations().iter().filter(|_| succeeded) {
         if let Op::SetAcl { path, .. } = op {
             set(path);
         }
