@@ -33,6 +33,16 @@ pub struct Member {
     pub standing: MemberRole,
 }
 
+impl Member {
+    /// This member in another role.
+    pub(crate) fn with_role(&self, standing: MemberRole) -> Self {
+        Self {
+            standing,
+            ..self.clone()
+        }
+    }
+}
+
 /// The role of a member in a configuration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum MemberRole {
@@ -163,10 +173,7 @@ impl Configuration {
             return Some(self.change_to(without));
         }
         if !target.members.iter().all(known) {
-            let newcomer = |member: &Member| Member {
-                standing: MemberRole::Learner,
-                ..member.clone()
-            };
+            let newcomer = |member: &Member| member.with_role(MemberRole::Learner);
             let unknown = target.members.iter().filter(|member| !known(member));
             let members = self.members.iter().cloned().chain(unknown.map(newcomer));
             return Some(Step::Simple(Self::new(members.collect())));
@@ -285,10 +292,7 @@ impl Configuration {
                 MemberRole::Learner | MemberRole::Demoted => MemberRole::Learner,
                 MemberRole::Outgoing => return None,
             };
-            Some(Member {
-                standing,
-                ..member.clone()
-            })
+            Some(member.with_role(standing))
         });
         Self::new(stays.collect())
     }
@@ -308,23 +312,14 @@ impl Configuration {
                 (false, true) => MemberRole::Incoming,
                 (false, false) => MemberRole::Learner,
             };
-            Member {
-                standing,
-                ..member.clone()
-            }
+            member.with_role(standing)
         });
         let leaves = self
             .members
             .iter()
             .filter(|member| target.member(member.id).is_none())
-            .map(|member| Member {
-                standing: match member.standing {
-                    MemberRole::Voter => MemberRole::Outgoing,
-                    other => other,
-                },
-                ..member.clone()
-            })
-            .filter(|member| member.standing == MemberRole::Outgoing);
+            .filter(|member| matches!(member.standing, MemberRole::Voter | MemberRole::Outgoing))
+            .map(|member| member.with_role(MemberRole::Outgoing));
         Step::Joint(Self::new(stays.chain(leaves).collect()))
     }
 

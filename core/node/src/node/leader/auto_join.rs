@@ -78,10 +78,7 @@ impl View<'_> {
         if !raft.reaches_majority_without(&voters, Some(applicant.id)) {
             return Err(Objection::NoQuorum);
         }
-        let joining = Vec::from([Member {
-            standing,
-            ..applicant.clone()
-        }]);
+        let joining = Vec::from([applicant.with_role(standing)]);
         let leaving = Vec::new();
         Ok(Reconfigure {
             version: Some(members.version()),
