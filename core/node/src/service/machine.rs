@@ -321,11 +321,8 @@ impl Machine {
             let acl = self.tree.acl(znode.open().0.acl);
             acl.is_none_or(|acl| acl::permits(acl, ids, Acl::READ))
         };
-        let parent = self.tree.get(&list.path).ok_or(Error::NoNode)?;
-        if !may_read(&parent) {
-            return Err(Error::NoAuth);
-        }
-        let stat = parent.stat();
+        let (parent, data) = self.open_znode(&list.path, Acl::READ, ids)?;
+        let stat = parent.stat(data);
         let from = list.after.as_str().max(&list.prefix);
         let mut children = self
             .tree

@@ -8,7 +8,6 @@ use crate::node::planted;
 use crate::request::{
     Acl, Error, Explained, Identity, List, Read, Response, SessionStatus, Subject,
 };
-use crate::service::acl;
 use crate::service::command::{Command, IdleSession};
 use crate::service::path;
 
@@ -68,19 +67,13 @@ impl Replica {
     }
 
     fn may_explain(&self, path: &str, ids: &[Identity]) -> Result<(), Error> {
-        let tree = self.machine.tree();
         let mut at = path;
-        let znode = loop {
-            match tree.get(at) {
-                Some(znode) => break znode,
-                None if at == "/" => return Ok(()),
-                None => at = path::parent(at),
+        loop {
+            match self.machine.open_znode(at, Acl::READ, ids) {
+                Err(Error::NoNode) if at == "/" => return Ok(()),
+                Err(Error::NoNode) => at = path::parent(at),
+                found => return found.map(drop),
             }
-        };
-        let list = tree.acl(znode.open().0.acl);
-        match list.is_none_or(|list| acl::permits(list, ids, Acl::READ)) {
-            true => Ok(()),
-            false => Err(Error::NoAuth),
         }
     }
 

@@ -9,7 +9,6 @@ use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
 use crate::config::{ANY_ID_LEVEL, REMOVALS_LEVEL};
 use crate::members::{self, BadChange, Configuration, Member};
 use crate::request::{Acl, Error, Identity, Reconfig, Response};
-use crate::service::acl;
 use crate::service::command::{Applied, Asker, Change};
 use crate::service::path;
 
@@ -46,9 +45,7 @@ impl Machine {
     /// Whether a client with these identities may change the members.
     #[must_use]
     pub fn may_reconfigure(&self, ids: &[Identity]) -> bool {
-        let znode = self.tree.get(path::CONFIG);
-        let list = znode.and_then(|znode| self.tree.acl(znode.open().0.acl));
-        list.is_none_or(|list| acl::permits(list, ids, Acl::WRITE))
+        self.open_znode(path::CONFIG, Acl::WRITE, ids) != Err(Error::NoAuth)
     }
 
     /// Whether the feature level allows a member with this number. Earlier versions refuse all above 255.
