@@ -104,11 +104,9 @@ impl Node {
         entropy: [u8; 32],
         now: Time,
     ) -> Result<Self, BootError> {
-        let mut seed = entropy.chunks_exact(8).fold(0, |seed: u64, chunk| {
-            let word = chunk
-                .iter()
-                .fold(0, |word: u64, byte| word << 8 | u64::from(*byte));
-            Rng::new(seed ^ word).next_u64()
+        let (words, _) = entropy.as_chunks::<8>();
+        let mut seed = words.iter().fold(0, |seed: u64, word| {
+            Rng::new(seed ^ u64::from_be_bytes(*word)).next_u64()
         });
         let mut rng = Rng::new(seed);
         seed = rng.next_u64();

@@ -5,13 +5,12 @@ use alloc::string::String;
 use core::fmt;
 
 use crate::request::Error;
+use crate::service::path::QUOTA;
 
 /// The last element of the znode that holds a quota, below `/zookeeper/quota` and the path of the subtree.
 const LIMITS: &str = "/zookeeper_limits";
 /// The last element of the znode that holds the usage, beside the quota.
 const STATS: &str = "/zookeeper_stats";
-/// The parent of all quotas.
-const ROOT: &str = "/zookeeper/quota";
 
 /// The contents of a subtree, its root included.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -56,13 +55,13 @@ pub fn of_limits(path: &str) -> Option<&str> {
 }
 
 fn of<'a>(path: &'a str, name: &str) -> Option<&'a str> {
-    let subtree = path.strip_prefix(ROOT)?.strip_suffix(name)?;
+    let subtree = path.strip_prefix(QUOTA)?.strip_suffix(name)?;
     Some(if subtree.is_empty() { "/" } else { subtree })
 }
 
 fn below(path: &str, name: &str) -> String {
     let path = if path == "/" { "" } else { path };
-    format!("{ROOT}{path}{name}")
+    format!("{QUOTA}{path}{name}")
 }
 
 impl Usage {

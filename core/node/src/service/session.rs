@@ -92,7 +92,7 @@ impl Sessions {
 
     /// Sets the number of the write that may run next: a planted bug.
     pub(crate) fn expect_number(&mut self, id: SessionId, number: u64) {
-        let _ = self.change(id, |session| session.next_number = number);
+        let _ = self.change_live(id, |live| live.session.next_number = number);
     }
 
     /// Whether the attachment with this ticket may run. Each attachment runs once, and never after a later
@@ -243,18 +243,13 @@ impl Sessions {
         origin: Origin,
         timeout_ms: u32,
     ) -> Option<Origin> {
-        self.change(id, |session| {
-            let session = mem::replace(
-                session,
-                Session {
-                    timeout_ms,
-                    epoch,
-                    origin,
-                    next_number: 1,
-                },
-            );
-            session.origin
-        })
+        let attached = Session {
+            timeout_ms,
+            epoch,
+            origin,
+            next_number: 1,
+        };
+        self.change_live(id, |live| mem::replace(&mut live.session, attached).origin)
     }
 
     /// Whether the write with this number may run. If so, the next write must have the next number.
@@ -284,10 +279,6 @@ impl Sessions {
             return;
         };
         self.digest = self.digest.wrapping_sub(live.hash);
-    }
-
-    fn change<R>(&mut self, id: SessionId, change: impl FnOnce(&mut Session) -> R) -> Option<R> {
-        self.change_live(id, |live| change(&mut live.session))
     }
 
     fn change_live<R>(&mut self, id: SessionId, change: impl FnOnce(&mut Live) -> R) -> Option<R> {

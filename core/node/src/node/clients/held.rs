@@ -149,26 +149,16 @@ impl HeldWrites {
 
 /// The same command, with the replica ids of the new members.
 fn with_identities(command: Bytes, identified: Vec<(NodeId, ReplicaId)>) -> Bytes {
-    match wire::decode_command(&command) {
-        Ok(Command::Write {
-            session,
-            epoch,
-            number,
-            ids,
-            request: WriteRequest::Reconfig(mut request),
-        }) => {
-            request.met.extend(identified);
-            let request = WriteRequest::Reconfig(request);
-            wire::encode_command(&Command::Write {
-                session,
-                epoch,
-                number,
-                ids,
-                request,
-            })
-        }
-        _ => command,
+    let Ok(mut write) = wire::decode_command(&command) else {
+        return command;
+    };
+    if let Command::Write { request, .. } = &mut write
+        && let WriteRequest::Reconfig(request) = request
+    {
+        request.met.extend(identified);
+        return wire::encode_command(&write);
     }
+    command
 }
 
 #[cfg(test)]
