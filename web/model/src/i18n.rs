@@ -225,6 +225,16 @@ mod tests {
             assert!(english.contains(key.as_str()), "no text for {key:?}");
             used.insert(key.as_str());
         }
+        // Those of guarantees are formed from their names.
+        let of_guarantees: Vec<String> = otterkeeper_sim::sim::Guarantee::all()
+            .flat_map(|one| {
+                ["invariant", "promise"].map(|kind| crate::sentence::guarantee_key(kind, one))
+            })
+            .collect();
+        for key in &of_guarantees {
+            assert!(english.contains(key.as_str()), "no text for {key:?}");
+            used.insert(key.as_str());
+        }
         // A screen may ask for a guess, and a button may say what it does.
         let guesses = of_lessons.iter().map(|key| format!("{key}-guess"));
         let guesses: Vec<String> = guesses.collect();

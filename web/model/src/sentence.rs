@@ -93,7 +93,7 @@ pub fn sentence(words: &Words, event: &Event) -> String {
         SimEventKind::Client { client, event } => client_sentence(words, *client, event),
         SimEventKind::Intervened(one) => intervention_text(words, one),
         SimEventKind::Violated(violation) => {
-            let name = invariant(words, violation.invariant);
+            let name = guarantee(words, Guarantee::Invariant(violation.invariant));
             words.with(
                 "violated",
                 &[
@@ -119,108 +119,20 @@ pub fn client_name(client: ClientId) -> String {
 
 /// The short name of a guarantee.
 pub fn guarantee(words: &Words, guarantee: Guarantee) -> String {
-    use Guarantee as G;
-    words.get(match guarantee {
-        G::Invariant(one) => return invariant(words, one),
-        G::OneHolder => "invariant-one-holder",
-        G::StalledMemberLetsGo => "invariant-stalled-member-lets-go",
-        G::SilentSessionEnds => "invariant-silent-session-ends",
-        G::MajorityCommits => "invariant-majority-commits",
-        G::WrongClockNeverLeads => "invariant-wrong-clock-never-leads",
-        G::NoSessionOutlivesHistory => "invariant-no-session-outlives-history",
-        G::NoEventTwice => "invariant-no-event-twice",
-        G::FeatureLevelSupported => "invariant-feature-level-supported",
-        G::ShortLogStopsStart => "invariant-short-log-stops-start",
-        G::MemoryWithinLimits => "invariant-memory-within-limits",
-        G::LoadHarmsNoOne => "invariant-load-harms-no-one",
-        G::FollowerCatchesUp => "invariant-follower-catches-up",
-        G::AutoJoinIsSafe => "invariant-auto-join-is-safe",
-        _ => return guarantee.name().to_owned(),
-    })
+    words.get(&guarantee_key("invariant", guarantee))
 }
 
 /// What a guarantee promises, as a sentence.
 pub fn promise(words: &Words, guarantee: Guarantee) -> String {
-    use Guarantee as G;
-    words.get(match guarantee {
-        G::Invariant(one) => return promise_of(words, one),
-        G::OneHolder => "promise-one-holder",
-        G::StalledMemberLetsGo => "promise-stalled-member-lets-go",
-        G::SilentSessionEnds => "promise-silent-session-ends",
-        G::MajorityCommits => "promise-majority-commits",
-        G::WrongClockNeverLeads => "promise-wrong-clock-never-leads",
-        G::NoSessionOutlivesHistory => "promise-no-session-outlives-history",
-        G::NoEventTwice => "promise-no-event-twice",
-        G::FeatureLevelSupported => "promise-feature-level-supported",
-        G::ShortLogStopsStart => "promise-short-log-stops-start",
-        G::MemoryWithinLimits => "promise-memory-within-limits",
-        G::LoadHarmsNoOne => "promise-load-harms-no-one",
-        G::FollowerCatchesUp => "promise-follower-catches-up",
-        G::AutoJoinIsSafe => "promise-auto-join-is-safe",
-        _ => return guarantee.name().to_owned(),
-    })
+    words.get(&guarantee_key("promise", guarantee))
 }
 
-fn invariant(words: &Words, invariant: Invariant) -> String {
-    use Invariant as I;
-    words.get(match invariant {
-        I::ElectionSafety => "invariant-election-safety",
-        I::LeaderAppendOnly => "invariant-leader-append-only",
-        I::LogMatching => "invariant-log-matching",
-        I::LeaderCompleteness => "invariant-leader-completeness",
-        I::StateMachineSafety => "invariant-state-machine-safety",
-        I::DurableBeforeSent => "invariant-durable-before-sent",
-        I::StalledLeaderStepsDown => "invariant-stalled-leader-steps-down",
-        I::LatestConfiguration => "invariant-latest-configuration",
-        I::OneChange => "invariant-one-change",
-        I::NoHalt => "invariant-no-halt",
-        I::Answers => "invariant-answers-in-order",
-        I::MonotonicClients => "invariant-monotonic-clients",
-        I::NoStaleReads => "invariant-no-stale-reads",
-        I::NoLostWrite => "invariant-no-lost-write",
-        I::ExactlyOnce => "invariant-exactly-once",
-        I::AllOrNothing => "invariant-all-or-nothing",
-        I::SequenceNumbers => "invariant-sequence-numbers",
-        I::Ephemerals => "invariant-ephemerals",
-        I::NoEarlyExpiry => "invariant-no-early-expiry",
-        I::WatchesOnce => "invariant-watches-once",
-        I::WatchBeforeNewData => "invariant-watch-before-new-data",
-        I::PersistentWatches => "invariant-persistent-watches",
-        I::Permissions => "invariant-permissions",
-        I::ExpirableZnodes => "invariant-expirable-znodes",
-        I::Linearizable => "invariant-linearizable",
-    })
-}
-
-fn promise_of(words: &Words, invariant: Invariant) -> String {
-    use Invariant as I;
-    words.get(match invariant {
-        I::ElectionSafety => "promise-election-safety",
-        I::LeaderAppendOnly => "promise-leader-append-only",
-        I::LogMatching => "promise-log-matching",
-        I::LeaderCompleteness => "promise-leader-completeness",
-        I::StateMachineSafety => "promise-state-machine-safety",
-        I::DurableBeforeSent => "promise-durable-before-sent",
-        I::StalledLeaderStepsDown => "promise-stalled-leader-steps-down",
-        I::LatestConfiguration => "promise-latest-configuration",
-        I::OneChange => "promise-one-change",
-        I::NoHalt => "promise-no-halt",
-        I::Answers => "promise-answers-in-order",
-        I::MonotonicClients => "promise-monotonic-clients",
-        I::NoStaleReads => "promise-no-stale-reads",
-        I::NoLostWrite => "promise-no-lost-write",
-        I::ExactlyOnce => "promise-exactly-once",
-        I::AllOrNothing => "promise-all-or-nothing",
-        I::SequenceNumbers => "promise-sequence-numbers",
-        I::Ephemerals => "promise-ephemerals",
-        I::NoEarlyExpiry => "promise-no-early-expiry",
-        I::WatchesOnce => "promise-watches-once",
-        I::WatchBeforeNewData => "promise-watch-before-new-data",
-        I::PersistentWatches => "promise-persistent-watches",
-        I::Permissions => "promise-permissions",
-        I::ExpirableZnodes => "promise-expirable-znodes",
-        I::Linearizable => "promise-linearizable",
-    })
+/// The key of one of the two texts of a guarantee. A test makes sure that all of them exist.
+pub(crate) fn guarantee_key(kind: &str, guarantee: Guarantee) -> String {
+    match guarantee {
+        Guarantee::Invariant(Invariant::OneChange) => format!("{kind}-one-change"),
+        _ => format!("{kind}-{}", guarantee.name()),
+    }
 }
 
 /// The name of a role.
