@@ -286,7 +286,7 @@ trait Runnable: Recipe {
 
 /// Declares the state of each kind of recipe: its type, and the variant of its events.
 macro_rules! kinds {
-    ($($kind:ident($recipe:ty),  $told:ident;)*) => {
+    ($($kind:ident($recipe:ty), $told:ident;)*) => {
         #[derive(Clone, PartialEq, Eq, Debug)]
         enum State {
             $($kind($recipe),)*
