@@ -2,11 +2,10 @@
 //! page refuses a quota above or below another one, because the servers count a znode for one of them only.
 
 use bytes::Bytes;
-use otterkeeper_sim::request::{CreateMode, Error, Op, ReadKind, Request, Response};
+use otterkeeper_sim::request::{CreateMode, Error, Op, Read, ReadKind, Request, Response};
 use otterkeeper_sim::service::path;
 use otterkeeper_sim::service::quota::{Limits, Usage, limits_path, stats_path};
 
-use super::ask::read;
 use crate::command::create;
 
 /// What is known of a quota.
@@ -31,19 +30,27 @@ pub enum Part {
 
 /// The requests for the quota of a subtree, each with the part that it asks for.
 pub(super) fn look(subtree: &str) -> Vec<(Part, Request)> {
+    let read = |part, kind, path| {
+        let watch = false;
+        (part, Request::Read(Read { kind, path, watch }))
+    };
     if subtree == "/" {
         return Vec::new();
     }
     let own = limits_path(subtree);
     let mut asks = vec![
-        (Part::Limits, read(ReadKind::Data, &own)),
-        (Part::Used, read(ReadKind::Data, &stats_path(subtree))),
-        (Part::Below, read(ReadKind::Children, path::parent(&own))),
+        read(Part::Limits, ReadKind::Data, own.clone()),
+        read(Part::Used, ReadKind::Data, stats_path(subtree)),
+        read(
+            Part::Below,
+            ReadKind::Children,
+            path::parent(&own).to_owned(),
+        ),
     ];
     let mut above = path::parent(subtree);
     while above != "/" {
         let part = Part::Above(above.to_owned());
-        asks.push((part, read(ReadKind::Exists, &limits_path(above))));
+        asks.push(read(part, ReadKind::Exists, limits_path(above)));
         above = path::parent(above);
     }
     asks
