@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 pub use self::child::{Process, is_alive, limit_files, signal};
 pub use self::cluster::{Cluster, Member};
-pub use self::ports::{free_address, free_ports, lock_fixed_ports};
+pub use self::ports::{free_address, free_ports, lock_fixed_ports, readdress};
 pub use self::probe::{hello, http, metric, word};
 pub use self::programs::{binary, build, feed, otterkeeper, python, wait_for_success};
 pub use self::request::{Reply, Request};

@@ -11,7 +11,8 @@ use std::process::Command;
 use otterkeeper::config::SETTINGS;
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    PATIENCE, Process, Signal, binary, free_ports, http, signal, skip, temp_folder, wait_until,
+    PATIENCE, Process, Signal, binary, free_ports, http, readdress, signal, skip, temp_folder,
+    wait_until,
 };
 
 fn shipped(file: &str) -> String {
@@ -47,9 +48,11 @@ fn the_unit_starts_the_sample_configuration() {
     let file = |name: &str| scratch.path().join(name).display().to_string();
     let ports = free_ports(2);
     let address = format!("127.0.0.1:{}", ports[0]);
-    let sample = shipped("otterkeeper.toml")
-        .replace("127.0.0.1:8080", &address)
-        .replace("127.0.0.1:2181", &format!("127.0.0.1:{}", ports[1]))
+    let addresses = [
+        ("127.0.0.1:8080".into(), address.clone()),
+        ("127.0.0.1:2181".into(), format!("127.0.0.1:{}", ports[1])),
+    ];
+    let sample = readdress(&shipped("otterkeeper.toml"), &addresses)
         .replace("/var/lib/otterkeeper", &file("data"))
         .replace("/etc/otterkeeper", &file(""));
     fs::create_dir(file("data")).unwrap();

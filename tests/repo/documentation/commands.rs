@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 
-use otterkeeper_tests::process::{Cluster, binary, build, otterkeeper, temp_folder};
+use otterkeeper_tests::process::{Cluster, binary, build, otterkeeper, readdress, temp_folder};
 use otterkeeper_tests::workspace::{Workspace, root};
 use tempfile::TempDir;
 
@@ -187,11 +187,12 @@ impl Reader {
 
     /// The text with the addresses of this reader's cluster.
     fn at_home(&self, text: &str) -> String {
-        (0..self.cluster.count()).fold(text.to_owned(), |text, number| {
+        let pairs = (0..self.cluster.count()).flat_map(|number| {
             let member = self.cluster.member(number);
-            text.replace(&format!("127.0.0.1:{}", 8080 + number), &member.http)
-                .replace(&format!("127.0.0.1:{}", 2181 + number), &member.zk)
-        })
+            [(8080, &member.http), (2181, &member.zk)]
+                .map(|(port, own)| (format!("127.0.0.1:{}", port + number), own.clone()))
+        });
+        readdress(text, &pairs.collect::<Vec<_>>())
     }
 
     fn succeed(&self, program: &str, arguments: &[&str]) -> Result<String, String> {

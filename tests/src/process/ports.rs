@@ -65,6 +65,16 @@ pub fn free_address() -> String {
     format!("127.0.0.1:{}", free_ports(1)[0])
 }
 
+/// Replaces the addresses in a text in one pass, because a new address may start with an old one: 21810 with 2181.
+#[must_use]
+pub fn readdress(text: &str, pairs: &[(String, String)]) -> String {
+    let Some(((old, new), others)) = pairs.split_first() else {
+        return text.to_owned();
+    };
+    let parts = text.split(old).map(|part| readdress(part, others));
+    parts.collect::<Vec<_>>().join(new)
+}
+
 /// Waits for exclusive use of the ports above 28000, where stored data directories expect their members. Dropping the result
 /// releases them.
 #[must_use]
@@ -86,5 +96,13 @@ mod tests {
             assert!(ports.is_sorted_by(|port, next| port + 1 == *next));
             assert!(listen(ports[0] / BLOCK * BLOCK).is_err(), "{ports:?}");
         }
+    }
+
+    #[test]
+    fn a_new_address_is_not_replaced_again() {
+        let pairs = [("a:8080", "a:21810"), ("a:2181", "a:21811")];
+        let pairs = pairs.map(|(old, new)| (old.to_owned(), new.to_owned()));
+        let text = readdress("a:8080 a:2181 a:8080/", &pairs);
+        assert_eq!(text, "a:21810 a:21811 a:21810/");
     }
 }
