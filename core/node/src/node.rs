@@ -349,6 +349,7 @@ impl Node {
                             self.clients
                                 .close_all(CloseReason::SnapshotInstalled, replica);
                         }
+                        self.admin.end_covered_changes(&mut self.clients, replica);
                         snapshots::note(meta.last.index, SnapshotStage::Installed, replica);
                     }
                 }

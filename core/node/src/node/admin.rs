@@ -5,6 +5,9 @@ use alloc::string::String;
 
 use litemap::LiteMap;
 
+use super::clients::Clients;
+use super::io::Output;
+use super::replica::Replica;
 use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::config::{LONG_REQUEST_LEVEL, MAX_REQUEST_BYTES};
@@ -18,6 +21,27 @@ pub(super) struct PendingAdmin {
     pub(super) changes: LiteMap<u64, u64>,
     /// The leadership transfer under way.
     pub(super) transfer: Option<u64>,
+}
+
+impl PendingAdmin {
+    /// Ends the changes whose entries a newly installed snapshot covers. Their results would never come.
+    pub(super) fn end_covered_changes(&mut self, clients: &mut Clients, replica: &mut Replica) {
+        const WHY: &str =
+            "this member caught up from a snapshot, and cannot tell whether the change took effect";
+        self.changes.retain(|&ticket, &tag| {
+            let origin = clients.origin(ticket, replica);
+            if !replica.machine.sessions.is_ticket_taken(origin) {
+                return true;
+            }
+            clients.settle_admin(ticket, replica);
+            let is_pending = replica.machine.members().is_pending_for(origin);
+            if !is_pending {
+                let result = Err(WHY.into());
+                replica.out.push(Output::Done { tag, result });
+            }
+            is_pending
+        });
+    }
 }
 
 /// The result of a leadership transfer to this member, for the operator that asked for it.

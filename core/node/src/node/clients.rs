@@ -420,10 +420,15 @@ impl Clients {
     /// The origin of a command that has no session yet and is to run once.
     pub(super) fn next_origin(&mut self, replica: &Replica) -> Origin {
         self.tickets += 1;
+        self.origin(self.tickets, replica)
+    }
+
+    /// The origin of this node's command with a ticket.
+    pub(super) const fn origin(&self, ticket: u64, replica: &Replica) -> Origin {
         Origin {
             node: replica.config.id,
             incarnation: self.incarnation,
-            ticket: self.tickets,
+            ticket,
         }
     }
 

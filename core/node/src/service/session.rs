@@ -116,6 +116,14 @@ impl Sessions {
         true
     }
 
+    /// Whether `take_ticket` would refuse this ticket.
+    pub(crate) fn is_ticket_taken(&self, origin: Origin) -> bool {
+        self.incarnations.iter().any(|last| {
+            (last.node, last.incarnation) == (origin.node, origin.incarnation)
+                && origin.ticket <= last.ticket
+        })
+    }
+
     pub(crate) const fn count(&self) -> u64 {
         self.live.len() as u64
     }

@@ -54,8 +54,7 @@ struct Pending {
 }
 
 impl Pending {
-    /// The command's share of the window. Only writes have one: a snapshot can hide the outcome of an operator's command,
-    /// which would then take up room for good.
+    /// The command's share of the window. Only writes have one.
     fn weight(&self) -> u64 {
         match self.origin {
             CommandOrigin::Write { .. } => self.command.len() as u64,

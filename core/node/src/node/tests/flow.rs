@@ -4,9 +4,10 @@ use alloc::collections::VecDeque;
 
 use super::*;
 use crate::config::MAX_REQUEST_BYTES;
+use crate::members;
 use crate::raft::message::Message as RaftMessage;
 use crate::request::Op;
-use crate::service::command::{Mirror, MirroredChange};
+use crate::service::command::{Mirror, MirroredChange, Reconfigure};
 
 const CONN: ConnId = ConnId(1);
 const LEADER: usize = 0;
@@ -32,6 +33,8 @@ struct Trio {
     /// The snapshots of which a first part was sent.
     snapshots_sent: Vec<LogId>,
     replies: usize,
+    /// The results of operators' requests, with their tags.
+    done: Vec<(u64, Result<(), String>)>,
 }
 
 impl Trio {
@@ -54,6 +57,7 @@ impl Trio {
             far_bytes: 0,
             snapshots_sent: Vec::new(),
             replies: 0,
+            done: Vec::new(),
         };
         let (tag, wish) = (0, Admin::Campaign);
         trio.tell(LEADER, Notice::FoundingLevel(FEATURE_LEVEL).into());
@@ -121,6 +125,7 @@ impl Trio {
                 Output::Save { id, .. } => self.tell(member, Input::Saved(id)),
                 Output::Send { to, message } => self.send(member, to.0 as usize - 1, message),
                 Output::Reply { reply, .. } => self.replies += usize::from(reply.result.is_ok()),
+                Output::Done { tag, result } => self.done.push((tag, result)),
                 Output::Hangup { .. } | Output::Halt(_) => panic!("{output:?}"),
                 _ => {}
             }
@@ -164,11 +169,17 @@ impl Trio {
     /// Makes the far member miss 200 znodes, which fill about 100 parts of the leader's snapshot, and reconnects it 80 ms
     /// away.
     fn with_far_member_behind() -> Self {
+        Self::with_far_member_behind_after([])
+    }
+
+    /// The same, after the far member has handled these inputs. It no longer receives anything by then.
+    fn with_far_member_behind_after(inputs: impl IntoIterator<Item = Input>) -> Self {
         let mut trio = Self::new(|config| {
             (config.compact_bytes, config.keep_bytes) = (40_000, 0);
             config.snapshot_part_bytes = 400;
         });
         trio.delay_ms[FAR] = None;
+        inputs.into_iter().for_each(|input| trio.tell(FAR, input));
         for number in 0..200 {
             trio.ask(write(&format!("create /{number:x<200}")));
         }
@@ -213,6 +224,35 @@ fn a_snapshot_needs_far_fewer_round_trips_than_it_has_parts() {
     let mut trio = Trio::with_far_member_behind();
     trio.pass(20 * 80);
     assert_eq!(trio.last(FAR), trio.last(LEADER));
+}
+
+/// The results of a change of members that the far member forwards just before it falls behind the leader's snapshot.
+fn change_over_a_snapshot(version: Option<Index>) -> Vec<(u64, Result<(), String>)> {
+    let (joining, leaving) = (Vec::new(), Vec::new());
+    let change = members::Change::Incremental { joining, leaving };
+    let wish = Admin::Reconfigure(Reconfigure { version, change });
+    let mut trio = Trio::with_far_member_behind_after([Input::Admin { tag: 7, wish }]);
+    trio.done.clear();
+    trio.pass(40 * 80);
+    assert_eq!(trio.last(FAR), trio.last(LEADER));
+    assert_eq!(trio.nodes[FAR].view().pending_bytes(), 0);
+    trio.done
+}
+
+#[test]
+fn an_operators_request_ends_when_a_snapshot_hides_its_result() {
+    // The wrong version ends the change at once.
+    let done = change_over_a_snapshot(Some(Index(u64::MAX)));
+    let is_unknown = |why: &str| why.contains("cannot tell");
+    assert!(
+        matches!(&done[..], [(7, Err(why))] if is_unknown(why)),
+        "{done:?}"
+    );
+}
+
+#[test]
+fn an_operators_request_gets_a_result_that_comes_after_a_snapshot() {
+    assert_eq!(change_over_a_snapshot(None), [(7, Ok(()))]);
 }
 
 #[test]

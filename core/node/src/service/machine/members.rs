@@ -12,7 +12,7 @@ use crate::base::id::{Index, NodeId};
 use crate::base::time::Time;
 use crate::members::{self, Configuration, Member, MemberRole};
 use crate::request::Reconfig;
-use crate::service::command::Asker;
+use crate::service::command::{Asker, Origin};
 use crate::service::machine::Machine;
 
 /// The current members, and the pending change.
@@ -78,6 +78,12 @@ impl Members {
     #[must_use]
     pub const fn pending(&self) -> Option<&Pending> {
         self.pending.as_ref()
+    }
+
+    /// Whether the unfinished change is the one that an operator asked for with this origin.
+    pub(crate) fn is_pending_for(&self, origin: Origin) -> bool {
+        self.pending()
+            .is_some_and(|it| it.asker == Asker::Operator(origin))
     }
 
     /// Whether the member with this number was removed, and not added again.
