@@ -17,7 +17,7 @@ pub(super) fn top(path: &str) -> &str {
     &path[..end.map_or(path.len(), |end| end + 1)]
 }
 
-/// The tree that most of these paths lie in.
+/// The top-level subtree that contains the most of these paths.
 pub(super) fn fullest_top<'a>(paths: impl Iterator<Item = &'a str>) -> Option<String> {
     let mut counts: LiteMap<&str, usize> = LiteMap::new();
     for path in paths {
