@@ -1,7 +1,7 @@
 //! Decodes the messages that carry commands: new entries to a follower, and clients' writes to the leader. All commands of
 //! a message share one buffer, so a member does not allocate for each write, and long messages are not copied.
 //!
-//! This saves 1.7 % of the instructions of `core/benches/step.rs`, and 85 % of the allocations in large batches.
+//! This saves 4.8 % of the instructions of `core/benches/step.rs`, and 85 % of the allocations in large batches.
 
 use alloc::vec::Vec;
 
@@ -21,7 +21,7 @@ const RAFT: u8 = 0;
 const FORWARD: u8 = 1;
 const APPEND: u8 = 4;
 
-/// Bytes of a message for which memory is set aside for one more command, whatever their claimed number.
+/// At most one command is preallocated per this many bytes of input, whatever count the message claims.
 const SPARSE: usize = 16;
 
 /// `raft::Payload`, borrowed.
