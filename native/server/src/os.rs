@@ -25,10 +25,7 @@ use nix::unistd::{SysconfVar, geteuid, setgid, setuid, sysconf};
 /// Lets the other threads of this process go first. Only Linux tells threads apart; elsewhere nothing changes.
 pub(crate) fn lower_priority() {
     #[cfg(target_os = "linux")]
-    // SAFETY: the call changes the priority of the calling thread and touches no memory. `nix` does not wrap it.
-    unsafe {
-        libc::setpriority(libc::PRIO_PROCESS, 0, 10);
-    }
+    let _ = rustix::process::setpriority_process(None, 10);
 }
 
 /// Makes a process of root continue as the owner of `path`, or of the nearest directory above it that exists, so that the

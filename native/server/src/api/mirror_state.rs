@@ -2,13 +2,14 @@
 //! HTTP and signals.
 
 use core::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::io;
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
 use otterkeeper_api::take_over::{Switch, TakeOver};
 
 static IS_FEEDING: AtomicBool = AtomicBool::new(false);
 /// Set by `--take-over` and SIGUSR1. Unlike a request over HTTP, it cannot be withdrawn.
-static IS_ORDERED: AtomicBool = AtomicBool::new(false);
+static IS_ORDERED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 static STATE: Mutex<State> = Mutex::new(State {
     report: None,
     is_requested: false,
@@ -41,9 +42,13 @@ pub(crate) fn set_feeding(is_feeding: bool) {
     IS_FEEDING.store(is_feeding, Ordering::Relaxed);
 }
 
-/// Safe in a signal handler.
 pub(crate) fn order() {
     IS_ORDERED.store(true, Ordering::Relaxed);
+}
+
+/// Makes SIGUSR1 order the take-over. Unlike tokio's signals, this works before there is a runtime.
+pub(crate) fn order_on_signal() -> io::Result<()> {
+    signal_hook::flag::register(libc::SIGUSR1, Arc::clone(&IS_ORDERED)).map(drop)
 }
 
 /// Requests the take-over or withdraws the request, and says how far it is. `None` if this process is no mirror.

@@ -37,8 +37,7 @@ impl Source {
         if self.take_over {
             mirror_state::order();
         }
-        // SAFETY: the action sets an atomic flag and does nothing else. Tokio would need a runtime, and there is none yet.
-        unsafe { signal_hook_registry::register(libc::SIGUSR1, mirror_state::order) }?;
+        mirror_state::order_on_signal()?;
         let declared = Declared {
             file: ClientPorts::read(&self.zoo_cfg)?,
             addresses: self.client_addresses,

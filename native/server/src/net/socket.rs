@@ -71,11 +71,8 @@ impl Socket {
     }
 
     /// The bytes that have arrived and are not read yet.
-    pub(crate) fn unread(self) -> libc::c_int {
-        let mut bytes: libc::c_int = 0;
-        // SAFETY: the call writes only to `bytes`. `nix` has no safe `ioctl`.
-        unsafe { libc::ioctl(self.0, libc::FIONREAD, &raw mut bytes) };
-        bytes
+    pub(crate) fn unread(self) -> u64 {
+        rustix::io::ioctl_fionread(self.borrow()).unwrap_or(0)
     }
 
     fn borrow(&self) -> BorrowedFd<'_> {

@@ -1,15 +1,15 @@
 //! The signals that ask a command to end: Ctrl-C, SIGTERM, SIGQUIT, and SIGHUP unless it was ignored at the start, as
 //! `nohup` does.
 //!
-//! Changing the action of a signal is `unsafe` in `nix` too, and no wrapper reads an action without replacing it.
+//! Changing a signal's action is `unsafe` in `nix` too, and no wrapper reads an action without replacing it.
 
 use core::future::poll_fn;
-use core::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use core::task::Poll;
 use std::process::{Command, ExitCode};
-use std::sync::Arc;
 
-use nix::sys::signal::Signal as Kind;
+use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal as Kind, raise, sigaction};
+use signal_hook::iterator::SignalsInfo;
+use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::failure::Failure;
@@ -27,39 +27,25 @@ pub(crate) enum Sender {
 /// themselves, so one value serves a whole command.
 pub(crate) struct Signals {
     streams: Vec<Signal>,
-    /// Whether one of the signals since the last `next` came from [`Sender::Other`].
-    from_other: Arc<AtomicBool>,
-    /// The number of the last signal.
-    last: Arc<AtomicI32>,
+    /// Records who sent each signal, which tokio does not report.
+    details: Option<SignalsInfo<WithRawSiginfo>>,
+    /// The number of the last signal that `next` reported.
+    last: i32,
 }
 
 impl Signals {
     pub(crate) fn listen() -> Self {
-        let from_other = Arc::new(AtomicBool::new(false));
-        let last = Arc::new(AtomicI32::new(0));
-        let mut streams = Vec::new();
-        for kind in [libc::SIGINT, libc::SIGTERM, libc::SIGQUIT, libc::SIGHUP] {
-            if kind == libc::SIGHUP && is_ignored(kind) {
-                continue;
-            }
-            let (is_from_other, number) = (Arc::clone(&from_other), Arc::clone(&last));
-            let note = move |info: &libc::siginfo_t| {
-                number.store(kind, Ordering::Relaxed);
-                if kind == libc::SIGHUP || !is_from_terminal(info) {
-                    is_from_other.store(true, Ordering::Relaxed);
-                }
-            };
-            // SAFETY: the action only stores numbers, which a signal handler may do.
-            let noted = unsafe { signal_hook_registry::register_sigaction(kind, note) };
-            // Without a stream, the signal ends the process at once.
-            if noted.is_ok() {
-                streams.extend(signal(SignalKind::from_raw(kind)));
-            }
-        }
+        let kinds = [libc::SIGINT, libc::SIGTERM, libc::SIGQUIT, libc::SIGHUP];
+        let kinds = kinds.into_iter();
+        let kinds = kinds.filter(|&kind| kind != libc::SIGHUP || !is_ignored(kind));
+        // Without streams, the signals end the process at once.
+        let details = SignalsInfo::new(kinds.clone()).ok();
+        let streams = kinds.filter(|_| details.is_some());
+        let streams = streams.flat_map(|kind| signal(SignalKind::from_raw(kind)));
         Self {
-            streams,
-            from_other,
-            last,
+            streams: streams.collect(),
+            details,
+            last: 0,
         }
     }
 
@@ -73,46 +59,42 @@ impl Signals {
             if came { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
-        match self.from_other.swap(false, Ordering::Relaxed) {
-            true => Sender::Other,
-            false => Sender::Terminal,
+        let mut sender = Sender::Terminal;
+        for info in self.details.iter_mut().flat_map(SignalsInfo::pending) {
+            self.last = info.si_signo;
+            if info.si_signo == libc::SIGHUP || !is_from_terminal(&info) {
+                sender = Sender::Other;
+            }
         }
+        sender
     }
 
     /// The failure of a command that the last signal has ended before its work was done.
-    pub(crate) fn failure(&self) -> Failure {
-        Failure::Interrupted(self.last.load(Ordering::Relaxed))
+    pub(crate) const fn failure(&self) -> Failure {
+        Failure::Interrupted(self.last)
     }
 }
 
 /// While this exists, Ctrl-C and Ctrl-\ end only the programs that this process has started, as those decide.
-pub(crate) struct LeftToOthers([(i32, libc::sigaction); 2]);
+pub(crate) struct LeftToOthers([(Kind, nix::Result<SigAction>); 2]);
 
 impl LeftToOthers {
     pub(crate) fn begin() -> Self {
+        // Child processes would inherit an ignored signal, but do not inherit a handler.
         extern "C" fn nothing(_: i32) {}
-        Self([libc::SIGINT, libc::SIGQUIT].map(|kind| {
-            // SAFETY: zeroes are a valid sigaction, the handler does nothing, and both pointers lead to local values. A
-            // started program has the default action again, unlike with an ignored signal.
-            unsafe {
-                let mut action: libc::sigaction = core::mem::zeroed();
-                let mut before: libc::sigaction = core::mem::zeroed();
-                action.sa_sigaction = nothing as extern "C" fn(i32) as libc::sighandler_t;
-                action.sa_flags = libc::SA_RESTART;
-                libc::sigaction(kind, &raw const action, &raw mut before);
-                (kind, before)
-            }
-        }))
+        let handler = SigHandler::Handler(nothing);
+        let action = SigAction::new(handler, SaFlags::SA_RESTART, SigSet::empty());
+        // SAFETY: the handler does nothing, and the previous action is only ever put back.
+        let replace = |kind| (kind, unsafe { sigaction(kind, &action) });
+        Self([Kind::SIGINT, Kind::SIGQUIT].map(replace))
     }
 }
 
 impl Drop for LeftToOthers {
     fn drop(&mut self) {
-        for (kind, before) in &self.0 {
+        for (kind, before) in self.0 {
             // SAFETY: this is the action that was in place before.
-            unsafe {
-                libc::sigaction(*kind, before, core::ptr::null_mut());
-            }
+            let _ = before.and_then(|before| unsafe { sigaction(kind, &before) });
         }
     }
 }
@@ -140,7 +122,7 @@ pub(crate) async fn stopped() {
 pub(crate) async fn ended() -> Result<(), Failure> {
     let mut signals = Signals::listen();
     signals.next().await;
-    match signals.last.load(Ordering::Relaxed) {
+    match signals.last {
         libc::SIGINT => Err(signals.failure()),
         _ => Ok(()),
     }
@@ -150,12 +132,12 @@ pub(crate) async fn ended() -> Result<(), Failure> {
 /// exit code is not enough. Returns the same exit code if the signal does not end the process.
 pub(crate) fn end_by(signal: i32) -> ExitCode {
     // SIGQUIT would write a core dump.
-    if signal != libc::SIGQUIT {
-        // SAFETY: the default action takes the place of the handler, and the signal goes to this process.
-        unsafe {
-            libc::signal(signal, libc::SIG_DFL);
-            libc::raise(signal);
-        }
+    if let Ok(kind) = Kind::try_from(signal)
+        && kind != Kind::SIGQUIT
+    {
+        // SAFETY: the default action runs no code in this process.
+        let _ = unsafe { nix::sys::signal::signal(kind, SigHandler::SigDfl) };
+        let _ = raise(kind);
     }
     ExitCode::from(128 + u8::try_from(signal).unwrap_or_default())
 }

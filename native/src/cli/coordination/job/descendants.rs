@@ -24,8 +24,8 @@ mod system {
     /// Removes adopted processes that have ended from the system's table, and leaves `command` to its `Child`.
     pub(crate) fn reap(command: Option<i32>) {
         loop {
-            // SAFETY: zeroes are a valid siginfo_t, which the call may write to. The wrapper in `nix` would lose the pid of
-            // a process that a real-time signal has ended.
+            // SAFETY: zeroes are a valid siginfo_t, which the call may write to. `rustix` does not expose the pid, and
+            // `nix` loses it if a real-time signal ended the process.
             let ended = unsafe {
                 let mut info: libc::siginfo_t = core::mem::zeroed();
                 let options = libc::WEXITED | libc::WNOHANG | libc::WNOWAIT;
