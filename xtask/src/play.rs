@@ -262,24 +262,24 @@ fn check(options: &Options, server: &Path, page: SocketAddr) -> Result<()> {
         );
     }
     const WASM: &str = "/otterkeeper_bg.wasm";
-    let (_, whole) = get(page, WASM, "").context("the page has no wasm")?;
+    let whole = get(page, WASM, &[])
+        .context("the page has no wasm")?
+        .into_body();
     ensure!(whole.starts_with(b"\0asm"), "{WASM} is not a wasm module");
     // The draft is not compressed.
-    for packing in ["gzip", "br"].into_iter().filter(|_| options.release) {
-        let accept = format!("Accept-Encoding: {packing}\r\n");
-        let (head, packed) = get(page, WASM, &accept)?;
+    for encoding in ["gzip", "br"].into_iter().filter(|_| options.release) {
+        let accept = ("Accept-Encoding", encoding);
+        let (head, packed) = get(page, WASM, &[accept])?.into_parts();
+        let header = |name| head.headers.get(name)?.to_str().ok();
         ensure!(
-            head.contains(&format!("content-encoding: {packing}"))
-                && packed.len() < whole.len() / 2,
-            "the wasm is not compressed for a client that accepts {packing}:\n{head}"
+            header("content-encoding") == Some(encoding) && packed.len() < whole.len() / 2,
+            "the wasm is not compressed for a client that accepts {encoding}: {head:?}"
         );
-        let tag = head.lines().find_map(|line| line.strip_prefix("etag: "));
-        let tag = tag.context("the wasm has no ETag")?;
-        let again = get(page, WASM, &format!("{accept}If-None-Match: {tag}\r\n"))?;
+        let tag = header("etag").context("the wasm has no ETag")?;
+        let status = get(page, WASM, &[accept, ("If-None-Match", tag)])?.status();
         ensure!(
-            again.0.contains(" 304") && again.1.is_empty(),
-            "a file that the browser has cached was sent again:\n{}",
-            again.0
+            status == 304,
+            "a file that the browser has cached was sent again: HTTP {status}"
         );
     }
     say(
