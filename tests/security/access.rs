@@ -155,6 +155,11 @@ fn request_to(route: &str) -> String {
 async fn try_route(caller: &Caller, request: &str) -> (bool, String) {
     let (status, answer) = caller.http(request, "").await;
     assert!(status < 500 && status != 405, "{request}: {answer}");
+    assert_eq!(
+        answer.contains(r#""admins_only":true"#),
+        answer.contains(r#""message":"only administrators may"#),
+        "{request}: {answer}"
+    );
     let lacks_certificate = status == 400 && answer.contains("requires a client certificate");
     (!matches!(status, 401 | 403) && !lacks_certificate, answer)
 }

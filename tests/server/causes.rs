@@ -109,7 +109,7 @@ fn limits_of_a_session_are_named() {
         &cluster,
         &["create", "/app/x"],
         1,
-        "/app/x: the write would exceed a hard quota",
+        "/app/x: the write would exceed a hard quota; run `otterkeeper quota get`",
     );
 }
 

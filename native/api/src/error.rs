@@ -12,4 +12,7 @@ pub struct ErrorReply {
     pub error: String,
     /// A human-readable message.
     pub message: String,
+    /// Present and true if the request needs an administrator's credentials.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub admins_only: bool,
 }

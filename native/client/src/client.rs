@@ -12,8 +12,8 @@ use otterkeeper_protocol::request::{
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::dial::ANSWERED;
-use crate::error::{CLOSED, ClientError, UNEXPECTED, culprit, why};
+use crate::dial::NoConnection;
+use crate::error::{CLOSED, ClientError, ConnectError, UNEXPECTED, culprit, why};
 use crate::events::Events;
 use crate::options::ConnectOptions;
 use crate::task::{Asker, Attachment, Order, Setback, Task, Trial};
@@ -61,8 +61,14 @@ impl Client {
     /// reached its connection limit, has a full disk or is part of a mirror. Otherwise fails if no server has a leader
     /// within [`ConnectOptions::connect_timeout`].
     pub async fn connect(options: ConnectOptions) -> Result<Self, ClientError> {
+        Ok(Self::open(options).await?)
+    }
+
+    /// Like [`Client::connect`], with a more precise error.
+    #[doc(hidden)]
+    pub async fn open(options: ConnectOptions) -> Result<Self, ConnectError> {
         if options.servers.is_empty() {
-            return Err(ClientError::Unreachable(Vec::new()));
+            return Err(ConnectError::Unreachable(Vec::new()));
         }
         let servers: Arc<[String]> = options.servers.into();
         let (orders, inbox) = mpsc::unbounded_channel();
@@ -409,12 +415,12 @@ async fn first_session(
     servers: &[String],
     mut tried: mpsc::UnboundedReceiver<Trial>,
     limit: Duration,
-) -> Result<(), ClientError> {
+) -> Result<(), ConnectError> {
     let limit = Instant::now() + limit;
     // The latest setback at each server, in the order of the first attempts.
     let mut setbacks: Vec<(String, Setback)> = Vec::new();
     while let Ok(trial) = timeout_at(limit, tried.recv()).await {
-        let Err((server, setback)) = trial.ok_or(CLOSED)? else {
+        let Err((server, setback)) = trial.ok_or(ConnectError::Closed)? else {
             return Ok(());
         };
         match setbacks.iter_mut().find(|(known, _)| *known == server) {
@@ -429,19 +435,23 @@ async fn first_session(
             break;
         }
     }
-    let (mut unreachable, mut leaderless) = (Vec::new(), Vec::new());
+    let (mut failed, mut leaderless, mut is_answered) = (Vec::new(), Vec::new(), false);
     for (server, setback) in setbacks {
-        match setback {
-            Setback::Unreachable(why) => unreachable.push((server, why)),
-            Setback::Lagging(reason) => {
-                unreachable.push((server, format!("{ANSWERED}{}", why(Some(reason)))));
+        let why = match setback {
+            Setback::Unreachable(why) => why,
+            Setback::Lagging(reason) => NoConnection::Answered(why(Some(reason)).into()),
+            Setback::Leaderless => {
+                leaderless.push(server);
+                continue;
             }
-            Setback::Leaderless => leaderless.push(server),
-        }
+        };
+        is_answered |= matches!(why, NoConnection::Answered(_));
+        failed.push((server, why.to_string()));
     }
-    Err(match (leaderless.is_empty(), unreachable.is_empty()) {
-        (true, false) => ClientError::Unreachable(unreachable),
-        (true, true) => ClientError::Leaderless(servers.to_vec()),
-        (false, _) => ClientError::Leaderless(leaderless),
+    Err(match (leaderless.is_empty(), failed.is_empty()) {
+        (true, false) if is_answered => ConnectError::Rejected(failed),
+        (true, false) => ConnectError::Unreachable(failed),
+        (true, true) => ConnectError::Leaderless(servers.to_vec()),
+        (false, _) => ConnectError::Leaderless(leaderless),
     })
 }

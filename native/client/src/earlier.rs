@@ -11,6 +11,7 @@ use otterkeeper_protocol::recipe::{Out, Recipe};
 use otterkeeper_protocol::request::Stat;
 
 use crate::client::Client;
+use crate::dial::ANSWERED;
 use crate::error::ClientError;
 use crate::events::Events;
 use crate::lock::LockGuard;
@@ -86,6 +87,17 @@ impl Client {
     #[must_use]
     pub fn run<R: Recipe>(&self, recipe: R) -> Running<R> {
         self.start(recipe)
+    }
+}
+
+impl ClientError {
+    /// Whether one of the servers that did not accept the connection is running.
+    #[deprecated(note = "`Client::open` returns `ConnectError::Rejected`")]
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_answered(&self) -> bool {
+        let answered = |(_, why): &(String, String)| why.starts_with(ANSWERED);
+        matches!(self, Self::Unreachable(tried) if tried.iter().any(answered))
     }
 }
 

@@ -8,8 +8,6 @@ use std::sync::{Mutex, PoisonError};
 use otterkeeper_protocol::request::{CloseReason, Error, Op};
 use otterkeeper_protocol::service::path;
 
-use crate::dial::ANSWERED;
-
 /// An error returned by the client. Use [`ClientError::kind`] to match on the cause.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ClientError {
@@ -51,9 +49,50 @@ pub enum ErrorKind<'a> {
     },
 }
 
-/// The cause with which a mirror refuses clients that may write. Clients recognise a mirror by this text.
-pub const MIRROR: &str =
-    "this cluster mirrors a ZooKeeper, and serves only reads until it takes over";
+/// Why [`Client::open`](crate::Client::open) failed. [`ClientError`] cannot tell the first two cases apart.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum ConnectError {
+    /// No server answered. Contains each server's address and the reason.
+    Unreachable(Vec<(String, String)>),
+    /// No server accepted the connection, but at least one is running. Contains each server's address and the reason.
+    Rejected(Vec<(String, String)>),
+    /// These servers accepted the connection, but had no leader before the timeout.
+    Leaderless(Vec<String>),
+    /// The client's background task has ended.
+    Closed,
+}
+
+impl From<ConnectError> for ClientError {
+    fn from(error: ConnectError) -> Self {
+        match error {
+            ConnectError::Unreachable(tried) | ConnectError::Rejected(tried) => {
+                Self::Unreachable(tried)
+            }
+            ConnectError::Leaderless(servers) => Self::Leaderless(servers),
+            ConnectError::Closed => CLOSED,
+        }
+    }
+}
+
+impl fmt::Display for ConnectError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unreachable(tried) => f.write_str(&attempts("no server can be reached", tried)),
+            _ => ClientError::from(self.clone()).fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for ConnectError {}
+
+fn attempts(summary: &str, tried: &[(String, String)]) -> String {
+    let tried = tried.iter().map(|(server, why)| format!("{server}: {why}"));
+    match &tried.collect::<Vec<_>>()[..] {
+        [] => "no server was specified".into(),
+        tried => format!("{summary} ({})", tried.join("; ")),
+    }
+}
 
 /// The error of every call on a closed client.
 pub const CLOSED: ClientError = ClientError::Lost("the client is closed");
@@ -76,38 +115,13 @@ impl ClientError {
             },
         }
     }
-
-    /// Whether one of the servers that did not accept a connection has answered.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn is_answered(&self) -> bool {
-        let answered = |(_, why): &(String, String)| why.starts_with(ANSWERED);
-        matches!(self, Self::Unreachable(tried) if tried.iter().any(answered))
-    }
-
-    /// Whether one of the servers that did not accept a connection belongs to a mirror.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn is_mirror(&self) -> bool {
-        let mirror = |(_, why): &(String, String)| why.ends_with(MIRROR);
-        matches!(self, Self::Unreachable(tried) if tried.iter().any(mirror))
-    }
 }
 
 impl fmt::Display for ClientError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unreachable(tried) if tried.is_empty() => f.write_str("no server was specified"),
             Self::Unreachable(tried) => {
-                f.write_str(match self.is_answered() {
-                    true => "no server accepted the connection (",
-                    false => "no server can be reached (",
-                })?;
-                for (number, (server, why)) in tried.iter().enumerate() {
-                    let comma = if number == 0 { "" } else { "; " };
-                    write!(f, "{comma}{server}: {why}")?;
-                }
-                f.write_str(")")
+                f.write_str(&attempts("no server accepted the connection", tried))
             }
             Self::Leaderless(servers) => write!(
                 f,
@@ -140,9 +154,8 @@ impl core::error::Error for ClientError {
     }
 }
 
-/// The operating system's error that a text ends with, as in `Connection refused (os error 111)`.
-/// [`ClientError::Unreachable`] holds texts alone, and a source must live as long as its error: so there is one error
-/// for each code, which lives on.
+/// Recovers the OS error from a message such as `Connection refused (os error 111)`, because the released
+/// [`ClientError::Unreachable`] holds only strings. `source` returns a reference, so one error per code is leaked.
 fn system_error(text: &str) -> Option<&'static io::Error> {
     static KNOWN: Mutex<BTreeMap<i32, &io::Error>> = Mutex::new(BTreeMap::new());
     let (_, code) = text.strip_suffix(')')?.rsplit_once("(os error ")?;

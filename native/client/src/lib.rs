@@ -91,7 +91,7 @@ pub use self::dial::pem;
 #[doc(hidden)]
 pub use self::earlier::*;
 #[doc(hidden)]
-pub use self::error::{CLOSED, MIRROR, culprit, explain, why};
+pub use self::error::{CLOSED, ConnectError, culprit, explain, why};
 pub use self::error::{ClientError, ErrorKind};
 pub use self::events::{Events, SessionEvent};
 pub use self::lock::LockGuard;

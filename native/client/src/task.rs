@@ -63,7 +63,7 @@ pub(crate) type Trial = Result<(), (String, Setback)>;
 #[derive(Debug)]
 pub(crate) enum Setback {
     /// It cannot be reached, or refuses the client for a reason that an election will not fix.
-    Unreachable(String),
+    Unreachable(NoConnection),
     /// It is catching up, or installing a snapshot.
     Lagging(CloseReason),
     /// It has no leader, or gave no reason.
@@ -293,7 +293,7 @@ impl Task {
             _ => None,
         };
         let setback = match (why, reason) {
-            (Some(why), _) => Setback::Unreachable(why.to_string()),
+            (Some(why), _) => Setback::Unreachable(why),
             (None, Some(reason @ (CloseReason::Behind | CloseReason::SnapshotInstalled))) => {
                 Setback::Lagging(reason)
             }

@@ -12,11 +12,12 @@ use core::time::Duration;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use otterkeeper_client::{Client, ClientError, ConnectOptions};
+use otterkeeper_client::{Client, ConnectError, ConnectOptions};
 use otterkeeper_node::request::Request;
+use otterkeeper_node::service::path::MIRROR;
 use serde_json::json;
 
-use self::advice::{explain, explain_client};
+use self::advice::{explain, explain_connect};
 use self::protection::Access;
 pub(crate) use self::session::{Session, first_failure, name};
 use super::args::time_spans::or_milliseconds;
@@ -130,23 +131,15 @@ impl Remote {
         if let Some(tls) = self.servers.access.tls() {
             options = options.tls(tls);
         }
-        let client = match Client::connect(options.clone()).await {
-            Err(error)
-                if self.may_read_old
-                    && (matches!(error, ClientError::Leaderless(_)) || error.is_answered()) =>
+        let (client, setback) = match Client::open(options.clone()).await {
+            Err(error @ (ConnectError::Leaderless(_) | ConnectError::Rejected(_)))
+                if self.may_read_old =>
             {
-                let client = Client::connect(options.read_only(true)).await?;
-                self.reads_old.set(true);
-                let why = match &error {
-                    ClientError::Leaderless(_) => "there is no leader",
-                    _ if error.is_mirror() => "this cluster mirrors a ZooKeeper ensemble",
-                    _ => "no server accepts writes",
-                };
-                eprintln!("{why}: data from {} may be stale", client.server());
-                client
+                (Client::open(options.read_only(true)).await, Some(error))
             }
-            connected => connected?,
+            connected => (connected, None),
         };
+        let client = client.map_err(Failure::Connect)?;
         for Auth { scheme, proof } in &self.auth {
             let request = Request::Auth {
                 scheme: scheme.clone(),
@@ -164,6 +157,17 @@ impl Remote {
                 return Err(Failure::Refused { error, path });
             }
         }
+        if let Some(setback) = setback {
+            self.reads_old.set(true);
+            let why = match setback {
+                ConnectError::Leaderless(_) => "there is no leader",
+                _ if matches!(client.exists(MIRROR).await, Ok(Some(_))) => {
+                    "this cluster mirrors a ZooKeeper ensemble"
+                }
+                _ => "no server accepts writes",
+            };
+            eprintln!("{why}: data from {} may be stale", client.server());
+        }
         Ok(client)
     }
 
@@ -180,18 +184,13 @@ impl Remote {
                 print_error(why);
                 ExitCode::from(MISUSED)
             }
+            Failure::Connect(error) => {
+                self.print_failure("UNREACHABLE", &explain_connect(error));
+                ExitCode::from(UNREACHABLE)
+            }
             Failure::Client(error) => {
-                let unreachable = matches!(
-                    error,
-                    ClientError::Unreachable(_) | ClientError::Leaderless(_)
-                );
-                let name = if unreachable {
-                    "UNREACHABLE"
-                } else {
-                    "CONNECTION_LOST"
-                };
-                self.print_failure(name, &explain_client(error));
-                ExitCode::from(if unreachable { UNREACHABLE } else { FAILED })
+                self.print_failure("CONNECTION_LOST", &error.to_string());
+                ExitCode::from(FAILED)
             }
             // The reader of the output has stopped early, as in `ls -R / | head`.
             Failure::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => {

@@ -15,9 +15,9 @@ pub(super) fn read<T: DeserializeOwned>(reply: JsValue) -> Reply<T> {
 
 /// Why the server has refused a request, if it has.
 pub(super) fn refusal(reply: &JsValue) -> Option<ApiError> {
-    let ErrorReply { message, .. } = from_value(reply.clone()).ok()?;
-    Some(match message.starts_with("only administrators may") {
+    let reply: ErrorReply = from_value(reply.clone()).ok()?;
+    Some(match reply.admins_only {
         true => ApiError::AdminsOnly,
-        false => ApiError::Other(message),
+        false => ApiError::Other(reply.message),
     })
 }

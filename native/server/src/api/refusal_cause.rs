@@ -1,7 +1,6 @@
 //! Why the node refused a client. The protocol has one error for several limits, and one reason for several outages; the
 //! server knows which applies, and says so where a protocol has room for a sentence.
 
-use otterkeeper_client::MIRROR;
 use otterkeeper_node::node::Outage;
 use otterkeeper_node::request::{Change, CloseReason, CreateMode, Error, Op, Request};
 
@@ -10,6 +9,12 @@ use crate::storage::wal::waits_for_room;
 
 /// Why a connection beyond the limit is refused.
 pub(crate) const TOO_MANY_CLIENTS: &str = "this server has reached its --connections limit";
+
+/// Why a mirror refuses clients that may write.
+const MIRROR: &str =
+    "this cluster mirrors a ZooKeeper ensemble and serves only reads until it takes over";
+
+const FIND_QUOTA: &str = "run `otterkeeper quota get` on the znode's ancestors";
 
 /// Why a restored, recovered or imported cluster refuses clients.
 const PROVISIONAL: &str = "this new cluster serves clients once a majority of its peer list has joined; after a restore, a recovery or a manual import, run \
@@ -64,14 +69,14 @@ impl Asked {
                     if (1..=tree.ephemeral_count()).contains(&ephemerals.into()) =>
                 {
                     // Counting the session's znodes for each refusal would let one client stall the node.
-                    let or_quota = tree.quotas().next().map(|_| ", or a hard quota is reached");
+                    let or_quota = tree.quotas().next().map(|_| format!(", or a hard quota is reached; {FIND_QUOTA}"));
                     format!(
                         "the session has {ephemerals} ephemeral znodes, the limit set by --ephemerals-per-session{}",
                         or_quota.unwrap_or_default()
                     )
                 }
                 (Error::QuotaExceeded, Kind::Write { .. }) => {
-                    "the write would exceed a hard quota".into()
+                    format!("the write would exceed a hard quota; {FIND_QUOTA}")
                 }
                 (Error::QuotaExceeded, Kind::MultiRead) => {
                     "the results are too long for one reply: read fewer znodes at once".into()

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use otterkeeper_client::ClientError;
+use otterkeeper_client::{ClientError, ConnectError};
 use otterkeeper_node::request::Error;
 
 /// Exit code if an operation failed or the connection was lost.
@@ -18,7 +18,9 @@ pub(crate) enum Failure {
     Refused { error: Error, path: String },
     /// The cluster replied with an error, which has been printed as JSON.
     Answered { error: Error },
-    /// The connection failed or was lost.
+    /// No server opened a session.
+    Connect(ConnectError),
+    /// The connection was lost.
     Client(ClientError),
     /// The arguments are invalid, and nothing was done.
     Usage(String),

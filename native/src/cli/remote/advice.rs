@@ -1,14 +1,11 @@
 //! The client's error texts with advice for the command line: the flags and commands that help.
 
-use otterkeeper_client::{Client, ClientError};
+use otterkeeper_client::{Client, ConnectError};
 use otterkeeper_node::request::Error;
 
 /// The text of a server's error about the znode at `path`, with advice.
 pub(crate) fn explain(error: Error, path: &str) -> String {
-    advise(otterkeeper_client::explain(error, path), error, path)
-}
-
-fn advise(text: String, error: Error, path: &str) -> String {
+    let text = otterkeeper_client::explain(error, path);
     let advice = match error {
         Error::BadVersion => "read it again, or omit -v",
         Error::NotEmpty => &format!("or use `deleteall {path}` to delete the whole subtree"),
@@ -22,7 +19,7 @@ fn advise(text: String, error: Error, path: &str) -> String {
         Error::ReconfigDisabled => {
             "start the servers with --reconfig, or use `otterkeeper cluster`"
         }
-        Error::QuotaExceeded if text.contains("hard quota") => {
+        Error::QuotaExceeded => {
             "run `otterkeeper quota get` on its ancestors, or `otterkeeper doctor`"
         }
         Error::MarshallingError => "see `otterkeeper serve --request-bytes`",
@@ -34,22 +31,21 @@ fn advise(text: String, error: Error, path: &str) -> String {
     format!("{text}; {advice}")
 }
 
-/// As `explain`, with the cause that the server has given to this client, if any.
+/// Like `explain`, but prefers the cause that the server gave this client, which includes its own advice.
 pub(crate) fn explain_for(client: &Client, error: Error, path: &str) -> String {
     match client.cause(error) {
-        Some(cause) => advise(format!("{path}: {cause}"), error, path),
+        Some(cause) => format!("{path}: {cause}"),
         None => explain(error, path),
     }
 }
 
-/// The text of a client's error, with advice.
-pub(crate) fn explain_client(error: &ClientError) -> String {
+/// The text of a failure to connect, with advice.
+pub(crate) fn explain_connect(error: &ConnectError) -> String {
     match error {
-        ClientError::Unreachable(_) if error.is_answered() => error.to_string(),
-        ClientError::Unreachable(_) => format!(
+        ConnectError::Unreachable(_) => format!(
             "{error}; start one with `otterkeeper dev`, or specify one with --server HOST:PORT"
         ),
-        ClientError::Leaderless(_) => format!("{error}; see `otterkeeper cluster status`"),
+        ConnectError::Leaderless(_) => format!("{error}; see `otterkeeper cluster status`"),
         _ => error.to_string(),
     }
 }

@@ -245,7 +245,7 @@ pub(super) async fn is_administrator(
 
 fn only_administrators() -> Refusal {
     let why = "only administrators may do that: pass the servers' --admin-token, or authenticate as the --super-digest user";
-    Refusal::new(StatusCode::UNAUTHORIZED, "AUTH_FAILED", why)
+    Refusal::new(StatusCode::UNAUTHORIZED, "AUTH_FAILED", why).admins_only()
 }
 
 /// Whether the sender of a request has proved to be an administrator.
@@ -317,7 +317,7 @@ async fn may_see_clients(
             let why = format!(
                 "only administrators may see this: pass the servers' --admin-token, or add {word} to --four-letter-words"
             );
-            Err(Refusal::forbidden(why))
+            Err(Refusal::forbidden(why).admins_only())
         }
     }
 }

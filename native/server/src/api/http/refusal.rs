@@ -13,6 +13,7 @@ pub struct Refusal {
     pub(super) code: StatusCode,
     error: &'static str,
     pub message: String,
+    admins_only: bool,
 }
 
 impl Refusal {
@@ -22,7 +23,14 @@ impl Refusal {
             code,
             error,
             message,
+            admins_only: false,
         }
+    }
+
+    /// Marks a refusal that an administrator would not get, so that the page can ask for the admin token.
+    pub(super) const fn admins_only(mut self) -> Self {
+        self.admins_only = true;
+        self
     }
 
     /// The server's error about the znode at `path`.
@@ -79,6 +87,7 @@ impl IntoResponse for Refusal {
         let body = ErrorReply {
             error: self.error.to_owned(),
             message: self.message,
+            admins_only: self.admins_only,
         };
         (self.code, Json(body)).into_response()
     }
