@@ -204,51 +204,16 @@ impl Clients {
         };
         let enough = client.ids.suffice(&replica.config);
         let ids = client.ids.clone();
+        let mut write = |request| self.write(conn, attachment, tag, request, extensions, replica);
         let pending = match request {
             Request::Auth { scheme, proof } => {
                 return self.prove(conn, tag, &scheme, &proof, replica);
             }
             _ if !enough => return self.refuse_unproved(conn, tag, replica),
-            Request::Write(op) => {
-                return self.write(
-                    conn,
-                    attachment,
-                    tag,
-                    WriteRequest::Op(op),
-                    extensions,
-                    replica,
-                );
-            }
-            Request::Multi(ops) => {
-                return self.write(
-                    conn,
-                    attachment,
-                    tag,
-                    WriteRequest::Multi(ops),
-                    extensions,
-                    replica,
-                );
-            }
-            Request::Once(once) => {
-                return self.write(
-                    conn,
-                    attachment,
-                    tag,
-                    WriteRequest::Once(once),
-                    extensions,
-                    replica,
-                );
-            }
-            Request::Close => {
-                return self.write(
-                    conn,
-                    attachment,
-                    tag,
-                    WriteRequest::Close,
-                    extensions,
-                    replica,
-                );
-            }
+            Request::Write(op) => return write(WriteRequest::Op(op)),
+            Request::Multi(ops) => return write(WriteRequest::Multi(ops)),
+            Request::Once(once) => return write(WriteRequest::Once(once)),
+            Request::Close => return write(WriteRequest::Close),
             Request::Reconfig(request) if replica.config.reconfig => {
                 return self.reconfig(conn, attachment, tag, request, replica);
             }
