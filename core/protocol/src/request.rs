@@ -91,6 +91,19 @@ pub enum Request {
     Explain(Subject),
 }
 
+impl Request {
+    /// The operations of a `Write` or a `Multi`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn ops(&self) -> Option<&[Op]> {
+        match self {
+            Self::Write(op) => Some(core::slice::from_ref(op)),
+            Self::Multi(ops) => Some(ops),
+            _ => None,
+        }
+    }
+}
+
 /// A write with a sequence number, which makes it safe to retry. A client that loses its connection before the reply
 /// arrives resends the write and receives the original reply.
 ///
@@ -215,6 +228,35 @@ pub enum Op {
 }
 
 impl Op {
+    /// Creates a znode that is open to everyone. The reply has no Stat.
+    #[doc(hidden)]
+    pub fn create(path: impl Into<String>, data: Option<Bytes>, mode: CreateMode) -> Self {
+        Self::Create {
+            path: path.into(),
+            data,
+            acl: alloc::vec![Acl::open()],
+            mode,
+            stat: false,
+        }
+    }
+
+    /// Replaces a znode's data. Version -1 matches any.
+    #[doc(hidden)]
+    pub fn set_data(path: impl Into<String>, data: Option<Bytes>, version: i32) -> Self {
+        Self::SetData {
+            path: path.into(),
+            data,
+            version,
+        }
+    }
+
+    /// Deletes a znode. Version -1 matches any.
+    #[doc(hidden)]
+    pub fn delete(path: impl Into<String>, version: i32) -> Self {
+        let path = path.into();
+        Self::Delete { path, version }
+    }
+
     /// The path of the znode that the operation changes or checks.
     #[must_use]
     #[inline]
@@ -319,6 +361,15 @@ pub struct Read {
     pub path: String,
     /// Whether to register a one-shot watch. `Descendants` and `Ephemerals` ignore this.
     pub watch: bool,
+}
+
+impl Read {
+    /// A read without a watch.
+    #[doc(hidden)]
+    pub fn new(kind: ReadKind, path: impl Into<String>) -> Self {
+        let (path, watch) = (path.into(), false);
+        Self { kind, path, watch }
+    }
 }
 
 /// What a [`Read`] returns.

@@ -15,7 +15,6 @@ mod hash;
 mod intervention;
 mod operator;
 mod profile;
-pub(crate) mod requests;
 pub mod swarm;
 mod verify;
 mod view;

@@ -25,11 +25,7 @@ const CLOSE_LIMIT: Duration = Duration::from_secs(3);
 const LONG_DATA_BYTES: usize = 4 << 20;
 
 fn why_silent(request: &Request) -> &'static str {
-    let ops = match request {
-        Request::Write(op) => core::slice::from_ref(op),
-        Request::Multi(ops) => ops,
-        _ => &[],
-    };
+    let ops = request.ops().unwrap_or_default();
     match ops.iter().map(Op::data_len).sum() {
         ..LONG_DATA_BYTES => "the servers are not responding",
         _ => {
@@ -234,11 +230,7 @@ impl Client {
     /// # Errors
     /// Fails if the server returns an error or does not reply.
     pub async fn get_latest(&self, path: &str) -> Result<(Bytes, Stat), ClientError> {
-        let read = Read {
-            kind: ReadKind::Data,
-            path: path.into(),
-            watch: false,
-        };
+        let read = Read::new(ReadKind::Data, path);
         data_of(self.ask(path, Request::Latest(read)).await?)
     }
 
@@ -370,11 +362,7 @@ impl Client {
         data: impl Into<Bytes>,
         version: Option<i32>,
     ) -> Result<Stat, ClientError> {
-        let set = Op::SetData {
-            path: path.into(),
-            data: Some(data.into()),
-            version: version.unwrap_or(-1),
-        };
+        let set = Op::set_data(path, Some(data.into()), version.unwrap_or(-1));
         match self.change(set).await? {
             Response::Stat(stat) => Ok(stat),
             _ => Err(UNEXPECTED),
@@ -386,10 +374,7 @@ impl Client {
     /// # Errors
     /// Fails if the server returns an error or does not reply.
     pub async fn delete(&self, path: &str, version: Option<i32>) -> Result<(), ClientError> {
-        let delete = Op::Delete {
-            path: path.into(),
-            version: version.unwrap_or(-1),
-        };
+        let delete = Op::delete(path, version.unwrap_or(-1));
         self.change(delete).await.map(|_| ())
     }
 

@@ -1,7 +1,7 @@
 //! Atomic multi-operation transactions.
 
 use bytes::Bytes;
-use otterkeeper_protocol::request::{Acl, CreateMode, Error, Op, Request, Response};
+use otterkeeper_protocol::request::{CreateMode, Error, Op, Request, Response};
 
 use crate::client::Client;
 use crate::error::{ClientError, UNEXPECTED, culprit};
@@ -41,30 +41,17 @@ impl Client {
 impl Transaction<'_> {
     /// Creates a znode with an open ACL, which grants all permissions to everyone.
     pub fn create(self, path: &str, data: impl Into<Bytes>, mode: CreateMode) -> Self {
-        self.with(Op::Create {
-            path: path.into(),
-            data: Some(data.into()),
-            acl: vec![Acl::open()],
-            mode,
-            stat: false,
-        })
+        self.with(Op::create(path, Some(data.into()), mode))
     }
 
     /// Replaces a znode's data if its version matches `version`. `None` matches any version.
     pub fn set(self, path: &str, data: impl Into<Bytes>, version: Option<i32>) -> Self {
-        self.with(Op::SetData {
-            path: path.into(),
-            data: Some(data.into()),
-            version: version.unwrap_or(-1),
-        })
+        self.with(Op::set_data(path, Some(data.into()), version.unwrap_or(-1)))
     }
 
     /// Deletes a znode if its version matches `version`. `None` matches any version.
     pub fn delete(self, path: &str, version: Option<i32>) -> Self {
-        self.with(Op::Delete {
-            path: path.into(),
-            version: version.unwrap_or(-1),
-        })
+        self.with(Op::delete(path, version.unwrap_or(-1)))
     }
 
     /// Makes the transaction fail unless the znode exists and its version matches `version`. `None` matches any

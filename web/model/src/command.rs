@@ -4,7 +4,7 @@ use bytes::Bytes;
 use otterkeeper_sim::base::words::split;
 use otterkeeper_sim::raft::message::{Entry, Payload};
 use otterkeeper_sim::request::{
-    Acl, Change, CreateMode, Error, EventKind, Op, Read, ReadKind, Reply, Request, Response, Stat,
+    Change, CreateMode, Error, EventKind, Op, Read, ReadKind, Reply, Request, Response, Stat,
     Subject,
 };
 use otterkeeper_sim::service::acl;
@@ -156,11 +156,7 @@ pub fn parse(text: &str) -> Result<Parsed, Mistake> {
             },
         )),
         "set" if rest.len() < 2 => return Err(Mistake::NoData),
-        "set" => Request::Write(Op::SetData {
-            path,
-            data: bytes(&data),
-            version,
-        }),
+        "set" => Request::Write(Op::set_data(path, bytes(&data), version)),
         "delete" => Request::Write(Op::Delete { path, version }),
         "sync" => Request::Sync { path },
         _ => {
@@ -176,13 +172,7 @@ pub fn parse(text: &str) -> Result<Parsed, Mistake> {
 
 /// A create with an access control list that allows everything.
 pub fn create(path: String, data: &str, mode: CreateMode) -> Op {
-    Op::Create {
-        path,
-        data: bytes(data),
-        acl: vec![Acl::open()],
-        mode,
-        stat: false,
-    }
+    Op::create(path, bytes(data), mode)
 }
 
 /// The command that stands for a request.

@@ -103,11 +103,11 @@ impl Counter {
         if addition == 0 {
             return self.end(CounterEvent::Added { value }, out);
         }
-        out.ask(Request::Write(Op::SetData {
-            path: self.path.clone(),
-            data: Some(Bytes::from(value.to_string())),
+        out.ask(Request::Write(Op::set_data(
+            self.path.clone(),
+            Some(Bytes::from(value.to_string())),
             version,
-        }));
+        )));
         self.state = State::Setting(value, version);
     }
 }

@@ -26,7 +26,7 @@ use super::steps::{Out, Recipe, RecipeStatus, Steps};
 use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{
-    Acl, CreateMode, Error, Op, Read, ReadKind, Request, Response, WatchEvent, WatchMode,
+    CreateMode, Error, Op, Read, ReadKind, Request, Response, WatchEvent, WatchMode,
 };
 
 /// A consistent snapshot of all settings under one root.
@@ -70,14 +70,10 @@ impl Look {
     }
 
     fn ask(&self) -> Request {
-        let read = |kind, path| Read {
-            kind,
-            path,
-            watch: false,
-        };
-        let root = [ReadKind::Data, ReadKind::Children].map(|kind| read(kind, self.path.clone()));
+        let root =
+            [ReadKind::Data, ReadKind::Children].map(|kind| Read::new(kind, self.path.clone()));
         let keys = self.keys.iter();
-        let keys = keys.map(|key| read(ReadKind::Data, join(&self.path, key)));
+        let keys = keys.map(|key| Read::new(ReadKind::Data, join(&self.path, key)));
         Request::MultiRead(root.into_iter().chain(keys).collect())
     }
 
@@ -407,28 +403,20 @@ impl Writer {
             self.state = Writing::Ensuring(Ensure::begin(&self.look.path, out));
             return;
         }
-        let mut ops = vec![Op::SetData {
-            path: self.look.path.clone(),
-            data: Some(self.mark()),
-            version: settings.version,
-        }];
+        let mut ops = vec![Op::set_data(
+            self.look.path.clone(),
+            Some(self.mark()),
+            settings.version,
+        )];
         for (key, value) in &update.values {
             let path = join(&self.look.path, key);
             let version = -1;
             match (settings.values.contains_key(key), value) {
-                (true, Some(data)) => ops.push(Op::SetData {
-                    path,
-                    data: Some(data.clone()),
-                    version,
-                }),
+                (true, Some(data)) => ops.push(Op::set_data(path, Some(data.clone()), version)),
                 (true, None) => ops.push(Op::Delete { path, version }),
-                (false, Some(data)) => ops.push(Op::Create {
-                    path,
-                    data: Some(data.clone()),
-                    acl: vec![Acl::open()],
-                    mode: CreateMode::Persistent,
-                    stat: false,
-                }),
+                (false, Some(data)) => {
+                    ops.push(Op::create(path, Some(data.clone()), CreateMode::Persistent))
+                }
                 // The key does not exist.
                 (false, None) => {}
             }

@@ -16,8 +16,8 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use self::service::{Service, guard};
+use super::ClientId;
 use super::verify::oracle::{EXPIRABLES, GUARDED, QUEUE, REGISTERS, TOGGLES, mark_text};
-use super::{ClientId, requests};
 use crate::base::id::SessionId;
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
@@ -282,7 +282,7 @@ fn register(path: &str) -> Option<usize> {
 }
 
 fn set(path: String, mark: String, version: i32) -> Op {
-    requests::set(path, Some(Bytes::from(mark)), version)
+    Op::set_data(path, Some(Bytes::from(mark)), version)
 }
 
 fn create(path: String, mark: String, mode: CreateMode) -> Op {

@@ -280,11 +280,7 @@ async fn write(
 
 /// The operation that changes the limits of a subtree with a quota.
 fn set_limits(path: &str, limits: &Limits, version: i32) -> Op {
-    Op::SetData {
-        path: limits_path(path),
-        data: Some(limits.to_string().into()),
-        version,
-    }
+    Op::set_data(limits_path(path), Some(limits.to_string().into()), version)
 }
 
 /// The operations that give a subtree its first quota. The parents of their znodes are created at once.
@@ -294,13 +290,7 @@ async fn create_limits(
     limits: &Limits,
 ) -> Result<Vec<Op>, Failure> {
     let place = limits_path(path);
-    let create = |path: &str, data| Op::Create {
-        path: path.to_owned(),
-        data,
-        acl: vec![Acl::open()],
-        mode: CreateMode::Persistent,
-        stat: false,
-    };
+    let create = |path: &str, data| Op::create(path, data, CreateMode::Persistent);
     let mut above = Vec::new();
     let mut at = path::parent(&place);
     while at != path::QUOTA {

@@ -195,11 +195,7 @@ async fn create_or_set(session: &Session<'_>, create: Op) -> Result<(Op, Reply),
     let Op::Create { path, data, .. } = &create else {
         unreachable!("the caller makes no other operation")
     };
-    let set = Op::SetData {
-        path: path.clone(),
-        data: data.clone(),
-        version: -1,
-    };
+    let set = Op::set_data(path.clone(), data.clone(), -1);
     loop {
         let reply = session.client.call(Request::Write(create.clone())).await?;
         if !matches!(reply.result, Err(Error::NodeExists)) {

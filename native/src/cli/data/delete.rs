@@ -57,10 +57,7 @@ impl Args {
     }
 
     fn op(self) -> Op {
-        Op::Delete {
-            path: self.path,
-            version: self.version,
-        }
+        Op::delete(self.path, self.version)
     }
 }
 
@@ -105,10 +102,7 @@ async fn delete_all(session: &mut Session<'_>, path: &str, batch: usize) -> Resu
         paths.reverse();
         let mut disturbed = None;
         for paths in batches(&paths, batch) {
-            let delete = |path: &String| Op::Delete {
-                path: path.clone(),
-                version: -1,
-            };
+            let delete = |path: &String| Op::delete(path.clone(), -1);
             let request = Request::Multi(paths.iter().map(delete).collect());
             if let Response::Multi(results) = session.request(path, request).await?
                 && let Some((at, error)) = first_failure(&results)

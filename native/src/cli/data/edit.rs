@@ -55,11 +55,7 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
         eprintln!("{path} was not changed");
         return Ok(());
     }
-    let set = Op::SetData {
-        path: path.clone(),
-        data: Some(edited.to_owned().into()),
-        version: stat.version,
-    };
+    let set = Op::set_data(path.clone(), Some(edited.to_owned().into()), stat.version);
     match session.change(set).await {
         Ok(_) => session.print(format_args!("Set {path}")),
         Err(failure) => {

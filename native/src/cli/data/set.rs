@@ -28,11 +28,11 @@ pub(crate) struct Args {
 impl Args {
     /// The operation, also for use in a multi.
     pub(crate) fn op(self, input: StandardInput) -> Result<Op, Failure> {
-        Ok(Op::SetData {
-            path: self.path,
-            data: self.source.read(self.data, input)?,
-            version: self.version,
-        })
+        Ok(Op::set_data(
+            self.path,
+            self.source.read(self.data, input)?,
+            self.version,
+        ))
     }
 }
 

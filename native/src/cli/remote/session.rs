@@ -149,11 +149,7 @@ impl<'a> Session<'a> {
 
     /// Reads a znode without printing.
     pub(crate) async fn look_up(&self, kind: ReadKind, path: &str) -> Result<Response, Failure> {
-        let read = Read {
-            kind,
-            path: path.to_owned(),
-            watch: false,
-        };
+        let read = Read::new(kind, path);
         self.call(path, Request::Read(read)).await
     }
 
@@ -164,11 +160,7 @@ impl<'a> Session<'a> {
         kind: ReadKind,
         path: &str,
     ) -> Result<(Response, Index), Failure> {
-        let read = Read {
-            kind,
-            path: path.to_owned(),
-            watch: false,
-        };
+        let read = Read::new(kind, path);
         let request = match self.remote.reads_old.get() {
             true => Request::Read(read),
             false => Request::Latest(read),

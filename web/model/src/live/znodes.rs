@@ -115,11 +115,7 @@ impl Znodes {
             return None;
         }
         let path = self.chosen.path.clone();
-        let set = Op::SetData {
-            path: path.clone(),
-            data: Some(data.clone()),
-            version: editor.base.stat.version,
-        };
+        let set = Op::set_data(path.clone(), Some(data.clone()), editor.base.stat.version);
         self.is_busy = true;
         Some((Purpose::Save(path, data), Request::Write(set)))
     }

@@ -13,7 +13,7 @@ use crate::recipe::lock::Kind;
 use crate::recipe::{RecipeCommand, RecipeStatus};
 use crate::request::{CreateMode, Op, Read, ReadKind, Request};
 use crate::scenario::format::client_name;
-use crate::sim::{ClientId, ClientView, Intervention, Sim, requests};
+use crate::sim::{ClientId, ClientView, Intervention, Sim};
 
 /// The priority of values that scripts put into a queue.
 const PRIORITY: u16 = 100;
@@ -91,8 +91,8 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<Inte
             watch,
         })
     };
-    let create = |path: &str, rest, mode| Request::Write(requests::create(path, data(rest), mode));
-    let set = |path: &str, rest, version| Request::Write(requests::set(path, data(rest), version));
+    let create = |path: &str, rest, mode| Request::Write(Op::create(path, data(rest), mode));
+    let set = |path: &str, rest, version| Request::Write(Op::set_data(path, data(rest), version));
     let request = match *words {
         ["at", id] => {
             let node = node(sim, id)?;
@@ -118,13 +118,10 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<Inte
         }
         ["set", path, ref rest @ ..] => set(path, rest, -1),
         ["set-if", version, path, ref rest @ ..] => set(path, rest, version_of(version)?),
-        ["delete", path] => Request::Write(Op::Delete {
-            path: path.into(),
-            version: -1,
-        }),
+        ["delete", path] => Request::Write(Op::delete(path, -1)),
         ["get", path] => read(ReadKind::Data, path, false),
         ["get-watch", path] => read(ReadKind::Data, path, true),
-        ["latest", path] => Request::Latest(requests::read(ReadKind::Data, path)),
+        ["latest", path] => Request::Latest(Read::new(ReadKind::Data, path)),
         ["watch", path] => read(ReadKind::Exists, path, true),
         ["ls", path] => read(ReadKind::Children, path, false),
         ["ls-watch", path] => read(ReadKind::Children, path, true),

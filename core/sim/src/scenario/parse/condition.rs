@@ -12,9 +12,9 @@ use crate::base::time::Span;
 use crate::node::View;
 use crate::raft::note::Role;
 use crate::recipe::RecipeStatus;
-use crate::request::{ReadKind, Response};
+use crate::request::{Read, ReadKind, Response};
 use crate::scenario::format::{cargo, reply_text, role_name};
-use crate::sim::{CallEnd, ClientId, Flight, Guarantee, Sim, requests};
+use crate::sim::{CallEnd, ClientId, Flight, Guarantee, Sim};
 
 /// The longest time that an `until` waits, in virtual time.
 pub const PATIENCE: Span = Span::from_ms(60_000);
@@ -181,7 +181,7 @@ fn view<'a>(sim: &'a Sim, id: &str) -> Result<View<'a>, String> {
 
 /// Reads from a member's tree.
 fn look(view: View<'_>, kind: ReadKind, path: &str) -> Option<Response> {
-    let read = requests::read(kind, path);
+    let read = Read::new(kind, path);
     view.machine().read(SessionId(0), &read, &[]).ok()
 }
 

@@ -12,14 +12,12 @@ use crate::base::id::{NodeId, SessionId};
 use crate::base::time::Span;
 use crate::node::View;
 use crate::raft::note::Role;
-use crate::request::{CreateMode, Error, Identity, ReadKind, Request};
+use crate::request::{CreateMode, Error, Identity, Op, Read, ReadKind, Request};
 use crate::sim::verify::judge::Judgement;
 use crate::sim::verify::oracle::{Complaint, Verdict, audit_reads};
 use crate::sim::workload::client::Client;
 use crate::sim::world::member::Member;
-use crate::sim::{
-    CallEnd, ClientId, End, Intervention, Invariant, LinkProfile, Sim, place_of, requests,
-};
+use crate::sim::{CallEnd, ClientId, End, Intervention, Invariant, LinkProfile, Sim, place_of};
 
 /// Longest election timeouts that a healed cluster may take to recover, beside the time to transfer its log.
 const RECOVERY_TIMEOUTS: u64 = 30;
@@ -92,7 +90,7 @@ fn transfer_time(sim: &Sim) -> Span {
 
 /// A client writes, to see whether the cluster has recovered.
 fn open_probe(sim: &mut Sim) {
-    let create = requests::create("/probe", None, CreateMode::Persistent);
+    let create = Op::create("/probe", None, CreateMode::Persistent);
     let node = sim.leader().unwrap_or(NodeId(1));
     sim.apply(&Intervention::OpenClient {
         client: PROBE,
@@ -180,7 +178,7 @@ fn overdue(sim: &Sim) -> Option<String> {
     let leader = sim.leader_view()?;
     let (_, paths) = sim.oracle.ending();
     paths.into_iter().find(|path| {
-        let read = requests::read(ReadKind::Exists, path);
+        let read = Read::new(ReadKind::Exists, path);
         leader.machine().read(SessionId(0), &read, &[]).is_ok()
     })
 }

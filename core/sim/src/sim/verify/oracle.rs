@@ -33,7 +33,6 @@ use self::znodes::{State, Znodes};
 use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
 use crate::request::{Error, Op, Read, ReadKind, Reply, Request, Response, Stat};
-use crate::sim::requests::changes;
 use crate::sim::world::clock::{Clocks, Since};
 use crate::sim::{ClientId, Invariant};
 
@@ -109,7 +108,7 @@ impl Oracle {
 
     /// A client of the workload sends a write.
     pub(crate) fn send(&mut self, client: ClientId, tag: u64, request: &Request) {
-        let Some(ops) = changes(request) else {
+        let Some(ops) = request.ops() else {
             return;
         };
         let mut sent = Sent::new(tag, self.newest);
@@ -141,7 +140,7 @@ impl Oracle {
     /// A client of the workload repeats a write. The write may have been made already, and must not be made
     /// twice.
     pub(crate) fn send_again(&mut self, client: ClientId, tag: u64, request: &Request) {
-        let Some(ops) = changes(request) else {
+        let Some(ops) = request.ops() else {
             return;
         };
         self.repeats += 1;
@@ -159,7 +158,7 @@ impl Oracle {
 
     /// A client of an intervention writes. The znodes that it touches are not checked from here on.
     pub(crate) fn intervened(&mut self, request: &Request) {
-        for op in changes(request).unwrap_or_default() {
+        for op in request.ops().unwrap_or_default() {
             let path = op.path();
             if let Some(place) = place(path) {
                 self.znodes.wild(place);

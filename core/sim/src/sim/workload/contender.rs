@@ -9,10 +9,9 @@ use alloc::vec::Vec;
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::time::{Span, Time};
 use crate::request::{
-    CloseReason, Connect, CreateMode, Error, Op, Password, ReadKind, Reply, Request, Response,
-    SetWatches, WatchEvent, WatchMode,
+    CloseReason, Connect, CreateMode, Error, Op, Password, Read, ReadKind, Reply, Request,
+    Response, SetWatches, WatchEvent, WatchMode,
 };
-use crate::sim::requests::{create, read, set};
 use crate::sim::world::net::Net;
 use crate::sim::{Cargo, ClientId, Guarantee, Sim};
 
@@ -167,14 +166,14 @@ impl Contender {
 
     fn next_op(&mut self) -> Op {
         match self.task {
-            Task::Lock => create(LOCK, None, CreateMode::Ephemeral),
+            Task::Lock => Op::create(LOCK, None, CreateMode::Ephemeral),
             Task::Unlock => {
                 self.token = None;
                 let path = LOCK.into();
                 Op::Delete { path, version: -1 }
             }
-            Task::Write if self.writes == 0 => create(BEAT, None, CreateMode::Persistent),
-            Task::Write => set(BEAT, None, -1),
+            Task::Write if self.writes == 0 => Op::create(BEAT, None, CreateMode::Persistent),
+            Task::Write => Op::set_data(BEAT, None, -1),
         }
     }
 
@@ -292,7 +291,7 @@ impl Contender {
             }
             // The reply to an earlier attempt may have been lost, so the owner decides.
             (Task::Lock, Ok(Response::Created { .. }) | Err(Error::NodeExists)) => {
-                self.send(world, Request::Read(read(ReadKind::Exists, LOCK)));
+                self.send(world, Request::Read(Read::new(ReadKind::Exists, LOCK)));
             }
             (Task::Lock, Ok(Response::Stat(stat))) if stat.ephemeral_owner == self.session.0 => {
                 self.token = Some(stat.czxid);

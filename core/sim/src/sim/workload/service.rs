@@ -15,7 +15,6 @@ use crate::node::digest_id;
 use crate::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, WatchKind, WatchMode,
 };
-use crate::sim::requests::read;
 use crate::sim::verify::oracle::{
     EXPIRABLES, GUARDED, QUEUE, REGISTERS, TOGGLES, USERS, user_name,
 };
@@ -80,22 +79,22 @@ impl Service {
                 proof: Bytes::from(proof(self.user)),
             },
             0..3 => Request::WhoAmI,
-            3..20 => Request::Read(read(ReadKind::Data, guarded)),
-            20..24 => Request::Latest(read(ReadKind::Data, guarded)),
+            3..20 => Request::Read(Read::new(ReadKind::Data, guarded)),
+            20..24 => Request::Latest(Read::new(ReadKind::Data, guarded)),
             24..38 => Request::Write(set(guarded, mark, -1)),
             38..46 => Request::Write(Op::SetAcl {
                 path: guarded,
                 acl: guard(rng, &mark),
                 version: -1,
             }),
-            46..54 => Request::Read(read(ReadKind::Acl, guarded)),
+            46..54 => Request::Read(Read::new(ReadKind::Acl, guarded)),
             54..78 => self.expirable(rng, mark),
             78..88 => Request::MultiRead(vec![
-                read(ReadKind::Data, format!("/k{}", rng.below(REGISTERS))),
-                read(ReadKind::Data, format!("/k{}", rng.below(REGISTERS))),
-                read(ReadKind::Exists, format!("/t{}", rng.below(TOGGLES))),
-                read(ReadKind::Data, guarded),
-                read(ReadKind::Children, QUEUE),
+                Read::new(ReadKind::Data, format!("/k{}", rng.below(REGISTERS))),
+                Read::new(ReadKind::Data, format!("/k{}", rng.below(REGISTERS))),
+                Read::new(ReadKind::Exists, format!("/t{}", rng.below(TOGGLES))),
+                Read::new(ReadKind::Data, guarded),
+                Read::new(ReadKind::Children, QUEUE),
             ]),
             _ => persistent(rng, stays),
         }
@@ -117,13 +116,10 @@ impl Service {
         let znode = &mut self.expirables[pick];
         let path = znode.path.clone();
         match rng.below(100) {
-            0..35 => Request::Read(read(ReadKind::Exists, path)),
+            0..35 => Request::Read(Read::new(ReadKind::Exists, path)),
             35..60 if !znode.is_container => Request::Write(set(path, mark, -1)),
-            _ if !znode.is_container => Request::Latest(read(ReadKind::Exists, path)),
-            _ if znode.has_child => Request::Write(Op::Delete {
-                path: znode.child(),
-                version: -1,
-            }),
+            _ if !znode.is_container => Request::Latest(Read::new(ReadKind::Exists, path)),
+            _ if znode.has_child => Request::Write(Op::delete(znode.child(), -1)),
             _ => Request::Write(create(znode.child(), mark, CreateMode::Persistent)),
         }
     }
@@ -188,9 +184,9 @@ fn persistent(rng: &mut Rng, stays: Option<(&str, WatchMode)>) -> Request {
     match rng.below(12) {
         0 => Request::RemoveWatches { path, kind },
         1..3 => Request::CheckWatches { path, kind },
-        3 => Request::Read(read(ReadKind::Children, QUEUE)),
-        _ if path == "/" || path == QUEUE => Request::Read(read(ReadKind::Children, QUEUE)),
-        _ => Request::Read(read(ReadKind::Exists, path)),
+        3 => Request::Read(Read::new(ReadKind::Children, QUEUE)),
+        _ if path == "/" || path == QUEUE => Request::Read(Read::new(ReadKind::Children, QUEUE)),
+        _ => Request::Read(Read::new(ReadKind::Exists, path)),
     }
 }
 

@@ -34,12 +34,7 @@ impl Frozen {
     }
 
     fn read(&self, kind: ReadKind, path: &str) -> Result<Reply, Error> {
-        let path = path.to_owned();
-        let read = Read {
-            kind,
-            path,
-            watch: false,
-        };
+        let read = Read::new(kind, path);
         self.machine.read(SessionId(0), &read, &self.ids)
     }
 

@@ -95,11 +95,7 @@ impl Znode {
     }
 
     pub(super) fn set(&self, data: Option<Bytes>) -> Op {
-        Op::SetData {
-            path: self.path.clone(),
-            data,
-            version: -1,
-        }
+        Op::set_data(self.path.clone(), data, -1)
     }
 
     pub(super) fn set_acl(&self) -> Op {
@@ -116,11 +112,7 @@ pub(super) async fn existing<'a>(
     session: &Session<'_>,
     paths: &[&'a str],
 ) -> Result<HashMap<&'a str, Stat>, Failure> {
-    let read = |path: &&str| Read {
-        kind: ReadKind::Exists,
-        path: (*path).to_owned(),
-        watch: false,
-    };
+    let read = |path: &&str| Read::new(ReadKind::Exists, *path);
     let mut found = HashMap::new();
     for some in paths.chunks(LOOKUPS) {
         let reads = Request::MultiRead(some.iter().map(read).collect());

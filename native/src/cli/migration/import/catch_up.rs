@@ -2,7 +2,7 @@
 //! far ahead, or that the ACL protects, are counted and left as they are.
 
 use futures_util::future::{try_join, try_join_all};
-use otterkeeper_node::request::{Acl, CreateMode, Error, Op, Request, Stat};
+use otterkeeper_node::request::{CreateMode, Error, Op, Request, Stat};
 use otterkeeper_node::service::path;
 use otterkeeper_server::storage::export_format::{ZnodeLine, children_created};
 
@@ -106,17 +106,8 @@ async fn make_and_delete(session: &Session<'_>, at: &str, mut times: u32) -> Res
     while times != 0 {
         let step = times.min(STEP);
         let pair = |_| {
-            let create = Op::Create {
-                path: child.clone(),
-                data: None,
-                acl: vec![Acl::open()],
-                mode: CreateMode::Persistent,
-                stat: false,
-            };
-            let delete = Op::Delete {
-                path: child.clone(),
-                version: -1,
-            };
+            let create = Op::create(child.clone(), None, CreateMode::Persistent);
+            let delete = Op::delete(child.clone(), -1);
             [create, delete]
         };
         let ops: Vec<Op> = (0..step).flat_map(pair).collect();

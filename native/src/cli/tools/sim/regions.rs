@@ -6,7 +6,7 @@ use comfy_table::{Table, presets};
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::config::{BATCH_WAIT, RESERVE_WAIT};
-use otterkeeper_sim::request::{Acl, CreateMode, Op, Request};
+use otterkeeper_sim::request::{CreateMode, Op, Request};
 use otterkeeper_sim::sim::{CallEnd, ClientId, Intervention, Sim, SimConfig};
 use serde_json::{Value, json};
 
@@ -165,11 +165,7 @@ fn gaps(timeouts: &Timeouts, kills: usize, seed: u64) -> Vec<f64> {
 }
 
 fn write() -> Request {
-    Request::Write(Op::SetData {
-        path: "/region".into(),
-        data: None,
-        version: -1,
-    })
+    Request::Write(Op::set_data("/region", None, -1))
 }
 
 struct Cluster {
@@ -203,13 +199,7 @@ impl Cluster {
                 });
             }
         }
-        let create = Op::Create {
-            path: "/region".into(),
-            data: None,
-            acl: vec![Acl::open()],
-            mode: CreateMode::Persistent,
-            stat: false,
-        };
+        let create = Op::create("/region", None, CreateMode::Persistent);
         let client = cluster.open_client(REGIONS[0]);
         cluster.ask(client, Request::Write(create));
         cluster

@@ -97,11 +97,7 @@ impl Quota {
         let text = limits.to_string();
         let place = limits_path(subtree);
         if let Some((_, version)) = self.limits {
-            let set = Op::SetData {
-                path: place,
-                data: Some(Bytes::from(text)),
-                version,
-            };
+            let set = Op::set_data(place, Some(Bytes::from(text)), version);
             return vec![Request::Write(set)];
         }
         let mut parents = Vec::new();

@@ -169,11 +169,7 @@ impl Model {
         let is_busy = self.client_view(client).is_some_and(|it| 0 < it.pending);
         let is_creating = is_busy && self.otter_writers().any(|writer| writer == client);
         let op = match exists || is_creating {
-            true => Op::SetData {
-                path,
-                data: Some(value.into_bytes().into()),
-                version: -1,
-            },
+            true => Op::set_data(path, Some(value.into_bytes().into()), -1),
             false => command::create(path, &value, CreateMode::Persistent),
         };
         let request = Request::Write(op);
@@ -277,10 +273,7 @@ impl Model {
         // A tree iterates by depth, so the reverse begins with the deepest.
         paths.reverse();
         paths.push(path.to_owned());
-        let delete = |path: &String| Op::Delete {
-            path: path.clone(),
-            version: -1,
-        };
+        let delete = |path: &String| Op::delete(path.clone(), -1);
         let request = |paths: &[String]| match paths {
             [path] => Request::Write(delete(path)),
             paths => Request::Multi(paths.iter().map(delete).collect()),

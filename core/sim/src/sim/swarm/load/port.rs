@@ -14,7 +14,6 @@ use crate::base::time::{Span, Time};
 use crate::flow::{self, Limits, NAME_BYTES, Room, SendBuffer, Turn, Turns, Window, WriteLine};
 use crate::node::{Input, Node, Output, View};
 use crate::request::{Op, Request, Response};
-use crate::sim::requests::changes;
 
 /// The bytes of a request, reply or event beside its paths and data.
 const HEADER: usize = 32;
@@ -252,7 +251,7 @@ impl Conn {
 /// The length of a request; `None` unless it is a write.
 fn write_bytes(request: &Request) -> Option<usize> {
     let length = |op: &Op| HEADER + op.path().len() + op.data_len();
-    Some(changes(request)?.iter().map(length).sum())
+    Some(request.ops()?.iter().map(length).sum())
 }
 
 /// The bytes of a response, and the work of building it.

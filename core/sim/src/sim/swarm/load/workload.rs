@@ -13,7 +13,7 @@ use super::{Flow, Load, Over, per_tick, scaled};
 use crate::base::id::{ConnId, NodeId};
 use crate::base::time::Span;
 use crate::request::{CreateMode, Op, Read, ReadKind, Request, WatchMode};
-use crate::sim::{Guarantee, Intervention, place_of, requests};
+use crate::sim::{Guarantee, Intervention, place_of};
 
 /// The time in which every job is done.
 const PATIENCE: Span = Span::from_ms(30_000);
@@ -55,7 +55,7 @@ fn value(bytes: u64) -> Option<Bytes> {
 }
 
 fn create(path: String, bytes: u64, mode: CreateMode) -> Op {
-    requests::create(path, value(bytes), mode)
+    Op::create(path, value(bytes), mode)
 }
 
 fn persistent(path: &str, bytes: u64) -> Request {
@@ -63,7 +63,7 @@ fn persistent(path: &str, bytes: u64) -> Request {
 }
 
 fn set(path: &str, bytes: u64) -> Request {
-    Request::Write(requests::set(path, value(bytes), -1))
+    Request::Write(Op::set_data(path, value(bytes), -1))
 }
 
 fn read(kind: ReadKind, path: &str, watch: bool) -> Request {

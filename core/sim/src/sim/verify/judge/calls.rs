@@ -18,7 +18,6 @@ use crate::base::time::Time;
 use crate::request::{CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response};
 use crate::sim::ClientId;
 use crate::sim::event::{Call, CallEnd};
-use crate::sim::requests::changes;
 use crate::sim::verify::linearizability::{
     Cell, Contradiction, History, Operation, Outcome, Reason, Start, Step, get, put,
 };
@@ -264,7 +263,7 @@ impl Names<String> {
 }
 
 fn ops(request: &Request) -> &[Op] {
-    changes(request).unwrap_or_default()
+    request.ops().unwrap_or_default()
 }
 
 /// The reply to a call and its moment, if the reply came before `until`.

@@ -9,7 +9,6 @@ use crate::base::id::Index;
 use crate::base::map::Key;
 use crate::request::{Read, ReadKind};
 use crate::sim::ClientId;
-use crate::sim::requests::read;
 
 /// Znodes of the workload that are set but never deleted.
 pub(crate) const REGISTERS: u64 = 8;
@@ -78,11 +77,11 @@ pub(crate) fn below_queue(path: &str) -> Option<&str> {
 
 /// Reads that show everything that the workload made.
 pub(crate) fn audit_reads() -> Vec<Read> {
-    let registers = (0..REGISTERS).map(|n| read(ReadKind::Data, format!("/k{n}")));
-    let toggles = (0..TOGGLES).map(|n| read(ReadKind::Data, format!("/t{n}")));
-    let guarded = (0..GUARDED).map(|n| read(ReadKind::Data, format!("/a{n}")));
-    let lists = (0..GUARDED).map(|n| read(ReadKind::Acl, format!("/a{n}")));
-    let queue = read(ReadKind::Children, QUEUE);
+    let registers = (0..REGISTERS).map(|n| Read::new(ReadKind::Data, format!("/k{n}")));
+    let toggles = (0..TOGGLES).map(|n| Read::new(ReadKind::Data, format!("/t{n}")));
+    let guarded = (0..GUARDED).map(|n| Read::new(ReadKind::Data, format!("/a{n}")));
+    let lists = (0..GUARDED).map(|n| Read::new(ReadKind::Acl, format!("/a{n}")));
+    let queue = Read::new(ReadKind::Children, QUEUE);
     let all = registers.chain(toggles).chain(guarded).chain(lists);
     all.chain([queue]).collect()
 }

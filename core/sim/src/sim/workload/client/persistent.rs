@@ -15,7 +15,6 @@ use crate::request::{
     Error, EventKind, Read, ReadKind, Reply, Request, Response, WatchEvent, WatchMode,
 };
 use crate::sim::Invariant;
-use crate::sim::requests::read;
 use crate::sim::verify::oracle::{EXPIRABLES, QUEUE, Verdict, below_queue, broken, is_open_to_all};
 
 /// What the client knows of a znode below the watch.
@@ -211,8 +210,10 @@ impl PersistentWatches {
             return Vec::new();
         };
         let znodes = watch.znodes.keys();
-        let mut reads: Vec<Read> = znodes.map(|path| read(ReadKind::Exists, path)).collect();
-        reads.push(read(ReadKind::Children, QUEUE));
+        let mut reads: Vec<Read> = znodes
+            .map(|path| Read::new(ReadKind::Exists, path))
+            .collect();
+        reads.push(Read::new(ReadKind::Children, QUEUE));
         reads
     }
 

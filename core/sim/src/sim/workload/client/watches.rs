@@ -8,8 +8,8 @@ use litemap::LiteMap;
 
 use crate::base::id::Index;
 use crate::request::{Error, EventKind, Read, ReadKind, Reply, Request, Response, WatchEvent};
+use crate::sim::Invariant;
 use crate::sim::verify::oracle::{Verdict, broken};
-use crate::sim::{Invariant, requests};
 
 /// A one-shot watch.
 #[derive(Clone, Copy, Debug)]
@@ -34,8 +34,8 @@ impl Watches {
     /// Reads that would show a missed change.
     pub(super) fn reads(&self) -> impl Iterator<Item = Read> {
         self.left.keys().map(|(child, path)| match child {
-            true => requests::read(ReadKind::Children, path),
-            false => requests::read(ReadKind::Exists, path),
+            true => Read::new(ReadKind::Children, path),
+            false => Read::new(ReadKind::Exists, path),
         })
     }
 

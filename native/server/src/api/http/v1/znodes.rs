@@ -171,10 +171,7 @@ pub(in crate::api::http) async fn delete(
             return Err(Refusal::bad_request(why));
         }
     };
-    let delete = Op::Delete {
-        path: path.clone(),
-        version,
-    };
+    let delete = Op::delete(path.clone(), version);
     let work = async move |visit: &mut Visit| visit.call(Request::Write(delete)).await;
     let reply = in_session(&site, &arrival, &headers, work).await?;
     match reply.result {
@@ -261,11 +258,7 @@ async fn store(
             Condition::Version(version) => version,
             _ => -1,
         };
-        let set = Op::SetData {
-            path: path.to_owned(),
-            data: Some(data.clone()),
-            version,
-        };
+        let set = Op::set_data(path, Some(data.clone()), version);
         let reply = visit.call(Request::Write(set)).await?;
         // Another client may have deleted the znode in between.
         if condition != Condition::None || reply.result != Err(Error::NoNode) {
