@@ -59,7 +59,7 @@ impl Peers {
                 sleep(CHECK_EVERY).await;
                 peers.establish_if_joined(&hub);
             }
-            tracing::info!("a majority of the peer list has joined: now serving clients");
+            tracing::info!("a majority of the peer list has joined: the cluster is established");
             hub.notify(Notice::Provisional(false));
         });
     }
