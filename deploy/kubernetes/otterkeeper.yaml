@@ -72,7 +72,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: otterkeeper
-          image: otterkeeper:0.1.2
+          image: otterkeeper:0.1.3
           # The pods are numbered from 0, the members from 1.
           command: ["/bin/sh", "-c", "exec otterkeeper serve --id $((${HOSTNAME##*-} + 1)) --advertise $HOSTNAME.otterkeeper-members:8080"]
           securityContext:
