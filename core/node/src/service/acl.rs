@@ -1,5 +1,6 @@
 //! Access control lists: which lists are valid, what they permit, and how they are shown.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
@@ -18,10 +19,7 @@ pub const SUPER: &str = "super";
 /// `InvalidAcl` for an empty list, an unknown scheme, or an id that its scheme does not allow.
 pub fn stored(list: &[Acl], ids: &[Identity]) -> Result<Vec<Acl>, Error> {
     let mut stored = Vec::with_capacity(list.len());
-    for (at, entry) in list.iter().enumerate() {
-        if list[..at].contains(entry) {
-            continue;
-        }
+    for entry in distinct(list) {
         if entry.scheme != "auth" {
             if !is_valid(&entry.scheme, &entry.id) {
                 return Err(Error::InvalidAcl);
@@ -43,6 +41,15 @@ pub fn stored(list: &[Acl], ids: &[Identity]) -> Result<Vec<Acl>, Error> {
         true => Err(Error::InvalidAcl),
         false => Ok(stored),
     }
+}
+
+/// The first occurrence of each item, in order. A request can hold tens of thousands of them.
+fn distinct<T: Ord>(items: &[T]) -> impl Iterator<Item = &T> {
+    let mut seen = BTreeSet::new();
+    // Nearly every ACL has one entry, which needs no allocation.
+    items
+        .iter()
+        .filter(move |item| items.len() == 1 || seen.insert(*item))
 }
 
 /// Whether a client with these identities has any of the `wanted` permissions. An empty list permits
@@ -390,5 +397,17 @@ mod tests {
         assert_eq!(user(&id("digest", "a:hash")), "a");
         assert_eq!(user(&id("ip", "::1")), "::1");
         assert_eq!(user(&id(SUPER, "")), "");
+    }
+
+    #[test]
+    fn a_long_list_is_deduplicated_in_order() {
+        // Comparing every pair would take 10^11 steps, and outlast the test runner's timeout.
+        let entry = |perms| Acl {
+            perms,
+            ..Acl::open()
+        };
+        let once: Vec<Acl> = (0..400_000).rev().map(entry).collect();
+        let twice = [&once[..], &once[..]].concat();
+        assert!(stored(&twice, &[]) == Ok(once));
     }
 }

@@ -5,7 +5,7 @@
 //! state = count 4 | (session 8 | timeout 4) ... | count 4 | (number 8 | list) ... | (path | znode) ... | "/"
 //! ```
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::Path;
@@ -14,7 +14,6 @@ use adler2::Adler32;
 use flate2::read::MultiGzDecoder;
 use indicatif::ProgressBar;
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::request::Acl;
 use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
 use otterkeeper_node::service::path;
 
@@ -112,11 +111,12 @@ pub fn write(machine: &Machine, to: &mut impl Write) -> io::Result<()> {
             .stored()
             .filter(|znode| !is_ephemeral(machine, znode))
     };
-    let mut lists = Vec::new();
+    let (mut lists, mut numbers) = (Vec::new(), BTreeMap::new());
     for list in znodes().filter_map(|znode| znode.acl) {
-        if !lists.contains(&list) {
+        numbers.entry(list).or_insert_with(|| {
             lists.push(list);
-        }
+            lists.len() as i64
+        });
     }
     out.bytes.int(lists.len() as i32);
     for (number, list) in (1..).zip(&lists) {
@@ -124,7 +124,8 @@ pub fn write(machine: &Machine, to: &mut impl Write) -> io::Result<()> {
         out.bytes.acl(list);
     }
     for znode in znodes() {
-        put(&mut out.bytes, &znode, &lists);
+        let acl_number = znode.acl.map_or(OPEN, |list| numbers[list]);
+        put(&mut out.bytes, &znode, acl_number);
         out.send(CHUNK)?;
     }
     out.bytes.text("/");
@@ -135,9 +136,7 @@ pub fn write(machine: &Machine, to: &mut impl Write) -> io::Result<()> {
     out.send(0)
 }
 
-fn put(out: &mut Vec<u8>, znode: &StoredZnode<'_>, lists: &[&[Acl]]) {
-    let place = |list| lists.iter().position(|known| *known == list);
-    let number = znode.acl.and_then(place).map_or(OPEN, |at| at as i64 + 1);
+fn put(out: &mut Vec<u8>, znode: &StoredZnode<'_>, acl_number: i64) {
     let stat = &znode.stat;
     out.text(if znode.path == "/" { "" } else { znode.path });
     // ZooKeeper fills this one when it starts.
@@ -147,7 +146,7 @@ fn put(out: &mut Vec<u8>, znode: &StoredZnode<'_>, lists: &[&[Acl]]) {
         znode.data
     };
     out.buffer(data);
-    out.long(number);
+    out.long(acl_number);
     out.long(stat.czxid.0.cast_signed());
     out.long(stat.mzxid.0.cast_signed());
     out.long(stat.ctime_ms.cast_signed());
@@ -213,5 +212,42 @@ impl<R: Read> Read for Snappy<R> {
             self.block = io::Cursor::new(block);
         }
         self.block.read(into)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use otterkeeper_node::request::Acl;
+
+    use super::*;
+
+    #[test]
+    fn many_distinct_acls_survive_an_export() {
+        // A linear search for each znode would outlast the test runner's timeout.
+        let own = |perms| {
+            (
+                format!("/{perms}"),
+                [Acl {
+                    perms,
+                    ..Acl::open()
+                }],
+            )
+        };
+        let znodes: Vec<_> = (100..200_000).map(own).collect();
+        let stored = znodes.iter().map(|(path, acl)| StoredZnode {
+            path,
+            data: None,
+            acl: Some(acl),
+            stat: StoredStat::default(),
+        });
+        let mut file = Vec::new();
+        write(&Machine::of_stored([1; 32], 10, stored), &mut file).unwrap();
+        let (read, ..) = read_file(&file[..])
+            .unwrap()
+            .build_machine([1; 32])
+            .unwrap();
+        for (path, acl) in &znodes {
+            assert_eq!(read.stored_at(path).unwrap().acl, Some(&acl[..]));
+        }
     }
 }
