@@ -5,6 +5,7 @@ mod explore;
 mod export;
 mod find;
 mod fuzzing;
+mod learners;
 mod lesson;
 pub(crate) mod limits;
 mod linear;

@@ -190,11 +190,19 @@ impl Raft {
     /// A learner that has not caught up in `Config::catch_up_rounds` rounds.
     #[must_use]
     pub fn too_slow(&self) -> Option<NodeId> {
+        self.too_slow_among(|_| true)
+    }
+
+    /// Like [`Self::too_slow`], but considers only the learners that `counts` selects.
+    pub(crate) fn too_slow_among(&self, counts: impl Fn(NodeId) -> bool) -> Option<NodeId> {
         let State::Leader(leadership) = &self.state else {
             return None;
         };
         let limit = self.config.catch_up_rounds;
-        let slow = leadership.peers.iter().find(|peer| peer.is_too_slow(limit));
+        let slow = leadership
+            .peers
+            .iter()
+            .find(|peer| counts(peer.id) && peer.is_too_slow(limit));
         slow.map(|peer| peer.id)
     }
 

@@ -79,7 +79,10 @@ impl Members {
     fn give_up(&mut self, change: Index, since: Time, replica: &mut Replica) {
         let limit = replica.config.change_limit;
         let mut due = since + limit;
-        let is_over = due <= replica.now || replica.raft.too_slow().is_some();
+        // A learner that is to stay one, perhaps in a remote region, may lag as much as it likes.
+        let pending = replica.machine.members().pending();
+        let is_to_vote = |id| pending.is_some_and(|it| it.target.voters().any(|voter| voter == id));
+        let is_over = due <= replica.now || replica.raft.too_slow_among(is_to_vote).is_some();
         // One proposal is enough: it stays in this leader's log, and another leader starts its own clock.
         if is_over && replica.propose(&Command::Abandon { change }) {
             self.begun = Some((change, replica.now));
