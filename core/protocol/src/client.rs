@@ -121,6 +121,8 @@ pub struct Client {
     /// Whether several requests register the persistent watches again. The server repeats missed events for each request
     /// in turn, so until all are answered an event does not prove that earlier ones have arrived.
     in_parts: bool,
+    /// When one-shot watches were last restored.
+    rearmed: Time,
     /// The time of the last arrival.
     heard: Time,
     /// The time of the last request.
@@ -172,6 +174,7 @@ impl Client {
             reported_zxid: Index(0),
             rearming: 0,
             in_parts: false,
+            rearmed: now,
             heard: now,
             asked: now,
             sure_until: now,
@@ -306,7 +309,10 @@ impl Client {
             State::Gone => return Time::NEVER,
             State::Away(at) => at,
             State::Connecting => self.gives_up(),
-            State::Attached => self.gives_up().min(self.pings()),
+            State::Attached => self
+                .gives_up()
+                .min(self.pings())
+                .min(self.retries_watches()),
         };
         own.min(self.doubts())
     }

@@ -129,8 +129,10 @@ impl Client {
             }
             Purpose::Call(id) => {
                 let closed = reply.result == Ok(Response::Closed);
-                if let Some(read) = watched(&pending.request) {
-                    self.watches.registered(read, &reply);
+                if let Some(read) = watched(&pending.request)
+                    && let Some(missed) = self.watches.registered(read, &reply)
+                {
+                    self.tell(Event::Watch(missed), out);
                 }
                 match reply.result {
                     Ok(_) => self.watches.answered(&pending.request),

@@ -2,11 +2,14 @@
 
 use alloc::vec::Vec;
 
-use super::watches::Watches;
+use super::watches::{Key, Watches};
 use super::{Client, Event, Output, Purpose, State};
 use crate::base::id::SessionId;
 use crate::base::time::{Span, Time};
 use crate::request::{CloseReason, Connect, Reply, Request, Response};
+
+/// The pause before refused watches are restored again. Servers limit requests per second.
+const REARM_PAUSE: Span = Span::from_ms(1_000);
 
 impl Client {
     pub(super) fn wake(&mut self, now: Time, out: &mut Vec<Output>) {
@@ -18,6 +21,10 @@ impl Client {
         match self.state {
             State::Away(at) if at <= now => self.connect(now, out),
             State::Connecting | State::Attached if self.gives_up() <= now => self.hang_up(now, out),
+            State::Attached if self.retries_watches() <= now => {
+                let keys = self.watches.take_refused();
+                self.rearm(now, keys, out);
+            }
             State::Attached if self.pings() <= now => {
                 self.send(now, Request::Ping, Purpose::Ping, out);
             }
@@ -37,6 +44,23 @@ impl Client {
 
     pub(super) fn pings(&self) -> Time {
         self.asked + Span(self.timeout.0 / 4)
+    }
+
+    /// When the client retries the one-shot watches that the server refused to restore. Dropping
+    /// them would leave their callers waiting forever.
+    pub(super) fn retries_watches(&self) -> Time {
+        if self.watches.has_refused() {
+            self.rearmed + REARM_PAUSE
+        } else {
+            Time::NEVER
+        }
+    }
+
+    fn rearm(&mut self, now: Time, keys: Vec<Key>, out: &mut Vec<Output>) {
+        self.rearmed = now;
+        for key in keys {
+            self.send(now, key.read(), Purpose::Rearm(key), out);
+        }
     }
 
     pub(super) fn doubts(&self) -> Time {
@@ -136,9 +160,8 @@ impl Client {
                 for had in persistent {
                     self.send(now, Request::SetWatches(had), Purpose::RearmPersistent, out);
                 }
-                for (key, read) in self.watches.to_rearm() {
-                    self.send(now, Request::Read(read), Purpose::Rearm(key), out);
-                }
+                let keys = self.watches.rearm_all();
+                self.rearm(now, keys, out);
                 for waiting in core::mem::take(&mut self.waiting) {
                     let purpose = Purpose::Call(waiting.id);
                     match waiting.number {

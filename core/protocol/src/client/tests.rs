@@ -739,3 +739,48 @@ fn one_shot_watches_are_registered_again_and_report_what_they_missed() {
     let listing = EventKind::NodeChildrenChanged;
     one(missed(children, listed(3), listed(20)), listing, 20);
 }
+
+/// A client that waits for `/a` to appear, and whose new server has refused to restore that watch.
+fn with_refused_watch(error: Error) -> Bench {
+    let mut bench = Bench::attached();
+    bench.call(1, read(ReadKind::Exists, "/a", true));
+    bench.answer(bench.client.last_tag, 10, Err(Error::NoNode));
+    bench.reconnect();
+    bench.attach(SessionId(5));
+    bench.answer(bench.client.last_tag, 10, Err(error));
+    bench.out.clear();
+    bench
+}
+
+fn modified_at(zxid: u64) -> Result<Response, Error> {
+    Ok(Response::Stat(Stat {
+        mzxid: Index(zxid),
+        ..Stat::default()
+    }))
+}
+
+#[test]
+fn a_refused_one_shot_watch_is_retried_until_it_is_restored() {
+    for error in [Error::ThrottledOp, Error::QuotaExceeded, Error::NoAuth] {
+        let mut bench = with_refused_watch(error);
+        for result in [Err(error), modified_at(12)] {
+            assert_eq!(bench.client.deadline(), bench.now + Span::from_ms(1_000));
+            bench.wake();
+            let tag = bench.client.last_tag;
+            assert_eq!(bench.sent(), [(tag, read(ReadKind::Exists, "/a", true))]);
+            bench.answer(tag, 12, result);
+        }
+        assert_eq!(bench.events(), [Event::Watch(created("/a", 12))]);
+        bench.wake();
+        assert_eq!(bench.sent()[0].1, Request::Ping);
+    }
+}
+
+#[test]
+fn a_new_watch_does_not_hide_what_a_refused_one_has_missed() {
+    let mut bench = with_refused_watch(Error::ThrottledOp);
+    bench.call(2, read(ReadKind::Exists, "/a", true));
+    bench.answer(bench.client.last_tag, 12, modified_at(12));
+    assert_eq!(bench.events()[0], Event::Watch(created("/a", 12)));
+    assert_eq!(bench.client.watches().count(), 1);
+}

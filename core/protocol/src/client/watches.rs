@@ -26,12 +26,32 @@ pub(super) struct Key {
     children: bool,
 }
 
+impl Key {
+    /// The read that restores this watch.
+    pub(super) fn read(&self) -> Request {
+        let kind = if self.children {
+            ReadKind::Children
+        } else {
+            ReadKind::Exists
+        };
+        Request::Read(Read {
+            kind,
+            path: self.path.clone(),
+            watch: true,
+        })
+    }
+}
+
 /// The watches of one session.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Watches {
     /// The one-shot watches. Each has the zxid of the data or of the children that its read returned, or `None` if the
     /// znode did not exist.
     registered: BTreeMap<Key, Option<Index>>,
+    /// One-shot watches that this connection's server refused to restore, and that await a retry.
+    refused: Vec<Key>,
+    /// Whether this connection's server has refused any, so that a change may have had no event.
+    has_gaps: bool,
     /// The persistent watches. The key is the path and whether the watch is recursive, and the value tells whether the
     /// server has confirmed the watch.
     persistent: LiteMap<(String, bool), bool>,
@@ -162,15 +182,23 @@ impl Watches {
         self.registered.keys().map(|key| (&*key.path, key.children))
     }
 
-    /// A read that registers a one-shot watch was answered.
-    pub(super) fn registered(&mut self, read: &Read, reply: &Reply) {
-        let shown = match shown(&reply.result) {
-            Some(shown) if shown.is_some() || read.kind == ReadKind::Exists => shown,
-            _ => return,
+    /// A read that registers a one-shot watch was answered. Returns the event that an earlier watch
+    /// of the same znode has missed, if that one was not restored.
+    pub(super) fn registered(&mut self, read: &Read, reply: &Reply) -> Option<WatchEvent> {
+        let shown = shown(&reply.result)?;
+        let key = Key {
+            path: read.path.clone(),
+            children: read.kind == ReadKind::Children,
         };
-        let children = read.kind == ReadKind::Children;
-        let path = read.path.clone();
-        self.registered.insert(Key { path, children }, shown);
+        let missed = if self.has_gaps {
+            self.rearmed(key.clone(), reply)
+        } else {
+            None
+        };
+        if shown.is_some() || read.kind == ReadKind::Exists {
+            self.registered.insert(key, shown);
+        }
+        missed
     }
 
     /// An event has arrived. Returns whether a watch reports it.
@@ -194,29 +222,34 @@ impl Watches {
         }
     }
 
-    /// The reads that register the one-shot watches again on a new connection.
-    pub(super) fn to_rearm(&self) -> Vec<(Key, Read)> {
-        let read = |key: &Key| Read {
-            kind: if key.children {
-                ReadKind::Children
-            } else {
-                ReadKind::Exists
-            },
-            path: key.path.clone(),
-            watch: true,
-        };
-        self.registered
-            .keys()
-            .map(|key| (key.clone(), read(key)))
-            .collect()
+    /// The one-shot watches to restore on a new connection.
+    pub(super) fn rearm_all(&mut self) -> Vec<Key> {
+        self.refused.clear();
+        self.has_gaps = false;
+        self.registered.keys().cloned().collect()
     }
 
-    /// A read of `to_rearm` was answered. Returns the event that the watch has missed, if any. The server has registered the
+    pub(super) fn has_refused(&self) -> bool {
+        !self.refused.is_empty()
+    }
+
+    /// The one-shot watches that the server refused to restore, and that are still wanted.
+    pub(super) fn take_refused(&mut self) -> Vec<Key> {
+        let mut keys = core::mem::take(&mut self.refused);
+        keys.retain(|key| self.registered.contains_key(key));
+        keys
+    }
+
+    /// A [`Key::read`] was answered. Returns the event that the watch has missed, if any. The server has registered the
     /// watch again all the same; if it fires later, `fired` finds no watch and suppresses the event.
     pub(super) fn rearmed(&mut self, key: Key, reply: &Reply) -> Option<WatchEvent> {
         // Another watch of the same znode may have fired and removed this one.
         let before = *self.registered.get(&key)?;
-        let now = shown(&reply.result)?;
+        let Some(now) = shown(&reply.result) else {
+            self.refused.push(key);
+            self.has_gaps = true;
+            return None;
+        };
         let (kind, zxid) = match (before, now) {
             (None, None) => return None,
             (Some(before), Some(now)) if now <= before => return None,
