@@ -3,7 +3,7 @@
 
 use std::net::TcpListener;
 
-use otterkeeper_tests::process::{Cluster, free_ports, otterkeeper, wait_until, word};
+use otterkeeper_tests::process::{Cluster, free_ports, otterkeeper, skip, wait_until, word};
 
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
@@ -77,4 +77,33 @@ fn a_server_says_that_a_variable_has_no_effect_and_that_it_is_alone() {
         let what = format!("the server warns: {warning}");
         wait_until(&what, || cluster.log(0), |log| log.lines().any(warns));
     }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn an_ipv4_client_of_a_dual_stack_port_matches_ip_acls() {
+    if TcpListener::bind("[::1]:0").is_err() {
+        return skip("this machine has no IPv6");
+    }
+    let mut cluster = Cluster::prepare(1, &[]);
+    let member = cluster.member_mut(0);
+    let (http, zk) = (member.http.clone(), member.zk.clone());
+    // Like `[::]`, a mapped address gives an IPv6 socket with IPv4 clients, but only on loopback.
+    [member.http, member.zk] = [&http, &zk].map(|at| at.replace("127.0.0.1", "[::ffff:127.0.0.1]"));
+    cluster.run(0);
+    cluster.wait(0);
+    for words in [
+        &["create", "/local", "--acl=ip:127.0.0.0/8:r"][..],
+        &["get", "/local"],
+    ] {
+        let done = otterkeeper(&[words, &["--server", &http]].concat());
+        assert!(done.status.success(), "{done:?}");
+    }
+    let runtime = tokio::runtime::LocalRuntime::new().expect("a runtime");
+    runtime.block_on(async {
+        let client = zookeeper_client::Client::connect(&zk)
+            .await
+            .expect("a session");
+        client.get_data("/local").await.expect("the ACL matches");
+    });
 }

@@ -16,7 +16,10 @@ const PAUSE: Duration = Duration::from_millis(100);
 pub async fn next_connection(listener: &TcpListener, purpose: Purpose) -> (TcpStream, SocketAddr) {
     loop {
         match listener.accept().await {
-            Ok((stream, address)) if has_room(&stream, purpose) => {
+            Ok((stream, mut address)) if has_room(&stream, purpose) => {
+                // A port on `[::]` reports IPv4 clients as `::ffff:a.b.c.d`, which ACLs, limits and
+                // logs would take for another client.
+                address.set_ip(address.ip().to_canonical());
                 // Replies are written whole, so Nagle's algorithm would only delay them. An error means that the
                 // connection has ended.
                 let _ = stream.set_nodelay(true);
