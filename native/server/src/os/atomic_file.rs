@@ -5,13 +5,15 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf, absolute};
 
+use tempfile::{Builder, TempPath};
+
 /// The ending of a file that is still being written.
 pub(crate) const PARTIAL: &str = ".part";
 
 /// Dropping it before [`Self::keep`] deletes what was written.
 pub struct AtomicFile {
     pub file: File,
-    partial: PathBuf,
+    partial: TempPath,
     path: PathBuf,
     replaces: bool,
 }
@@ -33,13 +35,22 @@ impl AtomicFile {
     }
 
     fn begin(path: PathBuf, replaces: bool) -> io::Result<Self> {
-        let mut partial = path.clone().into_os_string();
-        partial.push(format!(".{}{PARTIAL}", std::process::id()));
+        let (Some(directory), Some(name)) = (path.parent(), path.file_name()) else {
+            return Err(ErrorKind::IsADirectory.into());
+        };
+        let mut prefix = name.to_owned();
+        prefix.push(".");
         let mut options = File::options();
         options.read(true).write(true).create_new(true).mode(0o600);
+        // The name is random, so that a file left by a crash is never in the way.
+        let (file, partial) = Builder::new()
+            .prefix(&prefix)
+            .suffix(PARTIAL)
+            .make_in(directory, |partial| options.open(partial))?
+            .into_parts();
         Ok(Self {
-            file: options.open(&partial)?,
-            partial: partial.into(),
+            file,
+            partial,
             path,
             replaces,
         })
@@ -51,7 +62,7 @@ impl AtomicFile {
         if !self.replaces {
             refuse_existing(&self.path)?;
         }
-        fs::rename(&self.partial, &self.path)?;
+        self.partial.persist(&self.path)?;
         match self.path.parent().map(File::open) {
             Some(Ok(directory)) => directory.sync_all(),
             // A drop directory can be written but not opened.
@@ -67,9 +78,19 @@ fn refuse_existing(path: &Path) -> io::Result<()> {
     }
 }
 
-impl Drop for AtomicFile {
-    fn drop(&mut self) {
-        // After `keep` there is no such file.
-        let _ = fs::remove_file(&self.partial);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// In a container, every start has the same process ID.
+    #[test]
+    fn a_leftover_of_the_same_process_id_is_not_in_the_way() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("file");
+        let leftover = AtomicFile::create(&path).unwrap();
+        AtomicFile::create(&path).unwrap().keep().unwrap();
+        drop(leftover);
+        let left = fs::read_dir(&folder).unwrap().map(|it| it.unwrap().path());
+        assert_eq!(Vec::from_iter(left), [path]);
     }
 }

@@ -1,6 +1,7 @@
 //! Hides secrets among the arguments of this process, which other users of the machine can see.
 
 /// Options whose values are secrets.
+#[cfg(any(target_os = "linux", test))]
 const SECRETS: [&str; 9] = [
     "--auth",
     "--sasl-user",

@@ -96,8 +96,8 @@ pub(crate) fn place(parent: &str, text: &str) -> Result<String, String> {
 
 /// Host name and process id, which show other users who holds or wants a lock.
 pub(crate) fn name() -> Bytes {
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    Bytes::from(format!("{}-{}", host.trim(), std::process::id()))
+    let host = nix::unistd::gethostname().unwrap_or_default();
+    Bytes::from(format!("{}-{}", host.display(), std::process::id()))
 }
 
 impl Guarded {

@@ -1,8 +1,7 @@
 //! `edit`: changes the data of a znode in an editor.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 
@@ -80,17 +79,14 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 impl Draft {
     fn new(path: &str, text: &str) -> Result<Self, Failure> {
         // The end of the name tells an editor what kind of text it is.
-        let name = format!("otterkeeper-{}-{}", std::process::id(), path::name(path));
-        let file = std::env::temp_dir().join(name);
-        let refuse = |error| unusable(&file, &error);
-        let mut options = File::options();
-        let mut opened = options
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(&file)
-            .map_err(refuse)?;
-        opened.write_all(text.as_bytes()).map_err(refuse)?;
+        let (mut opened, file) = tempfile::Builder::new()
+            .prefix("otterkeeper-")
+            .suffix(&format!("-{}", path::name(path)))
+            .tempfile()
+            .and_then(|file| Ok(file.keep()?))
+            .map_err(|error| unusable(&std::env::temp_dir(), &error))?;
+        let written = opened.write_all(text.as_bytes());
+        written.map_err(|error| unusable(&file, &error))?;
         Ok(Self {
             file,
             is_kept: false,

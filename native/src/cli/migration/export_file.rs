@@ -3,7 +3,6 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use otterkeeper_node::service::path;
@@ -192,14 +191,7 @@ struct NumberedText {
 
 /// Standard input in a file that has no name any more, so that it ends with this process.
 fn kept_input() -> io::Result<File> {
-    let path = std::env::temp_dir().join(format!("otterkeeper-import-{}", std::process::id()));
-    let mut file = File::options()
-        .read(true)
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(&path)?;
-    std::fs::remove_file(&path)?;
+    let mut file = tempfile::tempfile()?;
     io::copy(&mut io::stdin(), &mut file)?;
     Ok(file)
 }

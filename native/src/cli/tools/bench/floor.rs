@@ -7,7 +7,7 @@
 use core::net::{Ipv4Addr, SocketAddr};
 use core::sync::atomic::{AtomicU64, Ordering};
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -43,7 +43,7 @@ impl Floor {
             let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
             followers.push(Follower::connect(listener.local_addr()?)?);
             let (leader, _) = listener.accept()?;
-            let (log, cpu) = (Log::create(directory, at)?, Arc::clone(&cpu));
+            let (log, cpu) = (Log::create(directory)?, Arc::clone(&cpu));
             thread::spawn(move || follow(leader, log, &cpu[at]));
         }
         let mut listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0).into())?;
@@ -56,7 +56,7 @@ impl Floor {
             listener,
             clients: BTreeMap::new(),
             followers: Followers::new(followers)?,
-            log: Log::create(directory, 0)?,
+            log: Log::create(directory)?,
             batch: Vec::new(),
             waiting: Vec::new(),
             value: value.into(),
@@ -84,10 +84,8 @@ struct Log {
 }
 
 impl Log {
-    fn create(directory: &Path, number: usize) -> io::Result<Self> {
-        let path = directory.join(format!("floor-{}-{number}", std::process::id()));
-        let file = File::create_new(&path)?;
-        fs::remove_file(path)?;
+    fn create(directory: &Path) -> io::Result<Self> {
+        let file = tempfile::tempfile_in(directory)?;
         file.write_all_at(&vec![0; LOG_BYTES], 0)?;
         file.sync_all()?;
         Ok(Self { file, at: 0 })

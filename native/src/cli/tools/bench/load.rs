@@ -175,7 +175,7 @@ impl<'a> Load<'a> {
     /// CPU time of the servers and of this load generator so far.
     fn cpu_seconds(&self) -> io::Result<(f64, f64)> {
         let floor = self.plan.floor.map_or(0.0, Floor::cpu_seconds);
-        let own = usage::cpu_seconds(&[std::process::id()])? - floor;
+        let own = usage::of_process()?.as_secs_f64() - floor;
         Ok((usage::cpu_seconds(self.plan.pids)? + floor, own))
     }
 

@@ -2,7 +2,6 @@
 //! durable writes, unless it combines them.
 
 use core::time::Duration;
-use std::fs::{self, OpenOptions};
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -19,14 +18,7 @@ const FILE_BYTES: usize = 16 << 20;
 /// Writes 512 bytes and syncs them repeatedly, in a temporary file in `directory`. Returns the rate, and the
 /// latencies in ns.
 pub(super) fn run(directory: &Path, span: Duration) -> io::Result<(f64, Histogram<u64>)> {
-    let path = directory.join(format!("fsync-probe-{}", std::process::id()));
-    let figures = measure(&path, span);
-    fs::remove_file(&path)?;
-    figures
-}
-
-fn measure(path: &Path, span: Duration) -> io::Result<(f64, Histogram<u64>)> {
-    let file = OpenOptions::new().write(true).create_new(true).open(path)?;
+    let file = tempfile::tempfile_in(directory)?;
     file.write_all_at(&vec![0; FILE_BYTES], 0)?;
     file.sync_all()?;
     let block = [0x5a; BLOCK_BYTES];

@@ -1,4 +1,4 @@
-//! CPU time of processes, from Linux's `/proc`, and of threads.
+//! CPU time of this process, of this thread and, on Linux, of other processes.
 
 use core::time::Duration;
 use std::{fs, io};
@@ -12,7 +12,10 @@ const TICKS: f64 = 100.0;
 pub(super) fn cpu_seconds(pids: &[u32]) -> io::Result<f64> {
     let mut ticks = 0;
     for pid in pids {
-        ticks += cpu_ticks(&fs::read_to_string(format!("/proc/{pid}/stat"))?)?;
+        let path = format!("/proc/{pid}/stat");
+        let stat = fs::read_to_string(&path)
+            .map_err(|error| io::Error::other(format!("cannot read Linux's {path}: {error}")))?;
+        ticks += cpu_ticks(&stat)?;
     }
     Ok(ticks as f64 / TICKS)
 }
@@ -29,6 +32,11 @@ fn cpu_ticks(stat: &str) -> io::Result<u64> {
         (Some(user), Some(system)) => Ok(user + system),
         _ => Err(io::Error::other("/proc/PID/stat has an unexpected format")),
     }
+}
+
+/// CPU time of this process so far.
+pub(super) fn of_process() -> io::Result<Duration> {
+    Ok(ClockId::CLOCK_PROCESS_CPUTIME_ID.now()?.into())
 }
 
 /// CPU time of this thread so far.
@@ -49,6 +57,9 @@ mod tests {
 
     #[test]
     fn this_process_has_a_cpu_time() {
-        assert!(0.0 <= cpu_seconds(&[std::process::id()]).expect("a time"));
+        let thread = of_thread();
+        assert!(!thread.is_zero() && of_process().expect("a time") >= thread);
+        let from_proc = cpu_seconds(&[std::process::id()]);
+        assert_eq!(from_proc.is_ok(), cfg!(target_os = "linux"));
     }
 }
