@@ -1,6 +1,7 @@
 //! A checker is trusted once it has caught a bug. Each known bug is planted in every member of simulated
 //! clusters, and a named invariant, the clients' oracle or the demand for recovery must notice it.
 
+use core::fmt::Debug;
 use core::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Mutex;
 use std::time::Instant;
@@ -15,7 +16,7 @@ use otterkeeper_core::sim::swarm::{Options, Profile, run_seed_with};
 use super::script::{self, By};
 use super::swarm::run_caught;
 
-/// Seeds after which a bug counts as missed by the swarm. The seeds are the same for all bugs, from 1 on, and
+/// Seeds after which a bug counts as missed by the swarm. The seeds are the same for all bugs, and
 /// each seed draws its faults without knowledge of the bug.
 const SEEDS: u64 = 500;
 
@@ -43,6 +44,25 @@ const BY_STORY: &[Bug] = &[
     Bug::HeartbeatsWaitForData,
     Bug::LeaseFromReceipt,
     Bug::LostLogUnnoticed,
+];
+
+/// The first seed that caught each of the rarest bugs and flaws. It is tried before the others, so
+/// an outdated entry only costs time. These tests print the current seeds.
+const CAUGHT_BY: &[(&str, u64)] = &[
+    ("OldTermIgnored", 462),
+    ("ForgetVote", 153),
+    ("RaisesLevelUnasked", 151),
+    ("ReadBeforeOwnTerm", 103),
+    ("HintBeyondProbe", 95),
+    ("VoteForgottenOnStepDown", 68),
+    ("ClientSuspendsLate", 64),
+    ("ServesWithoutLease", 51),
+    ("CleanUpUnbounded", 48),
+    ("NoWriteWindow", 43),
+    ("SnapshotOfNewestMembers", 41),
+    ("SnapshotPartPerRoundTrip", 37),
+    ("RepliesNotCounted", 35),
+    ("ReadUnconfirmed", 30),
 ];
 
 /// The fewest bugs that must be caught in all, and by the swarm alone.
@@ -154,14 +174,22 @@ fn by_story(bug: Bug) -> Vec<(By, Catch)> {
         .collect()
 }
 
-/// The first seed that fails with the bug.
+/// All seeds, beginning with the one that caught this bug or flaw before.
+fn seeds_for(planted: impl Debug) -> impl Iterator<Item = u64> {
+    let name = format!("{planted:?}");
+    let mut seeds = Vec::from_iter(1..=SEEDS);
+    seeds.sort_by_key(|seed| !CAUGHT_BY.contains(&(&name, *seed)));
+    seeds.into_iter()
+}
+
+/// A seed that fails with the bug.
 fn by_seed(bug: Bug) -> Option<Catch> {
     let options = Options {
         planted: Some(bug),
         ..Options::default()
     };
     let mut events = 0;
-    let (seeds, by, text) = (1..=SEEDS).find_map(|seed| match run_caught(seed, &options) {
+    let (seeds, by, text) = seeds_for(bug).find_map(|seed| match run_caught(seed, &options) {
         Ok(run) => {
             events += run.events;
             run.failure
@@ -218,7 +246,7 @@ fn every_planted_flaw_is_caught() {
             (options.events, options.time) = (0, Span(0));
         }
         let run = |seed| Some((seed, run_seed_with(flaw, seed, &options).failure?));
-        let catch = (1..=SEEDS)
+        let catch = seeds_for(flaw)
             .filter_map(run)
             .find(|(_, failure)| failure.name == guarantee.name());
         let (seed, failure) = catch.unwrap_or_else(|| panic!("{flaw:?} survived"));

@@ -74,9 +74,16 @@ impl MemberRole {
 
 /// The members of a cluster, in ascending order of their distinct numbers. Clones share the members, because
 /// the simulator clones whole nodes and each node compares configurations in every step.
-#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[derive(Clone, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Configuration {
     members: Arc<[Member]>,
+}
+
+impl PartialEq for Configuration {
+    fn eq(&self, other: &Self) -> bool {
+        // `Arc` does not take this shortcut for slices.
+        Arc::ptr_eq(&self.members, &other.members) || self.members == other.members
+    }
 }
 
 impl Configuration {

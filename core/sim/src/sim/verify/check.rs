@@ -225,9 +225,7 @@ impl Checker {
         self.one_change(id, view, disks);
         if let Some(shadow) = shadow(&mut self.shadows, id) {
             shadow.leads = (view.role() == Role::Leader).then(|| view.term());
-            if shadow.members != *view.configuration() {
-                shadow.members = view.configuration().clone();
-            }
+            shadow.members = view.configuration().clone();
             shadow.seen_change = shadow.changes.last().copied().unwrap_or_default();
         }
     }

@@ -54,9 +54,10 @@ impl Checker {
             && *term != meta.last.term
         {
             // The log did not fit the snapshot, so the snapshot replaced all of it.
-            let committed = self.committed.get(before);
-            let base = committed.map_or((meta.last.term, 0), |base| (base.term, base.chain));
-            shadow.begin_log(before, base);
+            // Take the snapshot's term: the start of a restored history is recorded without one,
+            // and a mismatch would rebuild the whole shadow in every step.
+            let chain = self.committed.get(before).map_or(0, |base| base.chain);
+            shadow.begin_log(before, (meta.last.term, chain));
         }
     }
 
