@@ -1,19 +1,15 @@
-//! The tree with a million znodes: bytes beside path and data, the price of a clone, pauses while a snapshot
-//! is made, and the time of a setData and a getData. `steps` has the pauses of whole members. `cargo test
-//! --release tree_size -- --nocapture` prints figures that can be quoted; the test profile is slower.
-
-use core::time::Duration;
+//! The tree with a million znodes: its overhead per znode, and the work of cloning it, saving it in
+//! parts and dropping an old version. `steps` checks the same for whole members.
 
 use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::raft::configuration::Configuration;
-use otterkeeper_core::request::{Acl, CreateMode, Op, Read, ReadKind};
+use otterkeeper_core::request::{Acl, CreateMode, Op};
 use otterkeeper_core::service::command::{Applied, Command, Origin, WriteRequest};
 use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire::Rebuild;
-use otterkeeper_tests::counting::live_bytes;
-use rustix::time::{ClockId, clock_gettime};
+use otterkeeper_tests::counting::{live_bytes, turnover};
 
 mod steps;
 
@@ -26,6 +22,8 @@ const PART_BYTES: u64 = 256 << 10;
 const SAMPLES: usize = 200_000;
 /// Pages of an old version that are dropped at a time.
 const DROP_PAGES: usize = 64;
+/// The most that one uninterrupted piece of work may allocate and free. The tree has over 150 MB.
+const SLICE_BYTES: usize = 8 << 20;
 
 /// A machine with one session, and its log.
 struct Service {
@@ -153,95 +151,32 @@ fn measure(name: &str, order: &[usize]) {
     (0..SERVICES).for_each(|number| service.create(format!("/app/service-{number}")));
 
     let (bytes, content) = (live_bytes(), service.machine.tree().data_bytes());
-    let began = cpu_time();
     order.iter().for_each(|&znode| service.create(path(znode)));
-    let created = cpu_time() - began;
     let content = service.machine.tree().data_bytes() - content;
     let overhead = (live_bytes() - bytes - content as isize) as usize / ZNODES;
 
-    let mut samples: Vec<usize> = (0..ZNODES).collect();
-    shuffle(&mut samples);
-    samples.truncate(SAMPLES);
-    let paths: Vec<String> = samples.into_iter().map(path).collect();
-    let set = per_item(&paths, |path| service.set(path.clone()));
-    let get = per_item(&paths, |path| {
-        let read = Read {
-            kind: ReadKind::Data,
-            path: path.clone(),
-            watch: false,
-        };
-        assert!(service.machine.read(SessionId(0), &read, &[]).is_ok());
-    });
-
-    let began = cpu_time();
-    let clones: Vec<Machine> = (0..1_000).map(|_| service.machine.clone()).collect();
-    let clone = (cpu_time() - began) / 1_000;
-    drop(clones);
-    let snapshot = service.machine.clone();
-    let set_beside = per_item(&paths, |path| service.set(path.clone()));
-    let (longest_part, parts) = longest_part(&snapshot);
-    let began = cpu_time();
-    let mut retired = snapshot.retire();
-    let mut longest_drop = Duration::ZERO;
-    loop {
-        let slice = cpu_time();
-        let more = retired.drop_pages(DROP_PAGES);
-        longest_drop = longest_drop.max(cpu_time() - slice);
-        if !more {
-            break;
-        }
-    }
-    let dropped = cpu_time() - began;
-
-    println!(
-        "{ZNODES} znodes, {name}: {overhead} bytes a znode beside path and data; create {created_ns} ns, \
-         setData {set} ns, setData beside a snapshot {set_beside} ns, getData {get} ns; clone {clone:?}, \
-         longest of {parts} parts {longest_part:?}, drop of the old version {dropped:?} in \
-         slices of at most {longest_drop:?}",
-        created_ns = created.as_nanos() / ZNODES as u128,
-    );
+    println!("{ZNODES} znodes, {name}: {overhead} bytes a znode beside path and data");
     assert!(overhead <= 140, "{overhead} bytes");
-    assert!(clone < Duration::from_micros(50), "{clone:?}");
-    let pause_limit = Duration::from_millis(if cfg!(debug_assertions) { 50 } else { 5 });
-    assert!(longest_part < pause_limit, "{longest_part:?}");
-}
 
-fn per_item(paths: &[String], mut work: impl FnMut(&String)) -> u128 {
-    let began = cpu_time();
-    paths.iter().for_each(&mut work);
-    (cpu_time() - began).as_nanos() / paths.len() as u128
-}
-
-/// The processor time of this thread, which leaves out tests that run beside it.
-fn cpu_time() -> Duration {
-    let time = clock_gettime(ClockId::ThreadCPUTime);
-    time.try_into().expect("it is not negative")
-}
-
-/// The part that takes longest, with the shortest of three times for each part. The first pass also puts the
-/// parts together again.
-fn longest_part(snapshot: &Machine) -> (Duration, usize) {
-    let mut times: Vec<Duration> = Vec::new();
-    for pass in 0..3 {
-        let mut rebuild = Rebuild::new();
-        let mut cursor = Some(bytes::Bytes::new());
-        let mut number = 0;
-        while let Some(from) = cursor {
-            let began = cpu_time();
-            let (part, next) = snapshot.part(&from, PART_BYTES);
-            let took = cpu_time() - began;
-            if pass == 0 {
-                times.push(took);
-                rebuild.add(&part).expect("a part");
-            }
-            times[number] = times[number].min(took);
-            number += 1;
-            cursor = next;
-        }
-        if pass == 0 {
-            let again = rebuild.finish().expect("a whole snapshot");
-            assert_eq!(again.digest(), snapshot.digest());
-        }
+    let (snapshot, copied) = turnover(|| service.machine.clone());
+    assert!(copied < 4_096, "a clone copies {copied} bytes");
+    for znode in (0..ZNODES).step_by(ZNODES / SAMPLES) {
+        service.set(path(znode));
     }
-    (times.iter().copied().max().unwrap_or_default(), times.len())
+
+    let (mut rebuild, mut cursor) = (Rebuild::new(), Some(bytes::Bytes::new()));
+    while let Some(from) = cursor {
+        let ((part, next), work) = turnover(|| snapshot.part(&from, PART_BYTES));
+        assert!(work < SLICE_BYTES, "a part takes {work} bytes");
+        rebuild.add(&part).expect("a part");
+        cursor = next;
+    }
+    let rebuilt = rebuild.finish().expect("a whole snapshot");
+    assert_eq!(rebuilt.digest(), snapshot.digest());
+
+    let (mut retired, mut has_more) = (snapshot.retire(), true);
+    while has_more {
+        let ((), freed) = turnover(|| has_more = retired.drop_pages(DROP_PAGES));
+        assert!(freed < SLICE_BYTES, "{freed} bytes are freed at once");
+    }
 }

@@ -11,6 +11,7 @@ pub struct Counting;
 thread_local! {
     static LIVE: Cell<isize> = const { Cell::new(0) };
     static PEAK: Cell<isize> = const { Cell::new(0) };
+    static TURNOVER: Cell<usize> = const { Cell::new(0) };
     static ALLOCATIONS: Cell<u64> = const { Cell::new(0) };
 }
 
@@ -32,8 +33,16 @@ pub fn peak_bytes<R>(work: impl FnOnce() -> R) -> (R, usize) {
     (result, PEAK.with(Cell::get).abs_diff(before))
 }
 
+/// The bytes that this thread allocates plus those that it frees during `work`. Unlike time, this
+/// measure of work does not depend on the machine.
+pub fn turnover<R>(work: impl FnOnce() -> R) -> (R, usize) {
+    let before = TURNOVER.get();
+    (work(), TURNOVER.get() - before)
+}
+
 fn count(bytes: isize) {
     // A thread that is ending has no counters, and its last allocations are not counted.
+    let _ = TURNOVER.try_with(|sum| sum.set(sum.get() + bytes.unsigned_abs()));
     let _ = LIVE.try_with(|live| {
         let now = live.get() + bytes;
         live.set(now);

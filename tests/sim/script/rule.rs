@@ -14,6 +14,7 @@
 use std::fs;
 
 use otterkeeper_core::config::Bug;
+use otterkeeper_tests::workspace::root;
 
 use super::{By, Complaint, scripts, tell};
 
@@ -24,8 +25,8 @@ type Trap = (&'static str, &'static str, Pin);
 enum Pin {
     /// A story with the trap's number at its head.
     Story,
-    /// Tests in these files, because no story can show the trap.
-    Tests(&'static [&'static str]),
+    /// Tests by file and name, because no story can show the trap.
+    Tests(&'static [(&'static str, &'static str)]),
 }
 
 use Pin::{Story, Tests};
@@ -37,9 +38,9 @@ const TRAPS: &[Trap] = &[
     ("2.1.3", "the leader counts itself after its own fsync", Story),
     ("2.1.4", "acks name a version of the log", Story),
     ("2.1.5", "term and vote are written before entries", Story),
-    ("2.1.6", "a failed fsync is terminal", Tests(&["tests/storage/crash.rs"])),
-    ("2.1.7", "replay redoes truncations", Tests(&["tests/storage/crash.rs"])),
-    ("2.1.8", "a torn tail is not corruption", Tests(&["tests/storage/crash.rs"])),
+    ("2.1.6", "a failed fsync is terminal", Tests(&[("tests/storage/crash.rs", "a_failed_sync_is_terminal")])),
+    ("2.1.7", "replay redoes truncations", Tests(&[("tests/storage/crash.rs", "replay_redoes_truncations")])),
+    ("2.1.8", "a torn tail is not corruption", Tests(&[("tests/storage/crash.rs", "a_torn_tail_is_told_once")])),
     ("2.2.1", "only entries of the own term are counted", Story),
     ("2.2.2", "a follower commits what the message proved", Story),
     ("2.2.3", "only a real conflict truncates", Story),
@@ -79,9 +80,16 @@ const TRAPS: &[Trap] = &[
     ("2.6.4", "expiry goes through the log", Story),
     ("2.7.1", "every pause has a release", Story),
     ("2.7.2", "heartbeats are not appends", Story),
-    ("2.7.3", "everything is bounded", Tests(&["core/node/src/raft/tests/traps.rs", "core/node/src/raft/tests/read.rs", "tests/sim/limits.rs"])),
+    ("2.7.3", "everything is bounded", Tests(&[
+        ("core/node/src/raft/tests/traps.rs", "no_more_is_under_way_than_the_window_allows"),
+        ("core/node/src/raft/tests/read.rs", "no_more_read_index_requests_wait_than_the_limit"),
+        ("tests/sim/limits.rs", "a_connection_has_no_more_requests_than_the_limit"),
+    ])),
     ("2.8.1", "each request runs once", Story),
-    ("2.8.2", "old entries mean what they meant", Tests(&["tests/released/golden.rs", "tests/released/upgrade.rs"])),
+    ("2.8.2", "old entries mean what they meant", Tests(&[
+        ("tests/released/golden.rs", "golden_bytes_are_kept"),
+        ("tests/released/upgrade.rs", "old_entries_give_the_state_that_they_gave"),
+    ])),
     ("2.8.3", "nothing is executed before it is committed", Story),
 ];
 
@@ -198,7 +206,15 @@ fn every_trap_is_pinned_and_every_story_needs_its_rule() {
         match pin {
             Story if !is_told => wrong.push(format!("no story has `rule {number}`")),
             Story => {}
-            Tests(files) => println!("         tested in {}", files.join(", ")),
+            Tests(tests) => {
+                for (file, test) in *tests {
+                    let source = fs::read_to_string(root().join(file)).unwrap_or_default();
+                    if !source.contains(&format!("#[test]\nfn {test}()")) {
+                        wrong.push(format!("rule {number}: {file} has no test {test}"));
+                    }
+                    println!("         {file}: {test}");
+                }
+            }
         }
     }
     let beside = heads.iter().filter(|(.., claims)| claims.is_empty());

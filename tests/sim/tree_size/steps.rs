@@ -1,9 +1,7 @@
-//! How long a step of a member with a million znodes may take: while a snapshot is sent, received and
+//! How much work a step of a member with a million znodes may do: while a snapshot is sent, received and
 //! installed over a state of the same size, and while snapshots are taken under writes, saved part by part,
-//! and the log is compacted after them. The thread's processor time is measured, so that a busy machine does not
-//! count.
+//! and the log is compacted after them. Work is measured in bytes allocated and freed.
 
-use core::time::Duration;
 use std::collections::VecDeque;
 
 use otterkeeper_core::base::id::{ConnId, Index, LogId, NodeId, SessionId, Term};
@@ -16,8 +14,9 @@ use otterkeeper_core::raft::message::{SnapshotMeta, Vote};
 use otterkeeper_core::raft::note::Role;
 use otterkeeper_core::request::{Connect, Op, Request};
 use otterkeeper_core::service::machine::Machine;
+use otterkeeper_tests::counting::turnover;
 
-use super::{DATA, MEMBERS, PART_BYTES, SERVICES, Service, ZNODES, cpu_time, path};
+use super::{DATA, MEMBERS, PART_BYTES, SERVICES, SLICE_BYTES, Service, ZNODES, path};
 
 /// Writes of a client in each millisecond.
 const WRITES: u64 = 4;
@@ -44,14 +43,14 @@ fn tree_size_stops_no_step() {
     drop(parts);
     pair.until(|pair| pair.nodes[0].view().role() == Role::Leader && pair.leads());
     pair.until(|pair| last < pair.covered(1).0);
-    let moved = core::mem::take(&mut pair.longest);
+    let moved = core::mem::take(&mut pair.largest);
     pair.until(|pair| pair.nodes[1].view().commit() == pair.nodes[0].view().commit());
     (0..2_000).for_each(|_| pair.turn());
-    let dropped = core::mem::take(&mut pair.longest);
+    let dropped = core::mem::take(&mut pair.largest);
 
     let taken = pair.take_snapshots_under_writes();
     println!(
-        "* longest steps with {ZNODES} znodes, of the leader and of the follower: {:?} and {:?} while a snapshot is \
+        "* bytes of the largest steps with {ZNODES} znodes, of the leader and of the follower: {:?} and {:?} while a snapshot is \
          sent, received and installed over another; {:?} and {:?} while the old one goes; {:?} and {:?} while each \
          takes {TAKEN} snapshots under {WRITES} writes a step ({} writes, all answered, the last one within {} ms)",
         moved[0],
@@ -63,10 +62,8 @@ fn tree_size_stops_no_step() {
         pair.answered,
         pair.slowest_ms,
     );
-    // Measured on a busy machine: at most 4 ms with assertions on, and less without them.
-    let limit = Duration::from_millis(if cfg!(debug_assertions) { 15 } else { 5 });
-    for longest in moved.into_iter().chain(dropped).chain(taken) {
-        assert!(longest < limit, "{longest:?}");
+    for largest in moved.into_iter().chain(dropped).chain(taken) {
+        assert!(largest < SLICE_BYTES, "{largest} bytes");
     }
 }
 
@@ -87,11 +84,11 @@ struct Pair {
     nodes: [Node; 2],
     inputs: [Vec<Input>; 2],
     now: Time,
-    /// The longest step of each member.
-    longest: [Duration; 2],
+    /// The largest step of each member.
+    largest: [usize; 2],
     /// When each open request was sent, oldest first.
     asked: VecDeque<Time>,
-    /// Successful requests, and the longest wait for a reply.
+    /// Successful requests, and the largest wait for a reply.
     answered: u64,
     slowest_ms: u64,
     /// Parts of snapshots that each member handed to its disk.
@@ -135,7 +132,7 @@ impl Pair {
             nodes: [node(1, lasts[0]), node(2, lasts[1])],
             inputs: [Vec::new(), Vec::new()],
             now,
-            longest: [Duration::ZERO; 2],
+            largest: [0; 2],
             asked: VecDeque::new(),
             answered: 0,
             slowest_ms: 0,
@@ -157,10 +154,10 @@ impl Pair {
     }
 
     /// A client of the leader writes without a pause until each member has taken its snapshots. Returns the
-    /// longest step of each member from the first write to the last snapshot.
-    fn take_snapshots_under_writes(&mut self) -> [Duration; 2] {
+    /// largest step of each member from the first write to the last snapshot.
+    fn take_snapshots_under_writes(&mut self) -> [usize; 2] {
         self.attach();
-        self.longest = [Duration::ZERO; 2];
+        self.largest = [0; 2];
         self.saved = [0; 2];
         let mut rng = Rng::new(5);
         let mut taken = [0; 2];
@@ -183,13 +180,13 @@ impl Pair {
                 "no answer while {taken:?} snapshots were taken"
             );
         }
-        let longest = self.longest;
+        let largest = self.largest;
         self.until(|pair| pair.asked.is_empty());
         for at in 0..2 {
             let fewest = TAKEN as u64 * ZNODES as u64 * DATA.len() as u64 / PART_BYTES;
             assert!(fewest < u64::from(self.saved[at]), "{:?} parts", self.saved);
         }
-        longest
+        largest
     }
 
     /// A client opens a session at the leader.
@@ -238,9 +235,8 @@ impl Pair {
         for at in 0..2 {
             let inputs = core::mem::take(&mut self.inputs[at]);
             let mut out = Vec::new();
-            let began = cpu_time();
-            self.nodes[at].step(self.now, inputs, &mut out);
-            self.longest[at] = self.longest[at].max(cpu_time() - began);
+            let ((), work) = turnover(|| self.nodes[at].step(self.now, inputs, &mut out));
+            self.largest[at] = self.largest[at].max(work);
             for output in out {
                 match output {
                     Output::Write { id, .. } => self.inputs[at].push(Input::Written(id)),
