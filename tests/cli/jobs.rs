@@ -10,7 +10,7 @@ use std::thread::sleep;
 use std::time::Instant;
 
 use otterkeeper_tests::process::{
-    Cluster, Process, Signal, binary, metric, otterkeeper, signal, wait_until,
+    Cluster, Process, Signal, binary, metric, otterkeeper, signal, skip_unless_linux, wait_until,
 };
 
 /// A program that lets its file grow for as long as it runs.
@@ -103,6 +103,9 @@ fn end(mut child: Process, signal: Signal) -> Option<i32> {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn nothing_is_released_before_the_whole_command_has_ended() {
+    if skip_unless_linux("subreapers") {
+        return;
+    }
     let bench = Bench::new();
     // The work is a grandchild, once in a process group of its own, which `timeout` makes. It is killed if it ignores the
     // signal.

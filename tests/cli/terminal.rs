@@ -12,10 +12,12 @@ use std::thread;
 use std::time::Instant;
 
 use otterkeeper_tests::process::{
-    Cluster, PATIENCE, Process, binary, otterkeeper, temp_folder, wait_until,
+    Cluster, PATIENCE, Process, binary, otterkeeper, skip_unless_linux, temp_folder, wait_until,
 };
+use rustix::fs::{Mode, OFlags, open};
+use rustix::io::{FdFlags, fcntl_setfd};
 use rustix::process::{ioctl_tiocsctty, setsid};
-use rustix::pty::{OpenptFlags, ioctl_tiocgptpeer, openpt, unlockpt};
+use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{Winsize, tcsetwinsize};
 
 /// The line editor prints this when it begins to read keys one by one; the prompt comes with every redraw.
@@ -123,11 +125,14 @@ impl Terminal {
 
 /// Both ends of a pseudo-terminal: the keyboard's, and the program's.
 fn pair() -> (File, File) {
+    let keys = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).expect("a pseudo-terminal");
     // The shell must not inherit its own keyboard.
-    let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC;
-    let keys = openpt(flags).expect("a pseudo-terminal");
+    fcntl_setfd(&keys, FdFlags::CLOEXEC).expect("it is open");
+    grantpt(&keys).expect("it is ours");
     unlockpt(&keys).expect("it can be unlocked");
-    let screen = ioctl_tiocgptpeer(&keys, flags).expect("it has another end");
+    let name = ptsname(&keys, Vec::new()).expect("it has another end");
+    let flags = OFlags::RDWR | OFlags::NOCTTY | OFlags::CLOEXEC;
+    let screen = open(name, flags, Mode::empty()).expect("it can be opened");
     let size = Winsize {
         ws_row: 24,
         ws_col: 80,
@@ -278,6 +283,9 @@ fn other_clients_text_is_escaped_on_a_terminal_and_exact_in_a_pipe() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
+    if skip_unless_linux("/proc") {
+        return;
+    }
     let cluster = Cluster::start(1);
     let mut shell = Command::new("sh");
     shell
@@ -287,7 +295,7 @@ fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
         .env("otterkeeper", binary());
     let mut terminal = Terminal::run(shell);
     // The terminal shows what is typed too, so the expected words are typed in two parts.
-    terminal.press("$otterkeeper lock a -- sh -c 'echo be''gun $$.; read x; echo re''ad $x'\r");
+    terminal.press("\"$otterkeeper\" lock a -- sh -c 'echo be''gun $$.; read x; echo re''ad $x'\r");
     terminal.shows("begun ");
     let work = terminal.shows(".");
     terminal.press(CONTROL_Z);
@@ -300,14 +308,15 @@ fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
     terminal.shows("read otter");
 
     // Some shells lose a signal that comes while they start a program, so the work starts none.
-    terminal.press("$otterkeeper lock a -- sh -c 'echo be''gun; exec sleep 60'; echo co''de $?\r");
+    terminal
+        .press("\"$otterkeeper\" lock a -- sh -c 'echo be''gun; exec sleep 60'; echo co''de $?\r");
     terminal.shows("begun");
     terminal.press(CONTROL_C);
     terminal.shows("code 130");
 
     // The command decides what Ctrl-C means.
     let script = "trap \"echo ca\"\"ught; exit 7\" INT; echo be''gun; while :; do :; done";
-    let line = format!("$otterkeeper lock a -- sh -c '{script}'");
+    let line = format!("\"$otterkeeper\" lock a -- sh -c '{script}'");
     terminal.press(&format!("{line}; echo co''de $?\r"));
     terminal.shows("begun");
     terminal.press(CONTROL_C);

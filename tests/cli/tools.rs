@@ -96,7 +96,7 @@ fn an_editor_changes_what_it_has_seen() {
     );
     assert_eq!(edit("exit 3").0, Some(1));
     let other = format!(
-        "{} set /e seal --server {}; echo walrus > \"$2\"",
+        "'{}' set /e seal --server {}; echo walrus > \"$2\"",
         binary().display(),
         line.server()
     );

@@ -5,7 +5,7 @@ pub(crate) mod site;
 use std::fs;
 use std::net::TcpListener;
 
-use otterkeeper_tests::process::{Process, Signal, http, signal, wait_until};
+use otterkeeper_tests::process::{Process, Signal, http, signal, skip_unless_linux, wait_until};
 
 use self::site::{JKS, PKCS12, Site, TRANSPORTS};
 
@@ -233,6 +233,9 @@ fn the_ports_for_monitoring_serve_nothing_else() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_single_server_has_its_api_at_the_admin_port_on_one_address_only() {
+    if skip_unless_linux("more than one loopback address") {
+        return;
+    }
     let site = Site::new();
     let admin = "admin.enableServer=true\nadmin.serverPort={6}\n";
     site.configure(1, &[PLAIN, admin].concat());

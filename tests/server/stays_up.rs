@@ -10,9 +10,9 @@ use std::thread::sleep;
 
 use otterkeeper_tests::process::{
     Cluster, PATIENCE, Signal, binary, hello, http, limit_files, metric, otterkeeper, signal, skip,
-    temp_folder, wait_for_success, wait_until, word,
+    skip_unless_linux, temp_folder, wait_for_success, wait_until, word,
 };
-use rustix::pipe::fcntl_getpipe_size;
+use rustix::io::ioctl_fionbio;
 use rustix::process::{Resource, getrlimit, setrlimit};
 use tempfile::TempDir;
 
@@ -32,6 +32,9 @@ fn lacks_room(output: &Output) -> bool {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_log_that_takes_no_lines_ends_no_server() {
+    if skip_unless_linux("/dev/full") {
+        return;
+    }
     let full = OpenOptions::new().write(true).open("/dev/full").unwrap();
     let mut cluster = logging_to(full);
     for number in [Signal::HUP, Signal::USR1, Signal::USR2] {
@@ -47,8 +50,9 @@ fn a_log_that_takes_no_lines_ends_no_server() {
 
     // The reader of this pipe takes nothing, and the pipe is full from the start.
     let (_reader, mut writer) = io::pipe().unwrap();
-    let size = fcntl_getpipe_size(&writer).unwrap();
-    writer.write_all(&vec![b'\n'; size]).unwrap();
+    ioctl_fionbio(&writer, true).unwrap();
+    while writer.write(b"\n").is_ok() {}
+    ioctl_fionbio(&writer, false).unwrap();
     let mut cluster = logging_to(writer);
     assert_eq!(word(&cluster.member(0).zk, "ruok"), "imok");
     cluster.stop(0);
@@ -106,6 +110,9 @@ fn the_log_names_clients_that_are_cut_off() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_thousand_clients_take_nothing_from_members_and_monitoring() {
+    if skip_unless_linux("prlimit") {
+        return;
+    }
     let mut cluster = Cluster::start(3);
     let mut own = getrlimit(Resource::Nofile);
     own.current = own.maximum;
@@ -273,9 +280,11 @@ fn a_member_without_room_follows() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_calm_server_gives_the_memory_of_its_log_back() {
+    if skip_unless_linux("/proc") {
+        return;
+    }
     let flags = ["--compact-bytes=150000000", "--keep-bytes=0"];
     let cluster = Cluster::start_with(1, &flags);
     let server = cluster.member(0);

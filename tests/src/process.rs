@@ -26,6 +26,16 @@ pub fn temp_folder() -> TempDir {
     TempDir::with_prefix("otterkeeper-test-").expect("a temporary folder")
 }
 
+/// Skips the test unless this is Linux, and returns whether it did. `needs` is what others lack.
+#[must_use]
+pub fn skip_unless_linux(needs: &str) -> bool {
+    let is_skipped = !cfg!(target_os = "linux");
+    if is_skipped {
+        skip(&format!("only Linux has {needs}"));
+    }
+    is_skipped
+}
+
 /// Reports that the whole test cannot run on this machine, so that `cargo xtask test` counts it as skipped. The test then
 /// returns.
 pub fn skip(reason: &str) {

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use otterkeeper_tests::process::{
-    Cluster, binary, http, metric, otterkeeper, temp_folder, wait_until,
+    Cluster, binary, http, metric, otterkeeper, skip_unless_linux, temp_folder, wait_until,
 };
 
 /// Runs a script in the cluster's folder, with the command line as `$ok`.
 fn shell(cluster: &Cluster, script: &str) -> Output {
     let mut bash = Command::new("bash");
-    bash.args(["-euo", "pipefail", "-c", script])
+    bash.args(["-euo", "pipefail", "-c", &script.replace("$ok", "\"$ok\"")])
         .current_dir(cluster.folder())
         .env("ok", binary())
         .env("OTTERKEEPER_SERVER", cluster.servers());
@@ -33,6 +33,9 @@ fn is_private(file: &Path) -> bool {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn whole_files_go_through_pipes_and_stay_private() {
+    if skip_unless_linux("/dev/full") {
+        return;
+    }
     let mut cluster = Cluster::start(1);
     let run = |script| succeeds(&cluster, script);
     run("echo 'create /app kelp' | $ok multi --file -");

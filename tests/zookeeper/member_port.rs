@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::process::Command;
 
 use otterkeeper_tests::process::{
-    Process, binary, free_ports, http, temp_folder, wait_for_success, wait_until,
+    Process, binary, free_ports, http, skip_unless_linux, temp_folder, wait_for_success, wait_until,
 };
 use tempfile::TempDir;
 use tokio::net::TcpSocket;
@@ -91,6 +91,9 @@ impl Ensemble {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn only_the_servers_own_machine_gets_data() {
+    if skip_unless_linux("more than one loopback address") {
+        return;
+    }
     let ensemble = Ensemble::start(&[]);
     let run =
         |args: &[&str]| wait_for_success(&[args, &["--server", &ensemble.addresses[0]]].concat());
@@ -112,6 +115,9 @@ fn only_the_servers_own_machine_gets_data() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn the_operator_can_let_others_in() {
+    if skip_unless_linux("more than one loopback address") {
+        return;
+    }
     let ensemble = Ensemble::start(&["--admin-token=otter"]);
     assert!(ensemble.turns_away(STRANGER, DATA[0], "Authorization: Bearer beaver\r\n"));
     assert!(!ensemble.turns_away(STRANGER, DATA[0], "Authorization: Bearer otter\r\n"));

@@ -6,7 +6,7 @@ mod overload;
 use core::time::Duration;
 use std::thread::sleep;
 
-use otterkeeper_tests::process::{Cluster, wait_until};
+use otterkeeper_tests::process::{Cluster, skip_unless_linux, wait_until};
 use tokio::net::TcpSocket;
 use tokio::runtime::Builder;
 
@@ -557,6 +557,9 @@ fn a_limit_stops_the_client_that_passes_it() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn an_address_that_sends_too_much_is_refused_and_others_are_not() {
+    if skip_unless_linux("more than one loopback address") {
+        return;
+    }
     const LIMIT: i32 = 50;
     let cluster = Cluster::start_with(1, &["--requests-per-second=50"]);
     let zk = &cluster.member(0).zk;

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    Process, Signal, binary, free_ports, http, temp_folder, wait_until, word,
+    Process, Signal, binary, free_ports, http, skip_unless_linux, temp_folder, wait_until, word,
 };
 use tempfile::TempDir;
 
@@ -190,6 +190,9 @@ fn a_failed_start_names_its_cause() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn it_signals_no_other_process() {
+    if skip_unless_linux("/proc") {
+        return;
+    }
     let machine = Machine::new();
     let waiting = |name: &str| {
         let mut command = Command::new("sh");

@@ -4,7 +4,7 @@ use core::ops::{Deref, DerefMut};
 use std::fs::{self, File};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-use rustix::process::{Pid, Resource, Rlimit, Signal, kill_process, prlimit, test_kill_process};
+use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use tempfile::NamedTempFile;
 
 use super::wait_until;
@@ -135,12 +135,21 @@ pub fn is_alive(process: u32) -> bool {
 }
 
 /// Sets the soft and the hard limit of open files of a process.
+#[cfg(target_os = "linux")]
 pub fn limit_files(process: u32, files: u64) {
+    use rustix::process::{Resource, Rlimit, prlimit};
+
     let limit = Rlimit {
         current: Some(files),
         maximum: Some(files),
     };
     prlimit(Some(pid(process)), Resource::Nofile, limit).expect("the limit can be lowered");
+}
+
+/// Panics: a test that calls this must be skipped on other systems.
+#[cfg(not(target_os = "linux"))]
+pub fn limit_files(_process: u32, _files: u64) {
+    panic!("only Linux can limit another process");
 }
 
 fn pid(process: u32) -> Pid {

@@ -12,7 +12,8 @@ use crate::members::{Change as MemberChange, Member, MemberRole};
 use crate::request::{Once, Reconfig};
 use crate::service::command::{IdleSession, Reconfigure};
 
-fn path() -> impl Strategy<Value = String> {
+// The larger strategies are boxed: nested by value, they overflow an unoptimised test's stack.
+fn path() -> BoxedStrategy<String> {
     prop_oneof![
         8 => "(/[abc]){1,3}",
         2 => prop_oneof![
@@ -26,6 +27,7 @@ fn path() -> impl Strategy<Value = String> {
         1 => "[/.a\u{0}\u{e000}]{0,6}",
         1 => any::<String>(),
     ]
+    .boxed()
 }
 
 fn data() -> impl Strategy<Value = Option<Bytes>> {
@@ -66,7 +68,7 @@ fn id() -> impl Strategy<Value = String> {
     ]
 }
 
-fn acl() -> impl Strategy<Value = Vec<Acl>> {
+fn acl() -> BoxedStrategy<Vec<Acl>> {
     let entry = (any::<u32>(), scheme(), id());
     let entry = entry.prop_map(|(perms, scheme, id)| Acl { perms, scheme, id });
     prop_oneof![
@@ -74,6 +76,7 @@ fn acl() -> impl Strategy<Value = Vec<Acl>> {
         1 => Just(vec![Acl { perms: Acl::READ | Acl::ADMIN, ..Acl::open() }]),
         2 => vec(entry, 0..4),
     ]
+    .boxed()
 }
 
 fn ids() -> impl Strategy<Value = Vec<Identity>> {
@@ -85,7 +88,7 @@ fn any_version() -> impl Strategy<Value = i32> {
     prop_oneof![4 => Just(-1), 2 => 0..3, 1 => any::<i32>()]
 }
 
-fn any_op() -> impl Strategy<Value = Op> {
+fn any_op() -> BoxedStrategy<Op> {
     let mode = prop_oneof![
         Just(CreateMode::Persistent),
         Just(CreateMode::Ephemeral),
@@ -101,10 +104,10 @@ fn any_op() -> impl Strategy<Value = Op> {
         2 => (path(), acl(), any_version())
             .prop_map(|(path, acl, version)| Op::SetAcl { path, acl, version }),
         1 => (path(), any_version()).prop_map(|(path, version)| Op::Check { path, version }),
-    ]
+    ].boxed()
 }
 
-fn any_request() -> impl Strategy<Value = WriteRequest> {
+fn any_request() -> BoxedStrategy<WriteRequest> {
     let text = || {
         prop_oneof![
             Just(String::new()),
@@ -128,7 +131,7 @@ fn any_request() -> impl Strategy<Value = WriteRequest> {
             let change = request::Change::One(op);
             WriteRequest::Once(Once { number, answered, change })
         }),
-    ]
+    ].boxed()
 }
 
 /// An entry that is no write, with the choice between existing and other targets.
