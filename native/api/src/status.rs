@@ -82,6 +82,10 @@ pub struct Summary {
     pub watches: usize,
     /// Subtrees that exceed their quota.
     pub quotas_exceeded: Vec<String>,
+    /// The ACL entries that may write `/zookeeper/config` or change its ACL. Only administrators
+    /// see names and addresses. Absent if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub config_writers: Vec<String>,
     /// Whether free disk space is below the `disk-reserve-bytes` setting.
     pub disk_nearly_full: bool,
     /// Whether clients may only read and delete, because the disks of too many members are nearly full.

@@ -69,7 +69,8 @@ impl Launch {
 
     /// Checks the member's files without changing them. Returns notes for the operator.
     pub fn check(mut self) -> anyhow::Result<Vec<String>> {
-        self.notes.extend(check::files(&self.server)?);
+        self.notes
+            .extend(check::files(&self.server, self.follower.is_some())?);
         rerun::Guard::new(&self.server, &self.predecessor, self.follower.is_some()).check()?;
         Ok(self.notes)
     }
@@ -170,6 +171,7 @@ async fn serve(
     };
     spawn_local(peers.clone().watch_room(hub.clone(), reserve));
     spawn_local(peers.clone().complete_mirror(hub.clone()));
+    spawn_local(http::config_acl::repair(hub.clone()));
     hub.set_peer_probe(Box::new(peers.clone()));
     // The cell is set here only, so this cannot fail.
     let _ = site.hub.set(hub.clone());
@@ -178,7 +180,13 @@ async fn serve(
     monitor.begin(hub.clone(), server.node.request_bytes, (words, conf), users);
     monitor.set_extensions(server.clickhouse_extensions);
     match follower {
-        Some(follower) => spawn_local(take_over(follower, hub.clone(), zookeeper, monitor)),
+        Some(follower) => spawn_local(take_over(
+            follower,
+            hub.clone(),
+            peers.clone(),
+            zookeeper,
+            monitor,
+        )),
         None => spawn_local(zookeeper.serve(monitor)),
     };
 
@@ -221,8 +229,14 @@ fn start_node(
 }
 
 /// Follows a ZooKeeper until this cluster has taken its place, and then opens the port for ZooKeeper's clients.
-async fn take_over(follower: Follower, hub: NodeHandle, ports: ClientPorts, monitor: Monitor) {
-    if let Err(error) = follower.feed(&hub).await {
+async fn take_over(
+    follower: Follower,
+    hub: NodeHandle,
+    peers: Peers,
+    ports: ClientPorts,
+    monitor: Monitor,
+) {
+    if let Err(error) = follower.feed(&hub, &peers).await {
         return tracing::error!("cannot follow ZooKeeper: {error:#}");
     }
     ports.serve(monitor).await;

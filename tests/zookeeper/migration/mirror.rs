@@ -5,7 +5,7 @@ use std::process::Command;
 
 use otterkeeper_tests::process::{
     Cluster, Process, Signal, binary, free_address, free_ports, http, otterkeeper, signal,
-    temp_folder, wait_for_success, wait_until,
+    skip_unless_linux, temp_folder, wait_for_success, wait_until,
 };
 use tempfile::TempDir;
 
@@ -35,10 +35,25 @@ impl Site {
         let mut mirror = Command::new(binary());
         mirror
             .current_dir(self.folder.path())
-            .args(["mirror", "--from=zoo.cfg", "--id=1", "--data=data"])
+            .args(["mirror", "--from=zoo.cfg", "--id=1", "--data=data-1"])
             .args(["--zk-listen=off", "--listen", &self.http])
             .args(flags);
         Process::logged("the mirror", &mut mirror)
+    }
+
+    fn serve(&self, id: u64, address: &str, flags: &[&str]) -> Process {
+        let mut server = Command::new(binary());
+        server
+            .current_dir(self.folder.path())
+            .args(["serve", "--zk-listen=off", "--listen", address])
+            .args([format!("--id={id}"), format!("--data=data-{id}")])
+            .args(flags);
+        Process::logged("a server", &mut server)
+    }
+
+    /// The peer list of the mirror and a second member.
+    fn peers(&self, second: &str) -> [String; 2] {
+        [(1, &*self.http), (2, second)].map(|(id, at)| format!("--peer={id}=ws://{at}"))
     }
 
     fn take_over(&self, timeout: &str) -> Process {
@@ -73,6 +88,9 @@ fn says(mirror: &Process, text: &str) {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn both_ports_of_the_file_must_close_at_their_own_addresses() {
+    if skip_unless_linux("more than one loopback address") {
+        return;
+    }
     let elsewhere = format!("127.0.0.2:{}", free_ports(1)[0]);
     let (plain, secure) = (Port::at(elsewhere, 1), Port::open());
     let site = Site::new(&format!(
@@ -236,7 +254,7 @@ fn a_check_copies_nothing() {
     let mut mirror = site.mirror(&["--check"]);
     assert!(mirror.ends().success());
     assert!(mirror.log().contains(&site.http), "{}", mirror.log());
-    assert!(!site.folder.path().join("data").exists());
+    assert!(!site.folder.path().join("data-1").exists());
 }
 
 #[test]
@@ -294,17 +312,9 @@ fn listed_servers_join_by_themselves_and_the_command_waits_for_them() {
     let port = Port::of(1);
     let site = Site::new(&format!(";{}", port.address));
     let (listed, unlisted) = (free_address(), free_address());
-    let peers = [(1, &site.http), (2, &listed)].map(|(id, at)| format!("--peer={id}=ws://{at}"));
+    let peers = site.peers(&listed);
     let peers = peers.each_ref().map(String::as_str);
-    let serve = |id: u64, address: &str| {
-        let mut server = Command::new(binary());
-        server
-            .current_dir(site.folder.path())
-            .args(["serve", "--zk-listen=off", "--listen", address])
-            .args([format!("--id={id}"), format!("--data=data-{id}")])
-            .args(peers);
-        Process::logged("an empty server", &mut server)
-    };
+    let serve = |id, address| site.serve(id, address, &peers);
     let mirror = site.mirror(&peers);
     says(&mirror, "transactions behind");
     drop(port);
@@ -360,5 +370,68 @@ fn an_ensemble_that_it_cannot_join_is_refused_with_the_cause() {
         let mut mirror = site.mirror(&[]);
         assert!(!mirror.ends().success());
         assert!(mirror.log().contains(why), "{}", mirror.log());
+    }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn an_ordered_take_over_waits_for_a_majority_and_the_rest_can_still_join() {
+    let (port, second, third) = (Port::of(1), free_address(), free_address());
+    let site = Site::new(&format!(";{}", port.address));
+    let ([one, two], three) = (site.peers(&second), format!("--peer=3=ws://{third}"));
+    let mirror = site.mirror(&["--take-over", &one, &two, &three]);
+    says(&mirror, "not closed");
+    drop(port);
+    waits_because(&mirror, "this new cluster serves no clients until 2 of");
+    let _second = site.serve(2, &second, &[&one, &two, &three]);
+    wait_for_success(&["create", "/new", "--server", &second]);
+    let _third = site.serve(3, &third, &[&one, &two, &three]);
+    wait_for_success(&["get", "/new", "--server", &third]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn it_copies_into_a_directory_without_a_cluster_or_with_half_a_copy() {
+    let site = Site::new(&format!(";{}", free_address()));
+    let [one, two] = site.peers(&free_address());
+    says(&site.serve(1, &site.http, &[&one, &two]), "started");
+    let copies = || {
+        assert!(site.mirror(&["--check"]).ends().success());
+        let mirror = site.mirror(&[&one, &two]);
+        says(&mirror, "copied");
+        says(&mirror, "transactions behind");
+    };
+    copies();
+    // This is what a crash while writing the first snapshot leaves.
+    let data = site.folder.path().join("data-1");
+    fs::remove_file(data.join("provisional")).expect("the copy was complete");
+    fs::remove_dir_all(data.join("log")).expect("it has a log");
+    fs::write(data.join("unfinished"), "").expect("there is room");
+    copies();
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn it_refuses_the_directory_of_a_cluster_that_began_empty() {
+    for is_founder in [true, false] {
+        let (site, other) = (Site::new("\nclientPort=1"), free_address());
+        let mut servers = Vec::new();
+        if is_founder {
+            servers.push(site.serve(1, &site.http, &[]));
+        } else {
+            servers.extend([
+                site.serve(2, &other, &[]),
+                site.serve(1, &site.http, &["--join"]),
+            ]);
+            let url = format!("ws://{}", site.http);
+            wait_for_success(&["cluster", "add", "1", &url, "--server", &other]);
+        }
+        wait_for_success(&["create", "/trial", "--server", &site.http]);
+        drop(servers);
+        for flags in [&["--check"][..], &[]] {
+            let mut mirror = site.mirror(flags);
+            assert!(!mirror.ends().success());
+            says(&mirror, "has never mirrored ZooKeeper");
+        }
     }
 }

@@ -2,6 +2,7 @@
 //! (`/ws`).
 
 mod commands;
+pub(crate) mod config_acl;
 mod guard;
 mod input;
 mod metrics;

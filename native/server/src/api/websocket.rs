@@ -9,37 +9,7 @@
 //! does by itself, and for `timeout_ms` after that, so that a client can reconnect. Requests may be sent
 //! without waiting for replies. Each reply carries the `id` of its request.
 //!
-//! To try it, paste this into a browser's console on the server's own page:
-//!
-//! ```js
-//! ws = new WebSocket(`ws://${location.host}/ws`); ws.onmessage = m => console.log(m.data);
-//! ws.onopen = () => [
-//!   { id: 1, op: "connect", timeout_ms: 10000 },
-//!   { id: 2, op: "create", path: "/hello", data: { text: "world" }, mode: "ephemeral" },
-//!   { id: 3, op: "get", path: "/hello", watch: true },
-//! ].forEach(request => ws.send(JSON.stringify(request)));
-//! ```
-//!
-//! Or in Python (`pip install websockets`):
-//!
-//! ```python
-//! import asyncio, json, websockets
-//!
-//! async def main():
-//!     async with websockets.connect("ws://127.0.0.1:8080/ws") as ws:
-//!         for request in [
-//!             {"id": 1, "op": "connect", "timeout_ms": 10000},
-//!             {"id": 2, "op": "create", "path": "/hello", "data": {"text": "world"}, "mode": "ephemeral"},
-//!             {"id": 3, "op": "get", "path": "/hello", "watch": True},
-//!         ]:
-//!             await ws.send(json.dumps(request))
-//!         async for answer in ws:
-//!             print(answer)
-//!
-//! asyncio.run(main())
-//! ```
-//!
-//! `docs/websocket.md` describes all operations, replies and errors.
+//! `docs/websocket.md` describes all operations, replies and errors, and has sample clients.
 //!
 //! An invalid text frame is answered with `{"id": .., "error": "BAD_REQUEST", "message": ".."}`, and the
 //! connection stays open. An invalid binary frame closes it.

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 
 use crate::api::mirror_state;
 use crate::migration::fence::{Declared, Fence};
 use crate::migration::follower::{Follower, say};
 use crate::net::tls::QuorumConnector;
 use crate::settings::{ClientPorts, QuorumTls, Server, ZooServer};
-use crate::storage::{identity, new_cluster};
+use crate::storage::identity::{self, Identity};
+use crate::storage::new_cluster::{self, is_inherited};
+use crate::storage::store::Store;
 
 /// The ensemble to mirror, as its operator describes it.
 pub struct Source {
@@ -44,7 +46,13 @@ impl Source {
             dead: self.dead,
         };
         let mut follower = Follower::new(self.servers, Fence::load(declared, &server.data)?, tls);
-        if !is_check && !server.data.join("identity").exists() {
+        let unusable = || {
+            format!(
+                "the data directory {} cannot be used",
+                server.data.display()
+            )
+        };
+        if needs_copy(server).with_context(unusable)? && !is_check {
             follower.copy()?;
             let tree = &mut follower.mirror.tree;
             say(&format!(
@@ -59,4 +67,39 @@ impl Source {
         }
         Ok(follower)
     }
+}
+
+/// Whether the data directory has no cluster yet. Without a copy, the server would form one.
+///
+/// # Errors
+/// If it belongs to a cluster that cannot have begun as a mirror.
+fn needs_copy(server: &Server) -> anyhow::Result<bool> {
+    if identity::is_unfinished(&server.data) {
+        return Ok(true);
+    }
+    let Some(identity) = Identity::for_start(&server.data, server.node.id)? else {
+        return Ok(true);
+    };
+    let Some(cluster) = &identity.cluster else {
+        return Ok(true);
+    };
+    // A take-over leaves no record, so only a cluster that provably began otherwise is refused.
+    let was_formed = !cluster.members.is_empty() || has_joined_formed_cluster(server, &identity)?;
+    ensure!(
+        !was_formed && identity.swap.is_none(),
+        "its cluster has never mirrored ZooKeeper: specify an empty directory, or start this \
+         member with `otterkeeper serve`"
+    );
+    Ok(false)
+}
+
+/// Whether this member was added to a cluster that began empty, which only its log can tell.
+fn has_joined_formed_cluster(server: &Server, identity: &Identity) -> anyhow::Result<bool> {
+    if identity.contacts.is_empty() || Identity::of_stopped(&server.data).is_err() {
+        return Ok(false);
+    }
+    let boot = Store::read(&server.data, identity)?;
+    let known = boot.snapshot.map(|it| it.meta.last);
+    let known = known.or(boot.log.first().map(|entry| entry.id));
+    Ok(known.is_some_and(|id| !is_inherited(id.index)))
 }

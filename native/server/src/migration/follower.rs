@@ -22,6 +22,7 @@ use super::tree::Tree;
 use crate::api::mirror_state;
 use crate::driver::NodeHandle;
 use crate::net::tls::QuorumConnector;
+use crate::peer::Peers;
 use crate::settings::{ClientPorts, ZooServer};
 
 /// How often the state is told.
@@ -71,13 +72,24 @@ impl Follower {
     ///
     /// # Errors
     /// If the copy cannot go on.
-    pub(crate) async fn feed(self, hub: &NodeHandle) -> anyhow::Result<()> {
-        let outcome = self.feed_until_switch(hub).await;
+    pub(crate) async fn feed(self, hub: &NodeHandle, peers: &Peers) -> anyhow::Result<()> {
+        let outcome = self.feed_until_switch(hub, peers).await;
+        if matches!(outcome, Ok(None)) {
+            tracing::warn!(
+                "not following ZooKeeper: this cluster has taken over, or was imported or restored, \
+                 and serves its own data. Start it with `otterkeeper serve`, or mirror into an empty \
+                 directory"
+            );
+        }
         mirror_state::end(outcome.as_ref().ok().cloned().flatten());
         outcome.map(drop)
     }
 
-    async fn feed_until_switch(self, hub: &NodeHandle) -> anyhow::Result<Option<Switch>> {
+    async fn feed_until_switch(
+        self,
+        hub: &NodeHandle,
+        peers: &Peers,
+    ) -> anyhow::Result<Option<Switch>> {
         while !hub.with_view(|view| view.machine().initialised()) {
             tokio::time::sleep(PAUSE).await;
         }
@@ -101,6 +113,7 @@ impl Follower {
                     let state = hub.with_view(|view| (view.applied(), view.machine().clone()));
                     drop(answer.send(state));
                 }
+                Question::MissingMembers(answer) => drop(answer.send(peers.waits_for())),
                 Question::Take(request, answer) => {
                     drop(answer.send(hub.admin(Admin::Mirror(request)).await));
                 }
@@ -173,7 +186,7 @@ struct Progress {
     tested: Option<Instant>,
     told: Option<Instant>,
     obstacles: Vec<String>,
-    /// Whether a take-over is wanted, and the last test found all client ports closed.
+    /// Whether a take-over is wanted, and the last test found no obstacle.
     is_fenced: bool,
 }
 
@@ -190,7 +203,12 @@ impl Progress {
         let is_wanted = mirror_state::is_wanted();
         let pause = if is_wanted { BETWEEN_TESTS } else { PERIOD };
         if must_test || is_due(self.tested, pause) {
-            let obstacles = self.fence.obstacles(&mirror.configuration, is_wanted)?;
+            let mut obstacles = self.fence.obstacles(&mirror.configuration, is_wanted)?;
+            if is_wanted {
+                // A cluster that still waits for its members could not serve ZooKeeper's clients.
+                let missing = cluster.ask(Question::MissingMembers);
+                obstacles.extend(missing.map_err(io::Error::other)?);
+            }
             self.tested = Some(Instant::now());
             self.is_fenced = is_wanted && obstacles.is_empty();
             mirror_state::wait_for(obstacles.clone());
@@ -271,6 +289,7 @@ pub(crate) fn say(text: &str) -> io::Result<()> {
 /// What the thread that follows ZooKeeper asks of the node.
 enum Question {
     State(mpsc::Sender<(Index, Machine)>),
+    MissingMembers(mpsc::Sender<Option<String>>),
     Take(Request, mpsc::Sender<Result<(), String>>),
 }
 

@@ -10,6 +10,7 @@ use otterkeeper_node::base::id::{Index, LogId, Term};
 use otterkeeper_node::base::time::{Span, Time};
 use otterkeeper_node::config::{Config, MAX_REQUEST_BYTES};
 use otterkeeper_node::request::Acl;
+use otterkeeper_node::service::acl;
 use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
 use otterkeeper_node::service::path::{self, depth};
 use otterkeeper_node::service::quota::{self, Usage};
@@ -280,17 +281,20 @@ impl Tree {
 
     /// Adds the znodes of the system, some of which old versions do not have.
     fn add_system(&mut self) {
-        for path in ["/", path::ZOOKEEPER, path::QUOTA, path::CONFIG] {
-            self.add_missing(path);
+        for path in ["/", path::ZOOKEEPER, path::QUOTA] {
+            self.add_missing(path, List::Open);
         }
+        // Write permission on this one makes an administrator.
+        let read_only = self.list(acl::read_only());
+        self.add_missing(path::CONFIG, read_only);
     }
 
     /// Adds an empty znode, unless it is there.
-    fn add_missing(&mut self, path: &str) {
+    fn add_missing(&mut self, path: &str, acl: List) {
         if !self.znodes.contains_key(path) {
             let znode = Znode {
                 data: Some(Box::default()),
-                acl: List::Open,
+                acl,
                 stat: StoredStat::default(),
             };
             self.add(path, znode);

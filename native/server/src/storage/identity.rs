@@ -139,6 +139,11 @@ fn has_interrupted_swap(path: &Path) -> bool {
     fs::metadata(path.join(UNFINISHED)).is_ok_and(|file| 0 < file.len())
 }
 
+/// Whether a restore, an import or a mirror's first copy into this directory was interrupted.
+pub(crate) fn is_unfinished(path: &Path) -> bool {
+    path.join(UNFINISHED).exists()
+}
+
 /// Names the file in an error of the operating system.
 fn of_file(name: &str) -> impl Fn(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("its {name} file: {error}"))
@@ -183,7 +188,7 @@ impl Identity {
         if has_interrupted_swap(path) {
             return Ok(None);
         }
-        if path.join(UNFINISHED).exists() {
+        if is_unfinished(path) {
             let sentence = "a restore or an import into it was interrupted: run that command again";
             return Err(io::Error::other(sentence));
         }
@@ -333,7 +338,7 @@ impl DataDir {
     }
 
     fn begin_with(&self, node: NodeId, awaited: &str) -> io::Result<Identity> {
-        let is_used = !self.path.join(UNFINISHED).exists() && self.path.join("identity").exists();
+        let is_used = !is_unfinished(&self.path) && self.path.join("identity").exists();
         if is_used && Identity::read(&self.path)?.cluster.is_some() {
             let sentence =
                 "it already belongs to a member: move it aside, or specify an empty directory";

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use anyhow::Context;
-use otterkeeper_node::base::id::{LogId, NodeId, Term};
+use otterkeeper_node::base::id::{Index, LogId, NodeId, Term};
 use otterkeeper_node::base::time::Time;
 use otterkeeper_node::members::{Member, MemberRole};
 use otterkeeper_node::node::{Inheritance, Records, SavePart};
@@ -29,6 +29,12 @@ const PART_BYTES: u64 = 256 << 10;
 pub fn of_zookeeper(state: Machine, mut last: LogId, stamp: Time) -> Inheritance {
     last.index.0 += ABOVE_ZOOKEEPER;
     Inheritance::new(state, last, stamp)
+}
+
+/// Whether a log that has reached `index` began with existing data: an import, a mirror, a restore
+/// or a recovery. A cluster that began empty counts from 1, and does not get this far.
+pub(crate) fn is_inherited(index: Index) -> bool {
+    index.0 >= ABOVE_ZOOKEEPER
 }
 
 /// What an operator does once a new cluster of one has its directory.

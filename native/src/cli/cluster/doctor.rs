@@ -124,6 +124,7 @@ fn examine(answers: &Answers) -> Vec<Finding> {
     findings.extend(versions(&running));
     findings.extend(leader.and_then(|(_, status)| feature_level(status, &running)));
     findings.extend(leader.and_then(|(_, status)| quotas(status)));
+    findings.extend(config_writers(&running));
     findings.extend(mirror(&running));
     findings.extend(statuses(answers).flat_map(warnings));
     findings
@@ -263,6 +264,19 @@ fn mirror(running: &[(&String, &Status)]) -> Option<Finding> {
             ),
         ),
     })
+}
+
+/// Who may write `/zookeeper/config`, and so change the members or administer the cluster.
+fn config_writers(running: &[(&String, &Status)]) -> Option<Finding> {
+    // Ask every member, because the leader may run a release that does not report them.
+    let mut lists = running.iter().map(|(_, it)| &it.summary.config_writers);
+    let writers = lists.find(|list| !list.is_empty())?.join(", ");
+    let text = format!(
+        "/zookeeper/config, which names administrators, can be changed by {writers}: unless you \
+         intend that, run `otterkeeper acl set /zookeeper/config world:anyone:r`, if necessary \
+         with the --auth of the super-digest user"
+    );
+    Some((Level::Warning, text))
 }
 
 /// What a server itself warns of.

@@ -1,5 +1,5 @@
 //! Applies the access table to HTTP requests, before their handlers run. An administrator has the token, or a certificate
-//! that the settings name, or may write `/zookeeper/config`, as ZooKeeper has it for its `reconfig`.
+//! that the settings name, or credentials to which `/zookeeper/config` grants write permission.
 
 use core::net::IpAddr;
 use core::time::Duration;
@@ -14,6 +14,7 @@ use sha2::{Digest, Sha256};
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
+use super::config_acl;
 use super::input::{Caller, credentials};
 use super::port::Arrival;
 use super::refusal::Refusal;
@@ -268,7 +269,7 @@ async fn proves_administration(
     site.get(move |site| {
         running(site)?.with_view(|view| {
             let ids = caller.identities(view);
-            Ok(ids.is_ok_and(|ids| view.machine().may_reconfigure(&ids)))
+            Ok(ids.is_ok_and(|ids| config_acl::names_administrator(view.machine(), &ids)))
         })
     })
     .await?

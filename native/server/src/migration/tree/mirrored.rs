@@ -7,7 +7,7 @@ use otterkeeper_node::service::command::{Mirror, MirroredChange, MirroredZnode};
 use otterkeeper_node::service::machine::Machine;
 use otterkeeper_node::service::path;
 
-use super::Tree;
+use super::{List, Tree};
 
 /// About how many bytes one request has, so that it holds up no others.
 const REQUEST_BYTES: usize = 256 << 10;
@@ -18,7 +18,7 @@ impl Tree {
     /// Adds the znode that marks a mirror.
     pub(crate) fn add_mark(&mut self) {
         self.add_system();
-        self.add_missing(path::MIRROR);
+        self.add_missing(path::MIRROR, List::Open);
     }
 
     /// Removes the znode that marks a mirror. The Stat of its parent is that of ZooKeeper again.

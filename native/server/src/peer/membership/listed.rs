@@ -16,15 +16,25 @@ const ADD_EVERY: Duration = Duration::from_millis(250);
 const FOREVER: Span = Span(u64::MAX);
 
 impl Peers {
-    /// Adds the listed servers that wait, whenever this member leads, until the cluster is no mirror.
+    /// Adds the listed servers that wait, whenever this member leads, if the cluster is a mirror.
     pub(crate) async fn complete_mirror(self, hub: NodeHandle) {
         while !hub.with_view(|view| view.machine().initialised()) {
             sleep(ADD_EVERY).await;
         }
-        while hub.with_view(|view| view.machine().is_mirror()) {
+        let is_mirror = || hub.with_view(|view| view.machine().is_mirror());
+        if !is_mirror() {
+            return;
+        }
+        // The take-over waits only for a majority, so the last servers may come after it.
+        let mut awaited = Vec::from_iter(self.0.listed.keys().copied());
+        while is_mirror() || !awaited.is_empty() {
+            let settled = hub.with_view(|view| view.machine().members().settled().clone());
+            awaited.retain(|id| settled.member(*id).is_none());
             for applicant in self.applicants() {
                 let id = applicant.member.id;
-                if let Err(why) = self.add_listed(&hub, applicant.member).await {
+                if (is_mirror() || awaited.contains(&id))
+                    && let Err(why) = self.add_listed(&hub, applicant.member).await
+                {
                     let sentence = format!("server {id} is waiting to be added: {why}");
                     self.0.warnings.warn(&sentence);
                 }

@@ -149,8 +149,9 @@ impl Peers {
     /// What an operator must do before a provisional cluster serves.
     pub(in crate::peer) fn waits_for_majority(&self) -> Option<String> {
         let (awaited, rivals) = (self.0.awaited.borrow(), self.rivals(|_| true));
+        let is_mirror = self.with_view(|view| view.machine().is_mirror()) == Some(true);
         let remedy = match rivals.is_empty() {
-            true if self.import().is_some() => {
+            true if self.import().is_some() || is_mirror => {
                 "They are added automatically once they are running".to_owned()
             }
             true => {

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::extract::{Extension, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use otterkeeper_api::names::State as ServerState;
 use otterkeeper_api::status::{MemberStatus, Mirror, Status, Summary, WaitingStatus};
@@ -14,6 +14,8 @@ use otterkeeper_node::service::tree::Tree;
 
 use super::members;
 use crate::api::cluster_report::{role_name, standing_name, state_without_node, stream_name};
+use crate::api::http::config_acl;
+use crate::api::http::guard::is_administrator;
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, is_removed, running};
@@ -56,10 +58,17 @@ fn outage(hub: &NodeHandle) -> Option<String> {
 /// `GET /api/v1/status`.
 pub(in crate::api::http) async fn show(
     State(site): State<SiteHandle>,
+    Extension(arrival): Extension<Arrival>,
+    headers: HeaderMap,
 ) -> Result<Json<Status>, Refusal> {
-    site.get(|site| {
+    let is_admin = is_administrator(&site, &arrival, &headers)
+        .await
+        .unwrap_or(false);
+    site.get(move |site| {
         Json(match site.hub.get() {
-            Some(hub) => Status::Member(Box::new(hub.with_view(|view| of_member(site, hub, view)))),
+            Some(hub) => Status::Member(Box::new(
+                hub.with_view(|view| of_member(site, hub, view, is_admin)),
+            )),
             None => Status::Waiting(WaitingStatus {
                 state: state_without_node(&site.peers),
                 version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -72,7 +81,7 @@ pub(in crate::api::http) async fn show(
     .await
 }
 
-fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>) -> MemberStatus {
+fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>, is_admin: bool) -> MemberStatus {
     let peers = view.peers();
     let members = view.configuration().members().iter().map(|member| {
         let mut shown = members::in_json(&view, member);
@@ -83,14 +92,14 @@ fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>) -> MemberStatus {
         shown
     });
     MemberStatus {
-        summary: summary(site, hub, view),
+        summary: summary(site, hub, view, is_admin),
         term: view.term().0,
         members: members.collect(),
         committed: Decimal(view.commit().0),
     }
 }
 
-fn summary(site: &Site, hub: &NodeHandle, view: View<'_>) -> Summary {
+fn summary(site: &Site, hub: &NodeHandle, view: View<'_>, is_admin: bool) -> Summary {
     let machine = view.machine();
     let (disk_nearly_full, only_deletes) = site.peers.lacks_room();
     Summary {
@@ -116,6 +125,7 @@ fn summary(site: &Site, hub: &NodeHandle, view: View<'_>) -> Summary {
         connections: hub.connections(),
         watches: view.watches().len(),
         quotas_exceeded: quotas_exceeded(machine.tree()),
+        config_writers: config_acl::writers(machine, is_admin),
         disk_nearly_full,
         only_deletes,
         mirror: machine.is_mirror().then(|| Mirror {
@@ -139,7 +149,11 @@ fn quotas_exceeded(tree: &Tree) -> Vec<String> {
 pub(in crate::api::http) async fn show_older(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
+    headers: HeaderMap,
 ) -> Result<Response, Refusal> {
+    let is_admin = is_administrator(&site, &arrival, &headers)
+        .await
+        .unwrap_or(false);
     site.get(move |site| {
         let addresses = match arrival.is_for_administrators {
             true => site.peers.admin_addresses(),
@@ -151,8 +165,10 @@ pub(in crate::api::http) async fn show_older(
         };
         let other_members = addresses.into_iter().map(address).collect();
         match site.hub.get() {
-            Some(hub) => Json(hub.with_view(|view| in_older_shape(site, hub, view, other_members)))
-                .into_response(),
+            Some(hub) => {
+                Json(hub.with_view(|view| in_older_shape(site, hub, view, is_admin, other_members)))
+                    .into_response()
+            }
             None => Json(legacy::WaitingStatus {
                 state: state_without_node(&site.peers),
                 waits_for: site.peers.waits_for(),
@@ -170,6 +186,7 @@ fn in_older_shape(
     site: &Site,
     hub: &NodeHandle,
     view: View<'_>,
+    is_admin: bool,
     other_members: Vec<legacy::Address>,
 ) -> legacy::Status {
     let peers = view.peers().into_iter().map(|peer| legacy::Peer {
@@ -188,7 +205,7 @@ fn in_older_shape(
         standing: standing_name(member.standing),
     });
     legacy::Status {
-        summary: summary(site, hub, view),
+        summary: summary(site, hub, view, is_admin),
         waits_for: site.peers.waits_for(),
         term: Decimal(view.term().0),
         voters: view

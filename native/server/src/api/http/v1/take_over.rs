@@ -14,14 +14,8 @@ pub(in crate::api::http) async fn request(
     State(site): State<SiteHandle>,
     headers: HeaderMap,
 ) -> Result<Json<TakeOver>, Refusal> {
-    on_node(&site, &headers, async |site, _| {
-        // A cluster that still waits for its members could not serve the clients that ZooKeeper loses.
-        let waits_for = site.peers.waits_for();
-        let mut report = mirror_state::request(waits_for.is_none());
-        if let Some(report) = &mut report {
-            report.obstacles.extend(waits_for);
-        }
-        reply(report)
+    on_node(&site, &headers, async |_, _| {
+        reply(mirror_state::request(true))
     })
     .await
 }
