@@ -1,5 +1,7 @@
 //! Data of each release opens with the same contents: member directories, backups and exports.
 
+mod v0_1_2;
+
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 
@@ -55,15 +57,20 @@ const MIRRORED_0_1_1: Fixture = Fixture {
     port: 28_700,
     ..RESTORED_0_1_1
 };
+const ORDINARY_0_1_2: Fixture = Fixture {
+    folder: "0.1.2/ordinary",
+    port: 28_900,
+    ..ORDINARY_0_1_0
+};
 
 impl Fixture {
     fn unpack(&self, into: &Path) {
         unpack(&format!("{}/members.tar.gz", self.folder), into);
     }
 
-    /// Starts servers on the directories, and checks that each one serves the recorded tree. The listener reserves their ports.
-    fn serve(&self) -> (TcpListener, Cluster) {
-        let ports = lock_fixed_ports();
+    /// Unpacks the directories for servers that are not started yet. The listener reserves their ports.
+    fn prepare(&self) -> (TcpListener, Cluster) {
+        let ports = lock_fixed_ports(self.port as u16);
         let address = |offset| format!("127.0.0.1:{}", self.port + offset);
         let mut cluster = Cluster::prepare(0, &[]);
         self.unpack(cluster.folder());
@@ -73,6 +80,12 @@ impl Fixture {
             (member.http, member.zk) = (address(id), address(100 + id));
             member.joins = self.founders < id;
         }
+        (ports, cluster)
+    }
+
+    /// Starts servers on the directories, and checks that each one serves the recorded tree.
+    fn serve(&self) -> (TcpListener, Cluster) {
+        let (ports, mut cluster) = self.prepare();
         cluster.run_all();
         cluster.wait_all();
         for number in 0..cluster.count() {
@@ -104,9 +117,8 @@ impl Fixture {
     fn assert_same_answers(&self, mut ask: impl FnMut(&Value) -> Option<Value>) {
         let (text, mut asked) = (text(&format!("{}/read.txt", self.folder)), 0);
         for line in text.lines().skip(1) {
-            let [op, path, then] = line.splitn(3, ' ').collect::<Vec<_>>()[..] else {
-                panic!("{line}");
-            };
+            let (question, then) = line.split_at(line.find(" {").expect("it has an answer"));
+            let (op, path) = question.split_once(' ').expect("it has a path");
             let Some(answer) = ask(&json!({ "op": op, "path": path })) else {
                 continue;
             };
@@ -174,7 +186,7 @@ impl Session {
 
 #[test]
 fn data_directories_are_read_by_the_library() {
-    for fixture in [ORDINARY_0_1_0, ORDINARY_0_1_1] {
+    for fixture in [ORDINARY_0_1_0, ORDINARY_0_1_1, ORDINARY_0_1_2] {
         read_by_the_library(&fixture);
     }
 }
@@ -315,8 +327,12 @@ fn members_that_began_as_a_mirror_in_0_1_1_continue() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn a_backup_of_0_1_1_is_restored() {
+    restore("0.1.1/backup.tar.gz", &ORDINARY_0_1_1);
+}
+
+fn restore(archive: &str, source: &Fixture) {
     let mut cluster = Cluster::prepare(1, &[]);
-    unpack("0.1.1/backup.tar.gz", cluster.folder());
+    unpack(archive, cluster.folder());
     let backup = cluster
         .folder()
         .join("cluster.backup")
@@ -327,15 +343,18 @@ fn a_backup_of_0_1_1_is_restored() {
     assert!(restored.status.success(), "{restored:?}");
     cluster.run(0);
     cluster.wait(0);
-    let server = &cluster.member(0).http;
-    let answer = Session::open(server).ask(&ORDINARY_0_1_1.reconnect());
+    assert_restored(&cluster.member(0).http, source);
+}
+
+fn assert_restored(server: &str, source: &Fixture) {
+    let answer = Session::open(server).ask(&source.reconnect());
     assert_eq!(answer["error"], "SESSION_EXPIRED");
     let mut session = Session::open(server);
     session.ask(&json!({ "op": "connect" }));
     log_in(&mut session);
     // The new cluster has other members.
     let is_kept = |request: &Value| request["path"] != "/zookeeper/config";
-    ORDINARY_0_1_1.assert_same_answers(|request| is_kept(request).then(|| session.ask(request)));
+    source.assert_same_answers(|request| is_kept(request).then(|| session.ask(request)));
     assert_counters_and_quota_continue(&mut session);
 }
 
@@ -348,7 +367,10 @@ fn an_export_of_0_1_0_is_imported() {
 #[test]
 #[ignore = "needs a built server: cargo xtask test"]
 fn an_export_of_0_1_1_is_imported_with_its_quota() {
-    let file = "0.1.1/export.jsonl";
+    import_with_quota("0.1.1/export.jsonl");
+}
+
+fn import_with_quota(file: &str) {
     let exported = import_and_export(file);
     let quota = |export: &str| -> Value {
         let line = export.lines().find(|line| line.starts_with(r#"{"quota":"#));

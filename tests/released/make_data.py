@@ -3,12 +3,14 @@
     python3 tests/released/make_data.py OTTERKEEPER FOLDER PORT CLASSPATH
 
 OTTERKEEPER is the release's binary, and CLASSPATH has ZooKeeper's jars for the mirror to follow. Logs record the members'
-addresses, so each cluster gets fixed ports: three blocks of 200 from PORT on, which no other fixture may use.
+addresses, so each cluster gets fixed ports: five blocks of 200 from PORT on, which no other fixture may use.
 """
 
+import atexit
 import base64
 import json
 import os
+import shutil
 import signal
 import socket
 import struct
@@ -22,6 +24,7 @@ from typing import Any
 Json = Any
 
 ANN = "ann:secret"
+ANN_DIGEST = "ann:7RJfAeIvrl4zdj6sS2fXrQHDvHM="
 # The longest time to live, nearly 35 years: these znodes are to be there when the directories are opened.
 DECADES = (1 << 40) - 1
 
@@ -184,10 +187,13 @@ class Cluster:
         words = [self.binary, command, "--id", str(member), "--data", f"{self.data}/{member}"]
         words += ["--listen", self.http(member), "--zk-listen", f"127.0.0.1:{self.port + 100 + member}"]
         words += ["--session-max-ms", "3600000", "--container-check-ms", "500", *flags]
-        self.servers[member] = subprocess.Popen(words)
+        self.servers[member] = subprocess.Popen(words, cwd=self.data)
 
     def http(self, member: int) -> str:
         return f"127.0.0.1:{self.port + member}"
+
+    def peers(self) -> list[str]:
+        return [f"--peer={member}=ws://{self.http(member)}" for member in (1, 2, 3)]
 
     def run(self, *words: str | Path, at: int = 1) -> None:
         subprocess.run([self.binary, "--server", self.http(at), *words], check=True)
@@ -211,7 +217,7 @@ class Cluster:
         for server in self.servers.values():
             server.wait()
 
-    def keep(self, session: Session, members: list[int], out: Path) -> None:
+    def keep(self, session: Session, members: list[int], out: Path, *more: str) -> None:
         """Records what a client reads, kills the servers, and packs their directories."""
         lines = [json.dumps(self.credentials), *reads(session)]
         # A log records that an entry is committed only with a later one.
@@ -220,13 +226,17 @@ class Cluster:
             last.do("connect", timeout_ms=10_000)
             last.do("close")
         time.sleep(1)
+        self.archive(out, *map(str, members), *more)
+        (out / "read.txt").write_text("\n".join(lines) + "\n", encoding="utf-8")
+
+    def archive(self, out: Path, *names: str) -> None:
+        """Kills the servers, and packs these directories."""
         self.stop()
         out.mkdir()
-        (out / "read.txt").write_text("\n".join(lines) + "\n", encoding="ascii")
         # Log files are nearly all zeros.
         for file in self.data.glob("*/log/*"):
             subprocess.run(["fallocate", "--dig-holes", file], check=True)
-        pack(out / "members.tar.gz", self.data, *map(str, members))
+        pack(out / "members.tar.gz", self.data, *names)
 
 
 def pack(archive: Path, folder: Path, *names: str) -> None:
@@ -236,7 +246,7 @@ def pack(archive: Path, folder: Path, *names: str) -> None:
 
 def ordinary(cluster: Cluster, out: Path) -> None:
     """Three members restart and take a snapshot; a fourth joins, and the third leaves."""
-    peers = [f"--peer={member}=ws://{cluster.http(member)}" for member in (1, 2, 3)]
+    peers = cluster.peers()
     compacting = ["--compact-entries", "60", "--keep-entries", "5"]
     for member in (1, 2, 3):
         cluster.start(member, *peers)
@@ -271,7 +281,7 @@ def ordinary(cluster: Cluster, out: Path) -> None:
 
 def restored(cluster: Cluster, out: Path, source: Cluster) -> None:
     """The backup becomes a cluster of three, whose leader is killed and restarted under the flight recorder."""
-    backup, cluster.credentials = source.data / "cluster.backup", source.credentials
+    backup = source.data / "cluster.backup"
     subprocess.run([cluster.binary, "restore", backup, "--id", "1", "--data", cluster.data / "1"], check=True)
     cluster.start(1)
     cluster.add(2)
@@ -292,6 +302,32 @@ def restored(cluster: Cluster, out: Path, source: Cluster) -> None:
     cluster.keep(cluster.session(), [1, 2, 3], out / "restored")
 
 
+def provisional(cluster: Cluster, out: Path, source: Cluster) -> None:
+    """Member 1 was restored and waits for a majority; servers 2 and 3 wait to be added."""
+    backup = source.data / "cluster.backup"
+    subprocess.run([cluster.binary, "restore", backup, "--id", "1", "--data", cluster.data / "1"], check=True)
+    for member in (1, 2, 3):
+        cluster.start(member, *cluster.peers())
+    time.sleep(5)
+    cluster.archive(out / "provisional", "1", "2", "3")
+
+
+def swapped(cluster: Cluster, out: Path) -> None:
+    """Three servers start in place of an ensemble of ZooKeeper 3.4."""
+    files = Path(__file__).parent / "../zookeeper/migration/files/3.4.14"
+    servers = "".join(f"server.{member}={cluster.http(member)}:{cluster.port + 50 + member}\n" for member in (1, 2, 3))
+    for member in (1, 2, 3):
+        home = cluster.data / f"zookeeper/{member}"
+        shutil.copytree(files, home / "version-2", ignore=shutil.ignore_patterns("*.jsonl"))
+        (home / "myid").write_text(f"{member}\n")
+        settings = f"dataDir=zookeeper/{member}\nadmin.enableServer=false\n4lw.commands.whitelist=*\n"
+        (home / "zoo.cfg").write_text(settings + servers)
+        cluster.start(member, f"--zoo-cfg=zookeeper/{member}/zoo.cfg", f"--super-digest={ANN_DIGEST}")
+    # The imported session expires meanwhile.
+    time.sleep(25)
+    cluster.keep(cluster.session(), [1, 2, 3], out / "swapped", "zookeeper")
+
+
 def mirrored(cluster: Cluster, out: Path, classpath: str) -> None:
     """A mirror copies ZooKeeper, gains two members, follows more changes, and takes over."""
     client, peer, election, closed = (cluster.port + offset for offset in (50, 51, 52, 53))
@@ -301,8 +337,8 @@ def mirrored(cluster: Cluster, out: Path, classpath: str) -> None:
     server = f"server.1=127.0.0.1:{peer}:{election};127.0.0.1"
     settings = "tickTime=500\ninitLimit=20\nsyncLimit=10\nstandaloneEnabled=false\nadmin.enableServer=false"
     (home / "zoo.cfg").write_text(f"{settings}\ndataDir={home}\n{server}:{client}\n")
-    # A mirror takes over only once the client port refuses connections, so it is told of a closed one.
-    (home / "mirror.cfg").write_text(f"{server}:{closed}\n")
+    # A mirror takes over once it has seen the client port close, so it is told of one that can be closed.
+    stand_in = socket.create_server(("127.0.0.1", closed))
     java = ["java", "-Dzookeeper.extendedTypesEnabled=true", "-cp", classpath]
 
     def shell(*commands: str) -> None:
@@ -310,22 +346,31 @@ def mirrored(cluster: Cluster, out: Path, classpath: str) -> None:
         script = "\n".join([f"addauth digest {ANN}", *commands, "quit", ""])
         subprocess.run(words, input=script, text=True, check=True)
 
-    cluster.servers[0] = subprocess.Popen([*java, "org.apache.zookeeper.server.quorum.QuorumPeerMain", home / "zoo.cfg"])
+    def start() -> None:
+        source = [f"--from={home}/zoo.cfg", f"--client-address=1=127.0.0.1:{closed}"]
+        cluster.start(1, *source, *cluster.peers(), command="mirror")
+        cluster.start(2, *cluster.peers())
+        cluster.start(3, *cluster.peers())
+        time.sleep(10)
+
+    zookeeper = subprocess.Popen([*java, "org.apache.zookeeper.server.quorum.QuorumPeerMain", home / "zoo.cfg"])
+    atexit.register(zookeeper.kill)
     shell(
         *("create /app copied", "create /app/null", "create /app/gone x", "set /app changed", "setquota -N 100 /app"),
         *("create /secret mine auth::cdrwa", "create -c /container", "create /container/child"),
         *(f"create -t {DECADES} /ttl decades", "create /queue", *["create -s /queue/job-"] * 3),
     )
-    cluster.start(1, "--from", f"{home}/mirror.cfg", command="mirror")
-    time.sleep(3)
-    cluster.add(2)
-    cluster.add(3)
+    start()
+    cluster.archive(out / "mirroring", "1", "2", "3")
+    start()
     shell(
         *("create /followed later", "set /app again", "delete /app/gone", "create -s /queue/job-"),
         *("setAcl /followed world:anyone:r", "create -e /ephemeral"),
     )
-    cluster.servers[1].send_signal(signal.SIGUSR1)
-    time.sleep(6)
+    stand_in.close()
+    cluster.run("cluster", "take-over")
+    # The imported sessions expire meanwhile.
+    time.sleep(20)
     session = cluster.session()
     session.do("create", path="/taken-over", mode="ephemeral")
     cluster.keep(session, [1, 2, 3], out / "mirrored")
@@ -336,12 +381,14 @@ def main() -> None:
     # Backups and flight recordings are for administrators. Servers and commands both read this variable.
     os.environ["OTTERKEEPER_ADMIN_TOKEN"] = "the token of these fixtures"
     with tempfile.TemporaryDirectory() as folder:
-        names = ("ordinary", "restored", "mirrored")
+        names = ("ordinary", "restored", "mirrored", "provisional", "swapped")
         clusters = [Cluster(binary, Path(folder, name), port + 200 * place) for place, name in enumerate(names)]
         try:
             ordinary(clusters[0], out)
             restored(clusters[1], out, clusters[0])
             mirrored(clusters[2], out, classpath)
+            provisional(clusters[3], out, clusters[0])
+            swapped(clusters[4], out)
         finally:
             for cluster in clusters:
                 cluster.stop()

@@ -11,9 +11,10 @@ use otterkeeper_tests::workspace::{Workspace, root};
 use super::{path, run};
 
 /// Each program's folder and the name of its binary.
-const PROGRAMS: [(&str, &str); 2] = [
+const PROGRAMS: [(&str, &str); 3] = [
     ("0.1.0-program", "otterkeeper-released-program"),
     ("0.1.1-program", "otterkeeper-released-program-0-1-1"),
+    ("0.1.2-program", "otterkeeper-released-program-0-1-2"),
 ];
 
 /// Copies a folder unless the last copy is the same. Cargo goes by file times, so it then rebuilds exactly what changed.
@@ -91,9 +92,13 @@ fn programs_compile_and_run() {
     let patches = names
         .iter()
         .map(|name| format!("{name} = {{ path = \"../{name}\" }}\n"));
+    // With the checkout's profiles and build folder, most dependencies are compiled already.
+    let own = fs::read_to_string(root().join("Cargo.toml")).expect("it is readable");
+    let profiles = &own[own.find("\n[profile.").expect("it ends with profiles")..];
+    let target = scratch.ancestors().nth(2).expect("target/tmp/released");
     let manifest = format!(
         "[workspace]\nresolver = \"3\"\nmembers = {members:?}\n\
-         [profile.dev]\ndebug = false\nincremental = false\n\
+         {profiles}\
          [patch.crates-io]\n{}",
         String::from_iter(patches)
     );
@@ -101,12 +106,15 @@ fn programs_compile_and_run() {
     // Offline, only the dependency versions of the checkout are sure to be there.
     fs::copy(root().join("Cargo.lock"), workspace.join("Cargo.lock")).expect("it can be written");
     run(Command::new(env!("CARGO"))
-        .args(["build", "--quiet", "--offline", "--target-dir", "target"])
+        .args(["build", "--quiet", "--offline", "--target-dir"])
+        .arg(target)
+        .env("CARGO_PROFILE_DEV_DEBUG", "false")
+        .env("CARGO_INCREMENTAL", "0")
         .current_dir(&workspace));
 
     let cluster = Cluster::start(1);
     for (_, binary) in PROGRAMS {
-        let binary = workspace.join("target/debug").join(binary);
+        let binary = target.join("debug").join(binary);
         run(&mut Command::new(&binary));
         run(Command::new(&binary).arg(&cluster.member(0).http));
     }

@@ -21,7 +21,11 @@ use super::{path, text, unpack};
 mod core_hash;
 
 /// The name of each release's core.
-const CORES: [(&str, &str); 2] = [("0.1.0", "cde7dfecbe70"), ("0.1.1", "60a7f314a34a")];
+const CORES: [(&str, &str); 3] = [
+    ("0.1.0", "cde7dfecbe70"),
+    ("0.1.1", "60a7f314a34a"),
+    ("0.1.2", "3d8e988dfaf4"),
+];
 
 /// Whether this is the core that recorded a fixture. Only then must digests agree.
 fn is_same_core(fixture: &str) -> bool {
@@ -39,6 +43,7 @@ fn traces_are_played_again() {
         ("0.1.0/cluster", 806, None),
         ("0.1.0/planted", 839, Some(Bug::NoPreVote)),
         ("0.1.1/cluster", 320, None),
+        ("0.1.2/cluster", 313, None),
     ] {
         let bytes = fs::read(path(&format!("{name}.trace"))).expect("it was kept");
         let trace = decode_trace(&bytes).expect("it is a trace");
@@ -108,8 +113,14 @@ fn a_version_2_trace_keeps_its_settings_and_inputs() {
 
 #[test]
 fn a_flight_recording_shows_its_incident() {
+    assert_eq!(incident("0.1.1/flight.tar.gz"), (vec![1, 2], 1449));
+    assert_eq!(incident("0.1.2/flight.tar.gz"), (vec![1, 2], 1469));
+}
+
+/// Plays a recording in which member 1 dies, and returns its leaders and its number of events.
+fn incident(archive: &str) -> (Vec<u64>, usize) {
     let folder = temp_folder();
-    unpack("0.1.1/flight.tar.gz", folder.path());
+    unpack(archive, folder.path());
     let bytes = fs::read(folder.path().join("incident.flight")).expect("it was unpacked");
     let mut recording = Recording::read(&bytes, usize::MAX).expect("it is a recording");
     assert_eq!(recording.recorders.len(), 2);
@@ -124,11 +135,11 @@ fn a_flight_recording_shows_its_incident() {
         _ => None,
     });
     assert_eq!(died.collect::<Vec<_>>(), [NodeId(1)]);
-    assert_eq!((leaders, events.len()), (vec![1, 2], 1449));
 
     let data = recording.data.as_ref().expect("it was saved with data");
     let replayed = data.replay(&recording.digests).expect("the log applies");
     assert_eq!((replayed.differs, replayed.equal), (None, 1));
+    (leaders, events.len())
 }
 
 #[test]

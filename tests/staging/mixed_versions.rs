@@ -1,9 +1,10 @@
-//! What a member shows of a cluster whose other members run an earlier release.
+//! A member in a cluster whose other members run an earlier release.
 
-use otterkeeper_tests::process::{Cluster, binary, wait_until};
+use otterkeeper_tests::process::{Cluster, binary, wait_for_success, wait_until};
 use serde_json::{Value, json};
 
 use super::rolling::release;
+use crate::security::administrators::{TOKEN, assert_locked_down, config_acl, import_3_4};
 use crate::server::gathered::{all_run, ask, list};
 
 /// Members of 0.1.0 answer no questions, but have a status.
@@ -37,4 +38,28 @@ fn members_of_0_1_0_are_shown() {
             .as_str()
             .is_some_and(|why| why.contains("older version"))
     );
+}
+
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn one_upgraded_member_repairs_an_import_of_0_1_2() {
+    let released = release("0.1.2");
+    let mut cluster = Cluster::prepare(3, &[TOKEN, "--enforce-auth=digest"]);
+    import_3_4(&released, &cluster.data(0));
+    cluster.set_binary(&released);
+    cluster.run_all();
+    let first = cluster.member(0).http.clone();
+    for (id, number) in [("2", 1), ("3", 2)] {
+        let url = format!("ws://{}", cluster.member(number).http);
+        wait_for_success(&["cluster", "add", id, &url, TOKEN, "--server", &first]);
+    }
+    cluster.wait_all();
+    assert_eq!(config_acl(&first), "world:anyone:cdrwa");
+
+    cluster.stop(2);
+    cluster.set_binary(binary());
+    cluster.run(2);
+    for number in 0..3 {
+        assert_locked_down(&cluster.member(number).http);
+    }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::spawn;
 
+use otterkeeper_core::config::FEATURE_LEVEL;
 use otterkeeper_tests::process::{Cluster, binary, http, otterkeeper, wait_until};
 use tokio::runtime::Builder;
 use tokio::time::sleep;
@@ -147,7 +148,11 @@ fn raise_level(cluster: &mut Cluster, released: &Path, load: &Load) {
 #[test]
 #[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
 fn a_new_cluster_starts_at_the_level_that_all_members_support() {
-    for (third, expected) in [(release("0.1.1"), 1), (binary().to_owned(), 3)] {
+    for (third, expected) in [
+        (release("0.1.1"), 1),
+        (release("0.1.2"), 3),
+        (binary().to_owned(), 3),
+    ] {
         let mut cluster = Cluster::prepare(3, &[]);
         (0..2).for_each(|number| cluster.run(number));
         cluster.set_binary(&third);
@@ -162,7 +167,8 @@ fn a_new_cluster_starts_at_the_level_that_all_members_support() {
     }
 }
 
-fn serve_together_with(version: &str) {
+/// `newest_level` is the newest feature level that the release supports.
+fn serve_together_with(version: &str, newest_level: u32) {
     let released = release(version);
     let mut cluster = Cluster::launch_as(&released, 3, &[]);
     cluster.wait_all();
@@ -176,7 +182,9 @@ fn serve_together_with(version: &str) {
     for binary in [binary(), &released, binary()] {
         replace_all(&mut cluster, binary, &load);
     }
-    raise_level(&mut cluster, &released, &load);
+    if newest_level < FEATURE_LEVEL {
+        raise_level(&mut cluster, &released, &load);
+    }
     load.stop.store(true, Ordering::Relaxed);
     writer.join().expect("nothing is lost");
 }
@@ -184,11 +192,17 @@ fn serve_together_with(version: &str) {
 #[test]
 #[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
 fn members_serve_together_with_0_1_0() {
-    serve_together_with("0.1.0");
+    serve_together_with("0.1.0", 1);
 }
 
 #[test]
 #[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
 fn members_serve_together_with_0_1_1() {
-    serve_together_with("0.1.1");
+    serve_together_with("0.1.1", 2);
+}
+
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn members_serve_together_with_0_1_2() {
+    serve_together_with("0.1.2", 3);
 }

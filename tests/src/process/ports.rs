@@ -75,12 +75,13 @@ pub fn readdress(text: &str, pairs: &[(String, String)]) -> String {
     parts.collect::<Vec<_>>().join(new)
 }
 
-/// Waits for exclusive use of the ports above 28000, where stored data directories expect their members. Dropping the result
-/// releases them.
+/// Waits for exclusive use of the ports that follow `first`, where stored data directories expect
+/// their members. Dropping the result releases them.
 #[must_use]
-pub fn lock_fixed_ports() -> TcpListener {
+pub fn lock_fixed_ports(first: u16) -> TcpListener {
+    assert!(!LEASED.contains(&first), "port {first} may be leased");
     let what = "no other test uses the fixed ports";
-    wait_until(what, || listen(LEASED.end), Result::is_ok).expect("it was just bound")
+    wait_until(what, || listen(first), Result::is_ok).expect("it was just bound")
 }
 
 #[cfg(test)]

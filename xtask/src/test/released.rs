@@ -8,9 +8,10 @@ use anyhow::{Context, Result};
 use crate::step::Step;
 
 /// The version and commit of each release, oldest first.
-const RELEASES: [(&str, &str); 2] = [
+const RELEASES: [(&str, &str); 3] = [
     ("0.1.0", "5701bd2339d7ce3433e1c07c4bf9df6f4fb08778"),
     ("0.1.1", "382689bcfd3404a0407c6f9d5ad9a0b300f6a2ec"),
+    ("0.1.2", "b7afb89a9d886a6dc69176b241ebf0ca2e5bed62"),
 ];
 /// What to do if a commit is missing.
 pub(crate) const NEEDS_HISTORY: &str =
@@ -38,7 +39,7 @@ fn build(version: &str, commit: &str, binary: &Path) -> Result<()> {
         .advice(NEEDS_HISTORY)
         .quiet()
         .run()?;
-    // Both releases call themselves 0.1.0, so only fresh modification times make cargo compile the second one.
+    // The first two releases call themselves 0.1.0, so only fresh modification times make cargo compile the second one.
     Step::new(&format!("unpack release {version}"), "tar")
         .args(&["-xmf"])
         .args(&[&archive])
@@ -51,6 +52,7 @@ fn build(version: &str, commit: &str, binary: &Path) -> Result<()> {
         &["build", "--locked", "-p", "otterkeeper"],
     )
     .directory(&source)
+    .env("CARGO_PROFILE_DEV_DEBUG", "false")
     .env("CARGO_INCREMENTAL", "0")
     .run()?;
     Ok(fs::rename(crate::target("debug/otterkeeper"), binary)?)

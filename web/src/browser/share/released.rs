@@ -12,7 +12,7 @@ use super::open;
 use super::pack::{swapped, value};
 
 /// The links of each release, how many there are, and its first run as a file.
-const RELEASES: [(&str, usize, &[u8]); 2] = [
+const RELEASES: [(&str, usize, &[u8]); 3] = [
     (
         include_str!("../../../../tests/released/0.1.0/links.txt"),
         136,
@@ -22,6 +22,11 @@ const RELEASES: [(&str, usize, &[u8]); 2] = [
         include_str!("../../../../tests/released/0.1.1/links.txt"),
         67,
         include_bytes!("../../../../tests/released/0.1.1/run.bin"),
+    ),
+    (
+        include_str!("../../../../tests/released/0.1.2/links.txt"),
+        68,
+        include_bytes!("../../../../tests/released/0.1.2/run.bin"),
     ),
 ];
 
@@ -111,6 +116,7 @@ fn open_all(links: &str) -> usize {
                 );
                 assert_eq!(model.course.rules_first, kind == "rules", "{link}");
             }
+            ["tree"] => assert!(model.shows_tree(), "{link}"),
             ["sandbox"] => assert!(model.course.lesson.is_none() && model.ui.notice.is_none()),
             _ => panic!("{link} means {what}"),
         }

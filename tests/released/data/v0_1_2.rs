@@ -1,0 +1,163 @@
+//! The directories of 0.1.2 open in the state in which it left them.
+
+use std::fs;
+use std::process::Command;
+
+use otterkeeper_core::node::digest_id;
+use otterkeeper_tests::process::{
+    Cluster, Process, binary, free_address, http, wait_for_success, wait_until,
+};
+use serde_json::{Value, json};
+
+use super::{
+    ANN, Fixture, MIRRORED_0_1_1, ORDINARY_0_1_2, RESTORED_0_1_1, Session,
+    assert_counters_and_quota_continue, assert_restored, assert_writes_continue, import_with_quota,
+    restore,
+};
+use crate::security::administrators::{TOKEN, assert_locked_down};
+
+const RESTORED: Fixture = Fixture {
+    folder: "0.1.2/restored",
+    port: 29_100,
+    ..RESTORED_0_1_1
+};
+const MIRRORED: Fixture = Fixture {
+    folder: "0.1.2/mirrored",
+    members: [1, 2, 3],
+    founders: 3,
+    port: 29_300,
+};
+const MIRRORING: Fixture = Fixture {
+    folder: "0.1.2/mirroring",
+    ..MIRRORED
+};
+const PROVISIONAL: Fixture = Fixture {
+    folder: "0.1.2/provisional",
+    port: 29_500,
+    ..MIRRORED
+};
+const SWAPPED: Fixture = Fixture {
+    folder: "0.1.2/swapped",
+    port: 29_700,
+    ..MIRRORED
+};
+
+/// Starts a member under `mirror`, with a ZooKeeper that is gone.
+fn mirror(cluster: &Cluster, number: usize) -> Process {
+    let (member, file) = (
+        cluster.member(number),
+        cluster.folder().join(format!("{number}.cfg")),
+    );
+    fs::write(&file, format!("server.1={}:1\n", free_address())).expect("there is room");
+    let mut command = Command::new(binary());
+    command
+        .args(["mirror", "--id", &(number + 1).to_string()])
+        .args(["--listen", &member.http, "--zk-listen", &member.zk])
+        .args(["--election-min-ms=1500", "--data"])
+        .arg(&member.data)
+        .arg("--from")
+        .arg(file);
+    Process::logged("the mirror", &mut command)
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn ordinary_members_continue() {
+    let (_ports, cluster) = ORDINARY_0_1_2.serve();
+    assert_writes_continue(&ORDINARY_0_1_2, &cluster);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn restored_members_continue() {
+    let (_ports, cluster) = RESTORED.serve();
+    assert_counters_and_quota_continue(&mut RESTORED.resume(&cluster.member(0).http));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn swapped_members_continue_and_repair_the_open_acl() {
+    let (_ports, mut cluster) = SWAPPED.prepare();
+    let super_digest = format!("--super-digest={}", digest_id(ANN));
+    cluster.set_addresses(&[]);
+    cluster.set_flags(vec![
+        "--zoo-cfg=zookeeper/{id}/zoo.cfg".into(),
+        TOKEN.into(),
+        super_digest,
+    ]);
+    let folder = cluster.folder().to_owned();
+    for number in 0..3 {
+        cluster.run_with(number, |command| command.current_dir(&folder));
+    }
+    cluster.wait_all();
+    let server = &cluster.member(0).http;
+    let mut session = SWAPPED.resume(server);
+    let is_kept = |request: &Value| request["path"] != "/zookeeper/config";
+    SWAPPED.assert_same_answers(|request| is_kept(request).then(|| session.ask(request)));
+    assert_locked_down(server);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn members_that_have_taken_over_in_any_release_still_start_under_mirror() {
+    for fixture in [MIRRORED_0_1_1, MIRRORED] {
+        let (_ports, mut cluster) = fixture.prepare();
+        let _mirrors = [0, 1].map(|number| mirror(&cluster, number));
+        cluster.run(2);
+        cluster.wait_all();
+        let mut session = fixture.resume(&cluster.member(0).http);
+        fixture.assert_same_answers(|request| Some(session.ask(request)));
+        let create = json!({ "op": "create", "path": "/new" });
+        assert_eq!(session.ask(&create)["ok"]["path"], "/new");
+    }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_mirror_stays_read_only_and_looks_for_zookeeper() {
+    let (_ports, mut cluster) = MIRRORING.prepare();
+    let mirror = mirror(&cluster, 0);
+    (1..3).for_each(|number| cluster.run(number));
+    wait_until(
+        "it resumes",
+        || mirror.log(),
+        |log| log.contains("cannot follow any server"),
+    );
+    let server = &cluster.member(0).http;
+    let read = wait_for_success(&["get", "/app", "--server", server]);
+    assert_eq!(read.stdout.trim_ascii(), b"changed");
+    let mut session = Session::open(server);
+    session.ask(&json!({ "op": "connect", "read_only": true }));
+    let create = json!({ "op": "create", "path": "/new" });
+    assert_eq!(session.ask(&create)["error"], "NOT_READ_ONLY");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_provisional_cluster_serves_once_its_waiting_servers_are_added() {
+    let (_ports, mut cluster) = PROVISIONAL.prepare();
+    cluster.run_all();
+    let server = &cluster.member(0).http;
+    let get = |path| http(server, "GET", path).unwrap_or_default();
+    let waiting = || {
+        let members: Value = serde_json::from_str(&get("/api/v1/members").1).ok()?;
+        members["waiting"].as_array().map(Vec::len)
+    };
+    wait_until("two servers wait", waiting, |count| *count == Some(2));
+    assert_eq!(get("/readyz").0, 503);
+    wait_for_success(&["cluster", "add", "--server", server]);
+    cluster.wait_all();
+    assert_restored(&cluster.member(2).http, &ORDINARY_0_1_2);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_backup_is_restored() {
+    restore("0.1.2/backup.tar.gz", &ORDINARY_0_1_2);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn an_export_is_imported() {
+    import_with_quota("0.1.2/export.jsonl");
+}
