@@ -109,6 +109,51 @@ fn other_commands_are_understood() {
     assert!(30 < count, "{count} commands");
 }
 
+/// A frozen server looks like a silent network: the connection stays open, and nothing arrives.
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn the_websocket_samples_give_up_on_a_silent_server() {
+    const PYTHON: &str = "
+async def main():
+    import os, signal
+    client = Client()
+    await client.open('ws://127.0.0.1:8080/ws', 6000)
+    assert client.is_safe() and client.deadline <= time.time() + 4
+    os.kill(PID, signal.SIGSTOP)
+    try:
+        while True:
+            await client.ask('ping')
+    except Exception as error:
+        assert 'CONNECTION_LOSS' in error.args and not client.is_safe()
+asyncio.run(main())";
+    const JAVASCRIPT: &str = "ws.onopen = async () => {
+        await ask('connect', { timeout_ms: 6000 });
+        if (!isSafe()) process.exit(1);
+        process.kill(PID, 'SIGSTOP');
+        const pending = ask('ping').then(() => ask('ping'));
+        // No timer runs meanwhile, as in a hidden tab.
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4100);
+        if (isSafe()) process.exit(2);
+        await pending.catch(() => console.log('world'));
+    };";
+    let page = pages()
+        .into_iter()
+        .find(|it| it.name().ends_with("websocket.md"))
+        .expect("it exists");
+    for (language, main, probe) in [
+        ("python", "async def main", PYTHON),
+        ("js", "ws.onopen", JAVASCRIPT),
+    ] {
+        let sample = page.blocks().into_iter().find(|it| it.language == language);
+        let (mut sample, reader) = (sample.expect("there is a sample"), Reader::new());
+        sample
+            .text
+            .truncate(sample.text.find(main).expect("it has a main part"));
+        sample.text += &probe.replace("PID", &reader.cluster.process(0).to_string());
+        assert_eq!(reader.run(&sample), Ok(()), "{language}");
+    }
+}
+
 /// What runs a block, if something does.
 fn program(block: &Block) -> Option<&'static str> {
     match block.language.as_str() {
