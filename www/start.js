@@ -28,8 +28,19 @@ async function start() {
   const headers = { "content-type": "application/wasm" };
   // A server answers with another text than a folder of files, and then the page begins with the server's cluster.
   const server = (await place.text()).trim();
-  if (["server", "dev"].includes(server)) document.documentElement.dataset.served = server;
+  if (["server", "dev", "building"].includes(server)) document.documentElement.dataset.served = server;
   await init({ module_or_path: new Response(answer.body.pipeThrough(counted()), { headers }) });
+  if (server === "building") await waitForNodes();
+}
+
+/** `cargo xtask play` serves the page while it builds the nodes, whose supervisor then takes over the port. */
+async function waitForNodes() {
+  const place = () => fetch("./place.txt").then((reply) => reply.text()).catch(() => "");
+  do {
+    await new Promise((done) => setTimeout(done, 1000));
+  } while ((await place()).trim() !== "dev");
+  document.documentElement.dataset.served = "dev";
+  dispatchEvent(new Event("served"));
 }
 
 start().catch((error) => {

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
-import { after, before, describe } from "node:test";
+import { after, before, describe, it } from "node:test";
 import { pathToFileURL } from "node:url";
 
 import { access } from "./stories/access.mjs";
@@ -769,7 +769,8 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   const stage = { open, settled, home: () => home, browser: () => browser };
   for (const stories of [front, dev, first, lessons, faults, history, inspect, time, tree, keys, links, access, flight, live, znodes]) stories(stage);
 
-  mainTest("the console has nothing to complain of", () => {
+  // It covers the stories before it, so it runs in every suite.
+  it("the console has nothing to complain of", () => {
     assert.deepEqual(complaints, []);
   });
 });

@@ -49,6 +49,8 @@ pub(crate) enum Msg {
     Speech,
     Resized,
     Hash,
+    /// The real nodes have been built and started.
+    Served,
 }
 
 pub(crate) struct App {
@@ -73,15 +75,13 @@ impl Component for App {
         let redraw = link.callback(|()| Msg::Acted);
         let save = Callback::from(|file| export::download(&file));
         let handle = ModelHandle::new(model, redraw, save);
-        if live::server().is_some() {
-            live::start(&handle);
-            dev::start(&handle);
-        }
+        connect(&handle);
         share::open_address(&handle);
         panic_screen::prepare(&handle.read());
         frame::start(handle.clone(), link.callback(Msg::Turn));
         listen("resize", link.callback(|_| Msg::Resized));
         listen("hashchange", link.callback(|_| Msg::Hash));
+        listen("served", link.callback(|_| Msg::Served));
         keys::listen(&handle);
         test_api::expose(&handle);
         export::listen(&handle);
@@ -121,6 +121,11 @@ impl Component for App {
                     ui.tab = Tab::Inspect;
                 }
                 changed
+            }
+            Msg::Served => {
+                connect(&self.handle);
+                self.handle.act(Ui::Refresh);
+                false
             }
             Msg::Hash => {
                 share::open_address(&self.handle);
@@ -267,6 +272,14 @@ impl App {
         let (names, handle) = (names.collect(), self.handle.clone());
         let choose = Callback::from(move |place: usize| handle.act(Ui::Tab(all[place])));
         tabs(names, place, narrow, &choose)
+    }
+}
+
+/// Follows the real cluster, if one serves this page.
+fn connect(handle: &ModelHandle) {
+    if live::server().is_some() && !live::is_building() {
+        live::start(handle);
+        dev::start(handle);
     }
 }
 

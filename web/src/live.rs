@@ -27,6 +27,11 @@ pub(crate) fn server() -> Option<String> {
         .get_attribute("data-served")
 }
 
+/// Whether `cargo xtask play` is still building the real nodes.
+pub(crate) fn is_building() -> bool {
+    server().as_deref() == Some("building")
+}
+
 /// Follows the cluster for as long as the page is open.
 pub(crate) fn start(handle: &ModelHandle) {
     handle.write().live = Some(Live::default());

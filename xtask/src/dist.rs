@@ -31,8 +31,12 @@ const COMPLETIONS: [(&str, &str); 3] = [
 
 /// `cargo xtask dist`.
 pub(crate) fn dist() -> Result<ExitCode> {
+    anyhow::ensure!(
+        cfg!(target_os = "linux"),
+        "`dist` builds Linux packages, and runs only on Linux: use `cargo xtask play --release` here"
+    );
     if install::can_apt() {
-        install::node("to minify the page")?;
+        install::node()?;
     }
     page::optimised()?;
     let server = trained::build_server()?;

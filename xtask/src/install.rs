@@ -1,6 +1,9 @@
 //! Installs what a fresh machine lacks: Debian packages, tools from npm, a Python environment. Everything
 //! that needs no root lands below `target/`.
 
+pub(crate) mod browser;
+pub(crate) mod system;
+
 use core::time::Duration;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -8,6 +11,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context, Result, bail};
 
+use self::system::require;
 use crate::screen::say;
 use crate::step::Step;
 
@@ -25,15 +29,6 @@ const ESLINT: &str = "9.39.1";
 const RUFF: &str = "ruff==0.14.0";
 /// The oldest `cargo-nextest` that is used, and the one that is installed if the machine has none as new.
 const NEXTEST: &str = "0.9.143";
-
-/// What the browser is called on various systems.
-const CHROMIUMS: [&str; 5] = [
-    "chromium",
-    "chromium-browser",
-    "google-chrome",
-    "google-chrome-stable",
-    "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
-];
 
 /// The ZooKeeper client of the process tests.
 const KAZOO: &str = "kazoo==2.11.0";
@@ -58,24 +53,11 @@ fn find(program: &str) -> Option<PathBuf> {
         .find(|file| file.is_file())
 }
 
-/// Makes sure that Debian's `packages` are installed; `why` ends the sentence "they are needed ...".
-pub(crate) fn debian(packages: &[&str], why: &str) -> Result<()> {
-    match packages.iter().all(|package| debian_has(package)) {
-        true => Ok(()),
-        false => debian_anew(packages, why),
-    }
-}
-
 /// Installs the newest version of Debian's `packages`, even over an older one.
-pub(crate) fn debian_anew(packages: &[&str], why: &str) -> Result<()> {
+pub(crate) fn debian(packages: &[&str]) -> Result<()> {
     let list = packages.join(" ");
-    if !has("apt-get") {
-        bail!(
-            "{list} needed {why}. These are Debian package names; install your system's equivalents"
-        );
-    }
     if !can_apt() {
-        bail!("{list} needed {why}. Install with:\n  apt-get update\n  apt-get install {list}");
+        bail!("Debian packages are missing. Install them with:\n  sudo apt-get install {list}");
     }
     let _turn = apt_turn();
     // SAFETY of the machine: apt removes nothing, it only adds the named packages and their dependencies.
@@ -83,7 +65,7 @@ pub(crate) fn debian_anew(packages: &[&str], why: &str) -> Result<()> {
     quiet(Step::new("apt-get update", "apt-get").args(&["update"])).run()?;
     let arguments = ["install", "-y", "--no-install-recommends", "--no-remove"];
     quiet(
-        Step::new(&format!("install {list}"), "apt-get")
+        Step::new("install system packages", "apt-get")
             .args(&arguments)
             .args(packages),
     )
@@ -105,11 +87,8 @@ pub(crate) fn can_apt() -> bool {
 
 /// Installs Node and npm. Debian's come with some six hundred packages and minutes of unpacking, so only
 /// steps that need them ask for them.
-pub(crate) fn node(why: &str) -> Result<()> {
-    if has("npm") {
-        return Ok(());
-    }
-    debian(&["nodejs", "npm"], why)
+pub(crate) fn node() -> Result<()> {
+    require(&[system::NODE])
 }
 
 /// `wasm-opt`; `None` where npm cannot install it. The page works without.
@@ -140,7 +119,7 @@ fn makes_small(package: &str, version: &str, program: &str) -> Option<PathBuf> {
 
 /// Installs the driver of the browser.
 pub(crate) fn playwright() -> Result<PathBuf> {
-    node("for the browser tests")?;
+    node()?;
     npm("playwright-core", PLAYWRIGHT)
 }
 
@@ -151,7 +130,7 @@ pub(crate) fn axe() -> Result<PathBuf> {
 
 /// Installs ESLint, and returns its folder.
 pub(crate) fn eslint() -> Result<PathBuf> {
-    node("to lint JavaScript")?;
+    node()?;
     npm("eslint", ESLINT)
 }
 
@@ -200,23 +179,8 @@ pub(crate) fn nextest() -> Result<PathBuf> {
 /// Chromium and a font with Korean, installed where they are missing. `OTTERKEEPER_CHROMIUM` names another
 /// program.
 pub(crate) fn chromium() -> Result<PathBuf> {
-    let named = std::env::var_os("OTTERKEEPER_CHROMIUM").map(PathBuf::from);
-    let found = || {
-        named
-            .clone()
-            .or_else(|| CHROMIUMS.iter().find_map(|name| find(name)))
-    };
-    if let Some(program) = found().filter(|_| writes_korean()) {
-        return Ok(program);
-    }
-    debian(&["chromium", "fonts-noto-cjk"], "for the browser tests")?;
-    found().context("Chromium is not on the PATH: set OTTERKEEPER_CHROMIUM to its location")
-}
-
-/// Whether a font has Korean letters. A system without `fc-list`, such as macOS, comes with one.
-fn writes_korean() -> bool {
-    let fonts = Command::new("fc-list").arg(":lang=ko").output();
-    fonts.map_or(cfg!(target_os = "macos"), |fonts| !fonts.stdout.is_empty())
+    require(&[system::CHROMIUM, system::KOREAN_FONT])?;
+    browser::find().context("Chromium is not on the PATH: set OTTERKEEPER_CHROMIUM to its location")
 }
 
 /// The folder of npm's package `name`. Each package has a prefix of its own, because npm removes from a
@@ -272,24 +236,11 @@ fn python(name: &str, packages: &[&str], probe: &str) -> Result<PathBuf> {
     if runs(&python, probe) {
         return Ok(python);
     }
-    if !has("python3") {
-        debian(&["python3", "python3-venv"], &format!("to run {name}"))?;
-    }
-    let create = |what| {
-        Step::new(what, "python3")
-            .args(&["-m", "venv", "--clear"])
-            .args(&[&folder])
-    };
-    if create("create a Python environment")
-        .attempt()?
-        .status
-        .success()
-    {
-        // This Python has a pip of its own.
-    } else {
-        debian(&["python3-venv"], "to create a Python environment")?;
-        create("create a Python environment").run()?;
-    }
+    require(&[system::PYTHON])?;
+    Step::new("create a Python environment", "python3")
+        .args(&["-m", "venv", "--clear"])
+        .args(&[&folder])
+        .run()?;
     Step::new(&format!("install {name}"), &python)
         .args(&[
             "-m",
@@ -313,13 +264,11 @@ pub(crate) fn prometheus() -> Result<PathBuf> {
     }
 }
 
-/// MIT's KDC, for the tests of Kerberos.
-pub(crate) fn kerberos() -> Result<()> {
-    debian(&["krb5-kdc", "krb5-admin-server"], "to test Kerberos")
-}
-
 /// The library that gives a process another clock.
 pub(crate) fn faketime() -> Result<PathBuf> {
+    if let Some(library) = system::faketime() {
+        return Ok(library);
+    }
     let library = format!(
         "usr/lib/{}-linux-gnu/faketime/libfaketimeMT.so.1",
         std::env::consts::ARCH
@@ -335,7 +284,7 @@ pub(crate) fn debian_file(package: &str, file: &str) -> Result<PathBuf> {
         return Ok(file);
     }
     if !has("apt-get") {
-        bail!("{package} is needed for the tests: install it and add it to the PATH");
+        bail!("{package} comes from Debian, so this step needs a system with apt");
     }
     let _turn = apt_turn();
     std::fs::create_dir_all(&folder)?;
@@ -358,14 +307,6 @@ pub(crate) fn debian_file(package: &str, file: &str) -> Result<PathBuf> {
             .run()?;
     }
     Ok(file)
-}
-
-fn debian_has(package: &str) -> bool {
-    let query = Command::new("dpkg-query")
-        .args(["--show", "--showformat=${db:Status-Status}", package])
-        .stderr(Stdio::null())
-        .output();
-    query.is_ok_and(|output| output.stdout == b"installed")
 }
 
 fn runs(python: &Path, script: &str) -> bool {

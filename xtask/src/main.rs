@@ -64,7 +64,7 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Builds the page and the server, starts three nodes on loopback and opens the playground
+    /// Builds and opens the playground, then builds the server and starts three nodes on loopback
     Play(play::Options),
     /// Runs the tests: unit tests, random clusters, real processes and the main browser tests
     Test(test::Options),

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 
-use crate::test::{Report, Runner, nemesis_environment};
+use crate::test::{Kind, Report, Runner, nemesis_environment};
 use crate::{install, page, server};
 
 #[derive(clap::Args)]
@@ -29,20 +29,27 @@ pub(crate) fn nemesis(args: &Args) -> Result<ExitCode> {
     let server = server::release()?;
     let report = Report::default();
     let runner = Runner::build(&report)?;
-    let mut step = runner
-        .ignored("nemesis", "test(/^staging::nemesis::/)")
-        .env("OTTERKEEPER_BIN", server)
-        .env("OTTERKEEPER_PYTHON", install::python_with_kazoo()?)
-        .envs(nemesis_environment()?)
-        .env("OTTERKEEPER_NEMESIS_SECONDS", args.seconds.to_string())
-        .env("OTTERKEEPER_NEMESIS_SEED", args.seed.to_string())
-        .limit(Duration::from_secs(2 * args.seconds + 1_800));
-    if let Some(members) = args.members {
-        step = step.env("OTTERKEEPER_NEMESIS_MEMBERS", members.to_string());
-    }
-    if let Some(fault) = &args.fault {
-        step = step.env("OTTERKEEPER_NEMESIS_FAULT", fault);
-    }
-    runner.run(step);
+    let (python, environment) = (install::python_with_kazoo()?, nemesis_environment()?);
+    runner.run(
+        Kind::Ignored,
+        "nemesis",
+        "test(/^staging::nemesis::/)",
+        |step| {
+            let mut step = step
+                .env("OTTERKEEPER_BIN", server)
+                .env("OTTERKEEPER_PYTHON", python)
+                .envs(environment)
+                .env("OTTERKEEPER_NEMESIS_SECONDS", args.seconds.to_string())
+                .env("OTTERKEEPER_NEMESIS_SEED", args.seed.to_string())
+                .limit(Duration::from_secs(2 * args.seconds + 1_800));
+            if let Some(members) = args.members {
+                step = step.env("OTTERKEEPER_NEMESIS_MEMBERS", members.to_string());
+            }
+            if let Some(fault) = &args.fault {
+                step = step.env("OTTERKEEPER_NEMESIS_FAULT", fault);
+            }
+            step
+        },
+    );
     Ok(report.close())
 }

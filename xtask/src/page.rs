@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow};
 
 use crate::files::{copy, files, fingerprint, replace};
-use crate::step::Step;
+use crate::step::{Step, both};
 use crate::toolchain::{self, Toolchain};
 use crate::{install, texts};
 
@@ -29,6 +29,13 @@ const BROWSER_FEATURES: [&str; 8] = [
 
 /// The page's module, as `page-bind` names it.
 const MODULE: &str = "otterkeeper_bg.wasm";
+
+/// Cargo's arguments for the draft.
+pub(crate) const DRAFT: [&str; 3] = [
+    "-p=otterkeeper-web",
+    "--features=otterkeeper-web/draft",
+    "--profile=draft",
+];
 
 /// Builds the page that is shipped, and returns its folder.
 pub(crate) fn optimised() -> Result<PathBuf> {
@@ -61,29 +68,20 @@ pub(crate) fn optimised() -> Result<PathBuf> {
 
 /// Builds the draft, and returns its folder. An edit of a style, a script or a text compiles nothing.
 pub(crate) fn draft() -> Result<PathBuf> {
-    let arguments = [
-        "-p",
-        "otterkeeper-web",
-        "--features",
-        "draft",
-        "--profile",
-        "draft",
-    ];
-    Toolchain::find(toolchain::PAGE)?
-        .build(
-            "compile the draft page",
-            toolchain::PAGE,
-            "std,panic_abort",
-            &arguments,
-        )
-        .run()?;
+    let toolchain = Toolchain::find(toolchain::PAGE)?;
+    let compile = toolchain.build(
+        "compile the draft page",
+        toolchain::PAGE,
+        "std,panic_abort",
+        &DRAFT,
+    );
+    let (binder, compiled_page) = both(|| tool("page-bind"), || compile.run());
+    compiled_page?;
     let module = compiled("draft");
     let bindings = toolchain::folder().join("bindings");
-    rebuild(
-        &bindings,
-        vec![module.clone(), tool("page-bind")?],
-        |fresh| bind(&module, fresh, true),
-    )?;
+    rebuild(&bindings, vec![module.clone(), binder?], |fresh| {
+        bind(&module, fresh, true)
+    })?;
     let mut inputs = files(&crate::root().join("www"))?;
     inputs.extend(files(&bindings)?);
     let page = crate::target("draft");

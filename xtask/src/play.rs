@@ -1,5 +1,7 @@
-//! `cargo xtask play`: builds page and server, starts three nodes on loopback and opens a browser. It sees of
-//! the cluster what its users see: the ports and the command line.
+//! `cargo xtask play`: builds the page and opens it, then builds the server and starts three nodes
+//! on loopback. It sees of the cluster what its users see: the ports and the command line.
+
+mod preview;
 
 use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 use core::time::Duration;
@@ -9,13 +11,14 @@ use std::path::Path;
 use std::process::{Child, Command, ExitCode, Stdio};
 use std::time::Instant;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use nix::sys::signal::Signal;
 
 use crate::files::{files, fingerprint};
 use crate::http::{fetch, get};
 use crate::screen::say;
 use crate::step::{self, Step, stopped};
+use crate::toolchain::{self, Toolchain};
 use crate::{install, page, server};
 
 /// How many nodes `otterkeeper dev` starts by itself.
@@ -23,6 +26,7 @@ const NODES: u16 = 3;
 /// The default port of the first node, and that of the page beside it.
 const HTTP_PORT: u16 = 8080;
 const PAGE_PORT: u16 = 8079;
+const WASM: &str = "/otterkeeper_bg.wasm";
 /// How long the cluster may take to elect its first leader.
 const START_LIMIT: Duration = Duration::from_secs(60);
 /// How long the servers may take to stop by themselves.
@@ -51,22 +55,50 @@ pub(crate) struct Options {
     /// The port of the page; 8079 if that is free and --http has port 8080, and any free port otherwise
     #[arg(long, value_name = "PORT")]
     page_port: Option<u16>,
-    /// Writes through each node, reads it back, fetches the page, then stops
+    /// Writes through each node, reads it back, fetches the page, prints how long the page and the nodes took, then stops
     #[arg(long)]
     check: bool,
 }
 
 /// `cargo xtask play`.
 pub(crate) fn play(options: &Options) -> Result<ExitCode> {
-    let built = if options.release {
-        page::optimised()?;
-        server::release()?
-    } else {
-        let (page, server) = step::both(page::draft, server::draft);
-        page.and(server)?
+    let started = Instant::now();
+    let say_ready = |what| {
+        say(&format!(
+            "ok   {what} ready after {} s",
+            started.elapsed().as_secs()
+        ))
     };
-    // Both builds end up in one folder, which the README puts on the PATH.
-    run(options, &server::copy_to(&built, &crate::target("play"))?)?;
+    check_node_ports(options)?;
+    let listener = page_listener(options)?;
+    let address = listener.local_addr()?;
+    Toolchain::find(toolchain::PAGE)?;
+    let built = std::thread::scope(|scope| {
+        // A release build embeds the page, so only the draft server can start before that is done.
+        let draft = (!options.release).then(|| scope.spawn(|| step::in_background(server::draft)));
+        let folder = if options.release {
+            page::optimised()
+        } else {
+            page::draft()
+        }?;
+        preview::serve_during(listener, &folder, || {
+            check_page(address)?;
+            say_ready("the playground is");
+            say(&format!(
+                "     Open http://{address}/ and play. The real nodes follow."
+            ));
+            if !options.no_open && !options.check {
+                open(&format!("http://{address}/"));
+            }
+            let built = match draft {
+                Some(build) => build.join().map_err(|_| anyhow!("the build panicked"))?,
+                None => server::release(),
+            };
+            // Both builds end up in one folder, which the README puts on the PATH.
+            server::copy_to(&built?, &crate::target("play"))
+        })?
+    })?;
+    run(options, &built, address, || say_ready("the nodes are"))?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -79,10 +111,10 @@ pub(crate) fn check_all(server: &Path, release: bool) -> Result<()> {
         no_open: true,
         http: loopback(first),
         zk: loopback(first + NODES),
-        page_port: Some(first + 2 * NODES),
+        page_port: None,
         check: true,
     };
-    run(&options, server)
+    run(&options, server, loopback(first + 2 * NODES), || {})
 }
 
 /// Leases a block of ports as `tests/src/process/ports.rs` does, and returns the first of two free ports per node and
@@ -98,19 +130,45 @@ fn lease_ports() -> Result<(TcpListener, u16)> {
     leased.context("no block of ports is free")
 }
 
-/// Chooses the address of the page as `otterkeeper dev` would, so that it need not be read from its output.
-fn page_address(options: &Options) -> Result<SocketAddr> {
-    if let Some(port @ 1..) = options.page_port {
-        return Ok(loopback(port));
+/// Fails if a node could not listen, so that nobody learns of it after minutes of building.
+fn check_node_ports(options: &Options) -> Result<()> {
+    // They stay open until the end, which also finds ranges that overlap.
+    let mut listeners = Vec::new();
+    for (flag, first) in [("--http", options.http), ("--zk", options.zk)] {
+        ensure!(
+            (1..=u16::MAX - (NODES - 1)).contains(&first.port()),
+            "{flag} {first} is not the first of {NODES} valid ports"
+        );
+        for node in 0..NODES {
+            listeners.push(listen(after(first, node), flag)?);
+        }
     }
-    let free = |port| TcpListener::bind(loopback(port)).ok()?.local_addr().ok();
-    let is_default = options.page_port.is_none() && options.http.port() == HTTP_PORT;
-    let usual = is_default.then_some(PAGE_PORT).and_then(free);
-    usual.or_else(|| free(0)).context("no port is free")
+    if let Some(port) = options.page_port {
+        listen(loopback(port), "--page-port")?;
+    }
+    Ok(())
 }
 
-fn run(options: &Options, server: &Path) -> Result<()> {
-    let page = page_address(options)?;
+/// Opens the page's port, which it chooses as `otterkeeper dev` would.
+fn page_listener(options: &Options) -> Result<TcpListener> {
+    if options.page_port.is_none()
+        && options.http.port() == HTTP_PORT
+        && let Ok(listener) = TcpListener::bind(loopback(PAGE_PORT))
+    {
+        return Ok(listener);
+    }
+    listen(loopback(options.page_port.unwrap_or(0)), "--page-port")
+}
+
+fn listen(address: SocketAddr, flag: &str) -> Result<TcpListener> {
+    TcpListener::bind(address).map_err(|error| {
+        anyhow!(
+            "cannot listen on {address}: {error}. Free that port, or choose another with {flag}"
+        )
+    })
+}
+
+fn run(options: &Options, server: &Path, page: SocketAddr, on_ready: impl FnOnce()) -> Result<()> {
     let mut command = Command::new(server);
     command.arg("dev").stdin(Stdio::null());
     command.args([
@@ -128,6 +186,7 @@ fn run(options: &Options, server: &Path) -> Result<()> {
     }
     let mut cluster = step::spawn(&mut command)?;
     let outcome = wait_for_leader(options, &mut cluster).and_then(|()| {
+        on_ready();
         if options.check {
             check(options, server, page)
         } else {
@@ -154,7 +213,7 @@ fn run(options: &Options, server: &Path) -> Result<()> {
     })
 }
 
-/// Prints the addresses, opens the page, and waits until the cluster is stopped.
+/// Prints the addresses, and waits until the cluster is stopped.
 fn show(options: &Options, server: &Path, page: SocketAddr, cluster: &mut Child) -> Result<()> {
     let page = format!("http://{page}/");
     say(&format!("\nThe page:                           {page}"));
@@ -184,9 +243,6 @@ fn show(options: &Options, server: &Path, page: SocketAddr, cluster: &mut Child)
         say("The page is rebuilt when a file in www/ or web/ changes.");
     }
     say("Ctrl-C stops all.");
-    if !options.no_open {
-        open(&page);
-    }
     if !options.release {
         rebuild_on_edits(cluster)?;
     }
@@ -251,28 +307,17 @@ fn check(options: &Options, server: &Path, page: SocketAddr) -> Result<()> {
         state.matches(r#""state":"running""#).count() == usize::from(NODES),
         "the supervisor does not report {NODES} running nodes:\n{state}"
     );
-    for address in (0..NODES)
-        .map(|node| after(options.http, node))
-        .chain([page])
-    {
-        let page = fetch(address, "/").with_context(|| format!("no page at {address}"))?;
-        ensure!(
-            page.contains("<html"),
-            "{address} did not serve the page:\n{page}"
-        );
+    for node in 0..NODES {
+        check_page(after(options.http, node))?;
     }
-    const WASM: &str = "/otterkeeper_bg.wasm";
-    let whole = get(page, WASM, &[])
-        .context("the page has no wasm")?
-        .into_body();
-    ensure!(whole.starts_with(b"\0asm"), "{WASM} is not a wasm module");
+    let whole = check_page(page)?;
     // The draft is not compressed.
     for encoding in ["gzip", "br"].into_iter().filter(|_| options.release) {
         let accept = ("Accept-Encoding", encoding);
         let (head, packed) = get(page, WASM, &[accept])?.into_parts();
         let header = |name| head.headers.get(name)?.to_str().ok();
         ensure!(
-            header("content-encoding") == Some(encoding) && packed.len() < whole.len() / 2,
+            header("content-encoding") == Some(encoding) && packed.len() < whole / 2,
             "the wasm is not compressed for a client that accepts {encoding}: {head:?}"
         );
         let tag = header("etag").context("the wasm has no ETag")?;
@@ -286,6 +331,20 @@ fn check(options: &Options, server: &Path, page: SocketAddr) -> Result<()> {
         "ok   every node accepted a write that another one read back; the nodes and their supervisor serve the page",
     );
     Ok(())
+}
+
+/// Fetches the page and its module, and returns the module's length.
+fn check_page(address: SocketAddr) -> Result<usize> {
+    let page = fetch(address, "/").with_context(|| format!("no page at {address}"))?;
+    ensure!(
+        page.contains("<html"),
+        "{address} did not serve the page:\n{page}"
+    );
+    let module = get(address, WASM, &[])
+        .context("the page has no wasm")?
+        .into_body();
+    ensure!(module.starts_with(b"\0asm"), "{WASM} is not a wasm module");
+    Ok(module.len())
 }
 
 fn wait_for_leader(options: &Options, cluster: &mut Child) -> Result<()> {
@@ -356,4 +415,29 @@ const fn loopback(port: u16) -> SocketAddr {
 fn after(mut first: SocketAddr, nodes: u16) -> SocketAddr {
     first.set_port(first.port() + nodes);
     first
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_taken_port_is_reported_before_anything_is_built() {
+        let (_lease, first) = lease_ports().unwrap();
+        let options = Options {
+            release: false,
+            no_open: true,
+            http: loopback(first),
+            zk: loopback(first + NODES),
+            page_port: None,
+            check: true,
+        };
+        let taken = after(options.zk, NODES - 1);
+        let _listener = TcpListener::bind(taken).unwrap();
+        let error = play(&options).unwrap_err().to_string();
+        assert!(
+            error.contains(&taken.to_string()) && error.ends_with("--zk"),
+            "{error}"
+        );
+    }
 }

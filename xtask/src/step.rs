@@ -2,6 +2,7 @@
 //! failure names the command, its last lines and the way out. A signal to `xtask` stops the running program
 //! too.
 
+use core::cell::Cell;
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
 use std::ffi::OsStr;
@@ -24,6 +25,7 @@ use crate::screen::Progress;
 const LIMIT: Duration = Duration::from_secs(30 * 60);
 /// How many lines of a failed step are shown.
 const TAIL_LINES: usize = 60;
+const LOWEST_PRIORITY: i32 = 19;
 
 /// One command, with a name for the screen.
 pub(crate) struct Step {
@@ -251,6 +253,18 @@ pub(crate) fn both<A: Send, B>(a: impl FnOnce() -> A + Send, b: impl FnOnce() ->
     })
 }
 
+/// Runs a job whose programs get only the CPU time that others leave idle.
+pub(crate) fn in_background<T>(job: impl FnOnce() -> T) -> T {
+    let before = IS_BACKGROUND.replace(true);
+    let result = job();
+    IS_BACKGROUND.set(before);
+    result
+}
+
+thread_local! {
+    static IS_BACKGROUND: Cell<bool> = const { Cell::new(false) };
+}
+
 /// The last lines of a failure's output, indented.
 pub(crate) fn tail(output: &str) -> String {
     let skipped = output.lines().count().saturating_sub(TAIL_LINES);
@@ -277,6 +291,10 @@ impl Outcome {
 pub(crate) fn spawn(command: &mut Command) -> Result<Child> {
     let child = command.process_group(0).spawn()?;
     running().push(pid(&child));
+    if IS_BACKGROUND.get() {
+        let group = rustix::process::Pid::from_child(&child);
+        let _gone_already = rustix::process::setpriority_pgrp(Some(group), LOWEST_PRIORITY);
+    }
     Ok(child)
 }
 

@@ -3,10 +3,12 @@
 
 mod checks;
 mod junit;
+mod needs;
 mod released;
 mod report;
 mod runner;
 
+use core::ops::Range;
 use core::time::Duration;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
@@ -14,9 +16,9 @@ use std::process::{Command, ExitCode};
 use anyhow::Result;
 
 pub(crate) use self::report::Report;
-pub(crate) use self::runner::Runner;
+pub(crate) use self::runner::{Kind, Runner};
 use crate::screen::say;
-use crate::step::{Step, both};
+use crate::step::{Step, both, in_background};
 use crate::toolchain::{self, Toolchain};
 use crate::{dist, install, page, play, server, versus};
 
@@ -26,13 +28,19 @@ const ZOOKEEPER: &str = "test(/^zookeeper::java::/)";
 const PROGRAMS: &str = "test(/^released::program::/)";
 /// Other ignored tests that need more than a debug server and kazoo. Those that no filter names run in the main suite.
 const STAGING: &str = "test(/^staging::/)";
+/// Those of them that need a server with the page inside.
+const PACKAGES: &str = "test(/^staging::packages::/)";
+/// Tests that only compute, and so can wait for CPU time as long as it takes.
+const SIMULATIONS: &str =
+    "package(/^otterkeeper-(protocol|node|sim|web|web-model)$/) | test(/^sim::/)";
 /// The random clusters. The simulator has unit tests of the same name.
 const SWARM: &str = "package(otterkeeper-tests) & test(/^sim::swarm::/)";
 
-/// How many random clusters run with `--quick`, `--rest` and `--long`. The main suite runs the tests' default numbers.
+/// How many random clusters run with `--quick`. The main suite runs the tests' default numbers.
 const QUICK_SEEDS: &str = "30";
-const REST_SEEDS: &str = "5000";
-const LONG_SEEDS: &str = "20000";
+/// Which of the commit's own seeds `--rest` runs, and which `--long` adds.
+const REST_SEEDS: Range<u64> = 0..5_000;
+const LONG_SEEDS: Range<u64> = 5_000..20_000;
 /// The time limit of the steps that `--long` extends.
 const LONG_LIMIT: Duration = Duration::from_secs(2 * 60 * 60);
 /// The checks that `cargo xtask play` passes with each build.
@@ -47,10 +55,10 @@ pub(crate) struct Options {
     /// Everything that CI runs: the main suite, then --rest
     #[arg(long, group = "extent")]
     full: bool,
-    /// Only what CI runs after the main suite: lints, other targets, earlier releases, packages, nemesis and all browser tests
+    /// Only what CI runs after the main suite: lints, other targets, earlier releases, packages, nemesis and the other browser tests
     #[arg(long, group = "extent")]
     rest: bool,
-    /// --full with 20,000 random clusters, then --against-zookeeper
+    /// --full, then 15,000 more random clusters, the process tests again on a release build, and --against-zookeeper
     #[arg(long, group = "extent")]
     long: bool,
     /// Only this: the same 100,000 requests to ZooKeeper 3.9.5 and to three nodes, and all answers compared
@@ -61,8 +69,19 @@ pub(crate) struct Options {
     tally: Option<PathBuf>,
 }
 
+impl Options {
+    fn has_main(&self) -> bool {
+        !self.quick && !self.rest && !self.against_zookeeper
+    }
+
+    fn has_rest(&self) -> bool {
+        self.rest || self.full || self.long
+    }
+}
+
 /// Exits with 1 if anything failed.
 pub(crate) fn test(options: &Options) -> Result<ExitCode> {
+    needs::check(options)?;
     let report = match &options.tally {
         Some(file) => Report::load(file)?,
         None => Report::default(),
@@ -76,14 +95,19 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
     }
     if options.quick {
         quick(&report);
-    } else if !options.rest && !options.against_zookeeper {
+    }
+    if options.has_main() {
         main_suite(&report);
     }
-    if options.rest || options.full || options.long {
-        rest(&report, if options.long { LONG_SEEDS } else { REST_SEEDS });
+    if options.has_rest() {
+        report.prepare(rest(&report));
     }
-    if options.against_zookeeper || options.long {
-        against_zookeeper(&report);
+    if options.long {
+        report.prepare(long(&report));
+    }
+    if options.against_zookeeper {
+        let run = |runner| against_zookeeper(&runner, &versus::build_server()?);
+        report.prepare(Runner::build(&report).and_then(run));
     }
     if let Some(file) = &options.tally {
         report.save(file)?;
@@ -95,7 +119,12 @@ fn quick(report: &Report) {
     checks::run(report, &[checks::FORMAT]);
     checks::run(report, &checks::LINTS);
     if let Some(runner) = report.prepare(Runner::build(report)) {
-        runner.run(without_processes(&runner).env("OTTERKEEPER_SEEDS", QUICK_SEEDS));
+        runner.run(
+            Kind::Plain,
+            "unit tests, stories and simulations",
+            "all()",
+            |step| step.env("OTTERKEEPER_SEEDS", QUICK_SEEDS),
+        );
         runner.run_doctests();
     }
 }
@@ -116,120 +145,174 @@ fn main_suite(report: &Report) {
         || report.prepare(Runner::build(report)),
     );
     let Some(runner) = runner else { return };
-    runner.run(without_processes(&runner));
-    runner.run_doctests();
-    if let Some(python) = python {
-        let filter = format!("not ({ZOOKEEPER} | {PROGRAMS} | {STAGING})");
-        let step = runner.ignored("real processes", &filter);
+    // The seeds are the same on every run, so that a newcomer never meets a failure that CI has not seen.
+    let simulate = || {
         runner.run(
-            step.env("OTTERKEEPER_BIN", &runner.server)
-                .env("OTTERKEEPER_PYTHON", python),
-        );
-    }
-    if let (Some(page), Some(step)) = (page, browser) {
-        in_browser(
-            report,
-            step.env("OTTERKEEPER_STORIES", "main"),
-            &page,
-            &runner.server,
-        );
-    }
-}
-
-/// The seeds are the same on every run, so that a newcomer never meets a failure that CI has not seen.
-fn without_processes(runner: &Runner) -> Step {
-    runner.plain("unit tests, stories and simulations", "all()")
-}
-
-/// What CI adds to the main suite. Everything is compiled first, so that no compiler starves a test of real processes.
-fn rest(report: &Report, seeds: &str) {
-    let runner = report.prepare(Runner::build(report));
-    let ((shipped, environment), (draft, releases)) = both(
+            Kind::Simulation,
+            "the core and its simulations",
+            SIMULATIONS,
+            |step| step,
+        )
+    };
+    // Tests with processes mostly wait, and the simulations fill the gaps.
+    both(
+        || in_background(simulate),
         || {
-            let shipped = report.prepare(shipped());
-            let environment = shipped
-                .as_ref()
-                .and_then(|(_, server)| report.prepare(staging_environment(server)));
-            (shipped, environment)
-        },
-        || {
-            checks::run(report, &checks::LINTS);
-            checks::run(report, &checks::BUILDS);
-            // The draft comes last, because the releases are built into the same file.
-            let releases = report.prepare(released::servers());
-            (
-                report.prepare(page::draft().and_then(|_| server::draft())),
-                releases,
-            )
+            runner.run(
+                Kind::Plain,
+                "other unit tests",
+                &format!("not ({SIMULATIONS})"),
+                |step| step,
+            );
+            runner.run_doctests();
+            if let Some(python) = python {
+                let filter = format!("not ({ZOOKEEPER} | {PROGRAMS} | {STAGING})");
+                runner.run(Kind::Ignored, "real processes", &filter, |step| {
+                    step.env("OTTERKEEPER_PYTHON", python)
+                });
+            }
+            if let (Some(page), Some(step)) = (page, browser) {
+                in_browser(
+                    report,
+                    step.env("OTTERKEEPER_STORIES", "main"),
+                    &page,
+                    &runner.server,
+                );
+                report.check(PLAY, || play::check_all(&runner.server, false));
+            }
         },
     );
-    if let Some(server) = draft {
-        report.check(PLAY, || play::check_all(&server, false));
-    }
-    let Some(runner) = runner else { return };
-    let from = first_seed(&commit().unwrap_or_default());
-    let swarm = runner
-        .plain("random clusters", SWARM)
-        .env("OTTERKEEPER_FROM", from.to_string())
-        .env("OTTERKEEPER_SEEDS", seeds);
-    say(&format!("     seeds from {from} on"));
-    runner.run(swarm.limit(LONG_LIMIT));
-    let Some((page, server)) = shipped else {
-        return;
-    };
-    let programs = runner.ignored("programs for earlier releases", PROGRAMS);
-    runner.run(programs.env("OTTERKEEPER_BIN", &server));
-    if let (Some(environment), Some(releases)) = (environment, releases) {
-        // This repeats the main suite's tests with processes, on a server that is built as it is shipped.
-        let filter = format!("not ({ZOOKEEPER} | {PROGRAMS})");
-        let step = runner
-            .ignored("real processes of a release build", &filter)
-            .envs(environment);
-        runner.run(
-            step.env("OTTERKEEPER_BIN", &server)
-                .env("OTTERKEEPER_RELEASES", releases),
+}
+
+/// What CI adds to the main suite.
+fn rest(report: &Report) -> Result<()> {
+    let runner = Runner::build(report)?;
+    let ((page, environment), releases) = both(
+        || {
+            (
+                report.prepare(page::optimised()),
+                report.prepare(staging_environment()),
+            )
+        },
+        || {
+            let releases = report.prepare(released::servers());
+            runner.run(
+                Kind::Ignored,
+                "programs for earlier releases",
+                PROGRAMS,
+                |step| step,
+            );
+            releases
+        },
+    );
+    // It comes after the releases, which are built into the same file.
+    let shipped = page.and_then(|page| Some((page, report.prepare(server::with_page())?)));
+    let compute = || {
+        swarm(&runner, REST_SEEDS);
+        both(
+            || in_background(|| checks::run(report, &checks::BUILDS)),
+            || checks::run(report, &checks::LINTS),
         );
-    }
-    report.check(PLAY_RELEASE, || play::check_all(&server, true));
-    if let Some(step) = report.prepare(browser("all stories in a browser")) {
+    };
+    let wait = || {
+        if let (Some(environment), Some(releases)) = (environment, releases) {
+            let filter = format!("{STAGING} - {PACKAGES}");
+            runner.run(
+                Kind::Ignored,
+                "releases, faults and monitoring",
+                &filter,
+                |step| step.envs(environment).env("OTTERKEEPER_RELEASES", releases),
+            );
+        }
+        let Some((page, server)) = shipped else {
+            return Ok(());
+        };
+        if let Some(environment) = report.prepare(pack(&server)) {
+            runner.run(Kind::Ignored, "packages", PACKAGES, |step| {
+                step.envs(environment)
+            });
+        }
+        report.check(PLAY_RELEASE, || play::check_all(&server, true));
+        let step = browser("other stories in a browser")?.env("OTTERKEEPER_STORIES", "rest");
         in_browser(report, step, &page, &server);
-    }
+        Ok(())
+    };
+    both(|| in_background(compute), wait).1
+}
+
+/// What `--long` adds to CI: more seeds, second runs on the builds that are shipped, and ZooKeeper.
+fn long(report: &Report) -> Result<()> {
+    let runner = Runner::build(report)?;
+    let on_release_build = || {
+        let (page, server) = (page::optimised()?, server::staging()?);
+        let mut environment = [staging_environment()?, pack(&server)?].concat();
+        environment.push(("OTTERKEEPER_RELEASES", released::servers()?));
+        let filter = format!("not ({ZOOKEEPER} | {PROGRAMS})");
+        runner.run(
+            Kind::Ignored,
+            "real processes of a release build",
+            &filter,
+            |step| step.envs(environment),
+        );
+        let step =
+            browser("main stories on the optimised page")?.env("OTTERKEEPER_STORIES", "main");
+        in_browser(report, step, &page, &server);
+        report.check(PLAY, || play::check_all(&server::draft()?, false));
+        against_zookeeper(&runner, &server)
+    };
+    both(
+        || in_background(|| swarm(&runner, LONG_SEEDS)),
+        on_release_build,
+    )
+    .1
+}
+
+/// Runs random clusters with some of this commit's seeds.
+fn swarm(runner: &Runner, seeds: Range<u64>) {
+    let from = first_seed(&commit().unwrap_or_default()) + seeds.start;
+    let count = seeds.end - seeds.start;
+    say(&format!("     seeds from {from} on"));
+    runner.run(
+        Kind::Simulation,
+        &format!("{count} random clusters"),
+        SWARM,
+        |step| {
+            step.env("OTTERKEEPER_FROM", from.to_string())
+                .env("OTTERKEEPER_SEEDS", count.to_string())
+                .limit(LONG_LIMIT)
+        },
+    );
 }
 
 /// ZooKeeper and Otterkeeper get the same requests. It takes minutes and needs Java, so CI leaves it out.
-fn against_zookeeper(report: &Report) {
-    report.prepare((|| {
-        let runner = Runner::build(report)?;
-        install::kerberos()?;
-        let others = versus::other_zookeepers()?.into_iter();
-        let others: Vec<String> = others
-            .map(|(version, path)| format!("{version}={path}"))
-            .collect();
-        let step = runner
-            .ignored("against ZooKeeper", ZOOKEEPER)
-            .env("OTTERKEEPER_BIN", versus::build_server()?)
-            .env("OTTERKEEPER_PYTHON", install::python_with_kazoo()?)
-            .env("OTTERKEEPER_ZOOKEEPER", versus::zookeeper()?)
-            .env("OTTERKEEPER_OTHER_ZOOKEEPERS", others.join(","));
-        runner.run(step.limit(LONG_LIMIT));
-        Ok(())
-    })());
+fn against_zookeeper(runner: &Runner, server: &Path) -> Result<()> {
+    let others = versus::other_zookeepers()?.into_iter();
+    let others = Vec::from_iter(others.map(|(version, path)| format!("{version}={path}")));
+    let (python, zookeeper) = (install::python_with_kazoo()?, versus::zookeeper()?);
+    runner.run(Kind::Ignored, "against ZooKeeper", ZOOKEEPER, |step| {
+        step.env("OTTERKEEPER_BIN", server)
+            .env("OTTERKEEPER_PYTHON", python)
+            .env("OTTERKEEPER_ZOOKEEPER", zookeeper)
+            .env("OTTERKEEPER_OTHER_ZOOKEEPERS", others.join(","))
+            .limit(LONG_LIMIT)
+    });
+    Ok(())
 }
 
-/// The optimised page, and a release build of the server that contains it.
-fn shipped() -> Result<(PathBuf, PathBuf)> {
-    install::node("to optimise the page")?;
-    Ok((page::optimised()?, server::staging()?))
-}
-
-/// Builds and installs what the [`STAGING`] tests need, and returns the variables that point to it.
-fn staging_environment(server: &Path) -> Result<Vec<(&'static str, PathBuf)>> {
+/// Packages a server, and returns the variables that point to both.
+fn pack(server: &Path) -> Result<Vec<(&'static str, PathBuf)>> {
     // Not `target/dist`, which holds the user's own packages.
     let packages = crate::target("packages");
     dist::pack(server, &packages)?;
-    install::kerberos()?;
-    let mut variables = vec![
+    Ok(vec![
         ("OTTERKEEPER_DIST", packages),
+        ("OTTERKEEPER_BIN", server.to_owned()),
+    ])
+}
+
+/// Builds and installs what the [`STAGING`] tests need, and returns the variables that point to it.
+fn staging_environment() -> Result<Vec<(&'static str, PathBuf)>> {
+    let mut variables = vec![
         ("OTTERKEEPER_DIGEST_WASM", digest()?),
         ("OTTERKEEPER_PYTHON", install::python_with_kazoo()?),
         ("OTTERKEEPER_CHDB", install::python_with_chdb()?),
@@ -254,7 +337,8 @@ pub(crate) fn nemesis_environment() -> Result<Vec<(&'static str, PathBuf)>> {
 
 /// Builds the core as bare wasm, whose digests are compared with the native ones.
 fn digest() -> Result<PathBuf> {
-    let package = ["--release", "-p", "otterkeeper-digest"];
+    // Together with the draft page, it reuses the core that was compiled for that.
+    let package = [&page::DRAFT[..], &["-p=otterkeeper-digest"]].concat();
     Toolchain::find(toolchain::PAGE)?
         .build(
             "build the core as wasm",
@@ -264,11 +348,12 @@ fn digest() -> Result<PathBuf> {
         )
         .run()?;
     let folder = toolchain::folder().join(toolchain::PAGE);
-    Ok(folder.join("release/otterkeeper_digest.wasm"))
+    Ok(folder.join("draft/otterkeeper_digest.wasm"))
 }
 
 /// Installs headless Chromium and its driver, and returns the step that runs the browser tests.
 fn browser(what: &str) -> Result<Step> {
+    let chromium = install::chromium()?;
     Ok(Step::new(what, "node")
         .args(&[
             "--test",
@@ -278,8 +363,8 @@ fn browser(what: &str) -> Result<Step> {
         .args(&["--test-reporter=junit", "--test-reporter-destination"])
         .args(&[browser_results()])
         .args(&["tests/browser/page.mjs"])
-        .without_env("OTTERKEEPER_STORIES")
-        .env("OTTERKEEPER_CHROMIUM", install::chromium()?)
+        .env("TMPDIR", install::browser::temp_folder(&chromium)?)
+        .env("OTTERKEEPER_CHROMIUM", chromium)
         .env("OTTERKEEPER_PLAYWRIGHT", install::playwright()?)
         .env("OTTERKEEPER_AXE", install::axe()?))
 }

@@ -76,7 +76,7 @@ impl Toolchain {
         if !debian_fits() && !install::can_apt() {
             bail!(
                 "no compiler for {target}. Run one of\n  rustup target add {target}\n  \
-                 apt-get install {}\nor install {ELSEWHERE}",
+                 sudo apt-get install {}\nor install {ELSEWHERE}",
                 DEBIAN.join(" ")
             );
         }
@@ -143,7 +143,7 @@ impl Toolchain {
 
     fn debian() -> Result<Self> {
         if !debian_fits() {
-            install::debian_anew(&DEBIAN, "to compile for wasm")?;
+            install::debian(&DEBIAN)?;
         }
         if !debian_fits() {
             bail!(

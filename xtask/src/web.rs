@@ -23,7 +23,7 @@ pub(crate) fn web(measure: bool, picture: bool, publish: Option<&Path>) -> Resul
         screen::use_stderr();
     }
     if install::can_apt() {
-        install::node("to minify the page")?;
+        install::node()?;
     }
     let page = page::optimised()?;
     if measure {

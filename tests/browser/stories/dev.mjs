@@ -2,10 +2,11 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { createServer } from "node:http";
 
 import { lease } from "../support/servers.mjs";
 import { test } from "../support/suite.mjs";
-import { LIMIT, inSight, leader, says, until } from "../support/tab.mjs";
+import { LIMIT, inSight, leader, says, serve, until } from "../support/tab.mjs";
 
 const isAlive = (pid) => {
   try {
@@ -16,6 +17,32 @@ const isAlive = (pid) => {
 };
 
 export function dev({ browser }) {
+  test("Real says that the nodes are being built, and then offers them without a reload", async (story) => {
+    const { ports, release } = await lease(7);
+    const preview = createServer((request, response) => (request.url === "/place.txt" ? response.end("building") : serve(request, response)));
+    await once(preview.listen(ports[0], "127.0.0.1").unref(), "listening");
+    const context = await browser().newContext({ locale: "en-GB", panels: "" });
+    story.after(() => Promise.all([context.close(), release()]));
+    const page = await context.newPage();
+    page.setDefaultTimeout(LIMIT);
+    await page.goto(`http://127.0.0.1:${ports[0]}/`);
+    await page.getByTestId("live-building").getByText("building").waitFor();
+    const { id } = await leader(page);
+    await page.getByTestId("kill-leader").click();
+    await page.evaluate(() => { globalThis.isFirstLoad = true; });
+
+    preview.close().closeAllConnections();
+    const flags = ["--page-port", String(ports[0]), "--http", `127.0.0.1:${ports[1]}`, "--zk", `127.0.0.1:${ports[4]}`];
+    const supervisor = spawn(process.env.OTTERKEEPER_BIN, ["dev", ...flags], { stdio: "ignore" });
+    const exited = once(supervisor, "exit");
+    story.after(() => supervisor.kill("SIGINT") && exited);
+    await page.getByTestId("live-cluster").waitFor();
+    assert.equal(await page.getByTestId(`node-${id}`).getAttribute("data-role"), "down", "the simulation goes on");
+    await page.getByTestId("live-cluster").click();
+    await says(page, "3 real processes");
+    assert.ok(await page.evaluate(() => globalThis.isFirstLoad));
+  });
+
   test("under dev the buttons kill, split and heal real processes", async (story) => {
     const { ports, release } = await lease(7);
     const [http, zk] = [ports[1], ports[4]].map((port) => `127.0.0.1:${port}`);

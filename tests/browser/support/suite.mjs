@@ -1,8 +1,10 @@
-// Which browser tests run. `cargo xtask test` sets OTTERKEEPER_STORIES=main and runs only the main stories; CI runs all.
+// Which browser tests run. OTTERKEEPER_STORIES is `main` in the main suite and `rest` in the rest; without it, all run.
 import { test as always } from "node:test";
 
-/** A main story: it runs in every suite. */
-export const mainTest = always;
+const unless = (suite) => (process.env.OTTERKEEPER_STORIES === suite ? always.skip : always);
+
+/** A story of the main suite. */
+export const mainTest = unless("rest");
 
 /** Any other story. */
-export const test = process.env.OTTERKEEPER_STORIES === "main" ? always.skip : always;
+export const test = unless("main");

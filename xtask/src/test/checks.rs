@@ -16,8 +16,11 @@ pub(super) type Check = (&'static str, fn(&str) -> Result<()>);
 
 pub(super) const FORMAT: Check = ("format", format);
 
-/// What a server is built from, and the core's facade.
-const SERVER: [&str; 5] = [
+/// What a server is built from, and the core's facade, without the features that the workspace
+/// turns on: TLS, the page and planted bugs.
+const SERVER: [&str; 7] = [
+    "--no-default-features",
+    "--features=otterkeeper-core/sim",
     "-p=otterkeeper",
     "-p=otterkeeper-server",
     "-p=otterkeeper-core",
@@ -42,7 +45,7 @@ pub(super) const LINTS: [Check; 6] = [
 pub(super) const BUILDS: [Check; 3] = [
     ("documentation", documentation),
     ("the core without a standard library", bare),
-    ("server and xtask for macOS", mac),
+    ("server, xtask and tests for macOS", mac),
 ];
 
 /// Python and JavaScript files that this commit already had are older than their linters, and are left out,
@@ -74,7 +77,6 @@ fn ruff(what: &str) -> Result<()> {
 }
 
 fn shellcheck(what: &str) -> Result<()> {
-    install::debian(&["shellcheck"], "to check shell scripts")?;
     let scripts = ["deploy/zkServer.sh", "tests/security/key_stores/make.sh"];
     Step::new(what, "shellcheck")
         .args(&scripts.map(|script| crate::root().join(script)))
@@ -157,6 +159,10 @@ fn documentation(what: &str) -> Result<()> {
             "--workspace",
             "--no-deps",
             "--document-private-items",
+            // With examples, the dependencies have the features that clippy has checked them with.
+            "--lib",
+            "--bins",
+            "--examples",
         ],
     )
     .env("RUSTDOCFLAGS", "-D warnings")
@@ -177,17 +183,24 @@ fn bare(what: &str) -> Result<()> {
         .map(drop)
 }
 
-/// Checks that the README's first command compiles on a Mac. TLS is left out: it needs a C compiler for that target.
+/// Checks that both of the README's commands compile on a Mac.
 fn mac(what: &str) -> Result<()> {
     let packages = [
         "-p=otterkeeper",
+        "-p=otterkeeper-server",
+        "-p=otterkeeper-client",
+        "-p=otterkeeper-tests",
         "-p=xtask",
         "-p=page-bind",
         "-p=page-pack",
-        "--no-default-features",
+        "--bins",
+        "--tests",
     ];
     Toolchain::find(toolchain::MAC)?
         .check(what, toolchain::MAC, "std,panic_abort", &packages)
+        // Nothing is linked, so the dependencies' C code, which needs Apple's SDK, is not compiled.
+        .env(&format!("CC_{}", toolchain::MAC), "true")
+        .env(&format!("AR_{}", toolchain::MAC), "true")
         .run()
         .map(drop)
 }

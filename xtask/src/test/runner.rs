@@ -1,6 +1,7 @@
 //! Runs the Rust tests with cargo-nextest, which `.config/nextest.toml` tells how to schedule them.
 
 use core::time::Duration;
+use std::fs;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
@@ -13,8 +14,21 @@ use crate::{install, server};
 
 /// Every step selects all packages: any other choice changes the features of dependencies and compiles them again.
 const WORKSPACE: &str = "--workspace";
-/// nextest's profiles for tests that are not ignored, and for those that are.
-const PROFILES: [&str; 2] = ["default", "processes"];
+/// Files that describe the workspace and the compiled tests. With them nextest does not call cargo,
+/// which would wait for any build that runs beside the tests.
+const METADATA: &str = "xtask/metadata.json";
+const BINARIES: &str = "xtask/binaries.json";
+
+/// Each kind of test has its own profile and results, so different kinds can run at the same time.
+#[derive(Clone, Copy)]
+pub(crate) enum Kind {
+    /// Tests that need nothing but a compiler.
+    Plain,
+    /// Plain tests that run in the background.
+    Simulation,
+    /// Tests that start processes. Their variables must point to what they need.
+    Ignored,
+}
 
 pub(crate) struct Runner<'a> {
     nextest: PathBuf,
@@ -38,6 +52,18 @@ impl<'a> Runner<'a> {
             server,
             report,
         };
+        let metadata = ["metadata", "--format-version=1", "--all-features"];
+        save_json(Step::cargo("describe the workspace", &metadata), METADATA)?;
+        let binaries = Step::new("list the test binaries", &runner.nextest)
+            .args(&[
+                "nextest",
+                "list",
+                WORKSPACE,
+                "--list-type=binaries-only",
+                "--message-format=json",
+            ])
+            .env("CARGO_TARGET_DIR", crate::root().join("target"));
+        save_json(binaries, BINARIES)?;
         let list = runner
             .nextest("list the tests", "list")
             .args(&["--message-format=json"]);
@@ -47,38 +73,27 @@ impl<'a> Runner<'a> {
         Ok(runner)
     }
 
-    /// A step that runs the tests that match `filter` and need nothing but a compiler.
-    pub(crate) fn plain(&self, what: &str, filter: &str) -> Step {
-        self.nextest(what, "run")
-            .args(&["--profile", PROFILES[0], "-E", filter])
-    }
-
-    /// A step that runs the ignored tests that match `filter`. Their variables must point to what they need.
-    pub(crate) fn ignored(&self, what: &str, filter: &str) -> Step {
-        self.nextest(what, "run").args(&[
-            "--profile",
-            PROFILES[1],
-            "--run-ignored=only",
-            "-E",
-            filter,
-        ])
-    }
-
-    /// Runs a step made by [`plain`](Self::plain) or [`ignored`](Self::ignored).
-    pub(crate) fn run(&self, step: Step) {
-        let files = PROFILES.map(|profile| crate::target(&format!("nextest/{profile}/junit.xml")));
-        for file in &files {
-            // There is one only if nextest was run by hand.
-            let _ = std::fs::remove_file(file);
-        }
-        self.report.tests(step, |_| {
-            junit::take(
-                files
-                    .iter()
-                    .find(|file| file.exists())
-                    .context("nextest wrote no results")?,
-            )
-        });
+    /// Runs the tests that match `filter`, against the debug server unless `adjust` names another.
+    pub(crate) fn run(
+        &self,
+        kind: Kind,
+        what: &str,
+        filter: &str,
+        adjust: impl FnOnce(Step) -> Step,
+    ) {
+        let (profile, ignored) = match kind {
+            Kind::Plain => ("default", "default"),
+            Kind::Simulation => ("simulations", "default"),
+            Kind::Ignored => ("processes", "only"),
+        };
+        let step = self
+            .nextest(what, "run")
+            .args(&["--profile", profile, "--run-ignored", ignored, "-E", filter])
+            .env("OTTERKEEPER_BIN", &self.server);
+        let results = crate::target(&format!("nextest/{profile}/junit.xml"));
+        // There is one only if nextest was run by hand.
+        let _ = fs::remove_file(&results);
+        self.report.tests(adjust(step), |_| junit::take(&results));
     }
 
     /// nextest cannot run the examples in documentation.
@@ -94,9 +109,18 @@ impl<'a> Runner<'a> {
     fn nextest(&self, what: &str, verb: &str) -> Step {
         Step::new(what, &self.nextest)
             .args(&["nextest", verb])
-            .args(&[WORKSPACE])
+            .args(&["--cargo-metadata".into(), crate::target(METADATA)])
+            .args(&["--binaries-metadata".into(), crate::target(BINARIES)])
             .env("CARGO_TARGET_DIR", crate::root().join("target"))
     }
+}
+
+/// Saves the line of JSON that a step prints among its messages.
+fn save_json(step: Step, file: &str) -> Result<()> {
+    let outcome = step.quiet().run()?;
+    let json = outcome.output.lines().find(|line| line.starts_with('{'));
+    let json = json.with_context(|| format!("`{}` printed no JSON", outcome.what))?;
+    Ok(fs::write(crate::target(file), json)?)
 }
 
 /// The names in the output of `nextest list`, as its JUnit reports spell them.

@@ -29,7 +29,7 @@ const JARS: [&str; 9] = [
 /// Installs Java and the jars if they are missing, and returns the folder of the jars.
 pub(super) fn install() -> Result<PathBuf> {
     if !install::has("java") {
-        install::debian(&["openjdk-17-jre-headless"], "to run ZooKeeper")?;
+        install::system::require(&[install::system::JAVA])?;
     }
     unpack(NEWEST, jars())
 }

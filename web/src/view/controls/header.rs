@@ -5,6 +5,7 @@ use otterkeeper_web_model::state::{Learn, Model, Timeline, Ui};
 use yew::prelude::*;
 
 use crate::browser::{address, dom, share};
+use crate::live;
 use crate::model_handle::PanelProps;
 use crate::view::controls::export::ExportMenu;
 use crate::view::widgets::field::Field;
@@ -26,9 +27,16 @@ pub(crate) fn Header(props: &PanelProps) -> Html {
     };
     // A recording is neither.
     let is_simulated = !is_real && model.recorded.is_none();
-    let switch = model.live.is_some().then(|| html! {
+    let real = if model.live.is_some() {
+        Some(
+            html! { <a href={home} data-testid="live-cluster" aria-current={is_real.then_some("true")}><i class="led"></i>{ words.get("header-real") }</a> },
+        )
+    } else {
+        live::is_building().then(|| html! { <span class="building" data-testid="live-building" title={words.get("header-building-what")}>{ words.get("header-real") }<small>{ words.get("header-building") }</small></span> })
+    };
+    let switch = real.map(|real| html! {
         <div class="switch" role="group">
-            <a href={home} data-testid="live-cluster" aria-current={is_real.then_some("true")}><i class="led"></i>{ words.get("header-real") }</a>
+            { real }
             <button data-testid="live-playground" aria-current={is_simulated.then_some("true")} title={words.get("header-simulated-what")} onclick={props.handle.on(Ui::Simulate { tree: false })}><i class="led simulated"></i>{ words.get("header-simulated") }</button>
         </div>
     });
