@@ -124,7 +124,9 @@ impl Component for App {
             }
             Msg::Served => {
                 connect(&self.handle);
-                self.handle.act(Ui::Refresh);
+                // A server's page begins with its cluster, but this visitor is already playing.
+                let tree = self.handle.read().stage.is_tree;
+                self.handle.act(Ui::Simulate { tree });
                 false
             }
             Msg::Hash => {
