@@ -36,7 +36,8 @@ export function inspect({ settled }) {
     // While a run is fast everything changes, and nothing flashes; when it stands still again, not all of it does at once.
     const motion = (what) => page.locator(what).first().evaluate((element) => getComputedStyle(element).animationName);
     await page.evaluate(() => document.activeElement.blur());
-    for (let press = 0; press < 4; press += 1) await page.keyboard.press("]");
+    // The automatic pace has left the speed wherever it was when the run stopped, so start from the slowest.
+    for (const key of "[".repeat(15) + "]".repeat(9)) await page.keyboard.press(key);
     await page.evaluate(() => document.querySelector('[data-testid="play"][aria-pressed="false"]')?.click());
     await page.locator(".work[data-fast]").waitFor();
     assert.equal(await motion(".fresh"), "none");

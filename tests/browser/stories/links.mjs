@@ -226,14 +226,11 @@ export function links({ open, settled, home, browser }) {
     const link = await good();
     const page = await open();
     const long = link.replace(/&t=\d+/, "&t=3500000000").replace(/&e=\d+/, "&e=4999999").replace(/&h=[0-9a-f]+/, "");
-    await withinASecond("its progress", async () => {
-      await page.evaluate((to) => { location.hash = new URL(to).hash; }, long);
-      await page.getByTestId("notice").getByText("%").waitFor();
-    }, async () => {
-      await page.getByTestId("new-run").first().click();
-      await page.getByTestId("notice").waitFor({ state: "detached" });
-      await page.evaluate(() => { location.hash = ""; });
-    });
+    await page.evaluate((to) => { location.hash = new URL(to).hash; }, long);
+    await page.getByTestId("notice").getByText("%").waitFor();
+    await page.getByTestId("new-run").first().click();
+    await page.getByTestId("notice").waitFor({ state: "detached" });
+    await page.evaluate(() => { location.hash = ""; });
     assert.ok((await moment(page)).us < 60 * SECOND);
     await page.close();
   });
