@@ -289,12 +289,26 @@ impl Outcome {
 
 /// Starts a program in a process group of its own, which a signal to this process then ends.
 pub(crate) fn spawn(command: &mut Command) -> Result<Child> {
-    let child = command.process_group(0).spawn()?;
+    let child = if IS_BACKGROUND.get() {
+        spawn_at_lowest_priority(command)?
+    } else {
+        command.process_group(0).spawn()?
+    };
     running().push(pid(&child));
-    if IS_BACKGROUND.get() {
-        let group = rustix::process::Pid::from_child(&child);
-        let _gone_already = rustix::process::setpriority_pgrp(Some(group), LOWEST_PRIORITY);
-    }
+    Ok(child)
+}
+
+/// Linux may share the CPU between sessions first ("autogroups"), and the browser has its own. So
+/// the program gets a session too, and both priorities are lowered.
+fn spawn_at_lowest_priority(command: &mut Command) -> Result<Child> {
+    let detach = || {
+        rustix::process::setsid()?;
+        Ok(rustix::process::setpriority_process(None, LOWEST_PRIORITY)?)
+    };
+    // SAFETY: between fork and exec, `detach` makes two system calls and allocates nothing.
+    let child = unsafe { command.pre_exec(detach) }.spawn()?;
+    let autogroup = format!("/proc/{}/autogroup", child.id());
+    let _not_on_this_system = std::fs::write(autogroup, LOWEST_PRIORITY.to_string());
     Ok(child)
 }
 
@@ -424,5 +438,15 @@ mod tests {
             .expect("it starts");
         assert!(!outcome.status.success());
         assert!(outcome.output.contains("took longer"));
+    }
+
+    #[test]
+    fn a_background_step_has_the_lowest_priority_and_can_be_stopped() {
+        let mut child = in_background(|| spawn(Command::new("sleep").arg("60"))).unwrap();
+        let id = rustix::process::Pid::from_child(&child);
+        let priority = rustix::process::getpriority_process(Some(id));
+        stop(&child, Signal::SIGKILL);
+        assert!(!child.wait().unwrap().success());
+        assert_eq!(priority, Ok(LOWEST_PRIORITY));
     }
 }

@@ -202,6 +202,7 @@ fn rest(report: &Report) -> Result<()> {
                 PROGRAMS,
                 |step| step,
             );
+            checks::run(report, &checks::LINTS);
             releases
         },
     );
@@ -209,10 +210,7 @@ fn rest(report: &Report) -> Result<()> {
     let shipped = page.and_then(|page| Some((page, report.prepare(server::with_page())?)));
     let compute = || {
         swarm(&runner, REST_SEEDS);
-        both(
-            || in_background(|| checks::run(report, &checks::BUILDS)),
-            || checks::run(report, &checks::LINTS),
-        );
+        checks::run(report, &checks::BUILDS);
     };
     let wait = || {
         if let (Some(environment), Some(releases)) = (environment, releases) {
