@@ -94,7 +94,8 @@ export function lessons({ open, home, browser }) {
     await page.getByTestId(`node-${id}`).click();
     await page.getByTestId("menu-isolate").click();
     await page.getByTestId("lesson-next").waitFor();
-    const winner = (await leader(page)).id;
+    // The stage may be drawn after the lesson, and still show only the isolated leader.
+    const winner = (await leader(page, (it) => it.id !== id)).id;
     const verdict = winner === guessed ? "You guessed right!" : `You guessed node ${guessed}.`;
     assert.ok((await page.getByTestId("lesson-text").innerText()).startsWith(`${verdict} Node ${winner} `));
     await page.getByTestId("lesson-again").click();
