@@ -63,6 +63,20 @@ export async function copy(text, done) {
   done(await write().then(() => true, () => false));
 }
 
+/** Begins a write to the clipboard during a click. The result finishes it like `copy`, or cancels it without a text. */
+export function reserveClipboard() {
+  let fill, cancel;
+  const content = new Promise((resolve, reject) => ([fill, cancel] = [resolve, reject]));
+  content.catch(() => {});
+  const write = async () => navigator.clipboard.write([new ClipboardItem({ "text/plain": content })]);
+  const written = write().then(() => true, () => false);
+  return async (text, done) => {
+    if (text === undefined) return cancel();
+    fill(new Blob([text], { type: "text/plain" }));
+    return (await written) ? done(true) : copy(text, done);
+  };
+}
+
 /** How long the page waits before it asks again for the stream of a server that was lost, in ms. */
 const AGAIN = 2_000;
 

@@ -17,12 +17,14 @@ import { faults } from "./stories/faults.mjs";
 import { first } from "./stories/first.mjs";
 import { flight } from "./stories/flight.mjs";
 import { front } from "./stories/front.mjs";
+import { games } from "./stories/lessons/games.mjs";
 import { history } from "./stories/history.mjs";
 import { inspect } from "./stories/inspect.mjs";
 import { keys } from "./stories/keys.mjs";
 import { advance, finishStep, lessons } from "./stories/lessons.mjs";
 import { links } from "./stories/links.mjs";
 import { live } from "./stories/live.mjs";
+import { sharing } from "./stories/lessons/sharing.mjs";
 import { time } from "./stories/time.mjs";
 import { tree } from "./stories/tree.mjs";
 import { znodes } from "./stories/znodes.mjs";
@@ -350,14 +352,15 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
 
   test("every lesson can be done beside all panels, and keeps the guarantees", async () => {
     const page = await open();
+    await quick(page, 6);
     await page.getByTestId("learn").click();
     const names = await page.locator('.choice[data-testid^="lesson-"]').evaluateAll((all) => all.map((one) => one.dataset.testid.replace("lesson-", "")));
     assert.equal(names.length, 12);
-    await quick(page, 3);
     for (const name of names) {
       await page.getByTestId(`lesson-${name}`).click();
       await page.getByTestId("lesson-step").waitFor();
-      while (!(await page.getByTestId("print").isVisible())) await advance(page);
+      await advance(page);
+      while (!(await page.getByTestId("print").isVisible())) await advance(page, { byKey: true });
       await allHold(page);
       await page.getByTestId("lesson-leave").click();
       await page.getByTestId("learn").click();
@@ -429,11 +432,11 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
 
   test("every rule that is broken on purpose costs what the page says", async () => {
     const page = await open();
+    await quick(page);
     await page.getByTestId("rules").click();
     assert.equal(await page.locator(".choice").first().getAttribute("data-testid"), "rule-forget-vote");
     const keys = await page.locator('.choice[data-testid^="rule-"]').evaluateAll((all) => all.map((one) => one.dataset.testid));
     assert.equal(keys.length, 7);
-    await quick(page);
     for (const key of keys) {
       await page.getByTestId(key).click();
       await page.getByTestId("lesson-show").click();
@@ -767,7 +770,7 @@ describe("page", { concurrency: 1, timeout: HANGS }, () => {
   });
 
   const stage = { open, settled, home: () => home, browser: () => browser };
-  for (const stories of [front, dev, first, lessons, faults, history, inspect, time, tree, keys, links, access, flight, live, znodes]) stories(stage);
+  for (const stories of [front, dev, first, lessons, games, sharing, faults, history, inspect, time, tree, keys, links, access, flight, live, znodes]) stories(stage);
 
   // It covers the stories before it, so it runs in every suite.
   it("the console has nothing to complain of", () => {

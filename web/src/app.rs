@@ -18,8 +18,9 @@ use crate::view::controls::help::Help;
 use crate::view::controls::play_bar::Time;
 use crate::view::front::front;
 use crate::view::lesson::Lesson;
+use crate::view::lesson::catalogue::catalogue;
 use crate::view::lesson::classroom::{self, classroom};
-use crate::view::lesson::sheets;
+use crate::view::lesson::sheets::Document;
 use crate::view::live::Cluster;
 use crate::view::panels::clients::Clients;
 use crate::view::panels::history::History;
@@ -33,6 +34,7 @@ use crate::view::panels::verdicts::Verdicts;
 use crate::view::panels::znodes::Znodes;
 use crate::view::stage::Stage;
 use crate::view::stage::menu::menu;
+use crate::view::stage::notices::notice;
 use crate::view::widgets::icon::{self, icon};
 use crate::view::widgets::tabs::{TabName, tabs};
 
@@ -69,7 +71,8 @@ impl Component for App {
         let link = ctx.link();
         let lang = preferred_language();
         let mut model = Model::new(NODES, SEED, lang);
-        model.playback.playing = !matches("(prefers-reduced-motion: reduce)");
+        model.playback.starts_paused = matches("(prefers-reduced-motion: reduce)");
+        model.playback.start();
         model.ui.narrow = is_narrow();
         local_storage::restore(&mut model);
         let redraw = link.callback(|()| Msg::Acted);
@@ -151,7 +154,7 @@ impl Component for App {
         let model = self.handle.read();
         let tab = model.ui.tab;
         if let Some(sheet) = &model.ui.sheet {
-            return sheets::sheet(&model, sheet);
+            return html! { <Document sheet={sheet.clone()} lang={model.words.lang} /> };
         }
         if model.ui.embedded {
             return self.embedded(&model, of);
@@ -159,6 +162,14 @@ impl Component for App {
         if model.shows_live() {
             return html! {
                 <div key="live" class="page live" lang={model.words.lang.tag()}><Header ..of(Part::Frame) /><Cluster ..of(Part::Frame) /></div>
+            };
+        }
+        if model.course.shows_list() && !model.is_real() {
+            return html! {
+                <div key="list" class="page" lang={model.words.lang.tag()}>
+                    <Header ..of(Part::Frame) />{ catalogue(&self.handle, &model) }
+                    <div class="notices" role="status">{ notice(&self.handle, &model) }</div>
+                </div>
             };
         }
         // A link or a message has no menu: what is known of it stands in a corner of the stage.
@@ -170,7 +181,7 @@ impl Component for App {
         let near = (is_covered && has_card).then(|| html! {
             <div class="near" data-testid="near"><button class="btn icon quiet" aria-label={model.words.get("close")} onclick={self.handle.on(Ui::Select(None))}>{ icon(icon::CROSS) }</button><Inspect ..of(Part::Right) /></div>
         });
-        if classroom::is_open(&model) {
+        if classroom::is_open(&model) && !model.is_real() {
             return classroom(&model, of, near, self.speech());
         }
         let floating = html! { <>{ for near }{ menu(&self.handle, &model) }</> };
@@ -221,7 +232,7 @@ impl App {
             _ => html! { <Inspect ..of(Part::Right) /> },
         };
         html! {
-            <main key="work" class="work" data-tab={tab.name()} data-mode={if model.course.learning { "learn" } else { "sandbox" }} data-more={model.shows_panels().then_some("")} data-all={model.ui.more.then_some("")} data-fast={(model.playback.playing && frame::is_fast(model)).then_some("")}>
+            <main key="work" class="work" data-tab={tab.name()} data-mode={if model.course.learning { "learn" } else { "sandbox" }} data-more={model.shows_panels().then_some("")} data-all={model.ui.more.then_some("")} data-fast={(model.playback.playing && model.is_fast()).then_some("")}>
                 <div class="left">
                     { if model.course.learning { html! { <Lesson ..of(Part::Story) /> } } else { html! {} } }
                     <Story ..of(Part::Story) /><Network ..of(Part::Frame) />
@@ -244,13 +255,10 @@ impl App {
                 None => address::PLAYGROUND.to_owned(),
             },
         };
-        let has_text = address::fragment()
-            .split('?')
-            .next()
-            .is_some_and(|place| place.ends_with("/text"));
+        let has_text = address::wants_text(&address::fragment());
         html! {
             <div key="embed" class="page embed" lang={model.words.lang.tag()} data-testid="embed">
-                <main class="work" data-text={has_text.then_some("")}>{ for has_text.then(|| html! { <Lesson ..of(Part::Story) /> }) }<div class="centre"><Stage ..of(Part::Stage) /></div></main>
+                <main class="work" data-text={has_text.then_some("")}>{ for has_text.then(|| html! { <Lesson ..of(Part::Story) /> }) }<div class="centre"><Stage ..of(Part::Stage) />{ menu(&self.handle, model) }</div></main>
                 <div class="times"><SpaceTime ..of(Part::Diagram) /><Time ..of(Part::Time) /></div>
                 <Help ..of(Part::Frame) />
                 <a class="whole" href={whole} target="_blank" rel="noopener" data-testid="whole">{ model.words.get("embed-open") }</a>

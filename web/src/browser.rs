@@ -4,6 +4,7 @@ pub(crate) mod address;
 pub(crate) mod dom;
 pub(crate) mod export;
 pub(crate) mod frame;
+mod history;
 pub(crate) mod js;
 pub(crate) mod keys;
 pub(crate) mod local_storage;

@@ -52,8 +52,13 @@ impl ModelHandle {
 
     /// Lets `ms` of wall time pass.
     pub(crate) fn frame(&self, ms: f64) {
+        let was_playing = self.read().playback.playing;
         self.write().frame(ms);
         self.save_downloads();
+        if was_playing && !self.read().playback.playing {
+            // Time has stopped for the reader, so all parts must show the same moment.
+            self.redraw.emit(());
+        }
     }
 
     /// Carries out an action, and has the page drawn. The answers of clients are judged before, so that one

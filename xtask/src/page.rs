@@ -152,7 +152,7 @@ fn tool(package: &str) -> Result<PathBuf> {
 fn copy_sources(page: &Path) -> Result<()> {
     copy(&crate::root().join("www"), page)?;
     // The page never fetches these.
-    for folder in ["i18n", "lessons", "rules"] {
+    for folder in ["i18n", "lessons", "rules", "scenes", "challenges"] {
         fs::remove_dir_all(page.join(folder))?;
     }
     Ok(())

@@ -66,6 +66,11 @@ export function access({ open, home, browser }) {
           await page.evaluate(() => { location.hash = "#/learn/cap/7"; });
           await page.getByTestId("lesson-step").waitFor();
           found.push(...(await barriers(page, "lesson")));
+          for (const [hash, part] of [["#/challenge/two-holders", "challenge"], ["#/tree/lock", "scene-lock"]]) {
+            await page.evaluate((hash) => { location.hash = hash; }, hash);
+            await page.getByTestId(part).waitFor();
+            found.push(...(await barriers(page, part)));
+          }
           await page.evaluate(() => { location.hash = "#/embed/roles"; });
           await page.getByTestId("embed").waitFor();
           found.push(...(await barriers(page, "embed")));

@@ -111,10 +111,10 @@ export function faults({ settled }) {
     await command(page, id, "lock /lock");
     await ahead(page, SECOND);
     await page.getByTestId("client-a").getByText("/lock").waitFor();
-    await told(page, "Client a holds the lock /lock");
+    await told(page, "Client A holds the lock /lock");
     await page.getByRole("button", { name: "put /queue job" }).click();
     await ahead(page, SECOND);
-    await told(page, "The job from client a is in the queue /queue");
+    await told(page, "The job from client A is in the queue /queue");
     await command(page, id, `clock-rate ${id} 1040`);
     await told(page, `Node ${id}'s clock now runs at 104%`);
     await command(page, id, "kill 99");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import { mainTest, test } from "../support/suite.mjs";
-import { ahead, drawn, fromHeader, inSight, leader, legible, press, says, until } from "../support/tab.mjs";
+import { ahead, drawn, fromHeader, inSight, leader, legible, press, says, uncovered, until } from "../support/tab.mjs";
 
 const SECOND = 1_000_000;
 const ACTIONS = ["kill-leader", "split-network", "heal", "write"];
@@ -40,6 +40,9 @@ export function front({ open, home, browser }) {
     assert.equal(await page.getByTestId("split-network").isDisabled(), true);
 
     await filled.getByText("rejoin the raft").click();
+    await says(page, "\u201cfish\u201d was discarded");
+    await page.locator(".entry.lost").getByText("fish").waitFor();
+    await holding(page, "crab", 4);
     await filled.getByText("restart node").click();
     await says(page, "whole again");
     await page.getByTestId("hint-lesson").click();
@@ -134,6 +137,48 @@ export function front({ open, home, browser }) {
     });
   }
 
+  for (const [width, height] of [[390, 664], [1366, 650]]) {
+    test(`votes and values can be read, and cover no label, at ${width} x ${height}`, async () => {
+      const page = await visit({ width, height, reducedMotion: "reduce" });
+      const carried = new Set();
+      for (const [button, steps] of [[undefined, 12], ["write", 20], ["split-network", 6]]) {
+        if (button) await page.getByTestId(button).click();
+        for (let step = 0; step < steps; step += 1) {
+          await ahead(page, 4_000);
+          await Promise.all([legible(page, button), uncovered(page, button)]);
+          for (const text of await page.locator("#messages .says").allTextContents()) carried.add(text);
+        }
+        await inSight(page, [...ACTIONS, ...otters(5), "headline"]);
+      }
+      const missing = ["Could I win?", "Vote for me", "\u2713 My vote", "kelp", "\u2713 kelp"].filter((text) => !carried.has(text));
+      assert.deepEqual(missing, []);
+      await page.context().close();
+    });
+  }
+
+  test("a finger drags an otter and cuts a link", async () => {
+    const page = await visit({ width: 390, height: 664, hasTouch: true, isMobile: true, reducedMotion: "reduce" });
+    await drawn(page);
+    const screen = await page.context().newCDPSession(page);
+    const swipe = async ({ x, y }, right, down) => {
+      for (let step = 0; step <= 6; step += 1) {
+        const touchPoints = [{ x: x + (right * step) / 6, y: y + (down * step) / 6 }];
+        await screen.send("Input.dispatchTouchEvent", { type: step ? "touchMove" : "touchStart", touchPoints });
+      }
+      await screen.send("Input.dispatchTouchEvent", { type: "touchEnd", touchPoints: [] });
+    };
+    const middle = async (id) => {
+      const { x, y, width, height } = await page.locator(`#node-${id} .body`).boundingBox();
+      return { x: x + width / 2, y: y + height / 2 };
+    };
+    const [one, two] = [await middle(1), await middle(2)];
+    await swipe({ x: (one.x + two.x) / 2 + 40, y: (one.y + two.y) / 2 - 80 }, -48, 96);
+    await page.waitForSelector('[data-testid="link-1-2"][data-state="cut"]', { state: "attached" });
+    await swipe(one, 70, 40);
+    await until(() => middle(1), ({ x, y }) => Math.hypot(x - one.x - 70, y - one.y - 40) < 6);
+    await page.context().close();
+  });
+
   test("a phone has its header in one row, and no small print with all panels or the tree", async () => {
     const page = await visit({ width: 390, height: 844 });
     await ahead(page, SECOND);
@@ -152,8 +197,10 @@ export function front({ open, home, browser }) {
 
   test("the ZooKeeper stage draws what the visitor types: a lock, its watch, and a frozen holder", async () => {
     const page = await visit();
+    // A run that has znodes comes along to the other stage.
+    await page.getByTestId("write").click();
+    await ahead(page, 2 * SECOND);
     await page.getByTestId("nav-znodes").click();
-    await ahead(page, SECOND);
     const type = async (line, us = SECOND / 2) => {
       await page.getByTestId("command").fill(line);
       await page.getByTestId("command").press("Enter");

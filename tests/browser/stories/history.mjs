@@ -79,7 +79,7 @@ export function history({ open, settled, home }) {
     assert.equal(await call("never-").getAttribute("data-state"), "unknown");
     assert.equal(await call("once-").getAttribute("data-state"), "ok");
     assert.match(await call("once-").innerText(), /\/jobs\/once-\d{10}/);
-    assert.match(await page.getByTestId("story").innerText(), /Client b retries with the same request number: create -s \/jobs\/once-/);
+    assert.match(await page.getByTestId("story").innerText(), /Client B retries with the same request number: create -s \/jobs\/once-/);
     await page.getByTestId("heal").click();
     await ahead(page, 3 * SECOND);
     await page.getByTestId("tab-znodes").click();
@@ -110,7 +110,7 @@ export function history({ open, settled, home }) {
     assert.deepEqual(await counts(), [3, 3]);
     assert.equal(await shown.count(), 0);
     assert.match(await page.getByTestId("history-writes").innerText(), /writes\s*1$/);
-    assert.match(await page.getByTestId("caller-1").innerText(), /^a\s*2$/);
+    assert.match(await page.getByTestId("caller-1").innerText(), /^A\s*2$/);
     // Dots by kind say how long each took, as the list does.
     const dots = async (kind) => (await page.getByTestId(`dots-history-${kind}`).getAttribute("d")).split("M").length - 1;
     assert.deepEqual([await dots("reads"), await dots("writes"), await dots("failed")], [1, 1, 1]);

@@ -274,6 +274,12 @@ export function keys({ settled }) {
       await press(page, "Escape");
       await page.getByTestId("help-dialog").waitFor({ state: "detached" });
     },
+    async PgDn(page) {
+      await page.evaluate(() => { location.hash = "#/learn/cap/1"; });
+      await page.waitForSelector('[data-screen="letters"]');
+      await press(page, "PageDown");
+      await page.waitForSelector('[data-screen="theorem"]');
+    },
     async Esc(page) {
       await press(page, "2");
       await press(page, "Escape");

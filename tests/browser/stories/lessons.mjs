@@ -2,22 +2,31 @@
 import assert from "node:assert/strict";
 
 import { mainTest, test } from "../support/suite.mjs";
-import { leader, legible, press, until } from "../support/tab.mjs";
+import { leader, legible, press, uncovered } from "../support/tab.mjs";
 
 const DESK = { viewport: { width: 1280, height: 800 }, locale: "en-GB" };
 const PHONE = { viewport: { width: 390, height: 844 }, locale: "en-GB", hasTouch: true };
+/** What a browser leaves of a phone and of a small laptop. */
+const SHORT = [{ ...PHONE, viewport: { width: 390, height: 664 } }, { ...DESK, viewport: { width: 1366, height: 650 } }];
 const WORDS = 30;
 /** More presses than any lesson needs. */
 const PRESSES = 80;
 
 /** Which screen of which step is shown, and how far its task is. */
-const place = (page) => page.getByTestId("lesson-step").evaluate(({ dataset }) => `${dataset.step} ${dataset.screen} ${dataset.state}`);
+const place = (page) => page.evaluate(placeUnless);
 
-/** Presses the lesson's button, and waits for the next text. */
-export async function advance(page) {
+/** The same, unless it is the place `before` or a task that is still running. It runs in the page. */
+function placeUnless(before) {
+  const { step, screen, state } = document.querySelector("[data-testid=lesson-step]").dataset;
+  const now = `${step} ${screen} ${state}`;
+  return (before === undefined || (now !== before && state !== "running")) && now;
+}
+
+/** Presses the lesson's button, and waits for the next text. A presenter's key takes far less time than a click. */
+export async function advance(page, { byKey = false } = {}) {
   const before = await place(page);
-  await page.locator(".cta").click();
-  const after = await until(() => place(page), (now) => now !== before && !now.endsWith("running"), `the screen after ${before}`);
+  await (byKey ? page.keyboard.press("PageDown") : page.locator(".cta").click());
+  const after = await (await page.waitForFunction(placeUnless, before)).jsonValue();
   assert.ok(!after.endsWith("lost"), after);
 }
 
@@ -56,12 +65,12 @@ export function lessons({ open, home, browser }) {
   }
 
   // English needs more room than Korean, so it gets the smaller screen.
-  for (const device of [{ ...DESK, locale: "ko-KR" }, PHONE]) {
-    test(`all lessons are done by their button, in sight and without scrolling, at ${device.viewport.width} px`, async () => {
-      const page = await visit("#/learn", device);
+  for (const device of [{ ...DESK, locale: "ko-KR" }, PHONE, ...SHORT]) {
+    test(`all lessons are done by their button, in sight and without scrolling, at ${device.viewport.width} x ${device.viewport.height}`, async () => {
+      const page = await visit("#/learn", { ...device, reducedMotion: "reduce" });
       await page.getByTestId("lesson-roles").click();
-      // From 1/16 of real time to 8 times real time.
-      for (let faster = 0; faster < 7; faster += 1) await press(page, "]");
+      // From 1/16 of real time to 64 times real time.
+      for (let faster = 0; faster < 10; faster += 1) await press(page, "]");
       for (let lesson = 1; lesson <= 12; lesson += 1) {
         await page.getByTestId("lesson-step").getByText(new RegExp(`^(Lesson ${lesson}|${lesson}강)$`)).waitFor({ state: "attached" });
         for (let presses = 0; ; presses += 1) {
@@ -71,13 +80,13 @@ export function lessons({ open, home, browser }) {
           assert.ok(text.split(/\s+/).length <= WORDS, `${here}: ${text}`);
           assert.doesNotMatch(text, /lesson-|[*`[\]{…]/, here);
           assert.deepEqual(await faults(page), [], here);
-          if (device === PHONE) await legible(page, here);
+          await Promise.all([legible(page, here), uncovered(page, here)]);
           if (await page.getByTestId("print").isVisible()) break;
-          await advance(page);
+          await advance(page, { byKey: presses > 0 });
         }
         await page.locator(".cta").click();
       }
-      // The last lesson leads to the rules, and the list knows that all lessons are done.
+      // The last lesson leads to the list, which knows that all lessons are done.
       await page.getByTestId("rule-forget-vote").waitFor();
       assert.equal(await page.locator('.choice[data-testid^="lesson-"] .done').count(), 12);
       await page.context().close();

@@ -82,23 +82,40 @@ export async function fromHeader(page, name) {
   await page.getByTestId(name).click();
 }
 
-/** The visible texts that are smaller than 13 px on the screen. */
-function smallPrint(page) {
-  return page.evaluate(() => {
+/** The visible texts that are smaller than so many pixels on the screen. */
+function smallPrint(page, least) {
+  return page.evaluate((least) => {
     const [found, texts] = [[], document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT)];
     while (texts.nextNode()) {
       const { data, parentElement: part } = texts.currentNode;
       if (!data.trim() || !part.checkVisibility() || part.closest("title, .sr, .gone")) continue;
       const { a, b } = part.getScreenCTM?.() ?? { a: 1, b: 0 };
       const size = parseFloat(getComputedStyle(part).fontSize) * Math.hypot(a, b);
-      if (size < 12.9) found.push(`${data}: ${size.toFixed(1)} px`);
+      if (size < least) found.push(`${data}: ${size.toFixed(1)} px`);
     }
     return found;
-  });
+  }, least);
 }
 
-/** Waits until no visible text is smaller than 13 px. The stage adapts to its room a frame after that has changed. */
-export const legible = (page, where) => until(() => smallPrint(page), (found) => found.length === 0, `legible text in ${where}`);
+/** Waits until no text is below 13 px on a tall phone, or 11 px elsewhere. The stage adapts to its room a frame later. */
+export function legible(page, where) {
+  const { width, height } = page.viewportSize();
+  const least = width <= 860 && height > 700 ? 12.9 : 11;
+  return until(() => smallPrint(page, least), (found) => found.length === 0, `legible text in ${where}`);
+}
+
+/** Waits until no message lies on a text of the stage, as the browser has laid both out. */
+export function uncovered(page, where) {
+  const covered = () => {
+    const boxes = (selector) => [...document.querySelectorAll(selector)].map((it) => [it, it.getBoundingClientRect()]);
+    // A text's box has some air around its letters.
+    const meet = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 2 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 3;
+    const messages = boxes("#messages .msg path");
+    const isCovered = ([text, box]) => messages.some(([path, it]) => path.parentNode !== text.parentNode && meet(it, box));
+    return boxes("#stage text").filter(isCovered).map(([text]) => text.textContent);
+  };
+  return until(() => page.evaluate(covered), (found) => found.length === 0, `uncovered labels in ${where}`);
+}
 
 /** Has time run at this power of two of real time, whatever happens. */
 export async function quick(page, speed = 1) {

@@ -8,6 +8,7 @@ use otterkeeper_sim::scenario::write as tell;
 use otterkeeper_sim::scenario::{self, Lesson};
 use otterkeeper_sim::sim::{SimConfig, Workload};
 
+use crate::boards;
 use crate::screens::{self, Screen};
 
 /// The lessons in the order in which they are taught, followed by those about planted bugs.
@@ -53,9 +54,17 @@ pub fn plain(nodes: u8) -> SimConfig {
 
 /// All lessons, those about planted bugs last.
 pub fn lessons() -> Vec<Rc<Lesson>> {
-    // A test makes sure that every lesson can be parsed.
-    let read = SOURCES.iter().filter_map(|text| Lesson::parse(text).ok());
-    read.map(Rc::new).collect()
+    thread_local! {
+        // A test makes sure that every lesson can be parsed.
+        static LESSONS: Vec<Rc<Lesson>> =
+            SOURCES.iter().filter_map(|text| Lesson::parse(text).ok()).map(Rc::new).collect();
+    }
+    LESSONS.with(Vec::clone)
+}
+
+/// Whether the clients of the cluster with this name write to the storage behind a lock.
+pub(crate) fn has_storage(name: &str) -> bool {
+    matches!(name, "lock" | "scene-lock" | "challenge-two-holders")
 }
 
 /// The screens of each step of a lesson.
@@ -110,7 +119,12 @@ pub fn named(name: &str) -> Option<(SimConfig, u64)> {
             .filter(|(config, _)| is_sane(config));
     }
     let (lesson, scene) = name.split_once('.').unwrap_or((name, "0"));
-    let lesson = lessons().into_iter().find(|one| one.name == lesson)?;
+    let lessons = lessons();
+    let taught = lessons
+        .iter()
+        .find(|one| one.name == lesson)
+        .map(Rc::as_ref);
+    let lesson = taught.or_else(|| Some(&boards::all().find(|it| it.key() == lesson)?.lesson))?;
     let scene = lesson.scenes.get(scene.parse::<usize>().ok()?)?;
     let words: Vec<&str> = scene.nodes.split_whitespace().collect();
     scenario::set_up(&words).ok()

@@ -239,8 +239,25 @@ pub fn otter_value(label: &str) -> Option<&str> {
     verbs.find_map(|verb| label.strip_prefix(verb))
 }
 
+/// The value that an entry writes to the otters' znode.
+pub fn written(entry: &Entry) -> Option<String> {
+    otter_value(&label(entry)).map(str::to_owned)
+}
+
+/// Whether a label is that of a client's write. Creating the otters' znode without a value only
+/// prepares for one.
+pub fn is_write(label: &str) -> bool {
+    let verb = label.split(' ').next();
+    matches!(verb, Some("create" | "set" | "delete" | "multi" | "setAcl"))
+        && label != "create /otter"
+}
+
 /// A description that fits into a box of the log table: `+/app`, `/app=1`, `-/app`.
+/// A write to the otters' znode is its value alone.
 pub fn short(label: &str) -> String {
+    if let Some(value) = otter_value(label) {
+        return value.to_owned();
+    }
     let words: Vec<&str> = label.split(' ').collect();
     match words[..] {
         ["create", ref rest @ ..] => {
@@ -418,7 +435,7 @@ fn replied(request: Option<&Request>, reply: &Reply) -> Vec<Body> {
     }
 }
 
-fn path_of(request: &Request) -> Option<String> {
+pub(crate) fn path_of(request: &Request) -> Option<String> {
     match request {
         Request::Write(op) => Some(op.path().to_owned()),
         Request::Read(read) | Request::Latest(read) => Some(read.path.clone()),
@@ -474,7 +491,7 @@ fn typed_op(op: &Op) -> String {
     }
 }
 
-fn command_label(command: &Command) -> String {
+pub(crate) fn command_label(command: &Command) -> String {
     match command {
         Command::Init { .. } => "init".to_owned(),
         Command::Open { .. } => "open session".to_owned(),

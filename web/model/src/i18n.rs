@@ -220,7 +220,17 @@ mod tests {
         }
         // The keys of lessons are formed from the names of lessons and screens.
         let lessons = crate::clusters::lessons();
-        let of_lessons: Vec<String> = lessons.iter().flat_map(|lesson| texts_of(lesson)).collect();
+        let mut of_lessons: Vec<String> =
+            lessons.iter().flat_map(|lesson| texts_of(lesson)).collect();
+        for board in crate::boards::all() {
+            let parts = ["", "-goal", "-hint", "-why"].map(|part| format!("{}{part}", board.key()));
+            of_lessons.extend(parts.into_iter().take(if board.solution.is_empty() {
+                2
+            } else {
+                4
+            }));
+            of_lessons.extend(board.buttons.iter().map(crate::boards::Button::key));
+        }
         for key in &of_lessons {
             assert!(english.contains(key.as_str()), "no text for {key:?}");
             used.insert(key.as_str());

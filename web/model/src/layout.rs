@@ -2,6 +2,8 @@
 //! stage, and a unit is a pixel at the sizes that the page is designed for.
 
 pub mod geometry;
+pub mod space;
+pub mod text;
 pub mod tree;
 
 use core::f64::consts::TAU;
@@ -12,6 +14,8 @@ use self::geometry::{Point, at, between, overlap};
 
 /// The room that an otter needs, with its crown and its tag.
 const CELL: Point = at(126.0, 142.0);
+/// The distance between rows of otters, at which a crown stays clear of the name above it.
+const ROW: f64 = 156.0;
 /// How far an island reaches above and below the middle of an otter.
 const ABOVE: f64 = 90.0;
 const BELOW: f64 = 76.0;
@@ -297,7 +301,7 @@ fn island(nodes: &[NodeId], aspect: Aspect, is_split: bool) -> (Island, Vec<Poin
         ),
         _ => {
             let x = aspect.pick([250.0, 190.0, 128.0, 128.0]);
-            circle(count, at(x, aspect.pick([104.0, 104.0, 118.0, 118.0])))
+            circle(count, at(x, aspect.pick([104.0, 104.0, 138.0, 118.0])))
         }
     };
     let corner = |pick: fn(f64, f64) -> f64| {
@@ -325,7 +329,7 @@ fn rows(count: usize, rows: usize, width: f64) -> Vec<Point> {
     let row = |row: usize| {
         let length = (count + row) / rows;
         let x = move |place: usize| (place as f64 + 0.5) * width / length as f64;
-        (0..length).map(move |place| at(x(place), row as f64 * CELL.y))
+        (0..length).map(move |place| at(x(place), row as f64 * ROW))
     };
     (0..rows).flat_map(row).collect()
 }

@@ -3,6 +3,7 @@
 //!
 //! Only the page uses this package, and its interface can change with any release.
 
+pub mod boards;
 pub mod clusters;
 pub mod command;
 pub mod derived;

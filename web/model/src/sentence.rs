@@ -105,16 +105,34 @@ pub fn sentence(words: &Words, event: &Event) -> String {
     }
 }
 
-/// The name of a client: a letter, as long as there are letters.
+/// The name of a client: a capital letter, as long as there are letters.
 pub fn client_name(client: ClientId) -> String {
+    let hook = client_hook(client);
+    if hook.len() == 1 {
+        hook.to_ascii_uppercase()
+    } else {
+        hook
+    }
+}
+
+/// The name of a client in test ids. The page's own clients have small letters there, and those
+/// that scripts call `a` to `z` have capitals.
+pub fn client_hook(client: ClientId) -> String {
     match client.0 {
         id @ 1..=26 => char::from(b'a' + (id - 1) as u8).to_string(),
-        // Scripts call these clients `a` to `z`. They have capital letters, because the page's own clients
-        // have small ones.
         id @ 97..=122 => char::from(b'A' + (id - 97) as u8).to_string(),
         id @ WORKLOAD.. => format!("w{}", id - WORKLOAD + 1),
         id => format!("c{id}"),
     }
+}
+
+/// Recipes store `client` and a number as the name of a client. The page shows its letter instead.
+pub fn stored_name(data: &str) -> String {
+    let id = data
+        .trim_matches('"')
+        .strip_prefix("client ")
+        .and_then(|id| id.parse().ok());
+    id.map_or_else(|| data.to_owned(), |id| client_name(ClientId(id)))
 }
 
 /// The short name of a guarantee.

@@ -330,6 +330,7 @@ mod tests {
         let plain = shared.fragment();
         let name = "what if? 50% & \u{c655}#";
         shared.view_state = ViewState {
+            is_tree: true,
             tab: Some(Tab::Clients),
             selection: Some(Selection::Link(NodeId(2), NodeId(4))),
             at: Some(NodeId(3)),

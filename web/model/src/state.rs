@@ -2,6 +2,8 @@
 //! markup: components draw the model and send it actions.
 
 mod action;
+mod board;
+mod claims;
 mod clients;
 mod dev;
 mod intervene;
@@ -10,10 +12,13 @@ mod lesson;
 mod observed;
 mod origin;
 mod playback;
+mod sandbox;
 #[cfg(test)]
 mod tests;
 mod timeline;
 mod ui;
+#[cfg(test)]
+mod visitor;
 
 use core::cell::RefCell;
 
@@ -23,25 +28,34 @@ use otterkeeper_sim::scenario::Record;
 use otterkeeper_sim::sim::{Breach, Guarantee, Sim};
 
 pub use self::action::{
-    Action, Client, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui, Work,
+    Action, Client, Game, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui, Work,
 };
+pub use self::board::Choice;
+pub use self::board::attempt::{Attempt, SOLUTION};
+pub use self::claims::calls::CallReport;
+pub use self::claims::cards::{News, Storage};
+pub use self::claims::copies::Copies;
+pub use self::claims::headline::Move;
+pub use self::claims::islands::IslandLabel;
+pub use self::claims::log_table::{Cell, Fate, LogRow};
+pub use self::claims::messages::{Parcel, Ways};
+pub use self::claims::threads::{Thread, Tie};
 use self::clients::console::Console;
-pub use self::clients::copies::Copies;
 pub use self::clients::gone::GoneClient;
 pub use self::clients::guests::{Guest, Outcome};
 pub use self::clients::judge::Judged;
+pub(crate) use self::clients::writes::OTTER;
 pub use self::dev::{Demo, Dev};
 pub use self::intervene::delays;
 pub use self::job::{Job, Jobs};
 use self::lesson::Course;
-pub use self::lesson::{CLIENT_NAMES, LessonProgress, NODE_NAMES, Phase};
-use self::observed::deleted::Deleted;
-use self::observed::log_mirror::LogMirror;
-pub use self::observed::log_mirror::LostEntry;
+pub use self::lesson::{LessonProgress, Phase, transcript};
+use self::observed::chronicle::Chronicled;
+pub use self::observed::chronicle::{Chronicle, Deed, Election};
+use self::observed::deleted::EarlierTree;
+use self::observed::logs::LogFacts;
 use self::observed::majority;
 pub use self::observed::majority::{is_up, together, votes};
-use self::observed::news::Chronicled;
-pub use self::observed::news::{Chronicle, Deed, Election, Move};
 use self::origin::Origin;
 use self::playback::Playback;
 pub use self::playback::bookmark::Bookmark;
@@ -59,6 +73,7 @@ use self::ui::diagram::DiagramState;
 pub use self::ui::panels::{HeldTree, Panels};
 use self::ui::select::Focus;
 use self::ui::stage::StageState;
+pub use self::ui::stage::{Room, SMALL_TEXT};
 use crate::i18n::{Lang, Words};
 use crate::layout::Moved;
 use crate::live::Live;
@@ -120,10 +135,10 @@ pub struct Model {
     pub course: Course,
     pub console: Console,
     pub origin: Origin,
-    pub mirror: LogMirror,
+    logs: LogFacts,
     pub undo: UndoHistory,
     chronicled: RefCell<Chronicled>,
-    deleted: Deleted,
+    earlier: EarlierTree,
     pub jobs: Jobs,
     pub comparison: Comparison,
     /// The shared run that is being executed.
@@ -157,10 +172,10 @@ impl Model {
             course: Course::default(),
             console: Console::default(),
             origin: Origin::first(nodes, seed),
-            mirror: LogMirror::default(),
+            logs: LogFacts::default(),
             undo: UndoHistory::default(),
             chronicled: RefCell::default(),
-            deleted: Deleted::default(),
+            earlier: EarlierTree::default(),
             jobs: Jobs::default(),
             comparison: Comparison::default(),
             replay: None,
@@ -177,16 +192,6 @@ impl Model {
         model.panels.renew();
         model.run_to_first_election();
         model
-    }
-
-    /// Goes back to the sandbox that every visit begins with.
-    pub fn return_to_first_run(&mut self) {
-        self.update_lesson(Learn::Leave);
-        if !self.origin.is_first_run || !self.run.interventions().is_empty() {
-            self.reset(Run::new(self.origin.first_run.0, self.origin.first_run.1));
-            self.run_to_first_election();
-            self.origin.is_first_run = true;
-        }
     }
 
     fn sim(&self) -> &Sim {
@@ -215,6 +220,11 @@ impl Model {
     /// Whether the page shows real nodes, in any of its places.
     pub fn is_real(&self) -> bool {
         self.shows_live() || self.shown_dev().is_some()
+    }
+
+    /// Whether the page shows the simulator, and neither real nodes nor a recording of them.
+    pub fn is_simulated(&self) -> bool {
+        !self.is_real() && self.recorded.is_none()
     }
 
     /// The digest of the cluster's whole state.
@@ -247,9 +257,8 @@ impl Model {
             return;
         }
         self.work(ms);
-        if self.playback.playing {
+        if self.playback.playing && !self.course.shows_list() && self.ui.sheet.is_none() {
             self.play(ms);
-            self.deleted.age(ms);
             self.after_change();
         }
         self.judge_when_due(ms);
@@ -257,7 +266,7 @@ impl Model {
 
     fn play(&mut self, ms: f64) {
         let us = ms.clamp(0.0, 100.0) * 1_000.0;
-        if self.playback.auto_speed || self.course.lesson.is_some() {
+        if self.playback.auto_speed || self.course.learning {
             self.play_events(us);
         } else {
             let target = self.playback.after(self.run.now(), us);
@@ -269,19 +278,24 @@ impl Model {
     /// waits. `left` is the wall time in microseconds.
     fn play_events(&mut self, mut left: f64) {
         for _ in 0..FRAME_EVENTS {
+            let done = self.run.interventions().len();
             let is_directed = self.direct();
-            if !self.playback.playing || 0.0 >= left {
+            if !self.playback.playing || left <= 0.0 {
                 break;
             }
             if is_directed && self.is_reached(&[]) {
                 continue;
             }
+            if self.run.interventions().len() > done {
+                self.follow_events(0.0);
+            }
             let from = self.run.now();
+            // A wait ends at its very time, so that the run does not depend on the frame rate.
             let target = self.playback.after(from, left);
-            let start = self.run.start();
-            let next = self.run.next_event();
-            if next.is_none_or(|next| start + target < next) {
+            let target = self.course.deadline().map_or(target, |end| end.min(target));
+            if !self.run.has_event_by(target) {
                 self.run.advance(target, 1);
+                self.judge_attempt();
                 self.follow_events(left);
                 break;
             }
@@ -289,6 +303,7 @@ impl Model {
             self.run.step();
             let took = (self.run.now().0 - from.0) as f64 / f64::from(self.playback.speed).exp2();
             left -= took;
+            self.judge_attempt();
             self.follow_events(took);
             let new = self.run.journal_from(known).to_vec();
             if is_directed {
@@ -311,11 +326,10 @@ impl Model {
         }
         let is_deed = matches!(
             action,
-            Action::Intervene(_) | Action::Client(Client::Write(_) | Client::Command(_))
+            Action::Intervene(_)
+                | Action::Client(Client::Write(_) | Client::Command(_))
+                | Action::Game(Game::Press(_))
         );
-        if matches!(action, Action::Learn(_)) {
-            self.deleted = Deleted::default();
-        }
         let done = self.run.interventions().len();
         if !matches!(action, Action::Ui(_)) && core::mem::take(&mut self.playback.is_held) {
             // The page stopped time by itself, so it also lets it go on.
@@ -324,17 +338,23 @@ impl Model {
         match action {
             Action::Ui(action) => self.update_ui(action),
             action if self.shown_dev().is_some() => self.order(action),
+            Action::Learn(action) => self.update_lesson(action),
+            Action::Game(action) => self.update_game(action),
+            action if self.course.attempt.is_some() => self.referee(action),
             Action::Lanes(action) => self.update_lanes(action),
             Action::Panel(action) => self.update_panel(action),
             Action::Travel(action) => self.update_travel(action),
             Action::Timeline(action) => self.update_timeline(action),
             Action::Intervene(action) => self.intervene(action),
             Action::Client(action) => self.update_client(action),
-            Action::Learn(action) => self.update_lesson(action),
             Action::Work(action) => self.update_job(action),
         }
         if let Some(press @ [_, _, ..]) = self.run.interventions().get(done..).filter(|_| is_deed) {
             self.undo.presses.push(press.to_vec());
+        }
+        if is_deed && self.is_simulated() {
+            // Otherwise the first message would fly at the speed of an idle cluster.
+            self.follow_events(0.0);
         }
         self.after_change();
     }
@@ -354,6 +374,11 @@ impl Model {
             Ui::Menu(node) => {
                 self.select(node.map(Selection::Node).or(self.focus.selection));
                 self.focus.menu = node;
+            }
+            Ui::ClientMenu(client) => {
+                self.update_client(Client::Select(client));
+                self.focus.set(None);
+                self.focus.client_menu = Some(client);
             }
             Ui::TogglePromises => self.ui.promises = !self.ui.promises,
             Ui::SelectAlso(node) => self.select_also(node),
@@ -387,8 +412,8 @@ impl Model {
 
     /// Brings all that follows from the run up to its present moment.
     fn after_change(&mut self) {
-        self.mirror.update(&self.run);
-        self.note_deleted();
+        self.logs.update(&self.run, self.sliders.2 > 0);
+        self.recall_tree();
         self.update_ghost();
         self.recall_message();
         self.check_lesson();
@@ -416,15 +441,19 @@ impl Model {
 
     /// Whether the stage shows the tree and its clients, and not the raft.
     pub fn shows_tree(&self) -> bool {
-        let is_simulated = !self.is_real() && self.recorded.is_none();
-        is_simulated
-            && self
-                .course
-                .lesson
-                .as_ref()
-                .map_or(self.stage.is_tree, |progress| {
-                    progress.lesson.look.as_deref() == Some("clients")
-                })
+        let is_tree = if self.course.learning {
+            self.look() == Some("clients")
+        } else {
+            self.stage.is_tree
+        };
+        is_tree && self.is_simulated()
+    }
+
+    /// What the lesson or the challenge under way wants to be in sight.
+    pub fn look(&self) -> Option<&str> {
+        let lesson = self.course.lesson.as_ref().map(|it| &*it.lesson);
+        let challenge = self.course.attempt.as_ref().map(|it| &it.board.lesson);
+        lesson.or(challenge)?.look.as_deref()
     }
 
     /// The running leader of the highest term.
@@ -439,18 +468,19 @@ impl Model {
         self.playback.reset();
         self.console.reset();
         self.focus.set(None);
-        self.mirror.clear();
+        self.logs = LogFacts::default();
         self.panels.renew();
         self.bookmarks.clear();
         self.undo = UndoHistory::default();
         self.jobs = Jobs::default();
         self.comparison = Comparison::default();
         self.chronicled = RefCell::default();
-        self.deleted = Deleted::default();
+        self.earlier = EarlierTree::default();
         self.judged = Judged::default();
         self.sliders = (0, 15, 0);
         self.stage.moved = Moved::default();
-        self.course.lesson = None;
+        self.leave_course();
+        self.ui.log_back = 0;
         self.diagram.left_edge = None;
         self.ui.notice = None;
         (self.replay, self.recorded) = (None, None);

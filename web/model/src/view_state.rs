@@ -94,6 +94,8 @@ pub struct ViewState {
     pub client: Option<ClientId>,
     /// Whether the space-time diagram is open.
     pub diagram: Option<bool>,
+    /// Whether the stage shows the tree, and not the raft.
+    pub is_tree: bool,
     /// The visitor's name for the branch.
     pub branch: Option<String>,
 }

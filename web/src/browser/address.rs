@@ -1,7 +1,8 @@
 //! The addresses of runs, lessons and steps, and the notes that they carry.
 
 use js_sys::{decode_uri_component, encode_uri_component};
-use otterkeeper_web_model::state::Model;
+use otterkeeper_web_model::boards;
+use otterkeeper_web_model::state::{Model, SOLUTION};
 
 /// The limit of characters in a link that is handed out. Many places cut longer links off.
 pub(crate) const LINK: usize = 6_000;
@@ -35,15 +36,29 @@ pub(crate) fn place(model: &Model) -> String {
     if model.shown_dev().is_some() {
         return REAL.to_owned();
     }
+    if let Some(attempt) = &model.course.attempt {
+        let challenge = format!("#/challenge/{}", attempt.board.name());
+        return match &attempt.moves[..] {
+            _ if attempt.is_solution => format!("{challenge}/{SOLUTION}"),
+            [] => challenge,
+            moves => format!("{challenge}?moves={}", moves.join(".")),
+        };
+    }
+    if let Some(scene) = model
+        .scene()
+        .filter(|_| model.shows_tree() && !model.is_touched())
+    {
+        // Rewriting the address that opened the scene would trap the browser's Back button.
+        let is_first = boards::scenes().take(1).any(|it| it.key() == scene.key());
+        let name = format!("{TREE}/{}", scene.name());
+        return if is_first && head(&fragment()) != name {
+            TREE.to_owned()
+        } else {
+            name
+        };
+    }
     match &model.course.lesson {
-        Some(progress) => {
-            let kind = if progress.lesson.rule {
-                "rule"
-            } else {
-                "learn"
-            };
-            format!("#/{kind}/{}/{}", progress.lesson.name, progress.step + 1)
-        }
+        Some(progress) => progress.address(),
         None if model.course.learning && model.course.rules_first => "#/rule".to_owned(),
         None if model.course.learning => "#/learn".to_owned(),
         // A recording is in a file, and no address leads there.
@@ -79,6 +94,11 @@ pub(crate) fn head(place: &str) -> String {
             query.split('&').filter(named).collect()
         }
     }
+}
+
+/// Whether the address of an embedded lesson asks for its text, before or after the query.
+pub(crate) fn wants_text(place: &str) -> bool {
+    place.split('?').any(|part| part.ends_with("/text"))
 }
 
 /// The note of an address, and the address with a note.

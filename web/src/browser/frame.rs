@@ -6,14 +6,12 @@ use std::rc::Rc;
 
 use litemap::LiteMap;
 use otterkeeper_sim::base::time::{Span, Time};
-use otterkeeper_sim::request::Request;
-use otterkeeper_sim::sim::{Cargo, End, FlightId, SimEventKind};
+use otterkeeper_sim::sim::{End, Flight, FlightId, SimEventKind};
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::layout::Aspect;
 use otterkeeper_web_model::layout::geometry::{Point, at, between};
-use otterkeeper_web_model::message::shape;
 use otterkeeper_web_model::sentence;
-use otterkeeper_web_model::state::{Model, Ui, is_heartbeat, is_up};
+use otterkeeper_web_model::state::{Model, Parcel, Room, SMALL_TEXT, Ui, is_up};
 use otterkeeper_web_model::view_state::Selection;
 use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
@@ -24,15 +22,12 @@ use crate::browser::dom::{document, element};
 use crate::model_handle::{ModelHandle, Part, Turns};
 
 const SVG: &str = "http://www.w3.org/2000/svg";
-/// The limit of messages that are drawn one by one. Beyond it, messages of one link and kind are drawn as
-/// one.
-const DRAWN: usize = 80;
 /// How long a lost message leaves a mark, in ms of wall time.
 const BURST_MS: f64 = 2_000.0;
-/// The lowest speed that counts as fast, as a power of two of real time.
-const FAST: i32 = -1;
-/// The lowest load that counts as fast, in operations per second of wall time.
-const BUSY: f64 = 6.0;
+/// The height up to which a window counts as short, as in the style sheet, and the smallest text
+/// where room is scarce. Rounding must not take that below 11 px.
+const SHORT: f64 = 700.0;
+const TINY_TEXT: f64 = 11.1;
 
 /// The closure that the browser calls for each frame.
 type Next = Rc<RefCell<Option<Closure<dyn FnMut(f64)>>>>;
@@ -62,15 +57,9 @@ pub(crate) fn start(handle: ModelHandle, draw: Callback<Part>) {
     request(&next);
 }
 
-/// Whether the run is too fast to follow single values.
-pub(crate) fn is_fast(model: &Model) -> bool {
-    FAST <= model.playback.speed
-        || BUSY <= f64::from(model.sliders.2) * f64::from(model.playback.speed).exp2()
-}
-
 /// The parts that are drawn rarely. In a fast run their values change with each drawing, and they cost most.
 fn rare(model: &Model) -> &'static [Part] {
-    match is_fast(model) {
+    match model.is_fast() {
         true => &[Part::Logs, Part::Right],
         false => &[],
     }
@@ -90,59 +79,18 @@ fn measure(handle: &ModelHandle) {
     };
     let is_narrow = handle.read().ui.narrow;
     let aspect = Aspect::of(frame.x, frame.y);
-    let room = is_narrow.then(|| size("stage")).flatten();
+    let is_tall_phone = is_narrow && size("app").is_some_and(|window| window.y > SHORT);
+    let least_text = if is_tall_phone { SMALL_TEXT } else { TINY_TEXT };
+    let room = size("stage").map(|size| Room {
+        size,
+        is_narrow,
+        least_text,
+    });
     if (aspect, room) != (handle.read().stage.aspect, handle.read().stage.room) {
         handle.write().stage.aspect = aspect;
         handle.write().stage.room = room;
         handle.act(Ui::Refresh);
     }
-}
-
-/// Gives the two ends of a message's way on the stage, unless the stage does not show it.
-type Ways = Box<dyn Fn(End, End, &Cargo) -> Option<(Point, Point)>>;
-
-fn ways(model: &Model) -> Ways {
-    if model.shows_tree() {
-        let (layout, guests) = model.tree_layout();
-        return Box::new(move |from, to, cargo| {
-            let card = |id| Some(layout.cards[guests.iter().position(|it| it.id == id)?]);
-            match (from, to, cargo) {
-                (_, End::Client(id), Cargo::Watch { event, .. }) => {
-                    Some((layout.znode(&event.path), card(id)?))
-                }
-                (
-                    End::Client(id),
-                    _,
-                    Cargo::Request {
-                        request: Request::Write(op),
-                        ..
-                    },
-                ) => Some((card(id)?, layout.znode(op.path()))),
-                _ => None,
-            }
-        });
-    }
-    let layout = model.layout();
-    let seated = model.seating(&layout).seated;
-    Box::new(move |from, to, _| {
-        let thread = |client, node| {
-            let (_, seat, has_card) = seated.iter().find(|(it, ..)| it.id == client)?;
-            let (node, edge) = (
-                layout.node(node),
-                layout.aspect.pick([100.0, 0.0, 20.0, 20.0]),
-            );
-            Some((
-                seat.towards(node, f64::from(*has_card) * edge),
-                node.towards(*seat, 50.0),
-            ))
-        };
-        match (from, to) {
-            (End::Node(from), End::Node(to)) => Some(layout.link(from, to)),
-            (End::Client(client), End::Node(node)) => thread(client, node),
-            (End::Node(node), End::Client(client)) => thread(client, node).map(|(a, b)| (b, a)),
-            (End::Client(_), End::Client(_)) => None,
-        }
-    })
 }
 
 #[derive(Default)]
@@ -161,7 +109,8 @@ struct Slot {
     path: Element,
     text: Element,
     class: String,
-    shape: shape::Shape,
+    /// The outline and the text that the elements have.
+    look: (String, String),
     seen: u64,
 }
 
@@ -181,17 +130,31 @@ impl Painter {
             return;
         }
         self.painted = picture;
-        let way = ways(model);
-        self.messages(model, &way);
+        if !model.playback.playing {
+            // Marks of earlier moments would lie on the labels of this one.
+            self.fade(f64::INFINITY);
+        }
+        self.messages(model);
+        let way = (!lost.is_empty()).then(|| model.ways());
         for event in lost {
             if let SimEventKind::Lost {
+                flight: id,
                 from,
                 to,
+                sent,
                 at_per_mille,
-                ref cargo,
+                cargo,
                 ..
             } = event.what
-                && let Some((a, b)) = way(from, to, cargo)
+                && let Some(way) = &way
+                && let Some((a, b)) = way(&Flight {
+                    id,
+                    from,
+                    to,
+                    sent,
+                    arrives: event.time,
+                    cargo,
+                })
             {
                 // On a cut link the simulator drops a message at its sender, and the stage has it sink at the link's end.
                 let part = match (from, to) {
@@ -205,55 +168,26 @@ impl Painter {
         self.clock(model);
     }
 
-    fn messages(&mut self, model: &Model, way: &Ways) {
+    fn messages(&mut self, model: &Model) {
         let Some(layer) = self.layer.clone() else {
             return;
         };
         let cluster = model.cluster();
-        let now = cluster.now();
-        let turn = model.version.wrapping_mul(31).wrapping_add(now.0);
-        let crowded = cluster.flights().count() > DRAWN;
-        let mut bundles: LiteMap<(End, End, &'static str), usize> = LiteMap::new();
-        if crowded {
-            for flight in cluster.flights() {
-                *bundles
-                    .entry((flight.from, flight.to, shape::of(&flight.cargo).class))
-                    .or_default() += 1;
-            }
-        }
-        for flight in cluster.flights() {
-            if model.ui.heartbeats_hidden && is_heartbeat(&flight.cargo) {
-                continue;
-            }
-            let Some((a, b)) = way(flight.from, flight.to, &flight.cargo) else {
-                continue;
-            };
-            let mut shape = shape::of(&flight.cargo);
-            if crowded {
-                // The first message stands for all of one link and kind.
-                match bundles.remove(&(flight.from, flight.to, shape.class)) {
-                    None => continue,
-                    Some(1) => {}
-                    Some(many) => shape.mark = many.to_string(),
-                }
-            }
-            let span = flight.arrives.since(flight.sent).0.max(1);
-            let part = (now.since(flight.sent).0 as f64 / span as f64).min(1.0);
-            let at = between(a, b, part);
-            let free = &mut self.free;
+        let turn = model.version.wrapping_mul(31).wrapping_add(cluster.now().0);
+        for parcel in model.parcels() {
+            let (id, free) = (parcel.id, &mut self.free);
             let slot = self
                 .shown
-                .entry(flight.id)
+                .entry(id)
                 .or_insert_with(|| free.pop().unwrap_or_else(|| Slot::new(&layer)));
-            let selected = model.focus.selection == Some(Selection::Message(flight.id));
-            if slot.seen == 0 {
-                let label = sentence::flight(&model.words, flight);
-                slot.name(flight.id, &label);
+            if let Some(flight) = cluster.flight(id).filter(|_| slot.seen == 0) {
+                slot.name(id, &sentence::flight(&model.words, flight));
             }
-            slot.show(shape, selected, turn);
-            let _ = slot
-                .group
-                .set_attribute("transform", &format!("translate({:.1} {:.1})", at.x, at.y));
+            slot.show(
+                parcel,
+                model.focus.selection == Some(Selection::Message(id)),
+                turn,
+            );
         }
         let gone: Vec<FlightId> = self
             .shown
@@ -338,7 +272,7 @@ impl Slot {
             path,
             text,
             class: String::new(),
-            shape: shape::Shape::default(),
+            look: Default::default(),
             seen: 0,
         }
     }
@@ -348,17 +282,21 @@ impl Slot {
         let _ = self.group.set_attribute("aria-label", label);
     }
 
-    fn show(&mut self, shape: shape::Shape, selected: bool, turn: u64) {
-        let class = format!("msg {}{}", shape.class, if selected { " sel" } else { "" });
+    fn show(&mut self, parcel: Parcel, selected: bool, turn: u64) {
+        let class = format!("msg {}{}", parcel.class, if selected { " sel" } else { "" });
         if self.class != class {
             let _ = self.group.set_attribute("class", &class);
             self.class = class;
         }
-        if self.shape != shape {
-            let _ = self.path.set_attribute("d", shape.path);
-            self.text.set_text_content(Some(&shape.mark));
-            self.shape = shape;
+        let look = (parcel.outline, parcel.text);
+        if self.look != look {
+            let _ = self.path.set_attribute("d", &look.0);
+            self.text.set_text_content(Some(&look.1));
+            self.look = look;
         }
+        let _ = self
+            .group
+            .set_attribute("transform", &parcel.spot.translate());
         self.seen = turn;
     }
 

@@ -24,6 +24,10 @@ extern "C" {
     pub(crate) fn connect(heard: &JsValue) -> Function;
     /// Writes to the clipboard, and calls back with whether the browser allowed it.
     pub(crate) fn copy(text: &str, done: &JsValue);
+    /// Begins to write to the clipboard. The function that it gives takes the arguments of `copy`
+    /// later, and without any it cancels the write.
+    #[wasm_bindgen(js_name = reserveClipboard)]
+    pub(crate) fn reserve_clipboard() -> Function;
 }
 
 /// A JavaScript function for a callback that runs once.

@@ -4,14 +4,15 @@ use core::cell::RefCell;
 use std::rc::Rc;
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_web_model::state::{Action, Client, Intervene, Lanes, Model, Travel, Ui};
+use otterkeeper_web_model::state::{Action, Client, Intervene, Lanes, Learn, Model, Travel, Ui};
 use otterkeeper_web_model::view_state::{Selection, Tab};
-use wasm_bindgen::JsCast;
+use wasm_bindgen::{JsCast, JsValue};
 use web_sys::{Element, Event, HtmlElement, KeyboardEvent};
 
 use crate::browser::dom::{self, focus, focus_later};
 use crate::browser::share;
 use crate::model_handle::ModelHandle;
+use crate::view::lesson::MAIN_BUTTON;
 
 /// The button that was clicked last, unless a key was pressed since.
 type Clicked = Rc<RefCell<Option<Element>>>;
@@ -48,8 +49,18 @@ fn pressed(handle: &ModelHandle, event: &KeyboardEvent, clicked: Option<Element>
         }
     }
     // The keys act on the playground.
-    if event.meta_key() || event.alt_key() || handle.read().shows_live() {
+    if event.meta_key() || event.alt_key() || !has_stage(&handle.read()) {
         return;
+    }
+    // These are the keys that a presenter's remote sends.
+    if let Some(button) =
+        dom::element(MAIN_BUTTON).filter(|_| key.starts_with("Page") && !event.ctrl_key())
+    {
+        event.prevent_default();
+        if key == "PageUp" {
+            return handle.act(Learn::Back);
+        }
+        return dom::call(&button, "click", &JsValue::UNDEFINED);
     }
     let on_button = matches!(name.as_str(), "button" | "a");
     let action = match (event.ctrl_key(), key.as_str()) {
@@ -66,6 +77,11 @@ fn pressed(handle: &ModelHandle, event: &KeyboardEvent, clicked: Option<Element>
     if moved && let Some(id) = handle.read().focus.target() {
         focus(&format!("node-{id}"));
     }
+}
+
+fn has_stage(model: &Model) -> bool {
+    let shows_text = model.course.shows_list() && !model.is_real() || model.ui.sheet.is_some();
+    !model.shows_live() && !shows_text
 }
 
 fn blur(field: &Element) {
@@ -144,7 +160,7 @@ fn escape(model: &Model) -> Option<Ui> {
     Some(match model {
         _ if model.ui.export_menu => Ui::ExportMenu(false),
         _ if model.ui.help => Ui::Help(false),
-        _ if model.focus.menu.is_some() => Ui::Menu(None),
+        _ if model.focus.menu.is_some() || model.focus.client_menu.is_some() => Ui::Menu(None),
         _ if model.stage.scissors => Ui::ToggleScissors,
         _ if model.ui.notice.is_some() => Ui::CloseNotice,
         _ => Ui::Select(None),

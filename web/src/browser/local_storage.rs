@@ -3,10 +3,10 @@
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::live::Live;
 use otterkeeper_web_model::state::Model;
-use wasm_bindgen::JsValue;
 use web_sys::Storage;
 
 use crate::browser::address::{LINK, fragment, head, place, with_note};
+use crate::browser::history;
 use crate::model_handle::ModelHandle;
 
 /// How many runs are kept.
@@ -105,7 +105,7 @@ pub(crate) fn keep(handle: &ModelHandle) {
         return;
     }
     // The first run needs no address, and a run that is too long has none.
-    let is_there = now.is_empty() || is_run;
+    let is_there = now.is_empty() || is_run && !model.origin.has_returned;
     if place == now || LINK < place.len() || place.is_empty() && is_there {
         return;
     }
@@ -113,13 +113,8 @@ pub(crate) fn keep(handle: &ModelHandle) {
         true => "#/".to_owned(),
         false => place,
     };
-    if let Some(history) = web_sys::window().and_then(|window| window.history().ok()) {
-        // Neither call has the page open the address.
-        let _ = match head(&place) == head(&now) {
-            true => history.replace_state_with_url(&JsValue::NULL, "", Some(&place)),
-            false => history.push_state_with_url(&JsValue::NULL, "", Some(&place)),
-        };
-    }
+    let held = handle.clone();
+    history::write(&place, head(&place) != head(&now), move || keep(&held));
     if place.starts_with("#/run?") {
         remember(&model, &place);
     }

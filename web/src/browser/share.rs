@@ -10,7 +10,7 @@ use otterkeeper_web_model::state::{Learn, Model, Notice, Sheet, Ui};
 use otterkeeper_web_model::view_state::Tab;
 use wasm_bindgen::JsValue;
 
-use self::pack::{core_of, pack, unpack};
+use self::pack::{core_of, pack, unpack, value};
 use crate::browser::address::{self, LINK, fragment};
 use crate::browser::{export, js};
 use crate::live;
@@ -21,17 +21,21 @@ use crate::model_handle::ModelHandle;
 pub(crate) fn share(handle: &ModelHandle) {
     let model = handle.read();
     // In a lesson the reader is to see the lesson's texts too.
-    let fragment = match &model.course.lesson {
-        Some(_) => address::place(&model),
-        None => model.shared_run().fragment(),
+    let fragment = if model.course.learning {
+        address::place(&model)
+    } else {
+        model.shared_run().fragment()
     };
     let fragment = address::with_note(&fragment, model.origin.note.as_deref().unwrap_or_default());
     drop(model);
-    let handle = handle.clone();
-    pack(fragment, move |fragment| hand_out(&handle, &fragment));
+    // Safari allows writing to the clipboard only during the click, and packing takes longer.
+    let (handle, copy) = (handle.clone(), js::reserve_clipboard());
+    pack(fragment, move |fragment| {
+        hand_out(&handle, &fragment, &copy)
+    });
 }
 
-fn hand_out(handle: &ModelHandle, fragment: &str) {
+fn hand_out(handle: &ModelHandle, fragment: &str, copy: &js_sys::Function) {
     let Some(window) = web_sys::window() else {
         return;
     };
@@ -40,6 +44,7 @@ fn hand_out(handle: &ModelHandle, fragment: &str) {
     let path = location.pathname().unwrap_or_default();
     let link = format!("{origin}{path}{fragment}");
     if LINK < link.len() {
+        let _ = copy.call0(&JsValue::NULL);
         export::save(handle, Format::Trace);
         return show(handle, Notice::Filed);
     }
@@ -52,7 +57,7 @@ fn hand_out(handle: &ModelHandle, fragment: &str) {
         true => show(&handle, Notice::Copied),
         false => show(&handle, Notice::Link(shown)),
     };
-    js::copy(&link, &js::once(done));
+    let _ = copy.call2(&JsValue::NULL, &link.into(), &js::once(done));
 }
 
 fn show(handle: &ModelHandle, notice: Notice) {
@@ -66,6 +71,7 @@ pub(crate) fn open_address(handle: &ModelHandle) {
     handle.write().ui.embedded = asked.starts_with("#/embed/");
     handle.write().ui.sheet = sheet(&asked);
     handle.write().origin.matching_page = None;
+    handle.write().origin.has_returned = false;
     let (held, place) = (handle.clone(), asked.clone());
     let unpacked = move |plain: Result<String, _>| {
         // The address can change while the browser unpacks it.
@@ -109,11 +115,15 @@ fn open_place(model: &mut Model, place: &str) {
     if let Some(dev) = &mut model.dev {
         dev.shown = place == address::REAL;
     }
-    if matches!(place, "" | "#/" | address::PLAYGROUND | address::TREE) {
-        model.stage.is_tree = place == address::TREE;
-        if !model.shows_live() {
-            model.return_to_first_run();
-        }
+    model.course.plays_on = place.starts_with("#/embed/") && !address::wants_text(place);
+    if matches!(place, "" | "#/" | address::PLAYGROUND | address::TREE) && !model.shows_live() {
+        model.return_to_first_run();
+        return model.update(Learn::Sandbox {
+            tree: place == address::TREE,
+        });
+    }
+    if open_board(model, place) == Some(false) {
+        return model.refuse(OpenError::Damaged);
     }
     if let "#/learn" | "#/rule" = place {
         let rules = place == "#/rule";
@@ -123,7 +133,6 @@ fn open_place(model: &mut Model, place: &str) {
     if let Some(lesson) = lesson.or_else(|| place.strip_prefix("#/rule/")) {
         learn(model, lesson);
     } else if let Some(name) = place.strip_prefix("#/embed/") {
-        model.course.plays_on = !name.ends_with("/text");
         if name != "sandbox" {
             learn(model, name);
         }
@@ -144,14 +153,31 @@ fn sheet(place: &str) -> Option<Sheet> {
     }
 }
 
-/// Starts the lesson of a place like `roles` or `roles/2`. Steps count from 1.
+/// Starts the scene or the challenge that a place names, and returns whether it exists.
+fn open_board(model: &mut Model, place: &str) -> Option<bool> {
+    let path = address::head(place);
+    if let Some(name) = path.strip_prefix("#/tree/") {
+        return Some(model.open_scene(name));
+    }
+    let rest = path.strip_prefix("#/challenge/")?;
+    let (name, moves) = rest
+        .split_once('/')
+        .unwrap_or((rest, value(place, "moves").unwrap_or_default()));
+    Some(model.open_challenge(name, moves))
+}
+
+/// Starts the lesson of a place like `roles`, `roles/2` or `cap/3?after=split`. Steps count from 1.
 fn learn(model: &mut Model, place: &str) {
-    let place = place.split('?').next().unwrap_or_default();
-    let (name, step) = place.split_once('/').unwrap_or((place, ""));
-    let step = step.split('/').next().unwrap_or_default();
-    let step = step.parse::<usize>().unwrap_or(1).saturating_sub(1);
-    match model.teach(name, step) {
-        true => model.ui.tab = Tab::Lesson,
-        false => model.refuse(OpenError::Lesson),
+    let place = place.trim_end_matches("/text");
+    let mut parts = place.split(['/', '?']);
+    let name = parts.next().unwrap_or_default();
+    let step = parts.next().and_then(|it| it.parse::<usize>().ok());
+    if !model.teach(name, step.unwrap_or(1).saturating_sub(1)) {
+        return model.refuse(OpenError::Lesson);
+    }
+    model.ui.tab = Tab::Lesson;
+    let after = value(place, "after");
+    if let Some(screen) = after.or_else(|| value(place, "screen")) {
+        model.skip_to_screen(screen, after.is_some());
     }
 }

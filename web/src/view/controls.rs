@@ -5,3 +5,4 @@ pub(super) mod export;
 pub(crate) mod header;
 pub(crate) mod help;
 pub(crate) mod play_bar;
+pub(crate) mod scenes;

@@ -1,64 +1,38 @@
-//! The bar of the lesson under way, or else the list of lessons.
+//! The bar of the lesson or the challenge under way.
 
 mod bar;
+pub(crate) mod catalogue;
+mod challenge;
 pub(crate) mod classroom;
 mod damage;
 pub(crate) mod sheets;
 
-use otterkeeper_web_model::clusters::{key_of, lessons};
-use otterkeeper_web_model::state::{Learn, Model};
 use yew::prelude::*;
 
-use self::bar::lesson_bar;
+use crate::browser::dom;
 use crate::model_handle::PanelProps;
-use crate::view::widgets::icon::{self, icon};
+
+/// The id of the bar's one filled button.
+pub(crate) const MAIN_BUTTON: &str = "lesson-button";
 
 #[component]
 pub(crate) fn Lesson(props: &PanelProps) -> Html {
     let model = props.handle.read();
-    let inside = match &model.course.lesson {
-        Some(progress) => lesson_bar(props, &model, progress),
-        None => list(props, &model),
+    // The button that opened or solved a challenge is gone, and would take the keyboard's place
+    // on the page with it.
+    let attempt = model.course.attempt.as_ref();
+    use_effect_with(
+        attempt.map(|it| (it.board.key(), it.takes_moves())),
+        |attempt| {
+            if attempt.is_some() {
+                dom::focus("challenge");
+            }
+        },
+    );
+    let inside = match (&model.course.lesson, &model.course.attempt) {
+        (Some(progress), _) => bar::lesson_bar(props, &model, progress),
+        (_, Some(attempt)) => challenge::bar(&props.handle, &model, attempt),
+        (None, None) => html! {},
     };
     html! { <section class="panel lesson" aria-label={model.words.get("lesson")}>{ inside }</section> }
-}
-
-fn list(props: &PanelProps, model: &Model) -> Html {
-    let words = &model.words;
-    let [mut taught, mut broken] = [Vec::new(), Vec::new()];
-    for lesson in lessons() {
-        let name = lesson.name.clone();
-        let key = key_of(&lesson);
-        let title = words.get(&key);
-        let list = if lesson.rule {
-            &mut broken
-        } else {
-            &mut taught
-        };
-        let place = list.len();
-        let start = props.handle.on(Learn::Begin(name.clone()));
-        let done = model
-            .course
-            .finished
-            .get(&key)
-            .copied()
-            .unwrap_or_default()
-            .count_ones() as usize;
-        let steps = lesson.steps.len();
-        let progress = (0 < done).then(|| match done < steps {
-            true => html! { <small>{ format!("{done}/{steps}") }</small> },
-            false => html! { <span class="done">{ icon(icon::TICK) }</span> },
-        });
-        list.push(html! {
-            <li key={name}>
-                <button class="choice" data-testid={key} onclick={start}><b aria-hidden="true">{ place + 1 }</b><span>{ title }</span>{ for progress }</button>
-            </li>
-        });
-    }
-    let lessons = html! { <><h2>{ words.get("lesson-choose") }</h2><ol class="choices">{ taught }</ol><p class="sub"><a href="#/teach" data-testid="teach">{ words.get("teach") }</a></p></> };
-    let rules = html! { <><h2>{ words.get("rules") }</h2><p class="sub">{ words.get("rules-hint") }</p><ol class="choices">{ broken }</ol></> };
-    match model.course.rules_first {
-        true => html! { <>{ rules }{ lessons }</> },
-        false => html! { <>{ lessons }{ rules }</> },
-    }
 }

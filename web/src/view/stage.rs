@@ -5,7 +5,7 @@ mod bubble;
 mod guests;
 mod links;
 pub(crate) mod menu;
-mod notices;
+pub(crate) mod notices;
 mod otter;
 mod pointer;
 mod raft;
@@ -14,28 +14,31 @@ mod tree;
 
 use otterkeeper_sim::sim::FlightId;
 use otterkeeper_web_model::layout::geometry::Point;
-use otterkeeper_web_model::state::{Learn, Model, Ui};
+use otterkeeper_web_model::state::{Learn, Model, SMALL_TEXT, Ui};
 use otterkeeper_web_model::view_state::Selection;
 use yew::prelude::*;
 
-pub(crate) use self::otter::form;
 use self::otter::{Otter, OtterProps};
+pub(crate) use self::otter::{form, head};
 use self::pointer::Grip;
 use crate::browser::dom;
 use crate::model_handle::{ModelHandle, PanelProps};
+use crate::view::controls::scenes;
 use crate::view::panels::runs::compare::ghosts;
 
 #[component]
 pub(crate) fn Stage(props: &PanelProps) -> Html {
     let (handle, model) = (&props.handle, props.handle.read());
     let said = notices::above(handle, &model);
+    let has_scenes = model.shows_tree() && !model.course.learning && !model.ui.embedded;
+    let scenes = has_scenes.then(|| scenes::chooser(handle, &model));
     let picture = match model.shows_tree() {
         true => html! { <tree::TreeStage ..props.clone() /> },
         false => html! { <RaftStage ..props.clone() /> },
     };
     html! {
         <div id="stage-frame" class={classes!("stage-frame", model.stage.scissors.then_some("scissors"))}>
-            <div class="over">{ said.unwrap_or_else(|| headline(handle, &model)) }</div>
+            <div class="over">{ for notices::planted(handle, &model) }{ for scenes }{ said.unwrap_or_else(|| headline(handle, &model)) }</div>
             { picture }
             <div class="notices" role="status">{ notices::notice(handle, &model) }</div>
         </div>
@@ -51,15 +54,15 @@ pub(crate) fn RaftStage(props: &PanelProps) -> Html {
     let layout = model.layout();
     let listeners = (!model.is_real()).then(|| pointer::listeners(handle, &layout, &grip));
     let [down, moved, up] = listeners.map_or([None, None, None], |all| all.map(Some));
-    let shrinkage = model.stage.shrinkage(layout.size);
+    let growth = model.stage.text_growth(layout.size);
     let otters = layout.nodes.iter().map(|(id, spot)| {
         html! { <Otter key={id.0} ..OtterProps::of(handle, &model, *id, *spot, model.stage.is_small(&layout)) /> }
     });
     html! {
-        <svg class="stage" id="stage" viewBox={view_box(layout.size)} style={least_text(shrinkage)} role="group" aria-label={model.words.get("stage")}
+        <svg class="stage raft" id="stage" viewBox={view_box(layout.size)} style={least_text(growth)} role="group" aria-label={model.words.get("stage")}
             data-islands={layout.islands.len().to_string()} onpointerdown={down} onpointermove={moved} onpointerup={up}>
             { raft::scenery(&model, &layout) }
-            <g class="links">{ links::links(handle, &model, &layout) }</g>
+            <g class={classes!("links", (model.look() == Some("links")).then_some("all-drawn"))}>{ links::links(handle, &model, &layout) }</g>
             { guests::guests(handle, &model, &layout) }
             <g class="nodes">{ for otters }</g>
             { for bubble::bubble(&model, &layout) }
@@ -75,9 +78,9 @@ fn view_box(size: Point) -> String {
     format!("{:.0} {:.0} {x:.0} {y:.0}", -x / 2.0, -y / 2.0)
 }
 
-/// The style that keeps all text at 13 px or more in a picture that is shrunk by this factor.
-fn least_text(shrinkage: f64) -> String {
-    format!("--least:{:.2}px", 13.0 * shrinkage)
+/// The style that lets small text grow by this factor.
+fn least_text(growth: f64) -> String {
+    format!("--least:{:.2}px", SMALL_TEXT * growth)
 }
 
 /// The layers that the frame loop draws into. One listener serves all messages.
@@ -102,13 +105,8 @@ fn messages(handle: &ModelHandle, model: &Model) -> Html {
 
 /// What has just happened. The name of the node has the colour of its term.
 fn headline(handle: &ModelHandle, model: &Model) -> Html {
-    if model.course.lesson.is_some() || model.ui.embedded {
-        return html! {};
-    }
-    if model.shows_tree() {
-        // Otherwise a typed command would seem to vanish.
-        let paused = (!model.playback.playing).then(|| model.words.get("news-paused"));
-        return html! { { for paused.map(|text| html! { <p class="hint paused" data-testid="paused">{ text }</p> }) } };
+    if (model.course.learning || model.ui.embedded) && model.broken_guarantee().is_none() {
+        return notices::aside(model).unwrap_or_default();
     }
     let (words, headline) = (&model.words, model.headline());
     let text = &headline.text;
@@ -118,13 +116,14 @@ fn headline(handle: &ModelHandle, model: &Model) -> Html {
         let (end, class) = (start + name.len(), otter::hue(model.cluster().member(id)));
         Some(html! { <>{ &text[..start] }<span {class}>{ &text[start..end] }</span>{ &text[end..] }</> })
     });
+    let is_paused = model.shows_tree() && !model.playback.playing;
     let invitation = headline.invites.then(|| html! {
         <button class="link" data-testid="hint-lesson" onclick={handle.on(Learn::Begin("roles".into()))}>{ words.get("news-lesson") }</button>
     });
     html! {
-        <div class="headline" data-testid="headline">
+        <div class={classes!("headline", model.broken_guarantee().map(|_| "alarm"))} data-testid="headline">
             <h2>{ named.unwrap_or_else(|| html! { { text } }) }</h2>
-            <p>{ headline.detail }{ " " }{ for invitation }</p>
+            <p data-testid={is_paused.then_some("paused")}>{ headline.detail }{ " " }{ for invitation }</p>
         </div>
     }
 }

@@ -49,6 +49,13 @@ pub fn between(a: Point, b: Point, part: f64) -> Point {
     }
 }
 
+/// The point `part` of the way along a cubic curve.
+pub fn along([a, b, c, d]: [Point; 4], part: f64) -> Point {
+    let step = |from, to| between(from, to, part);
+    let middle = step(b, c);
+    step(step(step(a, b), middle), step(middle, step(c, d)))
+}
+
 /// Whether two rectangles overlap. Each is given by its middle and its size.
 pub fn overlap((a, first): (Point, Point), (b, second): (Point, Point)) -> bool {
     2.0 * (a.x - b.x).abs() < first.x + second.x && 2.0 * (a.y - b.y).abs() < first.y + second.y

@@ -4,6 +4,7 @@
 use otterkeeper_sim::service::tree::Tree;
 
 use super::Aspect;
+use super::space::Space;
 use crate::layout::geometry::{Point, at};
 
 /// How many levels are drawn.
@@ -57,13 +58,13 @@ impl TreeLayout {
         let count = cards as f64;
         let (size, card_size, shift) = match is_tall {
             true => {
-                let height = (lowest + 80.0).max(count * 84.0 + 24.0).max(480.0);
+                let height = (lowest + 80.0).max(count * 92.0 + 20.0).max(380.0);
                 (at(390.0, height), at(164.0, 66.0), -164.0)
             }
             false => {
                 let width = (leaves * 152.0 + 80.0).max(count * 252.0 + 20.0);
                 let least = aspect.pick([1_280.0, 640.0, 0.0, 0.0]);
-                let size = at(width.max(least), (lowest + 250.0).max(500.0));
+                let size = at(width.max(least), (lowest + 250.0).max(460.0));
                 (size, at(228.0, 86.0), -76.0 * (leaves - 1.0))
             }
         };
@@ -78,16 +79,16 @@ impl TreeLayout {
         }
         let apart = (size.x / count.max(1.0)).min(320.0);
         let card = |place: usize| match is_tall {
-            true => at(106.0, top + 4.0 + place as f64 * 84.0),
+            true => at(106.0, top + place as f64 * 92.0),
             false => at(
                 (place as f64 - (count - 1.0) / 2.0) * apart,
-                size.y / 2.0 - 60.0,
+                size.y / 2.0 - 68.0,
             ),
         };
         let width = if is_tall {
             186.0
         } else {
-            (leaves * 152.0 + 40.0).max(540.0)
+            (leaves * 152.0 + 40.0).max(aspect.pick([660.0, 600.0, 0.0, 0.0]))
         };
         Self {
             is_tall,
@@ -103,6 +104,64 @@ impl TreeLayout {
             card_size,
             cards: (0..cards).map(card).collect(),
         }
+    }
+
+    /// The cubic curve from a znode to a card. A watch's begins at the corner that has the bell.
+    pub fn thread(&self, path: &str, card: Point, is_watch: bool) -> [Point; 4] {
+        let (half, aside) = (
+            at(self.box_size.x / 2.0, self.box_size.y / 2.0),
+            f64::from(is_watch) * 18.0,
+        );
+        let (edge, to, pull) = if self.is_tall {
+            (
+                at(half.x, 0.0),
+                card.plus(-self.card_size.x / 2.0, aside),
+                at(22.0, 0.0),
+            )
+        } else {
+            (
+                at(0.0, half.y),
+                card.plus(aside, -self.card_size.y / 2.0),
+                at(0.0, 56.0),
+            )
+        };
+        let edge = if is_watch {
+            half.plus(-4.0, -4.0)
+        } else {
+            edge
+        };
+        let from = self.znode(path).plus(edge.x, edge.y);
+        [
+            from,
+            from.plus(pull.x, pull.y),
+            to.plus(-pull.x, -pull.y),
+            to,
+        ]
+    }
+
+    /// The room between the raft, the znodes with their bells, and the cards with their padlocks.
+    pub fn space(&self) -> Space {
+        let mut space = Space::new(self.size);
+        space.reserve(
+            self.raft,
+            at(if self.is_tall { 190.0 } else { 880.0 }, 96.0),
+        );
+        for one in &self.boxes {
+            space.reserve(one.middle, self.box_size.plus(20.0, 20.0));
+        }
+        let size = self.card_size;
+        for card in &self.cards {
+            space.reserve(card.plus(0.0, 8.0), size.plus(0.0, 28.0));
+            if self.is_tall {
+                space.reserve(card.plus(-size.x / 2.0 - 8.0, -16.0), at(42.0, 46.0));
+            } else {
+                space.reserve(
+                    card.plus(size.x / 2.0 - 16.0, -size.y / 2.0 - 28.0),
+                    at(64.0, 80.0),
+                );
+            }
+        }
+        space
     }
 
     /// The middle of a znode, or of its closest ancestor on the stage.
@@ -180,9 +239,9 @@ impl Walk<'_> {
         };
         let x = |child: Option<&usize>| child.map(|child| self.boxes[*child].middle.x);
         let middle = match x(below.first()).zip(x(below.last())) {
-            _ if self.is_tall => at(58.0 + level * 16.0, 70.0 + index as f64 * 50.0),
-            Some((first, last)) => at(f64::midpoint(first, last), 100.0 + level * 82.0),
-            None => at(self.leaves as f64 * 152.0, 100.0 + level * 82.0),
+            _ if self.is_tall => at(58.0 + level * 16.0, 72.0 + index as f64 * 47.0),
+            Some((first, last)) => at(f64::midpoint(first, last), 88.0 + level * 76.0),
+            None => at(self.leaves as f64 * 152.0, 88.0 + level * 76.0),
         };
         self.leaves += usize::from(below.is_empty());
         self.boxes[index].middle = middle;

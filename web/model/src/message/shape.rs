@@ -4,14 +4,14 @@ use otterkeeper_sim::raft::message::Message as Raft;
 use otterkeeper_sim::sim::Cargo;
 use otterkeeper_sim::wire::message::Message;
 
+use crate::layout::geometry::{Point, at};
+
 /// The shape of a message.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Shape {
     /// The CSS classes beside `msg`.
     pub class: &'static str,
     pub path: &'static str,
-    /// The text on the shape: a count, a tick or a cross.
-    pub mark: String,
 }
 
 pub const DOT: &str = "M0-5A5 5 0 0 1 0 5 5 5 0 0 1 0-5Z";
@@ -25,19 +25,12 @@ pub(crate) const BROKEN: &str = "M-5-5 5 5M5-5-5 5";
 
 /// The shape of a message by what it carries.
 pub fn of(cargo: &Cargo) -> Shape {
-    let shape = |class, path| Shape {
-        class,
-        path,
-        mark: String::new(),
-    };
+    let shape = |class, path| Shape { class, path };
     match cargo {
         Cargo::Peer(message) => match &**message {
             Message::Raft(message) => of_raft(message),
             message if message.is_signal() => shape("client small", DOT),
-            Message::Forward { commands, .. } => Shape {
-                mark: commands.len().to_string(),
-                ..shape("client", SQUARE)
-            },
+            Message::Forward { .. } => shape("client", SQUARE),
             Message::Digest { .. } | Message::Touch { .. } => shape("client small", DOT),
         },
         Cargo::PeerLost | Cargo::End { .. } => shape("broken", BROKEN),
@@ -52,29 +45,51 @@ pub fn of(cargo: &Cargo) -> Shape {
 
 /// The shape of a message between members.
 pub fn of_raft(message: &Raft) -> Shape {
-    let shape = |class, path, mark: &str| Shape {
-        class,
-        path,
-        mark: mark.to_owned(),
-    };
+    let shape = |class, path| Shape { class, path };
     match message {
-        Raft::PreVote { .. } => shape("vote pre", TRIANGLE, ""),
-        Raft::PreVoteReply { granted: true, .. } => shape("vote pre reply", TRIANGLE, "\u{2713}"),
-        Raft::PreVoteReply { granted: false, .. } => {
-            shape("vote pre reply no", TRIANGLE, "\u{00d7}")
-        }
-        Raft::Vote { .. } => shape("vote", TRIANGLE, ""),
-        Raft::VoteReply { granted: true, .. } => shape("vote reply", TRIANGLE, "\u{2713}"),
-        Raft::VoteReply { granted: false, .. } => shape("vote reply no", TRIANGLE, "\u{00d7}"),
-        Raft::Append { entries, .. } => shape("append", SQUARE, &entries.len().to_string()),
-        Raft::Appended { .. } => shape("append reply", SQUARE, "\u{2713}"),
-        Raft::Rejected { .. } => shape("append reply no", SQUARE, "\u{00d7}"),
-        Raft::Heartbeat { .. } => shape("beat", DOT, ""),
-        Raft::HeartbeatReply { .. } => shape("beat reply", DOT, ""),
-        Raft::SnapshotOffer { .. } | Raft::SnapshotPart { .. } => shape("append", STACK, ""),
-        Raft::SnapshotPull { .. } => shape("append reply", STACK, ""),
-        Raft::ReadIndex { .. } => shape("beat", DOT, "?"),
-        Raft::ReadIndexReply { .. } => shape("beat reply", DOT, "\u{2713}"),
-        Raft::TimeoutNow { .. } => shape("vote", TRIANGLE, "!"),
+        Raft::PreVote { .. } => shape("vote pre", TRIANGLE),
+        Raft::PreVoteReply { granted: true, .. } => shape("vote pre reply", TRIANGLE),
+        Raft::PreVoteReply { granted: false, .. } => shape("vote pre reply no", TRIANGLE),
+        Raft::Vote { .. } => shape("vote", TRIANGLE),
+        Raft::VoteReply { granted: true, .. } => shape("vote reply", TRIANGLE),
+        Raft::VoteReply { granted: false, .. } => shape("vote reply no", TRIANGLE),
+        Raft::Append { .. } => shape("append", SQUARE),
+        Raft::Appended { .. } => shape("append reply", SQUARE),
+        Raft::Rejected { .. } => shape("append reply no", SQUARE),
+        Raft::Heartbeat { .. } => shape("beat", DOT),
+        Raft::HeartbeatReply { .. } => shape("beat reply", DOT),
+        Raft::SnapshotOffer { .. } | Raft::SnapshotPart { .. } => shape("append", STACK),
+        Raft::SnapshotPull { .. } => shape("append reply", STACK),
+        Raft::ReadIndex { .. } => shape("beat", DOT),
+        Raft::ReadIndexReply { .. } => shape("beat reply", DOT),
+        Raft::TimeoutNow { .. } => shape("vote", TRIANGLE),
     }
+}
+
+/// The CSS class that gives an element the colour of a term. The colours repeat.
+pub fn term_class(term: u64) -> String {
+    format!("t{}", term % 8)
+}
+
+/// The outline of a label of this size around the origin, with a tip in the direction of its way.
+pub fn pointing(size: Point, direction: Point) -> String {
+    let (origin, radius) = (Point::default(), size.y / 2.0);
+    let (half, unit) = (size.x / 2.0 - radius, origin.towards(direction, 1.0));
+    let point = |ahead: f64, aside: f64| {
+        let x = (unit.x * 4.0).clamp(-1.0, 1.0) * half;
+        at(
+            x + unit.x * ahead - unit.y * aside,
+            unit.y * ahead + unit.x * aside,
+        )
+        .pair()
+    };
+    let arc = format!("a{radius:.1} {radius:.1} 0 0 1 0");
+    format!(
+        "M{}H{half:.1}{arc} {height:.1}H-{half:.1}{arc} -{height:.1}ZM{}L{} {}Z",
+        at(-half, -radius).pair(),
+        point(radius - 4.0, -7.0),
+        point(radius + 5.0, 0.0),
+        point(radius - 4.0, 7.0),
+        height = size.y,
+    )
 }

@@ -26,6 +26,9 @@ pub(super) fn write(state: &ViewState) -> String {
     if let Some(open) = state.diagram {
         text += if open { "&view=diagram" } else { "&view=stage" };
     }
+    if state.is_tree {
+        text += "&stage=tree";
+    }
     if let Some(name) = &state.branch {
         text += "&b=";
         for byte in name.bytes() {
@@ -63,6 +66,7 @@ pub(super) fn read<'a>(find: impl Fn(&str) -> Option<&'a str>) -> ViewState {
             "stage" => Some(false),
             _ => None,
         }),
+        is_tree: find("stage") == Some("tree"),
         branch: find("b").and_then(unescaped),
     }
 }

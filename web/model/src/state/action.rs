@@ -22,6 +22,7 @@ pub enum Action {
     Intervene(Intervene),
     Client(Client),
     Learn(Learn),
+    Game(Game),
     Work(Work),
 }
 
@@ -35,7 +36,7 @@ macro_rules! subjects {
     };
 }
 
-subjects! { Ui Lanes Panel Travel Timeline Intervene Client Learn Work }
+subjects! { Ui Lanes Panel Travel Timeline Intervene Client Learn Game Work }
 
 /// The page around the cluster: tabs, dialogs, the selection.
 #[derive(Clone, PartialEq, Debug)]
@@ -49,6 +50,8 @@ pub enum Ui {
     },
     /// Opens the menu of a node, or closes it.
     Menu(Option<NodeId>),
+    /// Opens the menu of a client.
+    ClientMenu(ClientId),
     /// Lists all promises, or only the broken ones.
     TogglePromises,
     Select(Option<Selection>),
@@ -242,6 +245,8 @@ pub enum Client {
     Disconnect(ClientId),
     Kill(ClientId),
     PauseOrResume(ClientId),
+    /// Starts a killed client again, with a new session.
+    Restart(ClientId),
 }
 
 /// Lessons.
@@ -265,6 +270,24 @@ pub enum Learn {
     Show,
     /// Ends the lesson and keeps its run.
     Leave,
+    /// Goes to one of the sandbox's two stages. The run of a lesson does not come along.
+    Sandbox {
+        tree: bool,
+    },
+    /// Goes back to the cluster that every visit begins with.
+    StartOver,
+}
+
+/// Scenes and challenges.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Game {
+    Scene(String),
+    Challenge(String),
+    /// Takes the choice with this id.
+    Press(String),
+    /// Offers the targets of this button.
+    Pick(&'static str),
+    ToggleHint,
 }
 
 /// Work that takes longer than a frame.

@@ -11,8 +11,8 @@ use otterkeeper_sim::cluster_view::{ClusterView, MemberView, leader};
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{ClientId, LinkProfile, LinkState};
 
-use super::clients::console::word;
-use super::observed::news::{Chronicle, Deed};
+use super::clients::writes::word;
+use super::observed::chronicle::{Chronicle, Deed};
 use super::{Action, Client, Guest, Intervene, Model, Outcome};
 use crate::live::json::{ApiError, body};
 

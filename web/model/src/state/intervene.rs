@@ -18,7 +18,7 @@ const DELAY: Span = Span::from_ms(50);
 
 impl Model {
     pub(super) fn intervene(&mut self, action: Intervene) {
-        self.focus.menu = None;
+        self.focus.close_menu();
         let (first, others) = (
             self.focus.selection,
             core::mem::take(&mut self.focus.others),
@@ -61,7 +61,7 @@ impl Model {
     }
 
     /// What an action means for the cluster as it is now.
-    fn interventions(&mut self, action: Intervene) -> Vec<Intervention> {
+    pub(super) fn interventions(&mut self, action: Intervene) -> Vec<Intervention> {
         let (target, leader) = (self.focus.target(), self.leader());
         let one = |one: Option<Intervention>| one.into_iter().collect();
         let up = |id: &NodeId| self.sim().node(*id).is_some();
@@ -109,6 +109,7 @@ impl Model {
                 self.console.split_writer = clients.first().copied();
                 let mut split = self.cut(between(&sides));
                 if let [writer, _] = clients[..] {
+                    self.ensure_value(writer);
                     // The old leader steps down too soon for a visitor to get a write into its log.
                     split.extend(self.first_writes(&clients));
                     let (wait, hurried) = rehearse(self.sim(), &split, &sides[0], writer);
@@ -118,7 +119,7 @@ impl Model {
                 split
             }
             Intervene::KillLeader => one(leader.map(Intervention::Kill)),
-            Intervene::Recover => self.repairs(),
+            Intervene::Recover => [self.giving_up(), self.repairs()].concat(),
             Intervene::IsolateLeader => one(leader.map(Intervention::Isolate)),
             Intervene::Loss(per_mille) => {
                 self.sliders.0 = per_mille;

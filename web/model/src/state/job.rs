@@ -211,13 +211,14 @@ impl Model {
         let Some(lesson) = self.course.lesson.take() else {
             return;
         };
-        let shortest = self.jobs.shortest.take();
+        let (shortest, tab) = (self.jobs.shortest.take(), self.ui.tab);
         if let Some(Shortest { record, .. }) = &shortest {
             let mut run = Run::of_lesson(&clusters::name_of(&record.config, record.seed));
             run.schedule(record.deeds.clone());
             self.reset(run);
         }
-        self.course.lesson = Some(lesson);
+        (self.course.lesson, self.course.learning) = (Some(lesson), true);
+        self.ui.tab = tab;
         self.jobs.shortest = shortest;
         self.enter_step(0);
         self.playback.playing = true;

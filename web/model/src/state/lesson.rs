@@ -1,22 +1,24 @@
 //! Lessons in the page: the lesson, step and screen under way, and what of them is done. The core parses lessons and
 //! evaluates their checks, which look at the cluster alone.
 
+#[cfg(test)]
+mod by_hand;
 mod names;
 mod task;
 #[cfg(test)]
 mod tests;
-#[cfg(test)]
-mod visitor;
+mod transcript;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::scenario::{Lesson, Progress, Step};
 
-pub use self::names::{CLIENT_NAMES, NODE_NAMES};
 use self::task::Deeds;
-use super::{Learn, Model, Run};
+pub use self::transcript::transcript;
+use super::{Attempt, Learn, Model, Run};
 use crate::clusters::{key_of, lessons, scene_name, screens_of};
 use crate::i18n::{Word, Words};
 use crate::screens::Screen;
@@ -50,7 +52,7 @@ pub struct LessonProgress {
     /// The first node that the screen names. The stage highlights it.
     pub moment: Option<NodeId>,
     /// The arguments of the screen's texts, and the key of the text that they were found for.
-    names: Vec<(&'static str, String)>,
+    pub(super) names: Vec<(&'static str, String)>,
     named_for: String,
     /// The node that the visitor expects to lead.
     pub guess: Option<NodeId>,
@@ -112,6 +114,19 @@ impl LessonProgress {
         words.with(key, &names)
     }
 
+    /// The address of the screen. A step's first screen has the address of the step.
+    pub fn address(&self) -> String {
+        let kind = if self.lesson.rule { "rule" } else { "learn" };
+        let step = format!("#/{kind}/{}/{}", self.lesson.name, self.step + 1);
+        if self.text_key() != self.screen_key() {
+            format!("{step}?after={}", self.screen().name)
+        } else if self.screen > 0 {
+            format!("{step}?screen={}", self.screen().name)
+        } else {
+            step
+        }
+    }
+
     pub fn is_at_start(&self) -> bool {
         (self.step, self.screen) == (0, 0)
     }
@@ -171,7 +186,10 @@ pub struct Course {
     pub rules_first: bool,
     /// The lesson under way.
     pub lesson: Option<LessonProgress>,
-    /// The steps of each lesson that were done, as bits, in this visit or an earlier one.
+    /// The challenge under way.
+    pub attempt: Option<Attempt>,
+    /// What was done in this visit or an earlier one: the steps of each lesson as bits, and the
+    /// fewest moves for each challenge.
     pub finished: BTreeMap<String, u64>,
     /// Whether lessons let time run on, because no text waits for a reader.
     pub plays_on: bool,
@@ -179,13 +197,19 @@ pub struct Course {
 
 impl Course {
     fn show_list(&mut self, rules_first: bool) {
-        self.lesson = None;
+        (self.lesson, self.attempt) = (None, None);
         (self.learning, self.rules_first) = (true, rules_first);
     }
 
-    fn leave(&mut self) {
-        self.lesson = None;
-        self.learning = false;
+    /// Whether the page lists the lessons instead of showing a cluster.
+    pub const fn shows_list(&self) -> bool {
+        self.learning && self.lesson.is_none() && self.attempt.is_none()
+    }
+
+    /// The time that the task or the move under way waits for.
+    pub(super) fn deadline(&self) -> Option<Span> {
+        let of_task = self.lesson.as_ref().and_then(|it| it.deeds.awaited_time());
+        of_task.or_else(|| self.attempt.as_ref()?.deadline())
     }
 }
 
@@ -210,11 +234,11 @@ impl Model {
                 }
             }
             Learn::Show => self.start_task(),
-            Learn::Leave => {
-                self.course.leave();
-                if self.ui.tab == Tab::Lesson {
-                    self.ui.tab = Tab::Story;
-                }
+            Learn::Leave => self.take_to_sandbox(),
+            Learn::Sandbox { tree } => self.enter_sandbox(tree),
+            Learn::StartOver => {
+                self.stage.is_tree = false;
+                self.return_to_first_run();
             }
         }
     }
@@ -229,11 +253,14 @@ impl Model {
         let lesson = lessons[number].clone();
         let step = step.min(lesson.steps.len() - 1);
         let scene = lesson.steps[step].scene;
+        let tab = self.ui.tab;
         self.reset(Run::of_lesson(&scene_name(&lesson, scene)));
-        self.do_at_once(&lesson.scenes[scene].begin);
+        self.ui.tab = tab;
+        self.do_at_once(&lesson.scenes[scene].begin, 0);
         let before = lesson.steps[..step].iter();
         let before = before.filter(|step| step.scene == scene);
-        before.for_each(|step| self.do_at_once(&step.deeds));
+        before.for_each(|step| self.do_at_once(&step.deeds, self.events()));
+        self.run.take_lost();
         let mut done = vec![false; lesson.steps.len()];
         done[..step].fill(true);
         (self.course.learning, self.course.rules_first) = (true, lesson.rule);
@@ -257,7 +284,22 @@ impl Model {
             lesson,
         });
         self.enter_step(self.sim().events());
+        self.after_change();
         true
+    }
+
+    /// Goes to a screen of the step that has just begun, and past its task if that `is_done`.
+    pub fn skip_to_screen(&mut self, name: &str, is_done: bool) {
+        let Some(progress) = &mut self.course.lesson else {
+            return;
+        };
+        let found = progress.screens[progress.step]
+            .iter()
+            .position(|it| it.name == name);
+        progress.screen = found.unwrap_or(progress.screen);
+        let deeds = progress.screen().deeds.clone();
+        self.skip_deeds(if is_done { deeds.end } else { deeds.start });
+        self.after_change();
     }
 
     fn next_screen(&mut self) {
@@ -321,16 +363,11 @@ impl Model {
         };
         let (lesson, done) = (progress.lesson.clone(), progress.done.clone());
         self.teach(&lesson.name, step);
-        let Some(mut progress) = self.course.lesson.take() else {
-            return;
-        };
-        (progress.done, progress.screen) = (done, screen);
-        let before = &progress.current().deeds[..progress.screen().deeds.start];
-        self.do_at_once(before);
-        let (count, now) = (before.len(), self.run.events());
-        progress.deeds = Deeds::default();
-        progress.deeds.done.resize(count, now);
-        self.course.lesson = Some(progress);
+        if let Some(progress) = &mut self.course.lesson {
+            (progress.done, progress.screen) = (done, screen);
+            let before = progress.screen().deeds.start;
+            self.skip_deeds(before);
+        }
     }
 
     /// Begins the present step with an event. Time stands still until the visitor lets it run.
@@ -340,7 +377,7 @@ impl Model {
             (progress.screen, progress.guess) = (0, None);
             (progress.since, progress.counted) = (since, since);
             progress.restart_checks(self.run.branch);
-            (progress.done_with, progress.deeds) = (None, Deeds::default());
+            (progress.done_with, progress.deeds) = (None, Deeds::after(&self.run));
         }
         self.check_lesson();
     }
@@ -417,7 +454,7 @@ impl Model {
     }
 }
 
-fn conditions<'a>(lines: impl IntoIterator<Item = &'a str>) -> Progress {
+pub(super) fn conditions<'a>(lines: impl IntoIterator<Item = &'a str>) -> Progress {
     // Only empty lines are refused, and lessons have none.
     Progress::new(lines).unwrap_or_default()
 }

@@ -1,6 +1,10 @@
 //! What the page concludes from watching the cluster.
 
+pub(super) mod chronicle;
 pub(super) mod deleted;
-pub(super) mod log_mirror;
+mod effects;
+pub(super) mod logs;
 pub(super) mod majority;
-pub(super) mod news;
+
+/// How many entries at the end of a log the page looks at.
+pub(crate) const TAIL: u64 = 64;

@@ -4,6 +4,8 @@
 pub struct Origin {
     /// Whether this is the run that every visit begins with.
     pub is_first_run: bool,
+    /// Whether the visitor has come back to it from the run that the address still names.
+    pub has_returned: bool,
     /// The number of nodes and the seed of that run.
     pub(super) first_run: (u8, u64),
     /// What the sender of the link has written for its reader.
@@ -19,6 +21,7 @@ impl Origin {
     pub(super) const fn first(nodes: u8, seed: u64) -> Self {
         Self {
             is_first_run: true,
+            has_returned: false,
             first_run: (nodes, seed),
             note: None,
             opened_with: None,

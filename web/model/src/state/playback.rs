@@ -16,6 +16,8 @@ const SPEED: i32 = -4;
 /// Whether and how fast time passes.
 pub struct Playback {
     pub playing: bool,
+    /// Whether a new run waits for the visitor, who prefers reduced motion.
+    pub starts_paused: bool,
     /// The speed as a power of two of real time.
     pub speed: i32,
     /// Whether the speed follows the events.
@@ -34,6 +36,7 @@ impl Default for Playback {
     fn default() -> Self {
         Self {
             playing: true,
+            starts_paused: false,
             speed: SPEED,
             auto_speed: true,
             calm_us: 0.0,
@@ -46,6 +49,11 @@ impl Default for Playback {
 }
 
 impl Playback {
+    /// Lets a run begin as the first one of a visit does.
+    pub const fn start(&mut self) {
+        self.playing = !self.starts_paused;
+    }
+
     /// The time that is reached from `now` in `us` of wall time at the current speed.
     pub(super) fn after(&mut self, now: Span, us: f64) -> Span {
         let us = us * f64::from(self.speed).exp2() + self.rest;

@@ -46,6 +46,13 @@ pub(crate) fn Dock(props: &PanelProps) -> Html {
             { undo(handle, &model) }
         </>
     });
+    if model.scene().is_some() && model.shows_tree() {
+        return html! {
+            <div class="dock" role="toolbar" aria-label={words.get("dock")}>
+                { super::scenes::buttons(handle, &model) }{ for model.ui.more.then(|| undo(handle, &model)) }
+            </div>
+        };
+    }
     html! {
         <div class="dock" role="toolbar" aria-label={words.get("dock")}>
             { act(("kill-leader", "dock-kill", KILL), Move::Kill, victim(&model), Intervene::KillLeader) }
@@ -59,7 +66,7 @@ pub(crate) fn Dock(props: &PanelProps) -> Html {
 
 pub(crate) fn undo(handle: &ModelHandle, model: &Model) -> Html {
     let name = model.words.get("tool-undo");
-    html! { <button class="btn icon" data-testid="undo" aria-label={name.clone()} title={name} disabled={model.run.interventions().is_empty()} onclick={handle.on(Travel::Undo)}>{ icon(icon::UNDO) }</button> }
+    html! { <button class="btn icon" data-testid="undo" aria-label={name.clone()} title={name} disabled={!model.is_touched()} onclick={handle.on(Travel::Undo)}>{ icon(icon::UNDO) }</button> }
 }
 
 fn picture(path: &'static str) -> Html {

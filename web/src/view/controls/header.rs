@@ -48,12 +48,12 @@ pub(crate) fn Header(props: &PanelProps) -> Html {
     let nav = html! {
         <nav class="places">
             { places(props, &model, is_real.then_some(home)) }
-            { for (!is_real).then(|| html! { <button class="panels" data-testid="more" aria-pressed={model.ui.more.to_string()} title={words.get("more-what")} onclick={props.handle.on(Ui::ToggleMore)}>{ words.get("more") }</button> }) }
+            { for (!is_real && model.course.attempt.is_none()).then(|| html! { <button class="panels" data-testid="more" aria-pressed={model.ui.more.to_string()} title={words.get("more-what")} onclick={props.handle.on(Ui::ToggleMore)}>{ words.get("more") }</button> }) }
         </nav>
     };
     let tools = html! {
         <>
-            { for (!is_real).then(|| of_simulation(props, &model)) }
+            { for (!is_real && !model.course.shows_list()).then(|| of_simulation(props, &model)) }
             <button class="btn quiet" lang={other.tag()} data-testid={format!("lang-{}", other.tag())} title={words.get("language")} onclick={props.handle.on(Ui::Language(other))}>{ name }</button>
         </>
     };
@@ -104,7 +104,7 @@ fn places(props: &PanelProps, model: &Model, real: Option<&'static str>) -> Html
             html! { <><a {href} data-testid="sandbox" aria-current={current(!browses)}>{ words.get("header-cluster") }</a><a href="#/znodes" data-testid="nav-znodes" aria-current={current(browses)}>{ words.get("header-znodes") }</a></> }
         }
         None => {
-            html! { <>{ place("sandbox", "header-cluster", !learns && !tree, Learn::Leave) }{ place("nav-znodes", "header-znodes", !learns && tree, Learn::Leave) }</> }
+            html! { <>{ place("sandbox", "header-cluster", !learns && !tree, Learn::Sandbox { tree: false }) }{ place("nav-znodes", "header-znodes", !learns && tree, Learn::Sandbox { tree: true }) }</> }
         }
     };
     html! {

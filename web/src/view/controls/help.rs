@@ -28,8 +28,9 @@ pub(crate) fn Help(props: &PanelProps) -> Html {
         html! { <span key={name.clone()}><svg viewBox="-12 -12 24 24" aria-hidden="true"><g {class}><path {d} /></g></svg>{ name }</span> }
     });
     let shapes: Vec<Html> = shapes.collect();
-    let keys: [(&[&str], String); 26] = [
+    let keys: [(&[&str], String); 27] = [
         (&["Space"], words.get("key-space")),
+        (&["PgDn", "PgUp"], words.get("key-page")),
         (&[".", ","], words.get("key-step")),
         (&["Shift .", ","], words.get("key-turn")),
         (&["[", "]"], words.get("key-speed")),

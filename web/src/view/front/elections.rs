@@ -31,7 +31,7 @@ pub(super) fn Elections(props: &PanelProps) -> Html {
             </li>
         }
     });
-    let next = elections.last().filter(|_| elections.len() == 1).map(|first| html! {
+    let next = elections.last().filter(|_| elections.len() == 1 && model.leader().is_some()).map(|first| html! {
         <li class="next"><b class="term">{ term(first.term.0 + 1) }</b><span>{ words.get("elections-next") }</span></li>
     });
     let all = (!is_real).then(|| html! {

@@ -52,7 +52,7 @@ fn phase(model: &Model, progress: &LessonProgress) -> Phase {
 }
 
 /// A text whose words have the colour of what they name.
-fn styled(model: &Model, text: &str) -> Html {
+pub(super) fn styled(model: &Model, text: &str) -> Html {
     let pieces = markup::pieces(&model.words, text).into_iter();
     let pieces = pieces.map(|(piece, text)| match piece {
         Piece::Plain => html! { { text } },
@@ -125,7 +125,7 @@ fn button(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html 
             Some(next) if !next.rule => {
                 fixed("lesson-next-lesson", Learn::Begin(next.name.clone()))
             }
-            _ => fixed("lesson-rules", Learn::List { rules: true }),
+            _ => fixed("lesson-rules", Learn::List { rules: false }),
         },
         (Phase::Done, _) => fixed("lesson-next", Learn::Next),
     };
@@ -136,7 +136,7 @@ fn button(props: &PanelProps, model: &Model, progress: &LessonProgress) -> Html 
         Phase::Ready | Phase::Running => (icon(icon::PLAY), html! {}),
     };
     html! {
-        <button class="cta" data-testid={id} aria-disabled={is_busy.then_some("true")} onclick={props.handle.on(action)}>{ before }<span>{ label }</span>{ after }</button>
+        <button class="cta" id={super::MAIN_BUTTON} data-testid={id} aria-disabled={is_busy.then_some("true")} onclick={props.handle.on(action)}>{ before }<span>{ label }</span>{ after }</button>
     }
 }
 

@@ -13,12 +13,13 @@ use crate::view::stage::menu::menu;
 
 /// Whether the page has this layout. The exercises on rules need the tools and the verdicts of the other one.
 pub(crate) fn is_open(model: &Model) -> bool {
-    !model.ui.more
-        && model
-            .course
-            .lesson
-            .as_ref()
-            .is_some_and(|one| !one.lesson.rule)
+    model.course.attempt.is_some()
+        || !model.ui.more
+            && model
+                .course
+                .lesson
+                .as_ref()
+                .is_some_and(|one| !one.lesson.rule)
 }
 
 /// `card` describes the selected link or message, and `spoken` is the latest event, for screen readers.
@@ -29,13 +30,14 @@ pub(crate) fn classroom(
     spoken: &str,
 ) -> Html {
     let progress = model.course.lesson.as_ref();
-    let shows_logs = progress.is_some_and(|one| one.screen().shows_logs);
+    let shows_logs = progress.is_some_and(|one| one.screen().shows_logs)
+        || matches!(model.look(), Some("logs" | "terms" | "links"));
     let logs = shows_logs.then(|| html! { <Logs ..of(Part::Logs) /> });
     html! {
         <div key="classroom" class="page classroom" lang={model.words.lang.tag()} data-testid="classroom">
             <Header ..of(Part::Frame) />
             <main>
-                <div class="centre"><Stage ..of(Part::Stage) />{ for card }{ menu(&of(Part::Stage).handle, model) }</div>
+                <div class="centre"><Stage ..of(Part::Stage) />{ for card.filter(|_| progress.is_some()) }{ menu(&of(Part::Stage).handle, model) }</div>
                 { logs.unwrap_or_default() }
                 <Lesson ..of(Part::Story) />
             </main>

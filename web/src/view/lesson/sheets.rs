@@ -1,11 +1,10 @@
 //! Documents for print: the summary of a lesson, and the page for teachers.
 
 use otterkeeper_sim::scenario::{Lesson, Order};
-use otterkeeper_web_model::clusters::{key_of, lessons, screens_of};
+use otterkeeper_web_model::clusters::{key_of, lessons};
 use otterkeeper_web_model::i18n::{Lang, Words};
-use otterkeeper_web_model::screens::{ANSWER, BREAK, QUESTION, Screen};
-use otterkeeper_web_model::sentence::markup;
-use otterkeeper_web_model::state::{CLIENT_NAMES, Model, NODE_NAMES, Sheet};
+use otterkeeper_web_model::screens::{ANSWER, BREAK, QUESTION};
+use otterkeeper_web_model::state::{Sheet, transcript};
 use yew::prelude::*;
 
 /// What each lesson is about in the literature. "Raft" is Ongaro and Ousterhout, 2014, "ZooKeeper" is Hunt et al., 2010.
@@ -42,9 +41,17 @@ const GLOSSARY: [&str; 12] = [
     "log-committed",
 ];
 
-pub(crate) fn sheet(model: &Model, sheet: &Sheet) -> Html {
-    let words = &model.words;
-    let inside = match sheet {
+#[derive(PartialEq, Eq, Properties)]
+pub(crate) struct DocumentProps {
+    pub(crate) sheet: Sheet,
+    pub(crate) lang: Lang,
+}
+
+/// A component of its own, because drawing it plays the lessons.
+#[component]
+pub(crate) fn Document(props: &DocumentProps) -> Html {
+    let words = &Words::new(props.lang);
+    let inside = match &props.sheet {
         Sheet::Teachers => teachers(words),
         Sheet::Lesson(name) => {
             let lesson = lessons().into_iter().find(|lesson| lesson.name == *name);
@@ -57,45 +64,36 @@ pub(crate) fn sheet(model: &Model, sheet: &Sheet) -> Html {
     html! { <main key="sheet" class="sheet" lang={words.lang.tag()} data-testid="sheet"><p class="back"><a href="#/learn">{ words.get("sheet-back") }</a></p>{ inside }</main> }
 }
 
-/// A text for paper, with N for a node and X for a client: which ones they are differs from run to run.
-fn printed(words: &Words, key: &str) -> String {
-    let nodes = NODE_NAMES.map(|name| (name, "N".into()));
-    let clients = CLIENT_NAMES.map(|name| (name, "X".into()));
-    let names: Vec<_> = nodes.into_iter().chain(clients).collect();
-    markup::plain(words, &words.with(key, &names))
-}
-
-/// For each step all that its screens say, and its tasks.
-fn texts(words: &Words, lesson: &Lesson) -> Vec<(String, Vec<String>)> {
-    let of_step = |screens: Vec<Screen>| {
-        let (mut said, mut tasks) = (Vec::new(), Vec::new());
-        let is_closing =
-            |screen: &Screen| !lesson.rule && [QUESTION, ANSWER, BREAK].contains(&screen.name);
-        for screen in screens.iter().filter(|screen| !is_closing(screen)) {
-            let key = format!("{}-{}", key_of(lesson), screen.name);
-            said.push(printed(words, &key));
-            if screen.has_task() {
-                let task = printed(words, &format!("{key}-task"));
-                said.push(format!("({task})"));
-                tasks.push(task);
-            }
-            if screen.has_task() && !lesson.rule {
-                said.push(printed(words, &format!("{key}-done")));
-            }
+/// For each step all that its screens say, and its tasks. Then the three closing screens.
+fn texts(words: &Words, lesson: &Lesson) -> (Vec<(String, Vec<String>)>, [String; 3]) {
+    let mut steps = vec![(String::new(), Vec::new()); lesson.steps.len()];
+    let mut closing: [String; 3] = Default::default();
+    for passage in transcript(lesson, words.lang) {
+        let place = [QUESTION, ANSWER, BREAK]
+            .iter()
+            .position(|it| *it == passage.screen);
+        if let Some(place) = place.filter(|_| !lesson.rule) {
+            closing[place] = passage.text;
+            continue;
         }
-        (said.join(" "), tasks)
-    };
-    screens_of(lesson).into_iter().map(of_step).collect()
+        let (said, tasks) = &mut steps[passage.step];
+        said.extend([&passage.text, " "]);
+        if let Some((task, outcome)) = passage.task {
+            said.extend(["(", &task, ") ", &outcome, " "]);
+            tasks.push(task);
+        }
+    }
+    (steps, closing)
 }
 
 fn summary(words: &Words, lesson: &Lesson) -> Html {
     let key = key_of(lesson);
-    let part = |part: &str| printed(words, &format!("{key}-{part}"));
-    let steps = texts(words, lesson)
+    let (steps, [question, answer, further]) = texts(words, lesson);
+    let steps = steps
         .into_iter()
         .map(|(text, _)| html! { <li>{ text }</li> });
     html! {
-        <><h1>{ words.get(&key) }</h1><ol>{ for steps }</ol><h2>{ words.get("lesson-question") }</h2><p>{ part(QUESTION) }</p><p>{ part(ANSWER) }</p><h2>{ words.get("lesson-break") }</h2><p>{ part(BREAK) }</p></>
+        <><h1>{ words.get(&key) }</h1><ol>{ for steps }</ol><h2>{ words.get("lesson-question") }</h2><p>{ question }</p><p>{ answer }</p><h2>{ words.get("lesson-break") }</h2><p>{ further }</p></>
     }
 }
 
@@ -118,7 +116,7 @@ fn teachers(words: &Words) -> Html {
 /// A lesson for teachers: its goal, how long it takes, what to read, and how each task is done.
 fn of_teachers(words: &Words, lesson: &Lesson) -> Html {
     let key = key_of(lesson);
-    let texts = texts(words, lesson);
+    let (texts, [question, answer, _]) = texts(words, lesson);
     let count = texts.iter().map(|(text, _)| text.split(' ').count());
     let tasks: usize = texts.iter().map(|(_, tasks)| tasks.len()).sum();
     let minutes = count.sum::<usize>().div_ceil(WORDS) + tasks.div_ceil(TASKS);
@@ -139,6 +137,6 @@ fn of_teachers(words: &Words, lesson: &Lesson) -> Html {
     ];
     html! {
         <section><h2>{ words.get(&key) }</h2><p>{ words.get(&format!("{key}-goal")) }{ " " }{ words.with("teach-about", &about) }</p><ol>{ for solutions }</ol>
-        <p><b>{ printed(words, &format!("{key}-{QUESTION}")) }</b>{ " " }{ printed(words, &format!("{key}-{ANSWER}")) }</p></section>
+        <p><b>{ question }</b>{ " " }{ answer }</p></section>
     }
 }

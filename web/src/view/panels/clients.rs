@@ -94,7 +94,7 @@ fn card(props: &PanelProps, model: &Model, client: &ClientView) -> Html {
         false => state,
     };
     html! {
-        <div key={client.id.0} class={classes!("card", on.then_some("on"))} data-testid={format!("client-{}", sentence::client_name(client.id))}>
+        <div key={client.id.0} class={classes!("card", on.then_some("on"))} data-testid={format!("client-{}", sentence::client_hook(client.id))}>
             <button class="cardname" aria-pressed={on.to_string()} onclick={props.handle.on(Client::Select(client.id))}>
                 <b class="who you">{ sentence::client_name(client.id) }</b><span>{ state }</span><span class="grow"></span>
                 { if client.session.0 == 0 || client.read_only { html! {} } else { html! { <span class="num">{ words.with("clients-session", &[("session", client.session.0.into())]) }</span> } } }
@@ -124,7 +124,7 @@ fn recipes(model: &Model, client: ClientId) -> Html {
         };
         let name = words.get(recipe_name(recipe.kind));
         let token = token.map(|token| html! { <b class="num token">{ format!("#{token}") }</b> });
-        let group = recipe.group.iter().map(|member| member_name(&member.data));
+        let group = recipe.group.iter().map(|member| sentence::stored_name(&String::from_utf8_lossy(&member.data)));
         let group: Vec<String> = group.collect();
         let state_text = match recipe.kind {
             RecipeKind::Roll | RecipeKind::Directory => {
@@ -168,25 +168,15 @@ const fn recipe_name(kind: RecipeKind) -> &'static str {
     }
 }
 
-/// The data of a group member are `client` and a number. The page shows the client's letter instead.
-fn member_name(data: &[u8]) -> String {
-    let text = String::from_utf8_lossy(data);
-    let number = text.strip_prefix("client ").and_then(|id| id.parse().ok());
-    number.map_or_else(
-        || text.into_owned(),
-        |id| sentence::client_name(ClientId(id)),
-    )
-}
-
 /// A client that was killed, until its session ends.
 fn gone(words: &Words, client: &GoneClient) -> Html {
     let name = sentence::client_name(client.id);
     let left = (client.left.0 / 1_000_000).into();
     let text = words.with(
         "stage-client-gone",
-        &[("client", name.clone().into()), ("left", left)],
+        &[("client", name.into()), ("left", left)],
     );
-    html! { <div key={format!("gone-{name}")} class="card ended" data-testid={format!("gone-{name}")}>{ text }</div> }
+    html! { <div key={format!("gone-{}", client.id.0)} class="card ended" data-testid={format!("gone-{}", sentence::client_hook(client.id))}>{ text }</div> }
 }
 
 /// The stores outside of the cluster that locks protect.
@@ -251,7 +241,7 @@ fn console(props: &PanelProps, model: &Model) -> Html {
                 <div class="log" data-testid="command-output" role="log" tabindex="0">{ shown }</div>
                 <label><span>{ prompt }</span><input id="command" data-testid="command" autocomplete="off" autocapitalize="off" spellcheck="false" aria-label={words.get("command")} placeholder={words.get("command-hint")} onkeydown={enter} /></label>
             </div>
-            <div class="try" role="group" aria-label={words.get("command-try")}>{ tries }</div>
+            { for model.shows_panels().then(|| html! { <div class="try" role="group" aria-label={words.get("command-try")}>{ tries }</div> }) }
         </>
     }
 }

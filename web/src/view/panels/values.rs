@@ -61,7 +61,7 @@ fn row(model: &Model, key: &'static str) -> Html {
     });
     let cells: Vec<Html> = cells.collect();
     let mark = differs.then(|| html! { <b title={words.get("values-differ")}><span aria-hidden="true">{ "\u{2260}" }</span><span class="sr">{ words.get("values-differ") }</span></b> });
-    html! { <tr {key} data-testid={format!("value-of-{key}")} data-differs={differs.to_string()}><th scope="row">{ words.get(key) }{ for mark }</th>{ cells }</tr> }
+    html! { <tr {key} data-testid={format!("value-of-{key}")} data-clock={is_clock(key).then_some("")} data-differs={differs.to_string()}><th scope="row">{ words.get(key) }{ for mark }</th>{ cells }</tr> }
 }
 
 /// The choice of the value below each node on the stage.

@@ -32,7 +32,7 @@ pub(crate) fn Verdicts(props: &PanelProps) -> Html {
                 None => html! { <Strip ..strip /> },
             } }
             <span class="grow"></span>
-            { majority(&model.words, model.cluster(), &model.cluster().members()) }
+            { majority(&model.words, model.cluster(), &model.voters()) }
         </div>
     }
 }

@@ -11,7 +11,9 @@ pub(super) fn bubble(model: &Model, layout: &Layout) -> Option<Html> {
     let old = model.old_leader()?;
     let island = layout.islands.iter().find(|it| it.nodes.contains(&old))?;
     let is_stranded = 2 * island.nodes.len() <= layout.nodes.len();
-    let spot = layout.bubble(old).filter(|_| is_stranded)?;
+    let spot = layout
+        .bubble(old)
+        .filter(|_| is_stranded && !model.stage.is_small(layout))?;
     let otter = layout.node(old);
     let up = (otter.y - spot.y).signum();
     let root = at(otter.x - spot.x - 10.0, up * (BUBBLE.y / 2.0 - 1.0));

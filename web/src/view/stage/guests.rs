@@ -4,7 +4,7 @@ use otterkeeper_web_model::i18n::{Word, Words};
 use otterkeeper_web_model::layout::geometry::{Point, at, line};
 use otterkeeper_web_model::layout::{Aspect, Layout};
 use otterkeeper_web_model::sentence;
-use otterkeeper_web_model::state::{Client, Guest, Model, Outcome, Ui};
+use otterkeeper_web_model::state::{CallReport, Client, Guest, Model, Outcome, Ui};
 use otterkeeper_web_model::view_state::Tab;
 use yew::prelude::*;
 
@@ -24,9 +24,9 @@ pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Ht
     let marks = seating.seated.iter().map(|(guest, spot, has_card)| {
         let name = sentence::client_name(guest.id);
         let mut label = words.with("stage-client", &[("client", name.clone().into())]);
-        let call = has_card.then(|| model.last_call(guest.id)).flatten();
-        if let Some((call, outcome)) = &call {
-            label = format!("{label}: {call}, {}", verdict(words, outcome).1);
+        let call = has_card.then(|| model.call_report(*guest)).flatten();
+        if let Some(CallReport { call, verdict, .. }) = &call {
+            label = format!("{label}: {call}, {verdict}");
         }
         let inside = match (has_card, layout.aspect) {
             (false, _) => diamond(&name),
@@ -34,9 +34,8 @@ pub(super) fn guests(handle: &ModelHandle, model: &Model, layout: &Layout) -> Ht
             (true, _) => card(model, *guest, &name, call),
         };
         let class = classes!("guest", guest.is_gone.then_some("is-gone"));
-        let id = if guest.is_gone { "gone-client".into() } else { format!("guest-{name}") };
         html! {
-            <g key={guest.id.0} {class} role="img" aria-label={label.clone()} data-testid={id} transform={spot.translate()} onclick={select(handle, model, *guest)}>
+            <g key={guest.id.0} {class} role="img" aria-label={label.clone()} data-testid={test_id(*guest)} transform={spot.translate()} onclick={select(handle, model, *guest)}>
                 <title>{ label }</title>{ inside }
             </g>
         }
@@ -77,21 +76,15 @@ fn diamond(name: &str) -> Html {
     html! { <><path class="diamond" d="M0-13 13 0 0 13-13 0Z" />{ for initial }</> }
 }
 
-/// On how many nodes a client's write is stored, if it is the newest one that its node has.
-fn copies(model: &Model, guest: Guest, call: &str, outcome: &Outcome) -> Option<String> {
-    let write = model.newest_write(&[guest.home])?;
-    let all = model.cluster().members().len() as u64;
-    let key = match (outcome, write.is_committed) {
-        _ if call.strip_prefix("set ") != Some(&write.value) => return None,
-        (Outcome::Accepted, true) => "card-stored",
-        (Outcome::Waiting, false) if 2 * write.count <= all => "card-stuck",
-        _ => return None,
-    };
-    let numbers = [("n", write.count.into()), ("all", all.into())];
-    Some(model.words.with(key, &numbers))
+pub(super) fn test_id(guest: Guest) -> String {
+    if guest.is_gone {
+        "gone-client".into()
+    } else {
+        format!("guest-{}", sentence::client_hook(guest.id))
+    }
 }
 
-fn card(model: &Model, guest: Guest, name: &str, call: Option<(String, Outcome)>) -> Html {
+fn card(model: &Model, guest: Guest, name: &str, call: Option<CallReport>) -> Html {
     let words = &model.words;
     let via = match guest {
         Guest { is_gone: true, .. } => "role-killed",
@@ -100,17 +93,24 @@ fn card(model: &Model, guest: Guest, name: &str, call: Option<(String, Outcome)>
         } => "card-via",
         _ => "card-no-connection",
     };
-    let result = call.map(|(call, outcome)| {
-        let (class, verdict) = verdict(words, &outcome);
-        html! {
-            <g class={classes!("result", class)}>
-                { plate("tint", at(0.0, 32.0), at(176.0, 74.0), 9) }
-                { text("small code", at(-77.0, 15.0), clipped(&call, 19)) }
-                { text("verdict", at(-77.0, 38.0), clipped(&verdict, 18)) }
-                { text("small", at(-77.0, 58.0), copies(model, guest, &call, &outcome).unwrap_or_default()) }
-            </g>
-        }
-    });
+    let result = call.map(
+        |CallReport {
+             call,
+             outcome,
+             verdict,
+             detail,
+         }| {
+            let class = class_of(&outcome);
+            html! {
+                <g class={classes!("result", class)}>
+                    { plate("tint", at(0.0, 32.0), at(176.0, 74.0), 9) }
+                    { text("small code", at(-77.0, 15.0), clipped(&call, 19)) }
+                    { text("verdict", at(-77.0, 38.0), clipped(&verdict, 18)) }
+                    { text("small", at(-77.0, 58.0), clipped(&detail, 22)) }
+                </g>
+            }
+        },
+    );
     let (middle, size) = match result {
         Some(_) => (at(0.0, 7.0), at(192.0, 140.0)),
         None => (at(0.0, -22.0), at(192.0, 82.0)),
@@ -127,15 +127,20 @@ fn card(model: &Model, guest: Guest, name: &str, call: Option<(String, Outcome)>
     }
 }
 
-fn chip(words: &Words, name: &str, call: Option<(String, Outcome)>, is_small: bool) -> Html {
+fn chip(words: &Words, name: &str, call: Option<CallReport>, is_small: bool) -> Html {
     let said = match call {
         None => text(
             "small",
             at(-54.0, 5.0),
             words.with("stage-client", &[("client", name.into())]),
         ),
-        Some((call, outcome)) => {
-            let (class, verdict) = verdict(words, &outcome);
+        Some(CallReport {
+            call,
+            outcome,
+            verdict,
+            ..
+        }) => {
+            let class = class_of(&outcome);
             let call = (!is_small).then(|| text("small code", at(-54.0, -3.0), clipped(&call, 18)));
             let (y, columns) = if is_small { (7.0, 12) } else { (13.0, 19) };
             html! { <g class={classes!("result", class)}>{ for call }{ text("verdict short", at(-54.0, y), clipped(&verdict, columns)) }</g> }
@@ -144,16 +149,10 @@ fn chip(words: &Words, name: &str, call: Option<(String, Outcome)>, is_small: bo
     html! { <>{ plate("plate", at(0.0, 0.0), at(184.0, 38.0), 11) }{ badge(at(-74.0, 0.0), 26.0, name) }{ said }</> }
 }
 
-/// The class and the words for an outcome.
-pub(super) fn verdict(words: &Words, outcome: &Outcome) -> (&'static str, String) {
+const fn class_of(outcome: &Outcome) -> &'static str {
     match outcome {
-        Outcome::Waiting => ("waits", words.get("card-waiting")),
-        Outcome::Accepted => ("fine", words.get("card-accepted")),
-        Outcome::Read(value) => (
-            "fine",
-            words.with("card-read", &[("value", value.as_str().into())]),
-        ),
-        Outcome::Refused(error) => ("failed", (*error).to_owned()),
-        Outcome::Unknown => ("waits", words.get("card-unknown")),
+        Outcome::Waiting | Outcome::Unknown => "waits",
+        Outcome::Accepted | Outcome::Read(_) => "fine",
+        Outcome::Refused(_) => "failed",
     }
 }

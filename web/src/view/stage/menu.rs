@@ -1,8 +1,10 @@
-//! The menu of a node, clear of all otters: what can be done to it, each with a line that says what that means.
+//! The menu of a node or a client: what can be done to it, each with a line that says what that
+//! means. In a challenge it offers only the challenge's moves.
 
 use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::sim::ClientId;
 use otterkeeper_web_model::sentence;
-use otterkeeper_web_model::state::{Action, Intervene, Model, Ui};
+use otterkeeper_web_model::state::{Action, Client, Game, Intervene, Model, Ui};
 use yew::prelude::*;
 
 use crate::browser::dom::{self, element};
@@ -24,47 +26,140 @@ struct Entry {
 }
 
 pub(crate) fn menu(handle: &ModelHandle, model: &Model) -> Html {
-    let Some(id) = model.focus.menu else {
-        return html! {};
+    let (words, node, client) = (&model.words, model.focus.menu, model.focus.client_menu);
+    let (anchor, title, (mut first, mut rest)) = match (node, client) {
+        (Some(id), _) => {
+            let role = model
+                .cluster()
+                .member(id)
+                .map(|it| sentence::role(words, it.role));
+            let role = role.unwrap_or_else(|| words.get("role-down"));
+            let title = words.with(
+                "menu-title",
+                &[("node", id.0.into()), ("role", role.into())],
+            );
+            (format!("node-{id}"), title, entries(model, id))
+        }
+        (None, Some(id)) => {
+            let title = words.with(
+                "stage-client",
+                &[("client", sentence::client_name(id).into())],
+            );
+            (
+                format!("card-{}", id.0),
+                title,
+                (client_entries(model, id), Vec::new()),
+            )
+        }
+        (None, None) => return html! {},
     };
-    let words = &model.words;
-    let role = match model.cluster().member(id) {
-        Some(member) => sentence::role(words, member.role),
-        None => words.get("role-down"),
-    };
-    let (mut first, mut rest) = entries(model, id);
     if model.shown_dev().is_some() {
         // Only a simulation has timers and disks to tamper with.
         first.retain(|entry| entry.id != "campaign");
         rest.clear();
     }
-    let button = |entry: Entry| {
-        let (handle, action) = (handle.clone(), entry.action);
+    rest.retain(|entry| entry.id != "inspect" || !model.ui.embedded);
+    let item = |id: &str, action: Action, inside: Html| {
+        let (handle, anchor) = (handle.clone(), anchor.clone());
         let onclick = Callback::from(move |_: MouseEvent| {
             handle.act(action.clone());
-            // The button is gone, and the keyboard goes on at the node.
-            dom::focus_later(format!("node-{id}"));
+            // The button is gone, and the keyboard goes on where the menu was opened.
+            dom::focus_later(anchor.clone());
         });
+        html! { <button key={id} role="menuitem" data-testid={format!("menu-{id}")} {onclick}>{ inside }</button> }
+    };
+    let button = |entry: Entry| {
         let key =
             (!entry.key.is_empty()).then(|| html! { <kbd aria-hidden="true">{ entry.key }</kbd> });
-        html! {
-            <button key={entry.id} role="menuitem" data-testid={format!("menu-{}", entry.id)} {onclick}>
-                <b>{ words.get(entry.name) }</b>{ for key }<small>{ words.get(&format!("{}-what", entry.name)) }</small>
-            </button>
-        }
+        let meaning = words.get(&format!("{}-what", entry.name));
+        item(
+            entry.id,
+            entry.action,
+            html! { <><b>{ words.get(entry.name) }</b>{ for key }<small>{ meaning }</small></> },
+        )
     };
-    let title = words.with(
-        "menu-title",
-        &[("node", id.0.into()), ("role", role.into())],
-    );
-    let (class, style) = place(model, id).unzip();
+    let items: Vec<Html> = if let Some(attempt) = &model.course.attempt {
+        rest.clear();
+        let choices = model
+            .choices()
+            .into_iter()
+            .filter(|it| it.is_possible && attempt.takes_moves());
+        let own =
+            choices.filter(|it| node.map_or(it.client == client, |id| it.nodes.contains(&id)));
+        own.map(|it| {
+            let link = (it.nodes.len() > 1).then(|| format!(" {}", it.target));
+            let name = html! { <b>{ words.get(&it.button.key()) }{ for link }</b> };
+            item(&it.id, Game::Press(it.id.clone()).into(), name)
+        })
+        .collect()
+    } else {
+        first.into_iter().map(button).collect()
+    };
+    let (class, style) = node
+        .map_or_else(|| beside_card(&anchor), |id| place(model, id))
+        .unzip();
     html! {
-        <div class={classes!("node-menu", class)} id="menu" role="menu" aria-label={title.clone()} {style}>
+        <div class={classes!("node-menu", class)} id="menu" role="menu" tabindex="-1" aria-label={title.clone()} {style}>
             <h3>{ title }<button class="close" aria-label={words.get("close")} onclick={handle.on(Ui::Menu(None))}>{ "\u{d7}" }</button></h3>
-            { for first.into_iter().map(button) }
+            { items }
             { for (!rest.is_empty()).then(|| html! { <details><summary>{ words.get("menu-more") }</summary>{ for rest.into_iter().map(button) }</details> }) }
         </div>
     }
+}
+
+fn client_entries(model: &Model, id: ClientId) -> Vec<Entry> {
+    let entry = |id, name, action| Entry {
+        id,
+        key: "",
+        name,
+        action,
+    };
+    let view = model.cluster().clients().find(|it| it.id == id);
+    let Some((view, guest)) = view.zip(model.guests().into_iter().find(|it| it.id == id)) else {
+        return vec![entry(
+            "restart",
+            "client-restart",
+            Client::Restart(id).into(),
+        )];
+    };
+    let pause = if view.paused {
+        "tool-resume"
+    } else {
+        "tool-pause"
+    };
+    // The simulator cuts only links between nodes, so a client is cut off along with its node.
+    let (cut, verb) = if model.cluster().is_isolated(guest.home) {
+        ("tool-rejoin", "rejoin")
+    } else if model.is_pinned(id) {
+        ("client-cut-off", "isolate")
+    } else {
+        ("client-cut-node", "isolate")
+    };
+    vec![
+        entry("kill", "client-kill", Client::Kill(id).into()),
+        entry("pause", pause, Client::PauseOrResume(id).into()),
+        entry(
+            "isolate",
+            cut,
+            Intervene::Script(format!("{verb} {}", guest.home)).into(),
+        ),
+    ]
+}
+
+/// The class and the style that put the menu above or below a card, wherever there is more room.
+fn beside_card(id: &str) -> Option<(&'static str, String)> {
+    let window = element("app")?.get_bounding_client_rect();
+    let card = element(id)?.get_bounding_client_rect();
+    let left = card.left().min(window.width() - WIDTH - GAP).max(GAP);
+    let (side, distance) = if card.top() > window.height() - card.bottom() {
+        ("bottom", window.height() - card.top())
+    } else {
+        ("top", card.bottom())
+    };
+    Some((
+        "beside",
+        format!("left:{left:.0}px;{side}:{:.0}px", distance + GAP),
+    ))
 }
 
 /// What is done often, and what is done rarely.

@@ -1,8 +1,9 @@
 //! What the page has to say over the stage, other than the headline.
 
+use otterkeeper_sim::raft::note::Role;
 use otterkeeper_web_model::i18n::Word;
 use otterkeeper_web_model::sentence;
-use otterkeeper_web_model::state::{Model, Notice, Recorded, Ui};
+use otterkeeper_web_model::state::{Learn, Model, Notice, Recorded, Ui};
 use yew::prelude::*;
 
 use crate::browser::{dom, share};
@@ -20,6 +21,39 @@ pub(super) fn above(handle: &ModelHandle, model: &Model) -> Option<Html> {
         );
     }
     recorded_line(model).or_else(|| note(handle, model))
+}
+
+/// Warns that the nodes have a bug, and offers the way back.
+pub(super) fn planted(handle: &ModelHandle, model: &Model) -> Option<Html> {
+    let (words, bug) = (&model.words, model.planted()?);
+    Some(html! {
+        <p class="planted" data-testid="planted">
+            <b>{ words.with("planted", &[("bug", bug.name().into())]) }</b>
+            <button data-testid="planted-leave" onclick={handle.on(Learn::StartOver)}>{ words.get("planted-leave") }</button>
+        </p>
+    })
+}
+
+/// Explains the fourth role where a lesson stops at one before the lesson on votes introduces it.
+/// In a challenge, explains a move that has failed.
+pub(super) fn aside(model: &Model) -> Option<Html> {
+    if let Some(setback) = model.setback() {
+        return Some(html! { <p class="hint" role="status" data-testid="setback">{ setback }</p> });
+    }
+    model
+        .course
+        .lesson
+        .as_ref()
+        .filter(|it| it.number <= 3 && !model.playback.playing)?;
+    let cluster = model.cluster();
+    let mut members = cluster
+        .members()
+        .into_iter()
+        .filter_map(|id| cluster.member(id));
+    members.find(|member| member.role == Role::PreCandidate)?;
+    Some(
+        html! { <p class="aside" data-testid="aside">{ model.words.get("aside-pre-candidate") }</p> },
+    )
 }
 
 /// Says that the stage shows a recording of real servers.
@@ -61,7 +95,7 @@ fn note(handle: &ModelHandle, model: &Model) -> Option<Html> {
     })
 }
 
-pub(super) fn notice(handle: &ModelHandle, model: &Model) -> Html {
+pub(crate) fn notice(handle: &ModelHandle, model: &Model) -> Html {
     let words = &model.words;
     let Some(notice) = &model.ui.notice else {
         return html! {};
@@ -83,6 +117,8 @@ pub(super) fn notice(handle: &ModelHandle, model: &Model) -> Html {
             "notice-replaying",
             &[("percent", (u64::from(*part) / 10).into())],
         ),
+        Notice::Copied if model.course.lesson.is_some() => words.get("notice-copied-screen"),
+        Notice::Copied if model.course.attempt.is_some() => words.get("notice-copied-moves"),
         Notice::Copied => words.get("notice-copied"),
         Notice::NewRun => words.get("notice-new-run"),
         Notice::Filed => words.get("notice-filed"),

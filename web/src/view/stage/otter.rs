@@ -115,7 +115,7 @@ impl OtterProps {
             is_dragged: model.stage.moved.of(id.0) != (0.0, 0.0),
             is_small,
             has_timer: !is_real && member.is_some_and(|it| it.role != Role::Leader),
-            can_restart: member.is_none() && !is_watched && !model.ui.embedded,
+            can_restart: member.is_none() && !is_watched && model.course.attempt.is_none(),
             said,
             lang: model.words.lang,
         }
@@ -212,7 +212,7 @@ pub(super) fn Otter(otter: &OtterProps) -> Html {
 }
 
 /// An otter's head around the origin.
-pub(super) fn head(form: &str, is_outdated: bool) -> Html {
+pub(crate) fn head(form: &str, is_outdated: bool) -> Html {
     let eyes = match form {
         "down" => {
             html! { <path class="stitch" d="M-15.500-7l5.500 5.500m0-5.500l-5.500 5.500M10-7l5.500 5.500m0-5.500l-5.500 5.500" /> }
@@ -247,11 +247,7 @@ fn labels(words: &Words, otter: &OtterProps) -> Html {
         }
         Some(value) => text("held long", at(0.0, 2.0), clipped(value, 8)),
     };
-    // The tag has room for the long name of this role, and the body has not.
-    let role = match otter.role() {
-        "role-pre-candidate" => "role-polling",
-        role => role,
-    };
+    let role = otter.role();
     let state = (otter.form != "down").then(|| match otter.is_small {
         true => format!("t{}", otter.term),
         false => words.with("otter-term", &[("term", otter.term.into())]),

@@ -21,8 +21,6 @@ const DRAG: f64 = 6.0;
 pub(super) enum Grip {
     #[default]
     Nothing,
-    /// A finger touches the water here. It may tap or scroll.
-    Tap(Point),
     Stroke(Vec<Point>),
     /// A node, where the pointer took it, and how far the node had been moved before.
     Node(NodeId, Point, (f64, f64)),
@@ -47,7 +45,6 @@ pub(super) fn listeners(
             Some(id) if !has_scissors => Grip::Node(NodeId(id), at, held.read().stage.moved.of(id)),
             _ if has_scissors => Grip::Stroke(vec![at]),
             _ if !is_on_water => Grip::Nothing,
-            _ if event.pointer_type() == "touch" => Grip::Tap(at),
             _ => Grip::Stroke(vec![at]),
         };
     };
@@ -57,7 +54,7 @@ pub(super) fn listeners(
             return;
         };
         match &mut *note.borrow_mut() {
-            Grip::Nothing | Grip::Tap(_) => {}
+            Grip::Nothing => {}
             Grip::Stroke(points) => {
                 if points.len() == 1 {
                     capture(&event);
@@ -79,10 +76,8 @@ pub(super) fn listeners(
     let (held, note) = (handle.clone(), grip.clone());
     let released = move |event: PointerEvent| {
         draw(&[]);
-        let (points, is_tap) = match note.take() {
-            Grip::Nothing | Grip::Node(..) => return,
-            Grip::Tap(from) => (vec![from], true),
-            Grip::Stroke(points) => (points, false),
+        let Grip::Stroke(points) = note.take() else {
+            return;
         };
         let (Some(from), Some(to)) = (points.first(), point(size, &event)) else {
             return;
@@ -90,7 +85,6 @@ pub(super) fn listeners(
         let layout = held.read().layout();
         match DRAG < (to.x - from.x).hypot(to.y - from.y) {
             false => held.act(Ui::Select(None)),
-            true if is_tap => {}
             true if event.shift_key() => held.act(Ui::SelectNodes(between(&layout, *from, to))),
             true => held.act(Intervene::Cut(crossed(&layout, &points, event.alt_key()))),
         }

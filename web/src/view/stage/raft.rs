@@ -4,7 +4,7 @@ use core::fmt::Write;
 
 use otterkeeper_web_model::layout::geometry::{Point, at};
 use otterkeeper_web_model::layout::{Aspect, Channel, Island, Layout};
-use otterkeeper_web_model::state::{Model, votes};
+use otterkeeper_web_model::state::{IslandLabel, Model};
 use yew::prelude::*;
 
 use super::text::{plate, text};
@@ -134,24 +134,23 @@ fn channel(channel: &Channel) -> Html {
 
 /// Whether an island has a majority. Only nodes that run and may vote count.
 fn label(model: &Model, island: &Island, layout: &Layout) -> Html {
-    let (aspect, shrinkage) = (layout.aspect, model.stage.shrinkage(layout.size));
-    let (cluster, words) = (model.cluster(), &model.words);
-    let all = cluster.members().len();
-    let up = island
-        .nodes
-        .iter()
-        .filter(|id| votes(cluster, **id))
-        .count();
-    let (name, meaning) = match all < 2 * up {
-        true => ("island-majority", "island-majority-can"),
-        false => ("island-minority", "island-minority-cannot"),
-    };
+    let (aspect, growth, words) = (
+        layout.aspect,
+        model.stage.text_growth(layout.size),
+        &model.words,
+    );
+    let IslandLabel {
+        name,
+        meaning,
+        up,
+        all,
+    } = model.island_label(&island.nodes);
     let count = words.with(
         "island-count",
         &[("up", (up as u64).into()), ("all", (all as u64).into())],
     );
-    let has_room = (190.0 + 14.0 * all as f64) * shrinkage <= island.size.x;
-    let dots = has_room.then(|| "\u{25cf}".repeat(up) + &"\u{25cb}".repeat(all - up));
+    let has_room = (190.0 + 14.0 * all as f64) * growth <= island.size.x;
+    let dots = has_room.then(|| "\u{25cf}".repeat(up) + &"\u{25cb}".repeat(all.saturating_sub(up)));
     let top = island.middle.plus(
         0.0,
         -island.size.y / 2.0 - aspect.pick([9.0, 9.0, 9.0, 6.0]),

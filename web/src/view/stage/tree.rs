@@ -2,21 +2,21 @@
 //! from the simulated state.
 
 mod cards;
-mod tags;
+mod threads;
 
 use otterkeeper_sim::request::CreateMode;
 use otterkeeper_sim::service::tree::Znode;
-use otterkeeper_web_model::layout::geometry::{Point, at};
+use otterkeeper_web_model::layout::geometry::at;
 use otterkeeper_web_model::layout::tree::{Box, TreeLayout};
 use otterkeeper_web_model::state::{Model, Ui};
 use otterkeeper_web_model::{command, sentence};
 use yew::prelude::*;
 
-use self::tags::Tags;
 use super::otter::{form, head, hue};
 use super::raft::{Logs, waves};
 use super::text::{clipped, plate, text};
 use super::{least_text, messages, view_box};
+use crate::browser::dom;
 use crate::model_handle::{ModelHandle, PanelProps};
 
 #[component]
@@ -24,49 +24,7 @@ pub(super) fn TreeStage(props: &PanelProps) -> Html {
     let (handle, model) = (&props.handle, props.handle.read());
     let (layout, guests) = model.tree_layout();
     let boxes = layout.boxes.iter().map(|one| znode(&model, &layout, one));
-    let (mut threads, mut marks) = (Vec::new(), Vec::new());
-    let (size, mut tags) = (layout.box_size, Tags::new(&layout));
-    for (guest, card) in guests.iter().zip(&layout.cards) {
-        let say = |key, name: &str| {
-            let client = sentence::client_name(guest.id).into();
-            model.words.with(
-                key,
-                &[("client", client), ("name", clipped(name, 13).into())],
-            )
-        };
-        let session = model.session_of(guest.id);
-        let tree = model.newest_tree().zip(session);
-        let owned = tree.into_iter().flat_map(|(tree, id)| tree.ephemerals(id));
-        for (place, path) in owned.take(8).enumerate() {
-            let edge = if layout.is_tall {
-                at(size.x / 2.0, 0.0)
-            } else {
-                at(0.0, size.y / 2.0)
-            };
-            let knot = layout.znode(path).plus(edge.x, edge.y);
-            let way = curve(&layout, knot, *card, 0.0);
-            if place == 0 {
-                tags.hang("tied", way, say("tree-tied", ""));
-            }
-            threads.push(html! { <path class="thread" data-testid="thread" d={drawn(way)} /> });
-            marks.push(html! { <circle class="knot" r="5" transform={knot.translate()} /> });
-        }
-        for path in model.watched_by(guest.id).into_iter().take(8) {
-            let spot = layout
-                .znode(&path)
-                .plus(size.x / 2.0 - 4.0, size.y / 2.0 - 4.0);
-            let way = curve(&layout, spot, *card, 18.0);
-            if let Some(one) = layout.boxes.iter().find(|one| one.path == path) {
-                tags.hang("watches", way, say("tree-watches", &one.name));
-            }
-            threads.push(html! { <path class="watching" d={drawn(way)} /> });
-            marks.push(html! {
-                <g class="bell" data-testid="bell" transform={spot.translate()}>
-                    <title>{ path }</title><circle r="14" /><path d="M-6.500 4.500c1.400-1.400 1.700-3 1.700-6a4.800 4.800 0 0 1 9.600 0c0 3 .3 4.600 1.700 6zM-1.700 7q1.700 1.400 3.400 0" />
-                </g>
-            });
-        }
-    }
+    let (ties, _) = model.threads(&layout, &guests);
     let empty = layout.boxes.is_empty().then(|| {
         text(
             "small mid",
@@ -75,10 +33,11 @@ pub(super) fn TreeStage(props: &PanelProps) -> Html {
         )
     });
     html! {
-        <svg class="stage" id="stage" data-testid="tree-stage" viewBox={view_box(layout.size)} style={least_text(model.stage.shrinkage(layout.size))} role="group" aria-label={model.words.get("tree-stage")}>
+        <svg class="stage" id="stage" data-testid="tree-stage" viewBox={view_box(layout.size)} style={least_text(model.stage.text_growth(layout.size))} role="group" aria-label={model.words.get("tree-stage")}>
             { waves(layout.size) }{ plate("shoal", layout.shallows.0, layout.shallows.1, 44) }
             <path class="bough" d={layout.boxes.iter().map(|one| bough(&layout, one)).collect::<String>()} />
-            <g>{ threads }</g>{ small_raft(handle, &model, &layout) }<g>{ for boxes }</g>{ for empty }<g>{ marks }</g><g>{ tags.shown }</g>
+            <g>{ for ties.iter().map(threads::line) }</g>{ small_raft(handle, &model, &layout) }<g>{ for boxes }</g>{ for empty }
+            <g>{ for ties.iter().rev().map(threads::mark) }</g><g>{ for ties.iter().filter_map(threads::label) }</g>
             { cards::cards(handle, &model, &layout, &guests) }
             { messages(handle, &model) }
         </svg>
@@ -92,32 +51,13 @@ fn bough(layout: &TreeLayout, child: &Box) -> String {
         let x = to.x - layout.box_size.x / 2.0 - 8.0;
         return format!("M{}V{:.0}H{:.0}", at(x, from.y).pair(), to.y, to.x);
     }
-    let (turn, bend) = (to.y - 42.0, (to.x - from.x).clamp(-10.0, 10.0));
+    let (turn, bend) = (to.y - 38.0, (to.x - from.x).clamp(-10.0, 10.0));
     let before = to.x - bend;
     format!(
         "M{}V{turn:.0}H{before:.0}q{bend:.0} 0 {bend:.0} 10V{:.0}",
         from.pair(),
         to.y
     )
-}
-
-/// The way from a znode to a client's card, which it meets `aside` from the middle of the closest edge.
-fn curve(layout: &TreeLayout, from: Point, card: Point, aside: f64) -> [Point; 4] {
-    let size = layout.card_size;
-    let (to, pull) = match layout.is_tall {
-        true => (card.plus(-size.x / 2.0, aside), at(22.0, 0.0)),
-        false => (card.plus(aside, -size.y / 2.0), at(0.0, 56.0)),
-    };
-    [
-        from,
-        from.plus(pull.x, pull.y),
-        to.plus(-pull.x, -pull.y),
-        to,
-    ]
-}
-
-fn drawn([from, a, b, to]: [Point; 4]) -> String {
-    format!("M{}C{} {} {}", from.pair(), a.pair(), b.pair(), to.pair())
 }
 
 fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
@@ -139,13 +79,19 @@ fn znode(model: &Model, layout: &TreeLayout, one: &Box) -> Html {
     let data = found
         .and_then(|znode| znode.data())
         .filter(|data| !data.is_empty());
-    let data = data.map(|data| cards::named(&command::show(data.get(..64).or(Some(data)))));
+    let data =
+        data.map(|data| sentence::stored_name(&command::show(data.get(..64).or(Some(data)))));
     let data = data.or_else(|| is_deleted.then(|| model.words.get("tree-deleted")));
     let kind = if is_deleted { "deleted" } else { "box" };
+    let name = if one.path.is_empty() {
+        one.name.clone()
+    } else {
+        model.znode_name(&one.path)
+    };
     let name = text(
         "name",
         at(0.0, if data.is_some() { -3.0 } else { 5.0 }),
-        clipped(&one.name, 13),
+        clipped(&name, 13),
     );
     let key = if one.path.is_empty() {
         one.middle.pair()
@@ -185,6 +131,7 @@ fn small_raft(handle: &ModelHandle, model: &Model, layout: &TreeLayout) -> Html 
         let onkeydown = Callback::from(move |event: KeyboardEvent| {
             if event.key() == "Enter" {
                 held.act(Ui::Menu(Some(id)));
+                dom::focus_later("menu");
             }
         });
         html! {

@@ -1,12 +1,8 @@
 //! How a term is shown. Each has a colour, and the colours repeat.
 
 use otterkeeper_web_model::i18n::Words;
+pub(crate) use otterkeeper_web_model::message::shape::term_class;
 use yew::prelude::*;
-
-/// The CSS class that gives an element the colour of a term.
-pub(crate) fn term_class(term: u64) -> String {
-    format!("t{}", term % 8)
-}
 
 /// The name of a term in its colour.
 pub(crate) fn term_chip(words: &Words, term: u64) -> Html {

@@ -2,33 +2,25 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::cluster_view::ClusterView;
-use otterkeeper_sim::request::{CreateMode, Op, Request};
+use otterkeeper_sim::request::{Op, Request};
 use otterkeeper_sim::scenario;
 use otterkeeper_sim::service::tree::Tree;
 use otterkeeper_sim::sim::{ClientId, ClientView, Intervention, SimEventKind};
 
 use crate::clusters::WORKLOAD;
 use crate::command::{self, Body, Line};
-use crate::state::{Client, Guest, Model};
+use crate::state::{Client, Model};
 
 /// How many znodes one transaction of `deleteall` deletes, as in zkCli.
 const DELETED_AT_ONCE: usize = 1_000;
+/// Scripts number their clients by the code of their letter, and the page from 1.
+const SCRIPTED: u32 = b'a' as u32 - 1;
+/// Lessons have the clients A to E.
+const LESSON_CLIENTS: u32 = 5;
 /// How many lines the console shows.
 const LINES: usize = 200;
 /// The session timeout of a client that repeats calls.
-const TIMEOUT_MS: u32 = 10_000;
-/// The znode whose value the otters hold.
-pub(crate) const OTTER: &str = "/otter";
-/// The limit of events while clients open their sessions.
-const OPENING_EVENTS: usize = 2_000;
-
-/// The value of the visitor's write with this number.
-pub(crate) fn word(number: usize) -> String {
-    const WORDS: [&str; 8] = [
-        "kelp", "crab", "fish", "clam", "eel", "krill", "squid", "prawn",
-    ];
-    WORDS[number % WORDS.len()].to_owned()
-}
+pub(super) const TIMEOUT_MS: u32 = 10_000;
 
 /// Where the visitor's commands go, and what the page answers itself.
 pub struct Console {
@@ -66,6 +58,7 @@ impl Console {
 
 impl Model {
     pub(crate) fn update_client(&mut self, action: Client) {
+        self.focus.client_menu = None;
         match action {
             Client::Write(value) => self.write(value),
             Client::Count(_) => {}
@@ -86,6 +79,7 @@ impl Model {
             }
             Client::Disconnect(client) => self.act(vec![Intervention::DropClient(client)]),
             Client::Kill(client) => self.act(vec![Intervention::KillClient(client)]),
+            Client::Restart(client) => self.act(Vec::from_iter(self.opening_of(client).cloned())),
             Client::PauseOrResume(client) => {
                 let paused = self.client_view(client).is_some_and(|view| view.paused);
                 self.act(vec![match paused {
@@ -96,131 +90,8 @@ impl Model {
         }
     }
 
-    fn client_view(&self, client: ClientId) -> Option<ClientView> {
+    pub(super) fn client_view(&self, client: ClientId) -> Option<ClientView> {
         self.sim().clients().find(|view| view.id == client)
-    }
-
-    /// The clients that were opened from the page, and not by a lesson or the workload.
-    fn own_clients(&self) -> impl DoubleEndedIterator<Item = Guest> + use<> {
-        let guests = self.guests().into_iter();
-        guests.filter(|guest| guest.id.0 <= 26 && !guest.is_gone)
-    }
-
-    /// What `Client::Write` writes next, unless the visitor types a value.
-    pub fn next_word(&self) -> String {
-        match self.shown_dev() {
-            Some(dev) => word(dev.writes),
-            None => word(self.otter_writers().count()),
-        }
-    }
-
-    /// The client of each write to `/otter` so far.
-    fn otter_writers(&self) -> impl Iterator<Item = ClientId> {
-        let done = self.run.interventions().iter();
-        done.filter_map(|one| match &one.intervention {
-            Intervention::Client {
-                client,
-                request: Request::Write(op),
-            } if op.path() == OTTER => Some(*client),
-            _ => None,
-        })
-    }
-
-    /// Writes `/otter` on each island that has a client, or else through the leader. Without a leader it asks another node.
-    pub(crate) fn write(&mut self, mut value: Option<String>) {
-        let on = |island: Vec<NodeId>| self.own_clients().rfind(|it| island.contains(&it.home));
-        let sides: Vec<Guest> = self.islands().into_iter().filter_map(on).collect();
-        if 1 < sides.len() {
-            for guest in sides {
-                self.write_as(guest.id, guest.home, value.take());
-            }
-            return;
-        }
-        let is_up = |id: &NodeId| self.sim().node(*id).is_some();
-        let shown = Some(self.console.at).filter(is_up);
-        let any = || self.sim().nodes().find(is_up);
-        let Some(node) = self.leader().or(shown).or_else(any) else {
-            return;
-        };
-        self.console.at = node;
-        let (client, opening) = self.client_on(node);
-        self.act(opening);
-        self.write_as(client, node, value);
-    }
-
-    fn write_as(&mut self, client: ClientId, node: NodeId, value: Option<String>) {
-        let value = value.unwrap_or_else(|| self.next_word());
-        self.act(vec![self.write_of(client, node, value)]);
-    }
-
-    /// A write for each of these clients, with the next values.
-    pub(crate) fn first_writes(&self, clients: &[ClientId]) -> Vec<Intervention> {
-        let numbers = self.otter_writers().count()..;
-        let writes = clients.iter().zip(numbers).filter_map(|(client, number)| {
-            Some(self.write_of(*client, self.client_view(*client)?.node?, word(number)))
-        });
-        writes.collect()
-    }
-
-    fn write_of(&self, client: ClientId, node: NodeId, value: String) -> Intervention {
-        let path = OTTER.to_owned();
-        let tree = self.cluster().tree(node).or_else(|| self.newest_tree());
-        let exists = tree.is_some_and(|tree| tree.get(OTTER).is_some());
-        let is_busy = self.client_view(client).is_some_and(|it| 0 < it.pending);
-        let is_creating = is_busy && self.otter_writers().any(|writer| writer == client);
-        let op = match exists || is_creating {
-            true => Op::set_data(path, Some(value.into_bytes().into()), -1),
-            false => command::create(path, &value, CreateMode::Persistent),
-        };
-        let request = Request::Write(op);
-        Intervention::Client { client, request }
-    }
-
-    /// Replaces the page's idle clients with one for each side, which knows only the nodes of that side. Opening a session
-    /// takes a majority, so time passes until both have one. Returns them, unless they get none.
-    pub(crate) fn open_clients(&mut self, sides: &[Vec<NodeId>; 2]) -> Vec<ClientId> {
-        if self.leader().is_none() {
-            return Vec::new();
-        }
-        let idle = self.own_clients().filter(|guest| self.is_idle(guest.id));
-        let idle: Vec<ClientId> = idle.map(|guest| guest.id).collect();
-        self.act(
-            idle.iter()
-                .copied()
-                .map(Intervention::CloseClient)
-                .collect(),
-        );
-        let mut opened = Vec::new();
-        for side in sides {
-            let client = self.unused_client();
-            opened.push(client);
-            self.act(vec![Intervention::OpenClientWith {
-                client,
-                servers: side.clone(),
-                timeout_ms: TIMEOUT_MS,
-                read_only: false,
-                repeat: false,
-            }]);
-        }
-        for _ in 0..OPENING_EVENTS {
-            let is_attached = |id: &ClientId| self.client_view(*id).is_some_and(|it| it.attached);
-            let is_ready = opened.iter().all(is_attached) && !idle.iter().any(is_attached);
-            if is_ready {
-                return opened;
-            }
-            self.run.step();
-        }
-        Vec::new()
-    }
-
-    /// Whether closing a client's session would change nothing else.
-    fn is_idle(&self, id: ClientId) -> bool {
-        let (cluster, tree) = (self.cluster(), self.newest_tree());
-        self.client_view(id).is_some_and(|client| {
-            let owns = tree.is_some_and(|tree| tree.ephemerals(client.session).next().is_some());
-            let waits = 0 < client.pending || cluster.watches(id).next().is_some();
-            client.attached && !client.paused && !owns && !waits && cluster.recipes(id).is_empty()
-        })
     }
 
     fn command(&mut self, text: &str) {
@@ -292,12 +163,26 @@ impl Model {
             Ok(more) => interventions.extend(more),
             Err(_) => {
                 self.console.client = before;
-                interventions = self.meant(typed);
+                interventions = self.meant(&self.with_own_client(typed));
             }
         }
         let nodes = self.run.nodes;
         interventions.retain(|one| crate::shared_run::is_sane(one, nodes));
         interventions
+    }
+
+    /// Lets a line that begins with a letter mean the client that has this letter on the stage.
+    fn with_own_client(&self, line: &str) -> String {
+        let [letter, b' ', ..] = *line.as_bytes() else {
+            return line.to_owned();
+        };
+        let letter = letter.to_ascii_lowercase();
+        let own = u32::from(letter).saturating_sub(SCRIPTED);
+        if self.opening_of(ClientId(own)).is_some() {
+            format!("client-{own}{}", &line[1..])
+        } else {
+            format!("{}{}", char::from(letter), &line[1..])
+        }
     }
 
     /// The client that gets the commands, with what opens it if there is none.
@@ -313,7 +198,7 @@ impl Model {
     }
 
     /// Selects a client of the page that is connected to a node. If there is none, comes with what opens one.
-    fn client_on(&mut self, node: NodeId) -> (ClientId, Vec<Intervention>) {
+    pub(super) fn client_on(&mut self, node: NodeId) -> (ClientId, Vec<Intervention>) {
         if let Some(client) = self.client_at(node) {
             self.console.client = Some(client);
             return (client, Vec::new());
@@ -339,12 +224,15 @@ impl Model {
     }
 
     /// Each client of a run has a number of its own, also after its end.
-    fn unused_client(&self) -> ClientId {
-        let used = |id: u32| {
-            let mut done = self.run.interventions().iter();
-            done.any(|one| matches!(one.intervention, Intervention::OpenClient { client, .. } | Intervention::OpenClientWith { client, .. } if client.0 == id))
+    pub(super) fn unused_client(&self) -> ClientId {
+        // A script's client with the same letter may exist, or be yet to come in a lesson.
+        let first = if self.course.lesson.is_some() {
+            LESSON_CLIENTS + 1
+        } else {
+            1
         };
-        let free = (1..WORKLOAD).find(|id| !used(*id));
+        let is_free = |id: u32| self.opening_of(ClientId(id)).is_none();
+        let free = (first..WORKLOAD).find(|id| is_free(*id) && is_free(id + SCRIPTED));
         ClientId(free.unwrap_or(WORKLOAD - 1))
     }
 

@@ -37,15 +37,20 @@ impl Model {
     }
 
     /// The client that a session was opened for, if it is one of the visitor's or of a lesson.
-    fn client_of(&self, wanted: SessionId) -> Option<ClientId> {
+    pub(crate) fn client_of(&self, wanted: SessionId) -> Option<ClientId> {
+        let found = self.attachments().find(|(_, session)| *session == wanted);
+        found.map(|(client, _)| client)
+    }
+
+    /// Which client attached which session, the latest first.
+    pub(crate) fn attachments(&self) -> impl Iterator<Item = (ClientId, SessionId)> {
         let journal = self.run.journal().iter().rev();
-        let mut clients = journal.filter_map(|event| match event.what {
+        journal.filter_map(|event| match event.what {
             SimEventKind::Client {
                 client,
                 event: ClientEvent::Attached { session, .. },
-            } if session == wanted => Some(client),
+            } => Some((client, session)),
             _ => None,
-        });
-        clients.next()
+        })
     }
 }

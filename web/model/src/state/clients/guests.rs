@@ -2,20 +2,16 @@
 
 use otterkeeper_sim::base::id::{NodeId, SessionId};
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::request::{Op, Request, Response};
+use otterkeeper_sim::request::{Request, Response};
 use otterkeeper_sim::service::tree::Tree;
 use otterkeeper_sim::sim::{CallEnd, ClientId, ClientView, Intervention};
 
-use super::console::OTTER;
+use super::writes::{OTTER, value_of};
 use crate::clusters::WORKLOAD;
 use crate::command;
 use crate::layout::Layout;
 use crate::layout::geometry::Point;
-use crate::layout::tree::TreeLayout;
 use crate::state::Model;
-
-/// How many clients the ZooKeeper stage shows.
-const CARDS: usize = 6;
 
 /// A client on the Raft stage.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -79,26 +75,56 @@ impl Model {
     }
 
     /// The node of a client's last call, or else the one that it was opened at.
-    fn last_home(&self, id: ClientId) -> Option<NodeId> {
-        let mut done = self.run.interventions().iter().rev();
-        let opened = done.find_map(|one| match &one.intervention {
-            Intervention::OpenClient { client, node } if *client == id => Some(*node),
-            Intervention::OpenClientWith {
-                client, servers, ..
-            } if *client == id => servers.first().copied(),
-            _ => None,
-        });
+    pub(crate) fn last_home(&self, id: ClientId) -> Option<NodeId> {
         let call = self.cluster().calls(id).last();
-        call.map(|call| call.node).or(opened)
+        call.map(|call| call.node)
+            .or_else(|| self.opening_of(id)?.members().next())
+    }
+
+    /// The intervention that last started a client.
+    pub(crate) fn opening_of(&self, id: ClientId) -> Option<&Intervention> {
+        let mut done = self.run.interventions().iter().map(|one| &one.intervention);
+        done.rfind(|one| {
+            matches!(
+                one,
+                Intervention::OpenClient { client, .. } | Intervention::OpenClientWith { client, .. }
+                    if *client == id
+            )
+        })
+    }
+
+    /// Whether a client knows a single node, and so cannot fail over.
+    pub fn is_pinned(&self, id: ClientId) -> bool {
+        matches!(
+            self.opening_of(id),
+            Some(Intervention::OpenClientWith { servers, .. }) if servers.len() == 1
+        )
     }
 
     /// Gives each client a place on the shore that is closer to its node.
     pub fn seating(&self, layout: &Layout) -> Seating {
         let (mut seating, mut cards, mut seats) = (Seating::default(), [0; 2], [0; 2]);
-        for guest in self.guests() {
+        let guests = self.guests();
+        // If a shore has too few cards, they go to the clients that have acted last.
+        let named = guests.iter().filter(|guest| guest.id.0 < WORKLOAD);
+        let last_call = |id| self.cluster().calls(id).last().map(|call| call.invoked);
+        let ranks: Vec<_> = named
+            .map(|it| (layout.shore(it.home), (last_call(it.id), it.id)))
+            .collect();
+        let deserves_card = |id| {
+            let (shore, rank) = ranks.iter().find(|(_, rank)| rank.1 == id)?;
+            layout.card(
+                *shore,
+                ranks
+                    .iter()
+                    .filter(|it| it.0 == *shore && it.1 > *rank)
+                    .count(),
+            )
+        };
+        for guest in guests {
             let shore = layout.shore(guest.home);
             let card = layout.card(shore, cards[shore]);
-            if let Some(spot) = card.filter(|_| guest.id.0 < WORKLOAD) {
+            if let Some(spot) = deserves_card(guest.id).and(card) {
                 cards[shore] += 1;
                 seating.seated.push((guest, spot, true));
             } else if let Some(spot) = layout.seat(shore, seats[shore]) {
@@ -143,30 +169,11 @@ impl Model {
         Some((in_short(&call.request), outcome))
     }
 
-    /// The places on the ZooKeeper stage, and the clients that have cards there. The stores have the cards after theirs.
-    pub fn tree_layout(&self) -> (TreeLayout, Vec<Guest>) {
-        let mut guests = self.guests();
-        guests.retain(|guest| guest.id.0 < WORKLOAD);
-        guests.truncate(CARDS);
-        let cards = guests.len() + self.cluster().stores().take(2).count();
-        let layout = TreeLayout::new(
-            self.newest_tree(),
-            &self.deleted.paths(),
-            cards,
-            self.stage.aspect,
-        );
-        (layout, guests)
-    }
-
     /// The session that a client has, or had when it was killed.
     pub fn session_of(&self, id: ClientId) -> Option<SessionId> {
         let view = self.cluster().clients().find(|client| client.id == id);
-        let gone = || {
-            self.gone_clients()
-                .into_iter()
-                .find(|client| client.id == id)
-        };
-        let session = view.map(|it| it.session).or_else(|| Some(gone()?.session));
+        let last = || self.attachments().find(|(client, _)| *client == id);
+        let session = view.map(|it| it.session).or_else(|| Some(last()?.1));
         session.filter(|session| session.0 != 0)
     }
 
@@ -191,12 +198,6 @@ impl Model {
         )
     }
 
-    /// The paths that a client watches.
-    pub fn watched_by(&self, id: ClientId) -> Vec<String> {
-        let watches = self.cluster().watches(id);
-        watches.map(|(path, _)| path.to_owned()).collect()
-    }
-
     /// The value that an otter holds: what its node has applied for the demo's znode.
     pub fn held_by(&self, id: NodeId) -> Option<String> {
         if let Some(dev) = self.shown_dev() {
@@ -211,7 +212,7 @@ impl Model {
         self.cluster().tree(self.newest_node()?)
     }
 
-    fn newest_node(&self) -> Option<NodeId> {
+    pub(crate) fn newest_node(&self) -> Option<NodeId> {
         let cluster = self.cluster();
         let members = cluster.members().into_iter();
         let members = members.filter_map(|id| cluster.member(id));
@@ -220,12 +221,8 @@ impl Model {
 }
 
 fn in_short(request: &Request) -> String {
-    match request {
-        Request::Write(Op::Create { path, data, .. } | Op::SetData { path, data, .. })
-            if path == OTTER =>
-        {
-            format!("set {}", command::show(data.as_deref()))
-        }
-        _ => command::typed(request),
+    match value_of(request) {
+        Some(value) => format!("set {}", command::show(Some(value))),
+        None => command::typed(request),
     }
 }

@@ -10,7 +10,7 @@ use crate::state::Model;
 use crate::state::weight;
 
 /// The arguments that stand for a node, and those that stand for a client.
-pub const NODE_NAMES: [&str; 6] = [
+const NODE_NAMES: [&str; 6] = [
     "leader",
     "follower",
     "behind",
@@ -18,7 +18,7 @@ pub const NODE_NAMES: [&str; 6] = [
     "node",
     "target",
 ];
-pub const CLIENT_NAMES: [&str; 5] = ["holder", "waiter", "idler", "awake", "asleep"];
+const CLIENT_NAMES: [&str; 5] = ["holder", "waiter", "idler", "awake", "asleep"];
 /// Stands for somebody who does not exist, after a visitor has left the lesson's path.
 pub(super) const NOBODY: &str = "\u{2026}";
 

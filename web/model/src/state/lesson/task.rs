@@ -12,7 +12,7 @@ use otterkeeper_sim::sim::{Event, Intervention};
 
 use super::names::target;
 use super::{LessonProgress, Phase, conditions};
-use crate::state::Model;
+use crate::state::{Model, OTTER, Run};
 
 /// The limit of events that a step may wait for while it is carried out at once.
 const ORDER_EVENTS: u64 = 200_000;
@@ -34,6 +34,8 @@ pub(super) struct Deeds {
     pub(super) gave_up: bool,
     /// How many interventions of the run are accounted for.
     known: usize,
+    /// What the visitor has done that no line has asked for yet.
+    spare: Vec<Intervention>,
     /// What the next `do` line meant at the last check, and who led then.
     expected: Vec<Intervention>,
     leader: Option<NodeId>,
@@ -46,8 +48,23 @@ enum Wait {
 }
 
 impl Deeds {
+    /// No deeds, and nothing in this run counts as one.
+    pub(super) fn after(run: &Run) -> Self {
+        Self {
+            known: run.interventions().len(),
+            ..Self::default()
+        }
+    }
+
     pub(super) fn are_under_way(&self) -> bool {
         self.done.len() < self.goal
+    }
+
+    pub(super) const fn awaited_time(&self) -> Option<Span> {
+        match self.wait {
+            Some(Wait::Time(until)) => Some(until),
+            _ => None,
+        }
     }
 
     /// Forgets what was done after an event, and stops.
@@ -56,6 +73,23 @@ impl Deeds {
         (self.goal, self.wait, self.gave_up) = (0, None, false);
         self.deadline = None;
         self.expected.clear();
+        self.spare.clear();
+    }
+
+    /// Uses up the visitor's interventions that do what the next line asks for, if there are such.
+    fn take_expected(&mut self, line: &str) -> bool {
+        let mut spare = self.spare.clone();
+        for wanted in &self.expected {
+            let Some(place) = spare
+                .iter()
+                .position(|made| self.accepts(line, wanted, made))
+            else {
+                return false;
+            };
+            spare.remove(place);
+        }
+        self.spare = spare;
+        !self.expected.is_empty()
     }
 
     /// Whether an intervention of the visitor does what a line asks for. Any follower and any write will do.
@@ -114,43 +148,63 @@ impl Model {
         }
     }
 
-    /// Ticks off the next line if the visitor has just done it by hand, so that the button does not do it again. If only
-    /// waiting is left of the task, time starts to run.
+    /// Ticks off the lines that the visitor has done by hand, in any order, so that the button does
+    /// not do them again. If only waiting is left of the task, time starts to run.
     pub(super) fn follow_visitor(&mut self) {
         // The exercises on rules depend on exact moments, which their visitors choose.
-        let Some(progress) = self.course.lesson.as_mut().filter(|one| !one.lesson.rule) else {
+        let Some(mut progress) = self.course.lesson.take_if(|one| !one.lesson.rule) else {
             return;
         };
         let all = self.run.interventions();
         let new = all.get(progress.deeds.known..).unwrap_or_default();
+        if all.last().is_none_or(|last| last.time < self.sim().now()) {
+            // The order matters once time has passed.
+            progress.deeds.spare.clear();
+        }
+        progress
+            .deeds
+            .spare
+            .extend(new.iter().map(|one| one.intervention.clone()));
         progress.deeds.known = all.len();
-        let Some((place, line)) = progress.next_line() else {
-            return;
-        };
-        let deeds = &progress.deeds;
-        let is_made = |wanted: &Intervention| {
-            let mut made = new.iter();
-            made.any(|made| deeds.accepts(&line, wanted, &made.intervention))
-        };
-        if !deeds.expected.is_empty() && deeds.expected.iter().all(is_made) {
-            progress.deeds.done.resize(place + 1, self.run.events());
-            progress.deeds.wait = None;
-            progress.turn_to_deed(place);
-            let end = progress.screen().deeds.end;
-            if progress.next_line().is_none_or(|(next, _)| end <= next) {
-                self.start_task();
+        let mut only_waits = false;
+        while let Some((place, line)) = progress.next_line() {
+            // The deed itself can change what its line means, as with `kill leader`.
+            let is_made = progress.deeds.take_expected(&line);
+            if is_made {
+                progress.deeds.done.resize(place + 1, self.run.events());
+                progress.deeds.wait = None;
+                progress.turn_to_deed(place);
+                let end = progress.screen().deeds.end;
+                only_waits = progress.next_line().is_none_or(|(next, _)| next >= end);
+            }
+            let expected = progress.next_line().map(|(_, line)| self.meant(&line));
+            (progress.deeds.expected, progress.deeds.leader) =
+                (expected.unwrap_or_default(), self.leader());
+            if !is_made || only_waits {
+                break;
             }
         }
-        let next = self
-            .course
-            .lesson
-            .as_ref()
-            .and_then(LessonProgress::next_line);
-        let expected = next.map(|(_, line)| self.meant(&line));
-        let leader = self.leader();
-        if let Some(LessonProgress { deeds, .. }) = &mut self.course.lesson {
-            (deeds.expected, deeds.leader) = (expected.unwrap_or_default(), leader);
+        self.course.lesson = Some(progress);
+        if only_waits {
+            self.start_task();
         }
+    }
+
+    /// The next write to the otters' znode that the screen's task asks for. *Write* makes this very
+    /// one, because the texts name its client and its value.
+    pub(crate) fn write_of_task(&self) -> Option<Intervention> {
+        let progress = self.course.lesson.as_ref()?;
+        let left = progress
+            .current()
+            .deeds
+            .get(progress.deeds.done.len()..progress.screen().deeds.end)?;
+        let lines = left.iter().filter_map(|order| match order {
+            Order::Do(line) => self.meant(line).pop(),
+            _ => None,
+        });
+        lines.filter(|it| !progress.deeds.spare.contains(it)).find(|it| {
+            matches!(it, Intervention::Client { request: Request::Write(op), .. } if op.path() == OTTER)
+        })
     }
 
     /// Carries out the deeds that are due. False if none is left; otherwise time must pass event by event, with
@@ -189,7 +243,7 @@ impl Model {
         };
         let reached = match &mut deeds.wait {
             None => return true,
-            Some(Wait::Time(until)) => *until <= now,
+            Some(Wait::Time(until)) => self.run.has_reached(*until),
             Some(Wait::Condition(condition, limit)) => {
                 new.iter().for_each(|event| condition.observe(event));
                 deeds.gave_up |= *limit <= now;
@@ -214,9 +268,25 @@ impl Model {
         }
     }
 
-    /// Carries out orders without showing the moments between them.
-    pub(super) fn do_at_once(&mut self, orders: &[Order]) {
-        let since = self.run.journal().len();
+    /// Carries out the step's deeds at once, until `count` of them are done.
+    pub(super) fn skip_deeds(&mut self, count: usize) {
+        let Some(mut progress) = self.course.lesson.take() else {
+            return;
+        };
+        let skipped = progress
+            .current()
+            .deeds
+            .get(progress.deeds.done.len()..count);
+        self.do_at_once(skipped.unwrap_or_default(), progress.since);
+        self.run.take_lost();
+        progress.deeds = Deeds::after(&self.run);
+        progress.deeds.done.resize(count, self.run.events());
+        self.course.lesson = Some(progress);
+    }
+
+    /// Carries out orders without showing the moments between them. `seen` counts the events after
+    /// the one with the number `since`.
+    pub(crate) fn do_at_once(&mut self, orders: &[Order], since: u64) {
         for order in orders {
             match order {
                 Order::Do(line) => self.run_script_line(line),
@@ -229,9 +299,9 @@ impl Model {
                     let limit = self.run.now() + PATIENCE;
                     let mut read = since;
                     for _ in 0..ORDER_EVENTS {
-                        let new = self.run.journal_from(read).iter();
+                        let new = self.run.journal_after(read).iter();
                         new.for_each(|event| condition.observe(event));
-                        read = self.run.journal().len();
+                        read = self.run.events();
                         let late = limit < self.run.now();
                         if late || condition.is_done(&self.run.sim) || !self.run.step() {
                             break;

@@ -8,7 +8,7 @@ use super::names::NOBODY;
 use super::*;
 use crate::i18n::Lang;
 use crate::screens::BREAK;
-use crate::state::{Intervene, Travel, Ui};
+use crate::state::{Client, Intervene, Travel, Ui};
 use crate::view_state::Selection;
 
 /// The most words of a screen's text, and of its button.
@@ -186,6 +186,49 @@ fn time_runs_once_a_task_is_done_by_hand() {
     finish(&mut model, 16.0);
     assert_ne!(model.leader(), leader);
     assert_eq!(progress(&model).moment, model.leader());
+}
+
+#[test]
+fn isolating_and_writing_by_hand_counts_in_either_order_and_for_any_follower() {
+    let tasks = (1..=5)
+        .map(|node| ("votes", 2, node))
+        .chain([("majority", 7, 5)]);
+    for (name, step, node) in tasks {
+        for writes_first in [false, true] {
+            let mut model = opened(name, step);
+            let is_home = model.guests().iter().any(|it| it.home == NodeId(node));
+            if model.leader() == Some(NodeId(node)) || is_home && writes_first {
+                continue;
+            }
+            for writes in [writes_first, !writes_first] {
+                if writes {
+                    model.update(Client::Write(None));
+                } else {
+                    by_hand(&mut model, Some(NodeId(node)), Intervene::IsolateOrRejoin);
+                }
+            }
+            finish(&mut model, 100.0);
+            assert_ne!(
+                model.held_by(NodeId(node)),
+                model.held_by(model.leader().unwrap())
+            );
+        }
+    }
+}
+
+#[test]
+fn a_printed_lesson_says_what_its_screens_say() {
+    for lesson in lessons().iter().filter(|lesson| !lesson.rule) {
+        let (mut model, mut shown) = (opened(&lesson.name, 0), Vec::new());
+        model.update(Travel::Speed(2));
+        press_through(&mut model, 100.0, |model, _| {
+            let text = progress(model).text(&model.words, &progress(model).text_key());
+            shown.push(markup::plain(&model.words, &text));
+        });
+        let passages = transcript(lesson, Lang::En).into_iter();
+        let printed = passages.flat_map(|it| [Some(it.text), it.task.map(|task| task.1)]);
+        assert_eq!(Vec::from_iter(printed.flatten()), shown);
+    }
 }
 
 #[test]

@@ -1,45 +1,53 @@
-//! Znodes that have just been deleted. The ZooKeeper stage shows them dashed before they go.
+//! The znodes that have been deleted since the last intervention. The ZooKeeper stage draws them
+//! dashed, so that the effect of an action is still in the picture when time stops.
 
-use crate::state::Model;
+use otterkeeper_sim::service::tree::{Tree, Znode};
 
-/// How long a deleted znode stays, in ms of wall time while the run plays.
-const SHOWN_MS: f64 = 2_500.0;
+use super::effects::most_applied;
+use crate::state::{LessonProgress, Model, Phase};
 
+/// How many znodes are compared. The stage has room for far fewer.
+const COMPARED: usize = 100;
+
+/// The tree as the last intervention found it.
 #[derive(Default)]
-pub(crate) struct Deleted {
-    /// The znodes that were on the stage at the last look.
-    seen: Vec<String>,
-    /// Those that have gone since, and for how long.
-    gone: Vec<(String, f64)>,
-}
-
-impl Deleted {
-    pub(crate) fn age(&mut self, ms: f64) {
-        self.gone.retain_mut(|(_, age)| {
-            *age += ms;
-            *age < SHOWN_MS
-        });
-    }
-
-    pub(crate) fn paths(&self) -> Vec<&str> {
-        self.gone.iter().map(|(path, _)| path.as_str()).collect()
-    }
+pub(crate) struct EarlierTree {
+    /// The branch and the event of that intervention.
+    moment: Option<(usize, u64)>,
+    tree: Option<Tree>,
 }
 
 impl Model {
-    pub(crate) fn note_deleted(&mut self) {
-        let Deleted { seen, mut gone } = core::mem::take(&mut self.deleted);
-        // A node that has just restarted lacks znodes that nobody has deleted.
-        let is_current = self.shows_tree() && self.leader().is_some();
-        let Some(tree) = self.newest_tree().filter(|_| is_current) else {
-            return;
+    pub(crate) fn recall_tree(&mut self) {
+        let last = self
+            .run
+            .interventions()
+            .last()
+            .filter(|_| self.shows_tree());
+        let moment = last.map(|one| (self.run.branch, one.event));
+        if moment != self.earlier.moment {
+            let sim = last.and_then(|one| self.run.before(one.event + 1));
+            let node = sim.as_ref().and_then(most_applied);
+            let tree = node.map(|node| node.machine().tree().clone());
+            self.earlier = EarlierTree { moment, tree };
+        }
+    }
+
+    pub(crate) fn deleted_znodes(&self) -> Vec<Znode<'_>> {
+        let has_moved_on = |it: &LessonProgress| it.phase() == Phase::Ready;
+        let node = most_applied(self.sim());
+        let Some((before, node)) = self.earlier.tree.as_ref().zip(node) else {
+            return Vec::new();
         };
-        gone.extend(seen.into_iter().map(|path| (path, 0.0)));
-        gone.retain(|(path, _)| tree.get(path).is_none());
-        let boxes = self.tree_layout().0.boxes.into_iter();
-        let seen = boxes.map(|one| one.path).filter(|path| !path.is_empty());
-        let seen = seen.collect();
-        self.deleted = Deleted { seen, gone };
+        if self.course.lesson.as_ref().is_some_and(has_moved_on) {
+            return Vec::new();
+        }
+        // A node that has just restarted lacks znodes that nobody has deleted.
+        let is_deleted = |znode: &Znode<'_>| {
+            znode.stat().czxid <= node.applied()
+                && node.machine().tree().get(znode.path()).is_none()
+        };
+        before.iter().take(COMPARED).filter(is_deleted).collect()
     }
 }
 
@@ -49,21 +57,21 @@ mod tests {
     use crate::state::{Client, Model, Travel, Ui};
 
     #[test]
-    fn a_deleted_znode_keeps_its_place_for_a_while() {
+    fn a_deleted_znode_keeps_its_place_until_the_next_action() {
         let mut model = Model::new(3, 1, Lang::En);
         model.update(Ui::Simulate { tree: true });
         model.update(Travel::Speed(0));
-        let mut after = |lines: &[&str], frames| {
+        let mut after = |lines: &[&str]| {
             for line in lines {
                 model.update(Client::Command((*line).into()));
             }
-            (0..frames).for_each(|_| model.frame(100.0));
+            (0..10).for_each(|_| model.frame(100.0));
             let boxes = model.tree_layout().0.boxes.into_iter();
             boxes.map(|one| one.path).collect::<Vec<_>>()
         };
-        after(&[], 10);
-        assert_eq!(after(&["create /a x", "create /b x"], 10), ["/a", "/b"]);
-        assert_eq!(after(&["delete /a"], 10), ["/a", "/b"]);
-        assert_eq!(after(&[], 20), ["/b"]);
+        after(&[]);
+        assert_eq!(after(&["create /a x", "create /b x"]), ["/a", "/b"]);
+        assert_eq!(after(&["delete /a"]), ["/a", "/b"]);
+        assert_eq!(after(&["get /b"]), ["/b"]);
     }
 }

@@ -5,6 +5,8 @@ use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::cluster_view::{ClusterView, MemberView};
 use otterkeeper_sim::raft::note::Role;
 
+use crate::state::Model;
+
 /// Whether one direction of a link is up, as far as the cluster's source knows.
 pub fn is_up(cluster: &dyn ClusterView, from: NodeId, to: NodeId) -> bool {
     cluster.link(from, to).is_none_or(|link| link.up)
@@ -36,29 +38,52 @@ pub fn votes(cluster: &dyn ClusterView, id: NodeId) -> bool {
 /// The most voters that one of them reaches in both directions, itself included. Without a majority among them there can be
 /// no leader.
 pub fn together(cluster: &dyn ClusterView) -> Vec<NodeId> {
-    let mut voters = cluster.members();
-    voters.retain(|id| votes(cluster, *id));
+    let voters = cluster
+        .members()
+        .into_iter()
+        .filter(|id| votes(cluster, *id));
+    let groups = voters.map(|id| reached_by(cluster, id));
+    groups.max_by_key(Vec::len).unwrap_or_default()
+}
+
+/// The voters that a node reaches in both directions, itself included.
+pub(crate) fn reached_by(cluster: &dyn ClusterView, id: NodeId) -> Vec<NodeId> {
     let passes = |from, to| {
         cluster
             .link(from, to)
             .is_none_or(|link| link.up && !link.clogged)
     };
-    let around = |id: &NodeId| {
-        let reaches = |other: &NodeId| other == id || (passes(*id, *other) && passes(*other, *id));
-        voters.iter().copied().filter(reaches).collect::<Vec<_>>()
-    };
+    let mut voters = cluster.members();
+    voters.retain(|&other| {
+        (other == id || passes(id, other) && passes(other, id)) && votes(cluster, other)
+    });
     voters
-        .iter()
-        .map(around)
-        .max_by_key(Vec::len)
-        .unwrap_or_default()
+}
+
+impl Model {
+    /// The nodes that count towards a majority, by the newest log. Removed nodes stay on the stage.
+    pub fn voters(&self) -> Vec<NodeId> {
+        let sim = self.sim();
+        let newest = sim
+            .nodes()
+            .filter_map(|id| sim.node(id))
+            .max_by_key(|node| node.last());
+        match newest.map(|node| node.voters()) {
+            Some(voters) if self.is_simulated() && !voters.is_empty() => voters.to_vec(),
+            _ => self.cluster().members(),
+        }
+    }
+
+    pub(crate) fn reaches_majority(&self, id: NodeId) -> bool {
+        2 * reached_by(self.cluster(), id).len() > self.voters().len()
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::i18n::Lang;
-    use crate::state::{Intervene, Model};
+    use crate::state::Intervene;
 
     #[test]
     fn only_voters_that_reach_each_other_are_a_majority() {

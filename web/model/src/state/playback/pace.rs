@@ -5,6 +5,7 @@ use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{Cargo, End, Flight};
 
 use crate::message::shape;
+use crate::state::claims::label;
 use crate::state::{Model, is_heartbeat, new_role, together};
 
 /// Speeds as powers of two of real time: while votes are under way, while entries or calls of clients are, while election
@@ -14,6 +15,14 @@ const CALLS: i32 = -5;
 const TIMERS: i32 = -4;
 const NOTHING: i32 = 1;
 const SESSION: i32 = 3;
+/// The speeds at which a label can be read between nodes, and on a client's much faster link.
+const VALUES: i32 = -6;
+const CLIENTS: i32 = -8;
+/// The speed while the nodes do what the ZooKeeper stage does not show.
+const BACKSTAGE: i32 = -2;
+/// The lowest speed that counts as fast, and the lowest load, per second of wall time.
+const FAST: i32 = -1;
+const BUSY: f64 = 6.0;
 /// How long nothing must happen, in microseconds of wall time, until the speed is doubled.
 const CALM_US: f64 = 350_000.0;
 /// Elections without a winner, after which each further one is played twice as fast.
@@ -22,6 +31,12 @@ const ROUNDS: usize = 2;
 const BEATS: u64 = 2;
 
 impl Model {
+    /// Whether the run is too fast to follow single values.
+    pub fn is_fast(&self) -> bool {
+        let speed = self.playback.speed;
+        speed >= FAST || f64::from(self.sliders.2) * f64::from(speed).exp2() >= BUSY
+    }
+
     /// Sets the speed for the next event, if it is to follow the events. `us` of wall time have passed since the last call.
     pub(crate) fn follow_events(&mut self, us: f64) {
         if !self.playback.auto_speed {
@@ -34,6 +49,8 @@ impl Model {
         };
         self.playback.speed = self.within_lesson(match busy {
             Some(speed) => speed,
+            // The ZooKeeper stage shows the session's ring running out.
+            None if self.awaits_session() && self.shows_tree() => NOTHING,
             None if self.awaits_session() => SESSION,
             None => (TIMERS + (self.playback.calm_us / CALM_US) as i32).min(NOTHING),
         });
@@ -49,19 +66,41 @@ impl Model {
             End::Node(id) => !can_elect || voters.contains(&id),
             End::Client(_) => true,
         };
+        // Hopeless pre-votes repeat for as long as a challenge's move lasts. The first are enough.
+        let is_old = |time| cluster.now().since(time) > self.sim().config().node.heartbeat;
+        let last = self
+            .run
+            .interventions()
+            .last()
+            .filter(|_| self.course.attempt.is_some());
+        let skips_pre_votes = last.is_some_and(|one| is_old(one.time));
         let is_loaded = 0 < self.sliders.2;
         let of_flight = |flight: &Flight| match &flight.cargo {
             cargo if is_heartbeat(cargo) => None,
+            cargo if skips_pre_votes && shape::of(cargo).class.starts_with("vote pre") => None,
+            Cargo::Peer(_) if self.shows_tree() => Some(BACKSTAGE),
             Cargo::Peer(_) if shape::of(&flight.cargo).class.starts_with("vote") => {
                 // Only a lesson has the visitor follow each vote.
                 let haste = i32::from(self.course.lesson.is_none());
                 can_elect.then(|| VOTES + haste + self.lost_rounds())
             }
             _ if is_loaded => Some(TIMERS),
+            cargo if label::of(self, flight).is_some() => Some(match cargo {
+                Cargo::Peer(_) => VALUES,
+                Cargo::Watch { .. } => CLIENTS - 1,
+                // A recipe makes many calls, and their replies matter least.
+                Cargo::Reply { .. } if self.shows_tree() => CLIENTS + 1,
+                _ => CLIENTS,
+            }),
+            _ if self.shows_tree() => None,
             _ => Some(CALLS),
         };
         let flights = cluster.flights().filter(is_shown);
         let seen = flights.filter_map(of_flight).min();
+        if self.shows_tree() || self.course.attempt.is_some() {
+            // No election timers are in sight here, or they take minutes.
+            return seen;
+        }
         let waits = || can_elect && voters.iter().any(|id| self.misses_its_leader(*id));
         seen.or_else(|| waits().then(|| TIMERS + self.lost_rounds()))
     }

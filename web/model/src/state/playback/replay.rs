@@ -35,6 +35,7 @@ impl Model {
         run.schedule(shared.interventions(run.start()));
         self.reset(run);
         self.playback.playing = false;
+        self.stage.is_tree = shared.view_state.is_tree;
         self.replay = Some(shared);
         self.changed();
     }

@@ -92,8 +92,6 @@ impl Model {
     pub(crate) fn travel(&mut self, go: impl FnOnce(&mut Run)) {
         go(&mut self.run);
         self.diagram.left_edge = None;
-        self.mirror.clear();
-        self.deleted = crate::state::observed::deleted::Deleted::default();
         self.focus.message = None;
         if let Some(Selection::Message(id)) = self.focus.selection
             && self.cluster().flight(id).is_none()
@@ -184,7 +182,6 @@ impl Model {
                 break;
             }
         }
-        self.mirror.update(&self.run);
     }
 
     /// Goes to the next or the previous important event. If none is known ahead, runs until one happens.
@@ -223,7 +220,7 @@ impl Model {
             .iter()
             .rfind(|press| done.ends_with(press));
         let count = press.map_or(1, Vec::len);
-        if let Some(first) = done.len().checked_sub(count) {
+        if let Some(first) = done.len().checked_sub(count).filter(|_| self.is_touched()) {
             self.undo.undone.push(done[first..].to_vec());
             self.playback.playing = false;
             self.travel(|run| run.undo(first));

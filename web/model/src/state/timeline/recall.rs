@@ -1,7 +1,7 @@
-//! The selected message after its end. The page does not keep messages: it executes the end of the selected
-//! one again, from the checkpoint before it.
+//! Looks into the past. The page keeps no old messages, logs or trees: it executes the moment in
+//! question again, from the checkpoint before it.
 
-use otterkeeper_sim::sim::{Event, Flight, FlightId, SimEventKind};
+use otterkeeper_sim::sim::{Event, Flight, FlightId, Sim, SimEventKind};
 
 use super::run::step;
 use crate::state::{MessageTrace, Model, Run};
@@ -34,6 +34,17 @@ impl Model {
 }
 
 impl Run {
+    /// The cluster just before an event of the present branch.
+    pub(crate) fn before(&self, event: u64) -> Option<Sim> {
+        let branch = self.current();
+        let checkpoint = branch.checkpoints.iter().rfind(|one| one.event < event)?;
+        let (mut sim, mut done) = ((*checkpoint.sim).clone(), checkpoint.done);
+        while sim.events() + 1 < event && step(&mut sim, &branch.interventions, &mut done) {
+            sim.take_log();
+        }
+        Some(sim)
+    }
+
     /// The message of a trace, at its end.
     fn end_of(&self, trace: &MessageTrace) -> Option<Flight> {
         if let Some(recording) = &self.recording {

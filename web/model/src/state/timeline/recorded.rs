@@ -154,7 +154,11 @@ impl Run {
 /// Whether an action leaves a recording as it is, or opens something else.
 pub(crate) const fn is_allowed(action: &Action) -> bool {
     match action {
-        Action::Ui(_) | Action::Lanes(_) | Action::Panel(_) | Action::Learn(_) => true,
+        Action::Ui(_)
+        | Action::Lanes(_)
+        | Action::Panel(_)
+        | Action::Learn(_)
+        | Action::Game(_) => true,
         Action::Travel(travel) => !matches!(travel, Travel::RunUntil | Travel::Undo | Travel::Redo),
         Action::Timeline(timeline) => {
             matches!(timeline, Timeline::New { .. } | Timeline::Rehearse { .. })

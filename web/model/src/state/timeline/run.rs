@@ -166,6 +166,17 @@ impl Run {
         }
     }
 
+    /// Whether an event is due up to this time.
+    pub(crate) fn has_event_by(&self, at: Span) -> bool {
+        self.next_event()
+            .is_some_and(|next| next <= self.start() + at)
+    }
+
+    /// Whether this time has come, and all of its events have happened.
+    pub(crate) fn has_reached(&self, at: Span) -> bool {
+        self.now() >= at && !self.has_event_by(at)
+    }
+
     /// The present moment, as virtual time since the start of the run.
     pub fn now(&self) -> Span {
         self.since_start(self.cluster().now())

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::sim::{Flight, FlightId};
+use otterkeeper_sim::sim::{ClientId, Flight, FlightId};
 
 use crate::state::{Model, is_heartbeat};
 use crate::view_state::{Selection, Tab};
@@ -16,6 +16,8 @@ pub struct Focus {
     pub others: BTreeSet<NodeId>,
     /// The node whose menu is open.
     pub menu: Option<NodeId>,
+    /// The client whose menu is open.
+    pub client_menu: Option<ClientId>,
     /// The selected message, also after its end.
     pub message: Option<Flight>,
 }
@@ -23,8 +25,13 @@ pub struct Focus {
 impl Focus {
     /// Selects one thing or nothing, and closes the menu.
     pub(crate) fn set(&mut self, selection: Option<Selection>) {
-        (self.selection, self.menu) = (selection, None);
+        self.selection = selection;
+        self.close_menu();
         self.others.clear();
+    }
+
+    pub(crate) const fn close_menu(&mut self) {
+        (self.menu, self.client_menu) = (None, None);
     }
 
     /// Whether a node is among the selected ones.

@@ -10,11 +10,22 @@ use crate::layout::{Aspect, Layout, Moved};
 use crate::state::Model;
 
 /// Beyond this factor, text that keeps its size would bury the picture.
-const MOST_SHRINKAGE: f64 = 2.0;
+const MOST_GROWTH: f64 = 2.0;
+/// The size of the smallest text in the units of the stage.
+pub const SMALL_TEXT: f64 = 13.0;
+
+/// What the window leaves for the picture, in pixels.
+#[derive(Clone, Copy, PartialEq)]
+pub struct Room {
+    pub size: Point,
+    pub is_narrow: bool,
+    /// No text may be smaller than this.
+    pub least_text: f64,
+}
 
 /// A layout and its inputs. Every frame needs it, and it rarely changes.
 struct Placed {
-    inputs: (Vec<Vec<NodeId>>, Aspect, Option<Point>, Moved),
+    inputs: (Vec<Vec<NodeId>>, Aspect, Option<Room>, Moved),
     layout: Rc<Layout>,
 }
 
@@ -25,8 +36,7 @@ pub struct StageState {
     pub is_tree: bool,
     /// The shape of the stage's frame.
     pub aspect: Aspect,
-    /// The size of the stage's picture in pixels, on a narrow page.
-    pub room: Option<Point>,
+    pub room: Option<Room>,
     /// How far nodes were moved from their places, as parts of the stage.
     pub moved: Moved,
     /// Whether a stroke on the stage cuts links.
@@ -39,21 +49,30 @@ impl StageState {
     fn fit(&self, islands: &[Vec<NodeId>]) -> Layout {
         let [usual, short] =
             [self.aspect, Aspect::Short].map(|aspect| Layout::new(islands, aspect, &self.moved));
-        match self.shrinkage(short.size) + 0.03 < self.shrinkage(usual.size) {
-            true => short,
-            false => usual,
+        let is_narrow = self.room.is_some_and(|room| room.is_narrow);
+        if is_narrow && self.shrinkage(short.size) + 0.03 < self.shrinkage(usual.size) {
+            short
+        } else {
+            usual
         }
     }
 
     /// Whether a layout shrinks so much that its labels, which keep their size, have to be shorter.
     pub fn is_small(&self, layout: &Layout) -> bool {
-        1.12 < self.shrinkage(layout.size)
+        self.text_growth(layout.size) > layout.aspect.pick([1.2, 1.2, 1.12, 1.12])
     }
 
-    /// By what factor a narrow page shrinks a picture of this size. Its small text grows by as much.
-    pub fn shrinkage(&self, size: Point) -> f64 {
-        let factor = |room: Point| (size.x / room.x).max(size.y / room.y);
-        self.room.map_or(1.0, factor).clamp(1.0, MOST_SHRINKAGE)
+    /// By what factor small text would be too small once a picture of this size fits its room.
+    fn shrinkage(&self, size: Point) -> f64 {
+        let factor = |room: Room| {
+            (size.x / room.size.x).max(size.y / room.size.y) * room.least_text / SMALL_TEXT
+        };
+        self.room.map_or(1.0, factor).max(1.0)
+    }
+
+    /// By what factor small text grows in a picture of this size, to stay legible.
+    pub fn text_growth(&self, size: Point) -> f64 {
+        self.shrinkage(size).min(MOST_GROWTH)
     }
 }
 

@@ -16,6 +16,7 @@ impl Model {
             at: Some(self.console.at),
             client: self.console.client,
             diagram: Some(self.diagram.open),
+            is_tree: self.shows_tree(),
             branch: self.run.current().name.clone(),
         }
     }

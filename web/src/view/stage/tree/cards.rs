@@ -1,19 +1,22 @@
 //! The cards of the ZooKeeper stage: what each client is doing and what is left of its session, and the storage that a lock protects.
 
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::cluster_view::RecipeView;
-use otterkeeper_sim::recipe::{RecipeKind, RecipeStatus};
-use otterkeeper_sim::sim::{ClientId, Store};
 use otterkeeper_web_model::i18n::Words;
 use otterkeeper_web_model::layout::geometry::{Point, at};
+use otterkeeper_web_model::layout::space::pill;
 use otterkeeper_web_model::layout::tree::TreeLayout;
 use otterkeeper_web_model::sentence;
-use otterkeeper_web_model::state::{Client, Guest, Model, Outcome};
+use otterkeeper_web_model::state::{Guest, Model, News, Storage, Ui};
 use yew::prelude::*;
 
+use super::threads::{BELL, curve};
+use crate::browser::dom;
 use crate::model_handle::ModelHandle;
-use crate::view::stage::guests::{badge, verdict};
+use crate::view::stage::guests::{badge, test_id};
 use crate::view::stage::text::{clipped, plate, text};
+
+const CROWN: &str = "M-13 2l-4-19 10 8 7-13 7 13 10-8-4 19q-13-3-26 0z";
+const ICICLES: &str = "M14 0l7 16 7-16 7 10 7-10h40l7 13 7-13h22l8 17 8-17 6 9 6-9z";
 
 pub(super) fn cards(
     handle: &ModelHandle,
@@ -21,18 +24,17 @@ pub(super) fn cards(
     layout: &TreeLayout,
     guests: &[Guest],
 ) -> Html {
-    let clients = guests.iter().zip(&layout.cards);
-    let clients = clients.map(|(guest, spot)| client(handle, model, layout, *guest, *spot));
-    let stores = model.cluster().stores().zip(&layout.cards[guests.len()..]);
-    let stores = stores.map(|((_, found), spot)| store(&model.words, layout, found, *spot));
-    html! { <><g>{ for clients }</g><g>{ for stores }</g></> }
-}
-
-/// Recipes store `client` and a number as the name of a client. The page shows the client's letter instead.
-pub(super) fn named(data: &str) -> String {
-    let number = data.trim_matches('"').strip_prefix("client ");
-    let id = number.and_then(|id| id.parse().ok()).map(ClientId);
-    id.map_or_else(|| data.to_owned(), sentence::client_name)
+    let seated = || guests.iter().zip(&layout.cards);
+    let clients = seated().map(|(guest, spot)| client(handle, model, layout, *guest, *spot));
+    let storages = model.storages();
+    let placed = || storages.iter().zip(&layout.cards[guests.len()..]);
+    let writes = placed().filter_map(|(storage, to)| {
+        let (writer, news, _) = storage.write.as_ref()?;
+        let (_, from) = seated().find(|(guest, _)| guest.id == *writer)?;
+        Some(write(layout, *from, *to, *news))
+    });
+    let storages = placed().map(|(it, spot)| storage(model, layout, it, *spot));
+    html! { <><g>{ for storages }</g><g>{ for writes }</g><g>{ for clients }</g></> }
 }
 
 fn client(
@@ -42,110 +44,98 @@ fn client(
     guest: Guest,
     spot: Point,
 ) -> Html {
-    let (cluster, words, size) = (model.cluster(), &model.words, layout.card_size);
-    let name = sentence::client_name(guest.id);
-    let is_frozen = cluster.clients().any(|it| it.id == guest.id && it.paused);
-    let recipes = cluster.recipes(guest.id);
-    let (left, has_expired) = model.session_left(guest.id);
-    let token = recipes
-        .iter()
-        .find_map(|recipe| match (recipe.kind, recipe.status) {
-            (RecipeKind::Lock, RecipeStatus::Holding { token }) => token,
-            _ => None,
-        });
-    let doing = match recipes.iter().find_map(|recipe| activity(words, recipe)) {
-        _ if guest.is_gone => words.get("role-killed"),
-        _ if is_frozen => words.get("role-paused"),
-        _ if !guest.is_attached => words.get("card-no-connection"),
-        Some(activity) => activity,
-        // A recipe's own calls mean nothing to the visitor.
-        None => match model.last_call(guest.id).filter(|_| recipes.is_empty()) {
-            Some((call, Outcome::Accepted | Outcome::Waiting)) => call,
-            Some((_, outcome)) => verdict(words, &outcome).1,
-            None => words.get("card-idle"),
-        },
-    };
-    let session = match left {
-        _ if has_expired => words.get("card-expired"),
-        Some((left, _)) => {
-            let seconds = format!("{}.{}", left.as_ms() / 1_000, left.as_ms() / 100 % 10);
-            words.with("card-session", &[("left", seconds.into())])
-        }
-        None => String::new(),
-    };
+    let (card, size) = (model.card(guest), layout.card_size);
     let (ring, x, columns) = if layout.is_tall {
-        (16.0, -34.0, 14)
+        (14.0, -40.0, 16)
     } else {
-        (27.0, -32.0, 18)
+        (27.0, -38.0, 20)
     };
     let (letter, pitch) = (at(-size.x / 2.0 + ring + 9.0, 0.0), size.y / 4.0 + 1.0);
-    let title = match guest.is_attached {
-        true => words.with(
-            "card-title",
-            &[
-                ("client", name.clone().into()),
-                ("node", guest.home.0.into()),
-            ],
-        ),
-        false => words.with("stage-client", &[("client", name.clone().into())]),
-    };
     let class = classes!(
         "guest",
         guest.is_gone.then_some("is-gone"),
-        is_frozen.then_some("iced"),
-        token.is_some().then_some("holder"),
-        has_expired.then_some("expired")
+        card.is_frozen.then_some("iced"),
+        (card.token.is_some() || card.is_master).then_some("holder"),
+        (card.has_expired || !guest.is_attached).then_some("unsure"),
+        card.has_expired.then_some("expired")
     );
-    let id = if guest.is_gone {
-        "gone-client".into()
-    } else {
-        format!("guest-{name}")
-    };
-    let icicles = is_frozen.then(|| html! {
-        <path class="icicles" transform={at(-size.x / 2.0, size.y / 2.0 - 2.0).translate()} d="M14 0l7 16 7-16 7 10 7-10h40l7 13 7-13h22l8 17 8-17 6 9 6-9z" />
+    let icicles = card.is_frozen.then(|| html! {
+        <path class="icicles" transform={at(-size.x / 2.0, size.y / 2.0 - 2.0).translate()} d={ICICLES} />
     });
-    let label = format!("{title}: {doing}, {session}");
+    let crown = card.is_master.then(|| html! {
+        <g data-testid="master" transform={format!("{} scale({:.1})", letter.plus(0.0, -ring - 4.0).translate(), ring / 17.0)}>
+            <path class="crown" d={CROWN} />
+        </g>
+    });
+    let said = card.news.as_ref().map_or("", |(_, text)| text);
+    let label = format!("{}: {}, {} {said}", card.title, card.doing, card.session);
+    let held = handle.clone();
+    let onkeydown = move |event: KeyboardEvent| {
+        if event.key() == "Enter" {
+            held.act(Ui::ClientMenu(guest.id));
+            dom::focus_later("menu");
+        }
+    };
     html! {
-        <g key={guest.id.0} {class} role="img" aria-label={label.clone()} data-testid={id} transform={spot.translate()} onclick={handle.on(Client::Select(guest.id))}>
+        <g key={guest.id.0} id={format!("card-{}", guest.id.0)} {class} role="button" tabindex="0"
+            data-testid={test_id(guest)} transform={spot.translate()} onclick={handle.on(Ui::ClientMenu(guest.id))} {onkeydown}>
             <title>{ label }</title>{ for icicles }
             { plate("lift", at(0.0, 3.0), size, 16) }{ plate("plate", at(0.0, 0.0), size, 16) }
-            { session_ring(letter, ring, left) }{ badge(letter, ring * 1.3, &name) }
-            { text("strong", at(x, 5.0 - pitch), clipped(&title, columns + 1)) }
-            { text("doing", at(x, 5.0), clipped(&doing, columns + 1)) }
-            { text("small session", at(x, 4.0 + pitch), session) }
-            { for token.map(|token| padlock(words, layout, token.0)) }
+            { session_ring(letter, ring, card.left) }{ badge(letter, ring * 1.3, &sentence::client_name(guest.id)) }{ for crown }
+            { text("strong", at(x, 5.0 - pitch), clipped(&card.title, columns)) }
+            { text("doing", at(x, 5.0), clipped(&card.doing, columns)) }
+            { text("small session", at(x, 4.0 + pitch), card.session) }
+            { for card.token.map(|token| padlock(&model.words, layout, token)) }
+            { for card.news.map(|(news, said)| note(model, layout, news, &said)) }
         </g>
     }
 }
 
-/// What a recipe is doing, unless it is idle.
-fn activity(words: &Words, recipe: &RecipeView<'_>) -> Option<String> {
-    let holds = match recipe.status {
-        RecipeStatus::Idle => return None,
-        RecipeStatus::Busy => return Some(words.get("card-busy")),
-        RecipeStatus::Waiting => false,
-        RecipeStatus::Holding { .. } => true,
-    };
-    let key = match (recipe.kind, holds) {
-        (RecipeKind::Roll | RecipeKind::Directory, _) => "card-sees",
-        (RecipeKind::Lock, true) => "card-holds-lock",
-        (RecipeKind::Election, true) => "card-master",
-        (RecipeKind::Lock | RecipeKind::Election, false) => "card-in-line",
-        (RecipeKind::Consumer, true) => "card-working",
-        (RecipeKind::Consumer, false) => "card-wants-work",
-        (RecipeKind::Member, true) => "card-member",
-        _ => "card-watching",
-    };
-    let group = recipe.group.iter();
-    let group: Vec<String> = group
-        .map(|it| named(&String::from_utf8_lossy(&it.data)))
-        .collect();
-    let who = if group.is_empty() {
-        "\u{2013}".into()
+/// The class and the icon of an event.
+const fn look(news: News) -> (&'static str, &'static str) {
+    match news {
+        News::Notified => ("notified", BELL),
+        News::Accepted => ("accepted", "M-5 0l3.5 4L5-4"),
+        News::Rejected => ("rejected", "M-4-4 4 4M4-4-4 4"),
+    }
+}
+
+/// An event, pinned to the lower edge of a card.
+fn note(model: &Model, layout: &TreeLayout, news: News, said: &str) -> Html {
+    let (said, (class, icon)) = (
+        clipped(said, if layout.is_tall { 18 } else { 24 }),
+        look(news),
+    );
+    let size = pill(&said, model.stage.text_growth(layout.size)).plus(18.0, 0.0);
+    let spot = at(
+        ((layout.card_size.x - size.x) / 2.0).min(0.0),
+        (layout.card_size.y + size.y) / 2.0 - 4.0,
+    );
+    html! {
+        <g class={classes!("pinned", class)} data-testid={class} transform={spot.translate()}>
+            { plate("", at(0.0, 0.0), size, 11) }
+            <path d={icon} transform={at(14.0 - size.x / 2.0, 0.0).translate()} />
+            { text("mid", at(9.0, 4.5), said) }
+        </g>
+    }
+}
+
+/// The way of a write from a client to the storage, which ends in a tick or a cross.
+fn write(layout: &TreeLayout, from: Point, to: Point, news: News) -> Html {
+    let (size, (class, icon)) = (layout.card_size, look(news));
+    let (edge, pull) = if layout.is_tall {
+        (at(-size.x / 2.0 - 4.0, 18.0), at(-36.0, 0.0))
     } else {
-        group.join(" ")
+        (at(44.0, -size.y / 2.0), at(0.0, -110.0))
     };
-    Some(words.with(key, &[("who", who.into())]))
+    let [from, to] = [from, to].map(|card| card.plus(edge.x, edge.y));
+    let way = [from, from.plus(pull.x, pull.y), to.plus(pull.x, pull.y), to];
+    html! {
+        <g class={classes!("pinned", class)}>
+            <path class="way" d={curve(way)} />
+            <g transform={to.translate()}><circle r="12" /><path d={icon} /></g>
+        </g>
+    }
 }
 
 fn session_ring(middle: Point, radius: f64, left: Option<(Span, Span)>) -> Html {
@@ -165,9 +155,9 @@ fn padlock(words: &Words, layout: &TreeLayout, token: u64) -> Html {
         -layout.card_size.y / 2.0 - 20.0,
     );
     let (spot, scale) = if layout.is_tall {
-        (corner.plus(0.0, 26.0), 0.62)
+        (at(-layout.card_size.x / 2.0 - 8.0, -16.0), 0.62)
     } else {
-        (corner, 0.95)
+        (corner, 1.0)
     };
     // A phone has no room for the word.
     let word = (!layout.is_tall).then(|| text("word", at(0.0, -4.0), words.get("card-token")));
@@ -179,29 +169,16 @@ fn padlock(words: &Words, layout: &TreeLayout, token: u64) -> Html {
     }
 }
 
-fn store(words: &Words, layout: &TreeLayout, store: &Store, spot: Point) -> Html {
+fn storage(model: &Model, layout: &TreeLayout, storage: &Storage, spot: Point) -> Html {
     let size = layout.card_size;
-    let (x, pitch) = (12.0 - size.x / 2.0, size.y / 4.0 + 1.0);
-    let value = store.value.as_ref().map(|(client, value)| {
-        let names = [
-            ("value", clipped(value, 10).into()),
-            ("client", sentence::client_name(*client).into()),
-        ];
-        text("doing", at(x, 5.0), words.with("store-value", &names))
-    });
-    let token = store.greatest().0;
-    let fence = words.with(
-        if 0 < token {
-            "card-fence"
-        } else {
-            "card-no-fence"
-        },
-        &[("token", token.into())],
-    );
+    let (x, pitch) = (14.0 - size.x / 2.0, size.y / 4.0 + 1.0);
     html! {
         <g class="storage" data-testid="storage" transform={spot.translate()}>
-            { plate("plate", at(0.0, 0.0), size, 6) }{ text("strong", at(x, 5.0 - pitch), words.get("card-storage")) }
-            { for value }{ text("small", at(x, 4.0 + pitch), fence) }
+            { plate("plate", at(0.0, 0.0), size, 6) }
+            { text("strong", at(x, 5.0 - pitch), model.words.get("card-storage")) }
+            { text("doing", at(x, 5.0), clipped(&storage.value, 20)) }
+            { text("small", at(x, 4.0 + pitch), &storage.fence) }
+            { for storage.write.as_ref().map(|(_, news, said)| note(model, layout, *news, said)) }
         </g>
     }
 }

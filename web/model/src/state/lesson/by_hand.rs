@@ -62,7 +62,12 @@ fn task(step: &str) -> Vec<Act> {
         ],
         "catching-up lost" => vec![Node("follower", Intervene::Wipe)],
         "catching-up again" => vec![All(Intervene::AddAgain)],
-        "majority resend" => vec![isolate("5"), Button],
+        "majority resend" => vec![
+            isolate("5"),
+            Write,
+            Until("seen * is told version"),
+            All(Intervene::HealAll),
+        ],
         "votes predict" => vec![kill("leader")],
         "votes recover" | "votes won" => vec![restart],
         "votes behind" => vec![isolate("follower"), Write],

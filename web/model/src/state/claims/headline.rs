@@ -1,97 +1,14 @@
-//! What has just happened, in one sentence, and the elections so far. No sentence claims more than the cluster shows.
+//! What has just happened, in one sentence.
 
-use otterkeeper_sim::base::id::{NodeId, Term};
+use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{Event, Intervention, SimEventKind};
+use otterkeeper_sim::sim::{ClientEvent, Intervention};
 
+use super::aftermath::Aftermath;
 use crate::i18n::Word;
-use crate::state::{Model, Outcome, new_role, together};
-
-/// Something that was done to the cluster.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Deed {
-    Killed(NodeId),
-    Froze(NodeId),
-    Cut,
-    Healed,
-}
-
-/// An election that was won.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Election {
-    pub term: Term,
-    pub winner: NodeId,
-    /// What was done to the leader before, or to the network, and when in ms.
-    pub after: Option<(Deed, u64)>,
-    /// In ms.
-    pub at: u64,
-}
-
-/// The deeds and elections of a run, or of real nodes since the page was opened.
-#[derive(Clone, Default, Debug)]
-pub struct Chronicle {
-    pub elections: Vec<Election>,
-    /// The last deed.
-    last: Option<Deed>,
-    /// The last deed that broke something, and when in ms.
-    pub fault: Option<(Deed, u64)>,
-    /// What may cause the next election.
-    cause: Option<(Deed, u64)>,
-    /// Whether the network has been cut at all.
-    was_cut: bool,
-}
-
-impl Chronicle {
-    pub fn done(&mut self, deed: Deed, at: u64) {
-        let leader = self.elections.last().map(|election| election.winner);
-        match deed {
-            Deed::Killed(id) | Deed::Froze(id) if Some(id) != leader => {}
-            Deed::Healed => self.cause = None,
-            _ => self.cause = Some((deed, at)),
-        }
-        self.was_cut |= deed == Deed::Cut;
-        self.last = Some(deed);
-        if deed != Deed::Healed {
-            self.fault = Some((deed, at));
-        }
-    }
-
-    pub(crate) fn elected(&mut self, term: Term, winner: NodeId, at: u64) {
-        let after = self.cause.take();
-        self.elections.push(Election {
-            term,
-            winner,
-            after,
-            at,
-        });
-    }
-
-    fn read(&mut self, event: &Event, at: u64) {
-        if let Some((node, Role::Leader, term)) = new_role(&event.what) {
-            self.elected(term, node, at);
-        } else if let SimEventKind::Intervened(intervention) = &event.what {
-            match intervention {
-                Intervention::Kill(id) => self.done(Deed::Killed(*id), at),
-                Intervention::Pause(id) => self.done(Deed::Froze(*id), at),
-                Intervention::Cut { .. } | Intervention::Isolate(_) => self.done(Deed::Cut, at),
-                Intervention::HealAll
-                | Intervention::Heal { .. }
-                | Intervention::Rejoin(_)
-                | Intervention::Resume(_)
-                | Intervention::Restart(_) => self.done(Deed::Healed, at),
-                _ => {}
-            }
-        }
-    }
-}
-
-/// The chronicle of a branch up to an event. The journal is long, and several parts of the page ask at every drawing.
-#[derive(Default)]
-pub(crate) struct Chronicled {
-    branch: usize,
-    event: u64,
-    chronicle: Chronicle,
-}
+use crate::sentence;
+use crate::state::observed::majority::reached_by;
+use crate::state::{Chronicle, Deed, Model, Outcome, together};
 
 /// One of the four actions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -114,23 +31,6 @@ pub struct Headline {
 }
 
 impl Model {
-    pub fn chronicle(&self) -> Chronicle {
-        if let Some(dev) = self.shown_dev() {
-            return dev.chronicle.clone();
-        }
-        let mut known = self.chronicled.borrow_mut();
-        if known.branch != self.run.branch || self.events() < known.event {
-            *known = Chronicled::default();
-        }
-        for event in self.run.journal_after(known.event) {
-            let at = self.run.since_start(event.time).as_ms();
-            known.chronicle.read(event, at);
-            known.event = event.number;
-        }
-        known.branch = self.run.branch;
-        known.chronicle.clone()
-    }
-
     /// A leader whose term is over, if it does not know that yet.
     pub fn old_leader(&self) -> Option<NodeId> {
         let (cluster, leader) = (self.cluster(), self.leader());
@@ -165,8 +65,64 @@ impl Model {
     }
 
     pub fn headline(&self) -> Headline {
+        let words = &self.words;
+        let plain = |text, detail| Headline {
+            text,
+            node: None,
+            detail,
+            next: None,
+            invites: false,
+        };
+        if let Some(guarantee) = self.broken_guarantee() {
+            let names = [
+                ("name", sentence::guarantee(words, guarantee).into()),
+                ("promise", sentence::promise(words, guarantee).into()),
+            ];
+            return plain(
+                words.with("news-broken", &names),
+                words.with("news-broken-what", &names),
+            );
+        }
+        let has_majority = 2 * together(self.cluster()).len() > self.voters().len();
+        if self.shows_tree() && has_majority {
+            let goal = self.scene().map(|scene| format!("{}-goal", scene.key()));
+            let detail = self.advice_on_tree();
+            return plain(
+                words.get(goal.as_deref().unwrap_or("news-tree")),
+                words.get(detail),
+            );
+        }
+        self.headline_of_raft()
+    }
+
+    /// The key of the line below the headline of the ZooKeeper stage.
+    fn advice_on_tree(&self) -> &'static str {
+        let holders = self
+            .cluster()
+            .clients()
+            .flat_map(|it| self.sim().tokens(it.id));
+        let newest = holders.map(|(_, token)| token).max();
+        let is_stale = |(_, event): (_, &ClientEvent)| matches!(*event, ClientEvent::Stored { token, refused: None, .. } if Some(token) < newest);
+        if !self.playback.playing {
+            "news-paused"
+        } else if self.scene().is_some() && self.client_events().any(is_stale) {
+            "news-not-fenced-yet"
+        } else if self.tree_layout().1.iter().any(|guest| guest.is_gone) {
+            "news-click-killed"
+        } else {
+            "news-click-client"
+        }
+    }
+
+    fn headline_of_raft(&self) -> Headline {
         let (cluster, chronicle) = (self.cluster(), self.chronicle());
-        let (reach, all) = (together(cluster), cluster.members().len());
+        let (reach, all) = (together(cluster), self.voters().len());
+        let members = cluster.members().into_iter();
+        let cheat = members.clone().find(|id| self.commits_alone(*id));
+        let crowns = members
+            .filter_map(|id| cluster.member(id))
+            .filter(|it| it.role == Role::Leader)
+            .count();
         let (leader, old) = (self.leader(), self.old_leader());
         let is_split = 1 < self.islands().len();
         let has_written = || {
@@ -180,6 +136,7 @@ impl Model {
         };
         let (key, node, detail, next) = match leader {
             _ if all == 0 => ("news-connecting", None, "", None),
+            _ if cheat.is_some() => ("news-cheats", cheat, "news-cheats-why", Some(in_split)),
             _ if 2 * reach.len() <= all => {
                 ("news-no-majority", None, "news-too-few", Some(Move::Heal))
             }
@@ -188,10 +145,11 @@ impl Model {
                 _ => ("news-no-leader", None, "news-voting", None),
             },
             Some(id) if cluster.is_paused(id) => ("news-frozen", leader, "news-waiting", None),
-            Some(id) if !reach.contains(&id) => {
+            Some(id) if !self.reaches_majority(id) => {
                 let next = is_split.then_some(in_split);
                 ("news-cut-off", leader, "news-waiting", next)
             }
+            Some(_) if crowns > 2 => ("news-many-leaders", leader, "news-old", Some(in_split)),
             Some(_) if old.is_some() => ("news-two-leaders", leader, "news-old", Some(in_split)),
             Some(_) if is_split => ("news-majority", leader, "news-minority", Some(in_split)),
             Some(id) => return self.calm_headline(id, &chronicle),
@@ -203,7 +161,9 @@ impl Model {
             ("all", (all as u64).into()),
             ("need", (all as u64 / 2 + 1).into()),
         ];
-        let stands_still = !self.playback.playing && self.shown_dev().is_none() && next.is_none();
+        let stands_still = !self.playback.playing
+            && self.shown_dev().is_none()
+            && (next.is_none() || key == "news-cut-off");
         let detail = if stands_still { "news-paused" } else { detail };
         Headline {
             text: self.words.with(key, &numbers),
@@ -217,7 +177,14 @@ impl Model {
     /// The headline while the raft is whole and has one leader.
     fn calm_headline(&self, leader: NodeId, chronicle: &Chronicle) -> Headline {
         let cluster = self.cluster();
-        let is_broken = together(cluster).len() < cluster.members().len();
+        let voters = self.voters();
+        let reach = voters
+            .iter()
+            .map(|id| reached_by(cluster, *id).len())
+            .min()
+            .unwrap_or(0);
+        let is_broken = reach < voters.len();
+        let is_torn = self.repairs() == [Intervention::HealAll];
         let election = chronicle.elections.last().filter(|it| it.winner == leader);
         let took = election.and_then(|election| match election.after? {
             (deed @ Deed::Killed(_), at) if chronicle.last == Some(deed) => {
@@ -236,23 +203,16 @@ impl Model {
         };
         let next = match chronicle.last {
             None => Move::Kill,
-            Some(_) if is_broken && together(cluster).len() <= cluster.members().len() / 2 + 1 => {
-                Move::Heal
-            }
+            Some(_) if is_broken && together(cluster).len() <= voters.len() / 2 + 1 => Move::Heal,
             Some(_) if !chronicle.was_cut => Move::Split,
             Some(_) if is_broken => Move::Heal,
             Some(_) => Move::Write,
         };
         let demo = dev.and_then(|dev| dev.demo.as_ref());
         let measured = demo.and_then(|demo| demo.lost.zip(demo.gap_ms));
-        let kept = self.held_by(leader).filter(|value| {
-            let written = format!("set {value}");
-            let mut calls = self
-                .guests()
-                .into_iter()
-                .filter_map(|it| self.last_call(it.id));
-            calls.any(|(call, outcome)| call == written && outcome == Outcome::Accepted)
-        });
+        let kept = self
+            .held_by(leader)
+            .filter(|value| self.last_confirmed().as_ref() == Some(value));
         let detail = match (chronicle.last, measured) {
             (None, _) if dev.is_some() => "news-real",
             (None, _) => "news-simulated",
@@ -260,8 +220,15 @@ impl Model {
             (_, Some(_)) => "news-lost",
             _ if kept.is_some() && dev.is_none() => "news-kept",
             _ if next == Move::Split => "news-try-split",
+            _ if is_torn => "news-try-links",
             _ if is_broken => "news-try-heal",
             _ => "news-try-write",
+        };
+        let invites = key == "news-whole" && dev.is_none();
+        let (key, detail, value) = match self.aftermath(leader) {
+            Some(Aftermath::Discarded(value)) => ("news-discarded", "news-never-confirmed", value),
+            Some(Aftermath::Retried(value)) => ("news-retried", "news-retry-why", value),
+            None => (key, detail, kept.unwrap_or_default()),
         };
         let (lost, gap) = measured.unwrap_or_default();
         let words = [
@@ -270,14 +237,14 @@ impl Model {
             ("ms", took.unwrap_or_default().into()),
             ("gap", gap.into()),
             ("lost", Word::Count(lost)),
-            ("value", kept.unwrap_or_default().into()),
+            ("value", value.into()),
         ];
         Headline {
             text: self.words.with(key, &words),
             node: Some(leader),
             detail: self.words.with(detail, &words),
             next: Some(next),
-            invites: key == "news-whole" && dev.is_none(),
+            invites,
         }
     }
 }
@@ -349,6 +316,44 @@ mod tests {
         let causes = elections.iter().map(|it| it.after.map(|(deed, _)| deed));
         let expected = [None, first.map(Deed::Killed), Some(Deed::Cut)];
         assert_eq!(causes.collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn healing_discards_the_stuck_write_and_a_retry_is_announced() {
+        for (heal, words, value) in [
+            (
+                Intervene::Recover,
+                "\u{201c}fish\u{201d} was discarded",
+                "crab",
+            ),
+            (Intervene::HealAll, "as a new write", "fish"),
+        ] {
+            let mut model = Model::new(5, 42, Lang::En);
+            watch(&mut model, "pull the plug");
+            model.update(Intervene::KillLeader);
+            watch(&mut model, "took over");
+            model.update(Intervene::SplitNetwork);
+            (0..2_000).for_each(|_| model.frame(16.0));
+            let old = model.old_leader().unwrap();
+            model.update(heal);
+            (0..1_000).for_each(|_| model.frame(16.0));
+            assert!(
+                model.headline().text.contains(words),
+                "{}",
+                model.headline().text
+            );
+            assert_eq!(model.held_by(old).unwrap(), value);
+        }
+    }
+
+    #[test]
+    fn a_broken_guarantee_takes_the_headline() {
+        let mut model = Model::new(5, 42, Lang::En);
+        model.teach("cap", 5);
+        model.update(crate::state::Learn::Leave);
+        model.update(Intervene::SplitNetwork);
+        watch(&mut model, "commits anyway");
+        watch(&mut model, "A guarantee is broken");
     }
 
     #[test]

@@ -1,0 +1,193 @@
+//! Playing a scene or a challenge by its buttons.
+
+pub(super) mod attempt;
+mod goal;
+#[cfg(test)]
+mod tests;
+
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::recipe::RecipeCommand;
+use otterkeeper_sim::request::Request;
+use otterkeeper_sim::sim::{ClientId, Intervention};
+
+use super::{Game, Model, Run};
+use crate::boards::{self, Board, Button};
+use crate::sentence::client_name;
+
+/// A button, with one of its targets if it has any.
+pub struct Choice {
+    pub button: &'static Button,
+    /// The name in links and solutions, such as `cut-1-2`.
+    pub id: String,
+    /// The target as the page names it, or empty.
+    pub target: String,
+    pub nodes: Vec<NodeId>,
+    pub client: Option<ClientId>,
+    pub is_possible: bool,
+    script: String,
+}
+
+impl Model {
+    pub(super) fn update_game(&mut self, action: Game) {
+        self.focus.set(None);
+        match (action, &mut self.course.attempt) {
+            (Game::Scene(name), _) => {
+                self.open_scene(&name);
+            }
+            (Game::Challenge(name), _) => {
+                self.open_challenge(&name, "");
+            }
+            (Game::Press(id), Some(_)) => {
+                self.make_move(&id);
+            }
+            (Game::Press(id), None) => self.playback.playing |= self.press(&id).is_some(),
+            (Game::Pick(button), Some(attempt)) => attempt.picked = Some(button),
+            (Game::ToggleHint, Some(attempt)) => attempt.shows_hint = !attempt.shows_hint,
+            (Game::Pick(_) | Game::ToggleHint, None) => {}
+        }
+    }
+
+    /// The scene that the run is of.
+    pub fn scene(&self) -> Option<&'static Board> {
+        let name = self.run.lesson.as_deref().filter(|_| self.is_simulated())?;
+        boards::scenes().find(|board| board.key() == name)
+    }
+
+    /// Starts a scene. False if there is none of this name.
+    pub fn open_scene(&mut self, name: &str) -> bool {
+        let Some(board) = boards::scenes().find(|board| board.name() == name) else {
+            return false;
+        };
+        self.set_up(board);
+        self.stage.is_tree = true;
+        self.playback.start();
+        self.after_change();
+        true
+    }
+
+    fn set_up(&mut self, board: &Board) {
+        self.reset(Run::of_lesson(board.key()));
+        self.do_at_once(&board.lesson.scenes[0].begin, 0);
+        self.run.take_lost();
+    }
+
+    /// Whether the run has interventions beyond those that set its scene up.
+    pub fn is_touched(&self) -> bool {
+        self.run.interventions().len() > self.scene().map_or(0, Board::setup_len)
+    }
+
+    /// All that the buttons of the challenge or the scene offer.
+    pub fn choices(&self) -> Vec<Choice> {
+        let attempt = self.course.attempt.as_ref();
+        let board = attempt.map(|it| it.board).or_else(|| self.scene());
+        let (sim, mut choices) = (self.sim(), Vec::new());
+        for button in board.into_iter().flat_map(|it| &it.buttons) {
+            let mut offer = |variable: &str, target: String, nodes, client| {
+                if !button.script.contains(variable) {
+                    return;
+                }
+                let word = target.to_ascii_lowercase();
+                let script = button.script.replace(variable, &word.replace('-', " "));
+                let is_possible = script.split(';').take(1).any(|it| self.is_possible(it));
+                let id = format!("{}-{word}", button.name);
+                choices.push(Choice {
+                    button,
+                    id,
+                    target,
+                    nodes,
+                    client,
+                    is_possible,
+                    script,
+                });
+            };
+            for a in sim.nodes() {
+                offer("$node", a.to_string(), vec![a], None);
+                for b in sim.nodes().filter(|b| *b > a) {
+                    offer("$link", format!("{a}-{b}"), vec![a, b], None);
+                }
+            }
+            for client in sim.callers() {
+                offer("$client", client_name(client), Vec::new(), Some(client));
+            }
+            if choices
+                .last()
+                .is_none_or(|it| it.button.name != button.name)
+            {
+                let script = button.script;
+                choices.push(Choice {
+                    button,
+                    id: button.name.to_owned(),
+                    target: String::new(),
+                    nodes: Vec::new(),
+                    client: None,
+                    is_possible: script.is_empty()
+                        || script.split(';').any(|it| self.is_possible(it)),
+                    script: script.to_owned(),
+                });
+            }
+        }
+        choices
+    }
+
+    /// Runs the script of a choice, and returns its button, unless that is impossible now.
+    fn press(&mut self, id: &str) -> Option<&'static Button> {
+        let choice = self
+            .choices()
+            .into_iter()
+            .find(|it| it.id == id && it.is_possible)?;
+        for line in choice.script.split(';') {
+            let done = self.run.interventions().iter();
+            let count = done.filter(|one| carries_value(&one.intervention)).count() + 1;
+            let line = line.replace("$count", &count.to_string());
+            if self.is_possible(&line) {
+                self.act(self.meant(&line));
+            }
+        }
+        Some(choice.button)
+    }
+
+    /// Whether a script line would change anything.
+    fn is_possible(&self, line: &str) -> bool {
+        let sim = self.sim();
+        let is_frozen = |id: ClientId| sim.clients().find(|it| it.id == id).map(|it| it.paused);
+        self.meant(line)
+            .iter()
+            .any(|intervention| match *intervention {
+                Intervention::Kill(id) => sim.node(id).is_some(),
+                Intervention::Restart(id) => sim.node(id).is_none(),
+                Intervention::Pause(id) | Intervention::Campaign(id) => {
+                    sim.node(id).is_some() && !sim.is_paused(id)
+                }
+                Intervention::Isolate(id) => !sim.is_isolated(id),
+                Intervention::Rejoin(id) => sim.is_isolated(id),
+                Intervention::Cut { from, to } => sim.link(from, to).up,
+                Intervention::HealAll => self.repairs() == [Intervention::HealAll],
+                Intervention::PauseClient(client) => is_frozen(client) == Some(false),
+                Intervention::ResumeClient(client) => is_frozen(client) == Some(true),
+                // A client that has lost its connection knows better than to use its lock.
+                Intervention::Store { client, .. } => {
+                    sim.tokens(client).next().is_some()
+                        && sim.clients().any(|it| it.id == client && it.attached)
+                }
+                Intervention::KillClient(client)
+                | Intervention::Client { client, .. }
+                | Intervention::Recipe { client, .. } => is_frozen(client).is_some(),
+                _ => true,
+            })
+    }
+}
+
+const fn carries_value(intervention: &Intervention) -> bool {
+    matches!(
+        intervention,
+        Intervention::Store { .. }
+            | Intervention::Client {
+                request: Request::Write(_),
+                ..
+            }
+            | Intervention::Recipe {
+                wish: RecipeCommand::Put { .. },
+                ..
+            }
+    )
+}

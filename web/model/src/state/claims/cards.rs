@@ -1,0 +1,342 @@
+//! The cards of the ZooKeeper stage. Besides its state, a card keeps what has happened to its
+//! client since the last intervention, so that the event is still there when time stops.
+
+use otterkeeper_sim::base::time::Span;
+use otterkeeper_sim::cluster_view::RecipeView;
+use otterkeeper_sim::recipe::{RecipeCommand, RecipeKind, RecipeStatus};
+use otterkeeper_sim::request::{EventKind, WatchEvent};
+use otterkeeper_sim::service::tree::Znode;
+use otterkeeper_sim::sim::{ClientEvent, ClientId, Intervention, SimEventKind, Store};
+
+use crate::clusters::WORKLOAD;
+use crate::layout::tree::{TreeLayout, short};
+use crate::sentence::{client_name, stored_name};
+use crate::state::{Guest, Model, Outcome};
+
+/// How many clients and storages have room.
+const CLIENTS: usize = 6;
+const STORAGES: usize = 2;
+/// The znode whose owner is the master in the simplest kind of election.
+const MASTER: &str = "/master";
+
+pub struct Card {
+    pub title: String,
+    pub doing: String,
+    pub session: String,
+    /// What is left of the session, and its timeout.
+    pub left: Option<(Span, Span)>,
+    pub has_expired: bool,
+    pub is_frozen: bool,
+    pub is_master: bool,
+    /// The fencing token of the lock that the client believes it holds.
+    pub token: Option<u64>,
+    pub news: Option<(News, String)>,
+}
+
+/// The storage that a lock protects.
+pub struct Storage {
+    pub value: String,
+    pub fence: String,
+    /// The latest write: who made it, and what became of it.
+    pub write: Option<(ClientId, News, String)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum News {
+    Notified,
+    Accepted,
+    Rejected,
+}
+
+impl Model {
+    /// The places on the stage, and the clients that have cards. The storages' cards follow theirs.
+    pub fn tree_layout(&self) -> (TreeLayout, Vec<Guest>) {
+        let mut guests = self.guests();
+        guests.retain(|guest| guest.id.0 < WORKLOAD);
+        // A killed client stays in view after its session has ended.
+        for one in self.run.interventions().iter().rev() {
+            if let Intervention::KillClient(id) = one.intervention
+                && guests.iter().all(|guest| guest.id != id)
+                && let Some(home) = self.last_home(id)
+            {
+                guests.push(Guest {
+                    id,
+                    home,
+                    is_attached: false,
+                    is_gone: true,
+                });
+            }
+        }
+        guests.truncate(CLIENTS);
+        guests.sort_by_key(|guest| guest.id);
+        let deleted: Vec<&str> = self.deleted_znodes().iter().map(Znode::path).collect();
+        let cards = guests.len() + self.stores().len();
+        (
+            TreeLayout::new(self.newest_tree(), &deleted, cards, self.stage.aspect),
+            guests,
+        )
+    }
+
+    /// The short name of a znode. Recipes use random names, and an election is built on a lock.
+    pub fn znode_name(&self, path: &str) -> String {
+        let (parent, name) = path.rsplit_once('/').unwrap_or_default();
+        let name = short(name, usize::from(!parent.is_empty()));
+        let renamed = self
+            .run
+            .interventions()
+            .iter()
+            .find_map(|one| match &one.intervention {
+                Intervention::Recipe {
+                    wish: RecipeCommand::Stand { path },
+                    ..
+                } if path == parent => Some(name.replace("lock", "ticket")),
+                Intervention::Recipe {
+                    wish: RecipeCommand::Join { path: group },
+                    ..
+                } if group == parent => {
+                    let deleted = || {
+                        self.deleted_znodes()
+                            .into_iter()
+                            .find(|it| it.path() == path)
+                    };
+                    let znode = self.newest_tree()?.get(path).or_else(deleted)?;
+                    let owner = self.client_of(znode.stat().ephemeral_owner)?;
+                    Some(format!("server-{}", client_name(owner)))
+                }
+                _ => None,
+            });
+        renamed.unwrap_or(name)
+    }
+
+    /// What has happened at clients since the last intervention, the latest first.
+    pub(crate) fn client_events(
+        &self,
+    ) -> impl DoubleEndedIterator<Item = (ClientId, &ClientEvent)> {
+        let last = self
+            .run
+            .interventions()
+            .last()
+            .filter(|_| self.is_touched());
+        let since = last.map_or(u64::MAX, |one| one.event);
+        self.run
+            .journal_after(since)
+            .iter()
+            .rev()
+            .filter_map(|event| match &event.what {
+                SimEventKind::Client { client, event } => Some((*client, event)),
+                _ => None,
+            })
+    }
+
+    /// The notification that a client's card keeps: the first, which the others follow from.
+    pub(crate) fn notification(&self, id: ClientId) -> Option<&WatchEvent> {
+        self.client_events()
+            .rev()
+            .find_map(|(client, event)| match event {
+                ClientEvent::Watch(event) if client == id => Some(event),
+                _ => None,
+            })
+    }
+
+    pub(crate) fn notification_text(&self, event: &WatchEvent) -> String {
+        let key = match event.kind {
+            EventKind::NodeCreated => "notified-created",
+            EventKind::NodeDeleted => "notified-deleted",
+            EventKind::NodeDataChanged | EventKind::NodeChildrenChanged => "notified-changed",
+        };
+        self.words
+            .with(key, &[("name", self.znode_name(&event.path).into())])
+    }
+
+    pub fn card(&self, guest: Guest) -> Card {
+        let (cluster, words) = (self.cluster(), &self.words);
+        let recipes = cluster.recipes(guest.id);
+        let held = |kind| {
+            recipes.iter().find_map(|recipe| match recipe.status {
+                RecipeStatus::Holding { token } if recipe.kind == kind && !guest.is_gone => token,
+                _ => None,
+            })
+        };
+        let seat = self.newest_tree().and_then(|tree| tree.get(MASTER));
+        // A master that has lost its connection stops acting as one.
+        let is_master = held(RecipeKind::Election).is_some() && guest.is_attached
+            || seat.is_some_and(|it| Some(it.stat().ephemeral_owner) == self.session_of(guest.id));
+        let is_frozen = cluster.clients().any(|it| it.id == guest.id && it.paused);
+        // A recipe's own calls mean nothing to the visitor.
+        let report = self.call_report(guest).filter(|_| recipes.is_empty());
+        let states = [
+            (guest.is_gone, "role-killed"),
+            (
+                is_frozen && self.intends_to_write(guest.id),
+                "card-will-write",
+            ),
+            (is_frozen, "role-paused"),
+            (!guest.is_attached, "card-no-connection"),
+            (is_master, "card-master"),
+        ];
+        let state = states
+            .iter()
+            .find(|(is_so, _)| *is_so)
+            .map(|(_, key)| words.get(key));
+        let doing = state
+            .or_else(|| self.activity(&recipes))
+            .unwrap_or_else(|| match &report {
+                Some(it) if matches!(it.outcome, Outcome::Accepted | Outcome::Waiting) => {
+                    it.call.clone()
+                }
+                Some(it) => it.verdict.clone(),
+                None => words.get("card-idle"),
+            });
+        let (left, has_expired) = self.session_left(guest.id);
+        let session = match left {
+            Some((left, _)) => {
+                let seconds = format!("{}.{}", left.as_ms() / 1_000, left.as_ms() / 100 % 10);
+                words.with("card-session", &[("left", seconds.into())])
+            }
+            None if has_expired => words.get("card-expired"),
+            None => String::new(),
+        };
+        let title = if guest.is_attached {
+            "card-title"
+        } else {
+            "stage-client"
+        };
+        let names = [
+            ("client", client_name(guest.id).into()),
+            ("node", guest.home.0.into()),
+        ];
+        let refusal = report.filter(|it| matches!(it.outcome, Outcome::Refused(_)));
+        Card {
+            title: words.with(title, &names),
+            doing,
+            session,
+            left,
+            has_expired,
+            is_frozen,
+            is_master,
+            token: held(RecipeKind::Lock).map(|token| token.0),
+            news: self
+                .news(guest.id)
+                .or(refusal.map(|it| (News::Rejected, it.detail))),
+        }
+    }
+
+    /// Whether a client has been told to write to the storage since it was last frozen.
+    fn intends_to_write(&self, id: ClientId) -> bool {
+        let done = self
+            .run
+            .interventions()
+            .iter()
+            .rev()
+            .map(|it| &it.intervention);
+        let mut since = done.take_while(|it| **it != Intervention::PauseClient(id));
+        since.any(|it| matches!(it, Intervention::Store { client, .. } if *client == id))
+    }
+
+    fn news(&self, id: ClientId) -> Option<(News, String)> {
+        let write = self
+            .client_events()
+            .find_map(|(client, event)| match event {
+                ClientEvent::Stored { value, refused, .. } if client == id => {
+                    let (news, key) = match refused {
+                        Some(_) => (News::Rejected, "card-write-rejected"),
+                        None => (News::Accepted, "card-wrote"),
+                    };
+                    Some((
+                        news,
+                        self.words.with(key, &[("value", value.as_str().into())]),
+                    ))
+                }
+                _ => None,
+            });
+        write.or_else(|| {
+            Some((
+                News::Notified,
+                self.notification_text(self.notification(id)?),
+            ))
+        })
+    }
+
+    /// What a client's recipes are doing. Being registered is the least interesting.
+    fn activity(&self, recipes: &[RecipeView<'_>]) -> Option<String> {
+        let active = recipes.iter().filter(|it| it.status != RecipeStatus::Idle);
+        let recipe = active.min_by_key(|it| it.kind == RecipeKind::Member)?;
+        let key = match (recipe.kind, recipe.status) {
+            (_, RecipeStatus::Busy) => "card-busy",
+            (RecipeKind::Roll | RecipeKind::Directory, _) => "card-sees",
+            (RecipeKind::Lock, RecipeStatus::Holding { .. }) => "card-holds-lock",
+            (RecipeKind::Lock | RecipeKind::Election, _) => "card-in-line",
+            (RecipeKind::Consumer, RecipeStatus::Holding { .. }) => "card-working",
+            (RecipeKind::Consumer, _) => "card-wants-work",
+            (RecipeKind::Member, RecipeStatus::Holding { .. }) => "card-member",
+            _ => "card-watching",
+        };
+        let group = recipe
+            .group
+            .iter()
+            .map(|it| stored_name(&String::from_utf8_lossy(&it.data)));
+        let who = group.reduce(|all, name| format!("{all} {name}"));
+        let who = who.unwrap_or_else(|| "\u{2013}".into());
+        Some(self.words.with(key, &[("who", who.into())]))
+    }
+
+    fn stores(&self) -> Vec<(&str, Option<&Store>)> {
+        let stores = self.cluster().stores().take(STORAGES);
+        let mut stores: Vec<_> = stores.map(|(path, store)| (path, Some(store))).collect();
+        // The simulator creates a storage at its first write, but texts speak of it earlier.
+        if stores.is_empty()
+            && self
+                .run
+                .lesson
+                .as_deref()
+                .is_some_and(crate::clusters::has_storage)
+        {
+            stores.push(("", None));
+        }
+        stores
+    }
+
+    pub fn storages(&self) -> Vec<Storage> {
+        let words = &self.words;
+        let storage = |(lock, store): (&str, Option<&Store>)| {
+            let value = store
+                .and_then(|it| it.value.as_ref())
+                .map(|(client, value)| {
+                    let names = [
+                        ("value", value.as_str().into()),
+                        ("client", client_name(*client).into()),
+                    ];
+                    words.with("store-value", &names)
+                });
+            let highest = store.map_or(0, |it| it.greatest().0);
+            let fence = if highest > 0 {
+                "card-fence"
+            } else {
+                "card-no-fence"
+            };
+            let write = self
+                .client_events()
+                .find_map(|(client, event)| match event {
+                    ClientEvent::Stored {
+                        path,
+                        token,
+                        refused,
+                        ..
+                    } if path == lock => {
+                        let (news, key) = match refused {
+                            Some(_) => (News::Rejected, "card-stale-token"),
+                            None => (News::Accepted, "card-accepted"),
+                        };
+                        Some((client, news, words.with(key, &[("token", token.0.into())])))
+                    }
+                    _ => None,
+                });
+            Storage {
+                value: value.unwrap_or_else(|| words.get("card-empty")),
+                fence: words.with(fence, &[("token", highest.into())]),
+                write,
+            }
+        };
+        self.stores().into_iter().map(storage).collect()
+    }
+}

@@ -1,0 +1,111 @@
+//! What a message says on the stage. Heartbeats and bookkeeping say nothing, and stay small.
+
+use otterkeeper_sim::base::id::Term;
+use otterkeeper_sim::raft::message::{Entry, Message as Raft};
+use otterkeeper_sim::request::{Op, Request, Response};
+use otterkeeper_sim::sim::{Cargo, End, Flight};
+use otterkeeper_sim::wire::{self, message::Message};
+
+use crate::clusters::WORKLOAD;
+use crate::command;
+use crate::layout::text::clipped;
+use crate::state::{Model, OTTER};
+
+const YES: &str = "\u{2713}";
+const NO: &str = "\u{d7}";
+/// The columns that a value may take.
+const VALUE: usize = 10;
+
+/// The text on a message, and the term whose colour it has.
+pub(crate) fn of(model: &Model, flight: &Flight) -> Option<(String, Option<Term>)> {
+    let text = match &flight.cargo {
+        Cargo::Peer(message) => match &**message {
+            Message::Raft(message) => return of_raft(model, flight.from, message),
+            Message::Forward { commands, .. } => commands.iter().rev().find_map(|bytes| {
+                value(&command::command_label(&wire::decode_command(bytes).ok()?))
+            })?,
+            _ => return None,
+        },
+        Cargo::Request { .. } => asked(request_of(model, flight)?)?,
+        Cargo::Reply { reply, .. } => {
+            let asked = asked(request_of(model, flight)?)?;
+            match &reply.result {
+                Ok(Response::Data { data, .. }) => clipped(&command::show(data.as_deref()), VALUE),
+                Ok(_) => format!("{YES} {asked}"),
+                Err(_) => format!("{NO} {asked}"),
+            }
+        }
+        Cargo::Watch { event, .. } => clipped(&model.notification_text(event), 22),
+        Cargo::PeerLost | Cargo::Open { .. } | Cargo::End { .. } => return None,
+    };
+    Some((text, None))
+}
+
+/// The request that a message carries or answers, unless it belongs to the workload.
+pub(crate) fn request_of<'a>(model: &'a Model, flight: &'a Flight) -> Option<&'a Request> {
+    match (&flight.cargo, flight.from, flight.to) {
+        (Cargo::Request { request, .. }, End::Client(id), _) if id.0 < WORKLOAD => Some(request),
+        (Cargo::Reply { reply, .. }, ..) if reply.result == Ok(Response::Pong) => None,
+        (Cargo::Reply { tag, .. }, _, End::Client(id)) if id.0 < WORKLOAD => {
+            let call = model.cluster().calls(id).find(|call| call.tag == *tag);
+            call.map(|call| &call.request)
+        }
+        _ => None,
+    }
+}
+
+fn of_raft(model: &Model, from: End, message: &Raft) -> Option<(String, Option<Term>)> {
+    let key = match message {
+        Raft::Append { entries, .. } => {
+            let mut writes = entries
+                .iter()
+                .filter_map(|it| Some((of_entry(model, it)?, it.id.term)));
+            let (first, term) = writes.next()?;
+            let text = match writes.count() {
+                0 => first,
+                more => format!("{first} +{more}"),
+            };
+            return Some((text, Some(term)));
+        }
+        Raft::Appended { matched, .. } => {
+            let End::Node(node) = from else { return None };
+            let entry = model.entry(node, *matched)?;
+            let value = of_entry(model, entry)?;
+            return Some((format!("{YES} {value}"), Some(entry.id.term)));
+        }
+        Raft::PreVote { .. } => "says-pre-vote",
+        Raft::PreVoteReply { granted: true, .. } => "says-could-win",
+        Raft::Vote { .. } => "says-vote",
+        Raft::VoteReply { granted: true, .. } => "says-granted",
+        Raft::PreVoteReply { .. } | Raft::VoteReply { .. } => "says-no",
+        Raft::Rejected { .. } => "says-mismatch",
+        Raft::SnapshotOffer { .. } | Raft::SnapshotPart { .. } => "legend-snapshot",
+        Raft::TimeoutNow { .. } => "says-take-over",
+        _ => return None,
+    };
+    Some((model.words.get(key), None))
+}
+
+/// An entry is named in flight if it is named in the logs.
+fn of_entry(model: &Model, entry: &Entry) -> Option<String> {
+    model
+        .is_listed(entry)
+        .then(|| clipped(&command::short(&command::label(entry)), VALUE))
+}
+
+fn value(label: &str) -> Option<String> {
+    command::is_write(label).then(|| clipped(&command::short(label), VALUE))
+}
+
+/// A request in a word or two. On the ZooKeeper stage, its way shows the path.
+fn asked(request: &Request) -> Option<String> {
+    let set = |data: &[u8]| format!("set {}", clipped(&command::show(Some(data)), VALUE));
+    match request {
+        Request::Write(Op::SetData {
+            data: Some(data), ..
+        }) => Some(set(data)),
+        Request::Write(Op::Create { path, data, .. }) if path == OTTER => data.as_deref().map(set),
+        Request::Ping | Request::Connect(_) | Request::Close | Request::SetWatches(_) => None,
+        _ => command::typed(request).split(' ').next().map(str::to_owned),
+    }
+}

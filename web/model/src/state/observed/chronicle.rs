@@ -1,0 +1,113 @@
+//! The faults and elections of a run so far.
+
+use otterkeeper_sim::base::id::{NodeId, Term};
+use otterkeeper_sim::raft::note::Role;
+use otterkeeper_sim::sim::{Event, Intervention, SimEventKind};
+
+use crate::state::{Model, new_role};
+
+/// Something that was done to the cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Deed {
+    Killed(NodeId),
+    Froze(NodeId),
+    Cut,
+    Healed,
+}
+
+/// An election that was won.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Election {
+    pub term: Term,
+    pub winner: NodeId,
+    /// What was done to the leader before, or to the network, and when in ms.
+    pub after: Option<(Deed, u64)>,
+    /// In ms.
+    pub at: u64,
+}
+
+/// The deeds and elections of a run, or of real nodes since the page was opened.
+#[derive(Clone, Default, Debug)]
+pub struct Chronicle {
+    pub elections: Vec<Election>,
+    /// The last deed.
+    pub(crate) last: Option<Deed>,
+    /// The last deed that broke something, and when in ms.
+    pub fault: Option<(Deed, u64)>,
+    /// What may cause the next election.
+    pub(crate) cause: Option<(Deed, u64)>,
+    /// Whether the network has been cut at all.
+    pub(crate) was_cut: bool,
+}
+
+impl Chronicle {
+    pub fn done(&mut self, deed: Deed, at: u64) {
+        let leader = self.elections.last().map(|election| election.winner);
+        match deed {
+            Deed::Killed(id) | Deed::Froze(id) if Some(id) != leader => {}
+            Deed::Healed => self.cause = None,
+            _ => self.cause = Some((deed, at)),
+        }
+        self.was_cut |= deed == Deed::Cut;
+        self.last = Some(deed);
+        if deed != Deed::Healed {
+            self.fault = Some((deed, at));
+        }
+    }
+
+    pub(crate) fn elected(&mut self, term: Term, winner: NodeId, at: u64) {
+        let after = self.cause.take();
+        self.elections.push(Election {
+            term,
+            winner,
+            after,
+            at,
+        });
+    }
+
+    fn read(&mut self, event: &Event, at: u64) {
+        if let Some((node, Role::Leader, term)) = new_role(&event.what) {
+            self.elected(term, node, at);
+        } else if let SimEventKind::Intervened(intervention) = &event.what {
+            match intervention {
+                Intervention::Kill(id) => self.done(Deed::Killed(*id), at),
+                Intervention::Pause(id) => self.done(Deed::Froze(*id), at),
+                Intervention::Cut { .. } | Intervention::Isolate(_) => self.done(Deed::Cut, at),
+                Intervention::HealAll
+                | Intervention::Heal { .. }
+                | Intervention::Rejoin(_)
+                | Intervention::Resume(_)
+                | Intervention::Restart(_) => self.done(Deed::Healed, at),
+                _ => {}
+            }
+        }
+    }
+}
+
+/// The chronicle of a branch up to an event. The journal is long, and several parts of the page ask
+/// at every drawing.
+#[derive(Default)]
+pub(crate) struct Chronicled {
+    branch: usize,
+    event: u64,
+    chronicle: Chronicle,
+}
+
+impl Model {
+    pub fn chronicle(&self) -> Chronicle {
+        if let Some(dev) = self.shown_dev() {
+            return dev.chronicle.clone();
+        }
+        let mut known = self.chronicled.borrow_mut();
+        if known.branch != self.run.branch || self.events() < known.event {
+            *known = Chronicled::default();
+        }
+        for event in self.run.journal_after(known.event) {
+            let at = self.run.since_start(event.time).as_ms();
+            known.chronicle.read(event, at);
+            known.event = event.number;
+        }
+        known.branch = self.run.branch;
+        known.chronicle.clone()
+    }
+}

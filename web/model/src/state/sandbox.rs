@@ -1,0 +1,89 @@
+//! The ways into the sandbox, and what may come along from a lesson.
+
+use otterkeeper_sim::config::Bug;
+use otterkeeper_sim::sim::judge::Judgement;
+use otterkeeper_sim::sim::{Guarantee, Invariant};
+
+use super::{Model, Run};
+use crate::boards;
+use crate::view_state::Tab;
+
+impl Model {
+    /// Goes back to the sandbox that every visit begins with.
+    pub fn return_to_first_run(&mut self) {
+        self.leave_course();
+        if !self.origin.is_first_run || !self.run.interventions().is_empty() {
+            self.reset(Run::new(self.origin.first_run.0, self.origin.first_run.1));
+            self.run_to_first_election();
+            (self.origin.is_first_run, self.origin.has_returned) = (true, true);
+            self.playback.start();
+        }
+    }
+
+    /// Shows the raft or the tree, with the visitor's own run if there is one.
+    pub(super) fn enter_sandbox(&mut self, tree: bool) {
+        let is_borrowed = if self.scene().is_some() {
+            !tree
+        } else {
+            self.course.learning && self.run.lesson.is_some()
+        };
+        if is_borrowed {
+            self.return_to_first_run();
+        }
+        self.leave_course();
+        self.stage.is_tree = tree;
+        if self.shows_tree()
+            && self.tree_layout().0.boxes.is_empty()
+            && let Some(first) = boards::scenes().next()
+        {
+            self.open_scene(first.name());
+        }
+    }
+
+    /// Ends the lesson, and plays on with its run and its stage.
+    pub(super) fn take_to_sandbox(&mut self) {
+        self.stage.is_tree = self.shows_tree();
+        self.leave_course();
+        self.playback.start();
+    }
+
+    pub(super) fn leave_course(&mut self) {
+        (
+            self.course.lesson,
+            self.course.attempt,
+            self.course.learning,
+        ) = (None, None, false);
+        if self.ui.tab == Tab::Lesson {
+            self.ui.tab = Tab::Story;
+        }
+    }
+
+    /// The first guarantee that has broken in this run.
+    pub fn broken_guarantee(&self) -> Option<Guarantee> {
+        let sim = Some(self.sim()).filter(|_| self.is_simulated())?;
+        // The judgement lags behind, so it may be about a moment that has since been rewound.
+        let has_no_order =
+            matches!(self.judged.order, Judgement::Broken { at, .. } if at <= sim.now());
+        let invariant = sim.violations().first().map(|it| it.invariant);
+        let invariant = invariant.or(has_no_order.then_some(Invariant::Linearizable));
+        invariant
+            .map(Guarantee::Invariant)
+            .or_else(|| Some(sim.breaches().first()?.guarantee))
+    }
+
+    /// The bug that the nodes have, which the stage warns of.
+    pub fn planted(&self) -> Option<Bug> {
+        let bug = self
+            .sim()
+            .config()
+            .planted
+            .filter(|_| self.is_simulated())?;
+        // The first lesson teaches Raft as its paper has it, which is without PreVote.
+        let is_taught = self
+            .course
+            .lesson
+            .as_ref()
+            .is_some_and(|it| !it.lesson.rule);
+        (bug != Bug::NoPreVote || !is_taught).then_some(bug)
+    }
+}

@@ -1,0 +1,173 @@
+//! Reads the headline as a visitor does, in English, and checks what each sentence says.
+
+use otterkeeper_sim::base::id::NodeId;
+use otterkeeper_sim::sim::{CallEnd, Intervention};
+
+use super::truth::{Truth, numbers};
+
+/// Sentences that only invite, or that explain Raft in general.
+const GENERAL: [&str; 8] = [
+    "real server code",
+    "time out",
+    "Time is paused",
+    "until the others elect",
+    "try splitting",
+    "Write a value",
+    "did not win",
+    "That breaks no promise",
+];
+
+impl Truth<'_> {
+    pub(super) fn check_headline(&mut self) {
+        let headline = self.model.headline();
+        let is_alarm = headline.text.starts_with("A guarantee");
+        let has_fallen = !self.sim.violations().is_empty() || !self.sim.breaches().is_empty();
+        self.check(
+            is_alarm || !has_fallen,
+            "a broken guarantee has a calm headline",
+            &headline.text,
+        );
+        if is_alarm || has_fallen {
+            let has_bug = self.sim.config().planted.is_some();
+            return self.check(has_bug, "a guarantee breaks without a bug", &headline.text);
+        }
+        let is_title = self.model.shows_tree() && self.sim.nodes().any(|id| self.has_majority(id));
+        for sentence in [&headline.text, &headline.detail]
+            .into_iter()
+            .filter(|_| !is_title)
+        {
+            match self.judge(sentence) {
+                Some((words, is_true)) => self.check(is_true, words, sentence),
+                None => {
+                    let is_general = GENERAL.iter().any(|words| sentence.contains(words));
+                    self.check(is_general, "nobody checks this sentence", sentence);
+                }
+            }
+        }
+        let is_calm = ["whole again", "is the leader"]
+            .iter()
+            .any(|it| headline.text.contains(it));
+        self.check(
+            !is_calm || self.late_write().is_none(),
+            "a retry goes unannounced",
+            &headline.text,
+        );
+    }
+
+    /// The words by which a sentence is recognised, and whether it is true.
+    fn judge(&self, sentence: &str) -> Option<(&'static str, bool)> {
+        let (sim, numbers) = (self.sim, numbers(sentence));
+        let node = NodeId(numbers.first().copied().unwrap_or_default());
+        let value = sentence
+            .split(['\u{201c}', '\u{201d}'])
+            .nth(1)
+            .unwrap_or_default();
+        let all = sim.nodes().count();
+        let most = sim
+            .nodes()
+            .map(|id| self.reach(id))
+            .max()
+            .unwrap_or_default();
+        let leads = sim.leader() == Some(node);
+        let works = leads && self.has_majority(node);
+        let is_whole = sim.nodes().all(|id| self.reach(id) == all);
+        let is_held = self.holds(&format!("value leader /otter {value}"));
+        let need = all as u64 / 2 + 1;
+        let cheats = sim.config().planted == Some(otterkeeper_sim::config::Bug::CommitsAlone);
+        let facts = [
+            ("is the leader", works),
+            ("took over", works),
+            ("whole again", works && is_whole),
+            ("leads the majority", works && !is_whole),
+            ("Two leaders", works && self.holds("leaders 2") && !cheats),
+            (
+                "Several leaders",
+                works && !self.holds("leaders 1") && !cheats,
+            ),
+            (
+                "still thinks",
+                !leads && self.holds(&format!("role {node} leader")),
+            ),
+            (
+                "is down",
+                sim.node(node).is_none() && sim.leader().is_none(),
+            ),
+            ("No leader yet", sim.leader().is_none()),
+            ("is frozen", leads && sim.is_paused(node)),
+            ("still leads, but", leads && !works && !cheats),
+            (
+                "commits anyway",
+                cheats && self.holds(&format!("role {node} leader")),
+            ),
+            ("planted bug", cheats),
+            ("No majority", 2 * most <= all),
+            (
+                "A majority needs",
+                numbers == [need, most as u64, all as u64],
+            ),
+            ("A write needs", numbers == [need, all as u64]),
+            (
+                "bring the missing nodes back",
+                sim.nodes().any(|id| self.reach(id) <= 1),
+            ),
+            (
+                "Some links",
+                sim.nodes()
+                    .any(|a| sim.nodes().any(|b| a != b && !sim.link(a, b).up)),
+            ),
+            (
+                "last confirmed write",
+                is_held && self.last_confirmed() == Some(value),
+            ),
+            (
+                "was discarded",
+                self.writes()
+                    .any(|(call, it)| it == value && zxid(call.end.as_ref()).is_none()),
+            ),
+            (
+                "as a new write",
+                sim.leader()
+                    .is_some_and(|id| !value.is_empty() && self.entry_with(id, value).is_some()),
+            ),
+        ];
+        facts
+            .into_iter()
+            .find(|(words, _)| sentence.contains(words))
+    }
+
+    fn last_confirmed(&self) -> Option<&str> {
+        let confirmed = self
+            .writes()
+            .filter_map(|(call, value)| Some((zxid(call.end.as_ref())?, value)));
+        confirmed.max().map(|(_, value)| value)
+    }
+
+    /// The leader's value, if it has just replaced one that was confirmed during a split, although
+    /// it was sent before that confirmation. A visitor would conclude that the minority has won.
+    fn late_write(&self) -> Option<&str> {
+        let healed = self
+            .sim
+            .interventions()
+            .last()
+            .filter(|it| it.intervention == Intervention::HealAll)?;
+        let held = self
+            .writes()
+            .filter(|(_, it)| self.holds(&format!("value leader /otter {it}")));
+        let (call, value) = held.max_by_key(|(call, _)| call.invoked)?;
+        let was_overtaken = self.writes().any(|(other, _)| {
+            matches!(other.end, Some(CallEnd::Returned { time, .. }) if time <= healed.time)
+                && other.invoked >= call.invoked
+                && other.node != call.node
+        });
+        let entry = self.entry_with(self.sim.leader()?, value)?;
+        (was_overtaken && entry.stamp > healed.time).then_some(value)
+    }
+}
+
+/// The zxid of a call that has succeeded.
+const fn zxid(end: Option<&CallEnd>) -> Option<u64> {
+    match end {
+        Some(CallEnd::Returned { zxid, reply, .. }) if reply.result.is_ok() => Some(zxid.0),
+        _ => None,
+    }
+}

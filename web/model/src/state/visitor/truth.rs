@@ -1,0 +1,364 @@
+//! Judges the page's claims. It reads them from the model, and every fact from the simulator.
+
+use otterkeeper_sim::base::id::{Index, LogId, NodeId};
+use otterkeeper_sim::config::Bug;
+use otterkeeper_sim::node::View;
+use otterkeeper_sim::raft::message::{Entry, Payload};
+use otterkeeper_sim::recipe::{RecipeKind, RecipeStatus};
+use otterkeeper_sim::request::{Op, Request};
+use otterkeeper_sim::scenario::holds;
+use otterkeeper_sim::sim::{Call, CallEnd, Intervention, Sim};
+
+use crate::state::{Cell, Fate, LogRow, Model, Outcome, Tie};
+
+pub(super) struct Truth<'a> {
+    pub(super) model: &'a Model,
+    pub(super) sim: &'a Sim,
+    /// The same cluster with its dead nodes restarted, so that their logs can be read.
+    revived: Sim,
+    found: Vec<(&'static str, String)>,
+}
+
+impl<'a> Truth<'a> {
+    pub(super) fn of(model: &'a Model) -> Self {
+        let (sim, mut revived) = (model.sim(), model.sim().clone());
+        for id in sim.nodes().filter(|id| sim.node(*id).is_none()) {
+            revived.apply(&Intervention::Restart(id));
+        }
+        Self {
+            model,
+            sim,
+            revived,
+            found: Vec::new(),
+        }
+    }
+
+    /// The kind and the words of each claim that does not hold.
+    pub(super) fn false_claims(mut self) -> Vec<(&'static str, String)> {
+        let (model, planted) = (self.model, self.sim.config().planted);
+        let is_plain_raft = model
+            .course
+            .lesson
+            .as_ref()
+            .is_some_and(|it| it.lesson.name == "roles");
+        self.check(
+            is_plain_raft || model.planted() == planted,
+            "a planted bug is concealed",
+            "",
+        );
+        if !model.course.learning {
+            self.check_headline();
+        }
+        self.check_islands();
+        // With a planted bug there may be no single committed log to compare with.
+        if planted.is_none() {
+            model
+                .log_table()
+                .rows
+                .iter()
+                .for_each(|row| self.check_row(row));
+            self.check_calls();
+        }
+        if model.shows_tree() {
+            self.check_tree();
+        }
+        self.found
+    }
+
+    pub(super) fn check(
+        &mut self,
+        is_true: bool,
+        kind: &'static str,
+        claim: impl core::fmt::Debug,
+    ) {
+        if !is_true {
+            self.found.push((kind, format!("{claim:?}")));
+        }
+    }
+
+    /// Asks the core's own language of conditions.
+    pub(super) fn holds(&self, condition: &str) -> bool {
+        holds(self.sim, &Vec::from_iter(condition.split(' '))).unwrap_or(false)
+    }
+
+    fn votes(&self, id: NodeId) -> bool {
+        !self.sim.is_paused(id)
+            && self
+                .sim
+                .node(id)
+                .is_some_and(|it| it.is_voter() && !it.is_halted())
+    }
+
+    /// How many voters exchange messages with a node, itself included.
+    pub(super) fn reach(&self, id: NodeId) -> usize {
+        let talks =
+            |other| id == other || self.sim.link(id, other).up && self.sim.link(other, id).up;
+        self.sim
+            .nodes()
+            .filter(|other| self.votes(id) && self.votes(*other) && talks(*other))
+            .count()
+    }
+
+    pub(super) fn has_majority(&self, id: NodeId) -> bool {
+        2 * self.reach(id) > self.sim.nodes().count()
+    }
+
+    fn logs(&self) -> impl Iterator<Item = View<'_>> {
+        self.revived.nodes().filter_map(|id| self.revived.node(id))
+    }
+
+    /// By Leader Completeness, the most up-to-date log has every committed entry.
+    fn is_committed(&self, id: LogId) -> bool {
+        let best = self.logs().max_by_key(View::last).unwrap();
+        id.index <= self.sim.committed() && best.entry(id.index).is_none_or(|it| it.id == id)
+    }
+
+    fn copies(&self, id: LogId) -> u64 {
+        let has = |log: &View<'_>| {
+            log.entry(id.index)
+                .map_or(self.is_committed(id), |it| it.id == id)
+        };
+        let is_stored = |log: &View<'_>| log.durable() >= id.index;
+        self.logs().filter(is_stored).filter(has).count() as u64
+    }
+
+    /// The newest entry in a node's log that has this value in its bytes.
+    pub(super) fn entry_with(&self, node: NodeId, value: &str) -> Option<&Entry> {
+        let log = self.revived.node(node)?;
+        let mut entries = (1..=log.last().index.0).filter_map(|index| log.entry(Index(index)));
+        entries.rfind(|entry| carries(entry, value))
+    }
+
+    /// The calls that write the otters' znode, with their values.
+    pub(super) fn writes(&self) -> impl Iterator<Item = (&'a Call, &'a str)> + use<'a> {
+        let sim = self.sim;
+        let calls = sim.callers().flat_map(move |id| sim.history(id));
+        calls.filter_map(|call| Some((call, value_of(call)?)))
+    }
+
+    fn check_islands(&mut self) {
+        let islands = self.model.islands();
+        for island in islands.iter().filter(|_| islands.len() > 1) {
+            let mut others = self.sim.nodes().filter(|id| !island.contains(id));
+            let is_apart = others.all(|to| island.iter().all(|from| !self.sim.link(*from, to).up));
+            self.check(is_apart, "an island is connected", island);
+            let label = self.model.island_label(island);
+            let up = island.iter().filter(|id| self.votes(**id)).count();
+            self.check(label.up == up, "an island is miscounted", island);
+            let can_commit = island.iter().any(|id| self.has_majority(*id));
+            let cheats = self.sim.config().planted == Some(Bug::CommitsAlone)
+                && island
+                    .iter()
+                    .any(|id| self.votes(*id) && self.holds(&format!("role {id} leader")));
+            let meaning = self.model.words.get(label.meaning);
+            let is_true = match meaning.as_str() {
+                "can elect a leader and commit" => can_commit,
+                "too few to elect or commit" => !can_commit && !cheats,
+                "commits anyway: the planted bug" => !can_commit && cheats,
+                "but some of its links are cut" => island
+                    .iter()
+                    .any(|id| self.votes(*id) && self.reach(*id) < up),
+                _ => false,
+            };
+            self.check(is_true, "an island is mislabelled", meaning);
+        }
+    }
+
+    fn check_row(&mut self, row: &LogRow) {
+        let node = self.sim.node(row.node);
+        let znode = node.and_then(|it| it.machine().tree().get("/otter"));
+        let held = znode.and_then(|it| Some(String::from_utf8_lossy(it.data()?).into_owned()));
+        self.check(
+            self.model.held_by(row.node) == held,
+            "an otter holds another value",
+            &held,
+        );
+        let changed = znode.map_or(Index(0), |it| it.stat().mzxid);
+        for cell in &row.cells {
+            let Cell::Entry(id, label, fate) = cell else {
+                continue;
+            };
+            let entry = self
+                .revived
+                .node(row.node)
+                .and_then(|it| it.entry(id.index).cloned());
+            let entry = entry.filter(|it| it.id == *id);
+            let value = label.split_once("/otter ").map(|(_, value)| value);
+            let is_there = entry.is_some_and(|it| value.is_none_or(|value| carries(&it, value)));
+            self.check(
+                is_there != (*fate == Fate::Discarded),
+                "a log has another entry",
+                cell,
+            );
+            match fate {
+                Fate::Committed | Fate::Failed => {
+                    self.check(self.is_committed(*id), "an entry is not committed", cell);
+                }
+                Fate::Open | Fate::Unsynced => {
+                    let is_open = node.is_none_or(|it| it.commit() < id.index);
+                    self.check(is_open, "an entry is committed", cell);
+                }
+                Fate::Discarded => continue,
+            }
+            // The otter holds the value of the last applied write that took effect.
+            if value.is_some()
+                && id.index >= changed
+                && node.is_some_and(|it| it.applied() >= id.index)
+            {
+                let is_true = (*fate == Fate::Failed) == (id.index > changed);
+                self.check(is_true, "a log contradicts its otter", (cell, &held));
+            }
+        }
+        if let Some((copies, _)) = &row.caption {
+            let facts = (self.copies(copies.id), self.is_committed(copies.id));
+            self.check(
+                (copies.count, copies.is_committed) == facts,
+                "a caption is wrong",
+                copies,
+            );
+        }
+    }
+
+    fn check_calls(&mut self) {
+        for guest in self.model.guests() {
+            let Some(report) = self.model.call_report(guest) else {
+                continue;
+            };
+            let Some(value) = report
+                .call
+                .strip_prefix("set ")
+                .filter(|it| !it.contains('/'))
+            else {
+                continue;
+            };
+            let said = (&report.call, &report.verdict, &report.detail);
+            let call = self
+                .sim
+                .history(guest.id)
+                .filter(|it| value_of(it) == Some(value))
+                .last();
+            let is_true = match (&report.outcome, call.and_then(|it| it.end.as_ref())) {
+                (Outcome::Accepted, Some(CallEnd::Returned { reply, .. })) => reply.result.is_ok(),
+                (Outcome::Refused(_), Some(CallEnd::Returned { reply, .. })) => {
+                    reply.result.is_err()
+                }
+                (Outcome::Unknown, Some(CallEnd::Unknown { .. })) => true,
+                (Outcome::Waiting, _) => self.holds(&format!("unanswered client-{}", guest.id.0)),
+                _ => false,
+            };
+            self.check(is_true, "a card has another outcome", said);
+            let is_own_fault = matches!(report.outcome, Outcome::Refused("NODEEXISTS" | "NONODE"));
+            let is_of_button = self.model.run.lesson.is_none() && value != "never";
+            self.check(
+                !(is_own_fault && is_of_button),
+                "the Write button fails",
+                said,
+            );
+            if report.detail == "committed anyway" {
+                let is_true = self
+                    .entry_with(guest.home, value)
+                    .is_some_and(|it| self.is_committed(it.id));
+                self.check(is_true, "a card's write is not committed", said);
+            }
+            if let Some(count) = numbers(&report.detail).first() {
+                // A log can have the value twice, and then the reply tells which entry counts.
+                let entry = match call.and_then(|it| it.end.as_ref()) {
+                    Some(CallEnd::Returned { zxid, .. }) if report.outcome == Outcome::Accepted => {
+                        self.revived.node(guest.home).and_then(|it| it.entry(*zxid))
+                    }
+                    _ => self.entry_with(guest.home, value),
+                };
+                let copies = entry.map(|it| self.copies(it.id));
+                self.check(copies == Some(*count), "a card miscounts the copies", said);
+            }
+        }
+    }
+
+    fn check_tree(&mut self) {
+        let (model, sim) = (self.model, self.sim);
+        let Some(node) = sim
+            .nodes()
+            .filter_map(|id| sim.node(id))
+            .max_by_key(View::applied)
+        else {
+            return;
+        };
+        let (layout, guests) = model.tree_layout();
+        let client = |id| sim.clients().find(|it| it.id == id);
+        for guest in &guests {
+            let (card, view) = (model.card(*guest), client(guest.id));
+            let said = (&card.title, &card.doing, &card.session);
+            let has = |wanted| {
+                let mut all = sim.standings(guest.id);
+                all.any(|(kind, _, it)| {
+                    kind == wanted && matches!(it, RecipeStatus::Holding { .. })
+                })
+            };
+            self.check(
+                guest.is_gone == view.is_none(),
+                "a client is not killed",
+                said,
+            );
+            self.check(
+                card.token.is_some() == (view.is_some() && has(RecipeKind::Lock)),
+                "a padlock is wrong",
+                said,
+            );
+            self.check(
+                card.is_master
+                    || !(has(RecipeKind::Election) && view.is_some_and(|it| it.attached)),
+                "a master is unmarked",
+                said,
+            );
+            let lives = view.is_some_and(|it| {
+                node.machine().session(it.session).is_some() || node.applied().0 < it.session.0
+            });
+            self.check(
+                !(card.has_expired && lives),
+                "a session has not expired",
+                said,
+            );
+        }
+        for thread in model.threads(&layout, &guests).0 {
+            let owner = node
+                .machine()
+                .tree()
+                .get(&thread.path)
+                .map(|it| it.stat().ephemeral_owner);
+            let is_true = match thread.tie {
+                Tie::Owns | Tie::AlsoOwns => {
+                    client(thread.client).is_none_or(|it| Some(it.session) == owner)
+                }
+                Tie::Snapped => owner.is_none(),
+                Tie::Watches | Tie::Rings => {
+                    client(thread.client).is_some()
+                        && sim.watches(thread.client).any(|it| it.0 == thread.path)
+                }
+                // The simulator keeps no notifications. The lessons' statements cover them.
+                Tie::Notified => continue,
+            };
+            self.check(is_true, "a thread is wrong", (thread.tie, thread.path));
+        }
+    }
+}
+
+fn carries(entry: &Entry, value: &str) -> bool {
+    let Payload::Command(bytes) = &entry.payload else {
+        return false;
+    };
+    bytes.windows(value.len()).any(|it| it == value.as_bytes())
+}
+
+fn value_of(call: &Call) -> Option<&str> {
+    let Request::Write(Op::Create { path, data, .. } | Op::SetData { path, data, .. }) =
+        &call.request
+    else {
+        return None;
+    };
+    str::from_utf8(data.as_ref().filter(|_| path == "/otter")?).ok()
+}
+
+pub(super) fn numbers(text: &str) -> Vec<u64> {
+    let words = text.split(|letter: char| !letter.is_ascii_digit());
+    words.filter_map(|word| word.parse().ok()).collect()
+}

@@ -1,0 +1,136 @@
+//! The bar of a challenge: its goal, the moves that it allows, and the verdict.
+
+use otterkeeper_web_model::boards;
+use otterkeeper_web_model::state::{Action, Attempt, Choice, Game, Learn, Model, SOLUTION, Travel};
+use yew::prelude::*;
+
+use super::MAIN_BUTTON;
+use super::bar::styled;
+use crate::model_handle::ModelHandle;
+use crate::view::widgets::icon::{self, icon};
+
+pub(super) fn bar(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Html {
+    let (words, board, choices) = (&model.words, attempt.board, model.choices());
+    let count = attempt.moves.len() as u64;
+    let score = |key| words.with(key, &[("n", count.into()), ("par", board.par().into())]);
+    let (state, part) = match attempt.deadline() {
+        _ if attempt.is_solved() => ("solved", "why"),
+        turn => (
+            if turn.is_some() { "running" } else { "ready" },
+            if attempt.shows_hint { "hint" } else { "goal" },
+        ),
+    };
+    let verdict = if attempt.is_solution {
+        let made = attempt
+            .moves
+            .iter()
+            .filter_map(|id| choices.iter().find(|it| it.id == *id));
+        let moves = Vec::from_iter(made.map(|it| name(model, it))).join(", ");
+        Some(words.with("challenge-shown", &[("moves", moves.into())]))
+    } else if attempt.is_solved() {
+        Some(score(if count < board.par() {
+            "challenge-beaten"
+        } else {
+            "challenge-solved"
+        }))
+    } else {
+        attempt
+            .is_out_of_moves()
+            .then(|| words.get("challenge-over"))
+    };
+    let link = |id: &'static str, action: Action, is_off: bool| {
+        html! { <button data-testid={id} disabled={is_off} onclick={handle.on(action)}>{ words.get(id) }</button> }
+    };
+    html! {
+        <div class="lesson-bar challenge" id="challenge" tabindex="-1" data-testid="challenge" data-state={state} data-moves={count.to_string()}>
+            <div class="where"><h2>{ words.get(board.key()) }</h2><output>{ score("challenge-moves") }</output></div>
+            <div class="saying" aria-live="polite">
+                { for verdict.map(|it| html! { <div class="score" data-testid="challenge-verdict">{ it }</div> }) }
+                <p data-testid="challenge-text">{ styled(model, &words.get(&format!("{}-{part}", board.key()))) }</p>
+            </div>
+            { if attempt.takes_moves() { moves(handle, model, attempt, &choices) } else { onward(handle, model, attempt) } }
+            <div class="quiet-links">
+                { link("tool-undo", Travel::Undo.into(), count == 0) }
+                { link("challenge-again", Game::Challenge(board.name().into()).into(), count == 0) }
+                <button data-testid="challenge-hint" aria-pressed={attempt.shows_hint.to_string()} disabled={attempt.is_solved()} onclick={handle.on(Game::ToggleHint)}>{ words.get("challenge-hint") }</button>
+                <a data-testid="challenge-solution" href={format!("#/challenge/{}/{SOLUTION}", board.name())}>{ words.get("challenge-solution") }</a>
+                { link("challenge-list", Learn::List { rules: false }.into(), false) }
+            </div>
+        </div>
+    }
+}
+
+fn name(model: &Model, choice: &Choice) -> String {
+    let verb = model.words.get(&choice.button.key());
+    if choice.target.is_empty() {
+        verb
+    } else {
+        format!("{verb} ({})", choice.target)
+    }
+}
+
+/// A row of moves, and a row with the targets of the picked one.
+fn moves(handle: &ModelHandle, model: &Model, attempt: &Attempt, choices: &[Choice]) -> Html {
+    let aimed = || choices.iter().filter(|it| !it.target.is_empty());
+    let picked = aimed().find(|it| attempt.picked.is_none_or(|name| name == it.button.name));
+    let picked = picked.map(|it| it.button.name);
+    // A button that is really disabled would lose the keyboard's focus as soon as it is pressed.
+    let press = |choice: &Choice, label: String| {
+        html! {
+            <button class="btn primary" data-testid={format!("move-{}", choice.id)} aria-label={name(model, choice)}
+                aria-disabled={(!choice.is_possible).to_string()} onclick={handle.on(Game::Press(choice.id.clone()))}>{ label }</button>
+        }
+    };
+    let kinds = attempt
+        .board
+        .buttons
+        .iter()
+        .filter(|button| aimed().any(|it| it.button.name == button.name));
+    let kinds = kinds.map(|button| {
+        let is_picked = picked == Some(button.name);
+        html! {
+            <button class={classes!("btn", is_picked.then_some("on"))} data-testid={format!("pick-{}", button.name)}
+                aria-pressed={is_picked.to_string()} onclick={handle.on(Game::Pick(button.name))}>{ model.words.get(&button.key()) }</button>
+        }
+    });
+    let plain = choices
+        .iter()
+        .filter(|it| it.target.is_empty())
+        .map(|it| press(it, name(model, it)));
+    let targets = aimed()
+        .filter(|it| picked == Some(it.button.name))
+        .map(|it| press(it, it.target.clone()));
+    let (kinds, prompt) = match &attempt.board.buttons[..] {
+        [only] => (None, only.key()),
+        _ => (
+            Some(html! { <div>{ for kinds }{ for plain }</div> }),
+            "challenge-targets".to_owned(),
+        ),
+    };
+    html! {
+        <div class="moves">
+            { for kinds }
+            <div class="targets"><small>{ model.words.get(&prompt) }</small>{ for targets }</div>
+        </div>
+    }
+}
+
+/// The button that follows an attempt.
+fn onward(handle: &ModelHandle, model: &Model, attempt: &Attempt) -> Html {
+    let next = boards::challenges()
+        .skip_while(|it| it.key() != attempt.board.key())
+        .nth(1);
+    let (key, action): (_, Action) = match next {
+        _ if attempt.is_solution || !attempt.is_solved() => (
+            "challenge-try",
+            Game::Challenge(attempt.board.name().into()).into(),
+        ),
+        Some(next) => ("challenge-next", Game::Challenge(next.name().into()).into()),
+        None => ("rules", Learn::List { rules: true }.into()),
+    };
+    html! {
+        <button class="cta" id={MAIN_BUTTON} data-testid="challenge-onward" onclick={handle.on(action)}>
+            <span>{ model.words.get(key) }</span>{ icon(icon::NEXT) }
+        </button>
+    }
+}
