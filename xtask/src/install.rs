@@ -22,6 +22,8 @@ const ESBUILD: &str = "0.28.2";
 /// The version of npm's `playwright-core`, which drives a browser that is already installed: the last one
 /// that runs on Debian 12's Node (18).
 const PLAYWRIGHT: &str = "1.61.0";
+/// The version of npm's `puppeteer-core`, which drives Firefox.
+const PUPPETEER: &str = "24.23.0";
 /// The version of npm's `axe-core`, the accessibility checker.
 const AXE: &str = "4.14.1";
 /// The version of npm's `eslint`. Version 10 does not run on Debian 12's Node.
@@ -121,6 +123,18 @@ fn makes_small(package: &str, version: &str, program: &str) -> Option<PathBuf> {
 pub(crate) fn playwright() -> Result<PathBuf> {
     node()?;
     npm("playwright-core", PLAYWRIGHT)
+}
+
+/// Installs Firefox's driver.
+pub(crate) fn puppeteer() -> Result<PathBuf> {
+    node()?;
+    npm("puppeteer-core", PUPPETEER)
+}
+
+/// Finds or installs Firefox.
+pub(crate) fn firefox() -> Result<PathBuf> {
+    require(&[system::FIREFOX])?;
+    browser::firefox().context("cannot find Firefox")
 }
 
 /// Installs the accessibility checker.

@@ -36,10 +36,12 @@ fn main() -> ExitCode {
     let result = step::listen_for_signals().and_then(|()| match arguments.command {
         Command::Play(options) => play::play(&options),
         Command::Test(options) => test::test(&options),
+        Command::Web { firefox: true, .. } => web::in_firefox(),
         Command::Web {
             measure,
             picture,
             publish,
+            ..
         } => web::web(measure, picture, publish.as_deref()),
         Command::Dist => dist::dist(),
         Command::Nemesis(args) => nemesis::nemesis(&args),
@@ -77,6 +79,9 @@ enum Command {
         /// Regenerates the README's screenshot, web/screenshot.png
         #[arg(long, conflicts_with_all = ["measure", "publish"])]
         picture: bool,
+        /// Tests the first screen and one lesson of the draft page in Firefox
+        #[arg(long, conflicts_with_all = ["measure", "picture", "publish"])]
+        firefox: bool,
         /// Publishes the page to this site folder. Also keeps a copy under its core's hash, next to those of earlier
         /// builds, so that old links keep working
         #[arg(long, value_name = "FOLDER", conflicts_with = "measure")]

@@ -4,7 +4,7 @@ mod publish;
 
 use std::ffi::OsStr;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use anyhow::{Context, Result};
@@ -54,16 +54,32 @@ pub(crate) fn web(measure: bool, picture: bool, publish: Option<&Path>) -> Resul
     Ok(ExitCode::SUCCESS)
 }
 
+/// `cargo xtask web --firefox`.
+pub(crate) fn in_firefox() -> Result<ExitCode> {
+    let tools = [
+        ("OTTERKEEPER_FIREFOX", install::firefox()?),
+        ("OTTERKEEPER_PUPPETEER", install::puppeteer()?),
+    ];
+    drive("tests/browser/firefox.mjs", &page::draft()?, tools)
+}
+
 /// Runs a script that drives the page in headless Chromium.
 fn in_browser(script: &str, page: &Path) -> Result<ExitCode> {
-    let chromium = install::chromium()?;
+    let tools = [
+        ("OTTERKEEPER_CHROMIUM", install::chromium()?),
+        ("OTTERKEEPER_PLAYWRIGHT", install::playwright()?),
+    ];
+    drive(script, page, tools)
+}
+
+/// Runs a script with the variables that point to a browser and its driver.
+fn drive(script: &str, page: &Path, tools: [(&str, PathBuf); 2]) -> Result<ExitCode> {
     let mut command = Command::new("node");
     command
         .arg(script)
         .current_dir(crate::root())
         .env("OTTERKEEPER_WWW", page)
-        .env("OTTERKEEPER_CHROMIUM", chromium)
-        .env("OTTERKEEPER_PLAYWRIGHT", install::playwright()?);
+        .envs(tools);
     let mut child = step::spawn(&mut command)?;
     let status = child.wait().context("cannot wait for a child process")?;
     step::reaped(&child);

@@ -23,6 +23,15 @@ pub(super) fn find() -> Option<PathBuf> {
     }
 }
 
+pub(super) fn firefox() -> Option<PathBuf> {
+    let names = [
+        "firefox-esr",
+        "firefox",
+        "/Applications/Firefox.app/Contents/MacOS/firefox",
+    ];
+    names.into_iter().find_map(super::find)
+}
+
 /// A temporary folder that both the browser and its driver can see. A snap has a private `/tmp`,
 /// in which downloads would be lost.
 pub(crate) fn temp_folder(browser: &Path) -> Result<PathBuf> {

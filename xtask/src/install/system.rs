@@ -67,6 +67,12 @@ pub(crate) const CHROMIUM: Need = Need {
     packages: ["chromium", "chromium", "google-chrome"],
 };
 
+pub(crate) const FIREFOX: Need = Need {
+    name: "Firefox",
+    is_met: || browser::firefox().is_some(),
+    packages: ["firefox-esr", "firefox", "firefox"],
+};
+
 pub(crate) const KOREAN_FONT: Need = Need {
     name: "a Korean font",
     is_met: || {
