@@ -138,7 +138,8 @@ mod tests {
             model.update(Panel::ToggleCaller(client));
         }
         let (_, some, kinds) = count(&model);
-        assert_eq!((some, kinds[2], kinds[3]), (2, 1, 1));
+        // The first press of Write is two calls: it creates the znode, then sets it.
+        assert_eq!((some, kinds[2], kinds[3]), (3, 2, 1));
         assert_eq!(model.digest(), digest);
     }
 }
