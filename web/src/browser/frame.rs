@@ -131,7 +131,7 @@ impl Painter {
         }
         self.painted = picture;
         if !model.playback.playing {
-            // Marks of earlier moments would lie on the labels of this one.
+            // Clear old lost-message marks, which could cover labels while paused.
             self.fade(f64::INFINITY);
         }
         self.messages(model);

@@ -78,12 +78,15 @@ impl TreeLayout {
             };
         }
         let apart = (size.x / count.max(1.0)).min(320.0);
-        let card = |place: usize| match is_tall {
-            true => at(106.0, top + place as f64 * 92.0),
-            false => at(
-                (place as f64 - (count - 1.0) / 2.0) * apart,
-                size.y / 2.0 - 68.0,
-            ),
+        let card = |place: usize| {
+            if is_tall {
+                at(106.0, top + place as f64 * 92.0)
+            } else {
+                at(
+                    (place as f64 - (count - 1.0) / 2.0) * apart,
+                    size.y / 2.0 - 68.0,
+                )
+            }
         };
         let width = if is_tall {
             186.0

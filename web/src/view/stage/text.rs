@@ -1,4 +1,4 @@
-//! Text in a picture, and the plates behind it.
+//! SVG text and its rounded backgrounds.
 
 use otterkeeper_web_model::layout::geometry::Point;
 pub(super) use otterkeeper_web_model::layout::text::{clipped, wrapped};

@@ -72,7 +72,7 @@ impl Model {
         }
         let on = |island: Vec<NodeId>| self.own_clients().rfind(|it| island.contains(&it.home));
         let sides: Vec<Guest> = self.islands().into_iter().filter_map(on).collect();
-        if 1 < sides.len() {
+        if sides.len() > 1 {
             for guest in sides {
                 self.write_as(guest.id, value.take());
             }
@@ -193,7 +193,7 @@ impl Model {
         let (cluster, tree) = (self.cluster(), self.newest_tree());
         self.client_view(id).is_some_and(|client| {
             let owns = tree.is_some_and(|tree| tree.ephemerals(client.session).next().is_some());
-            let waits = 0 < client.pending || cluster.watches(id).next().is_some();
+            let waits = client.pending > 0 || cluster.watches(id).next().is_some();
             client.attached && !client.paused && !owns && !waits && cluster.recipes(id).is_empty()
         })
     }
