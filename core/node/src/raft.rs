@@ -1,15 +1,33 @@
 //! Raft: one member's part in electing a leader, replicating its log and agreeing on what is committed. It
 //! knows nothing of znodes, sessions or clients.
 //!
-//! `Raft` is a state machine without clock, network and disk. Its methods are divided by subject:
+//! [`Raft`] is a state machine without a clock, network or disk. Comments cite Ongaro and
+//! Ousterhout's extended paper, and Ongaro's dissertation. The paper's Figure 2 maps to the code
+//! like this:
 //!
-//! - `election`: pre-votes, votes, election timeouts and leadership transfers
-//! - `replication`: what a leader sends and commits, what a follower stores and answers, and snapshots
-//! - `membership`: which configuration is in force, and what a majority is
-//! - `read`: linearizable reads, by read index or by lease
-//! - `disk`: which facts are durable, and the messages that wait for them; `log`: the entries in memory
-//! - `config`: the settings that Raft reads
-//! - `planted`: the decisions that planted bugs change
+//! | Figure 2 | Here | File |
+//! |---|---|---|
+//! | `currentTerm`, `votedFor`, `log`, `commitIndex` | `vote`, `log`, `commit` | this one |
+//! | `nextIndex`, `matchIndex` | `next`, `matched` | `replication/progress.rs` |
+//! | Persist before responding | `send_when_durable` | this one |
+//! | RequestVote, receiver | `on_vote` | `election.rs` |
+//! | AppendEntries, receiver, step 1 | `accept_leader` | `election.rs` |
+//! | AppendEntries, receiver, steps 2 to 5 | `on_append` | `replication/follower.rs` |
+//! | All servers: apply committed entries | [`Raft::ready`] | `replication.rs` |
+//! | All servers: adopt a higher term | `check_term`, `become_follower` | `election.rs` |
+//! | Followers: time out | [`Raft::tick`] | this one |
+//! | Candidates: start an election | `become_candidate` | `election.rs` |
+//! | Candidates: win a majority | `on_vote_reply`, `become_leader` | `election.rs` |
+//! | Leaders: append a command | [`Raft::propose`] | this one |
+//! | Leaders: send heartbeats and entries | `replicate` | `replication.rs` |
+//! | Leaders: update or rewind a follower | `on_appended`, `on_rejected` | `replication.rs` |
+//! | Leaders: advance `commitIndex` | `advance_commit` | `replication.rs` |
+//!
+//! Membership changes (paper, section 6) are in `membership.rs`, snapshots (paper, section 7) in
+//! `replication/snapshot.rs`, and linearizable reads (paper, section 8) in `read.rs`.
+//!
+//! A condition of the form `config.has(..)` plants a bug, to prove that the simulator catches it.
+//! It is constant `false` in the server, so read past it (docs/design-rules.md#planted-bugs).
 
 pub mod halt;
 pub mod message;
@@ -24,9 +42,9 @@ mod invariant;
 mod leadership;
 mod log;
 mod membership;
-mod planted;
 mod read;
 mod replication;
+mod sabotage;
 #[cfg(test)]
 mod tests;
 
@@ -40,7 +58,7 @@ use bytes::Bytes;
 use crate::base::id::{Index, LogId, NodeId, WriteId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::config::{Flaw, SHORT_REQUEST_BYTES};
+use crate::config::{Bug, Flaw, SHORT_REQUEST_BYTES};
 use crate::raft::halt::{Halt, REPLACE_MEMBER};
 
 use config::RaftConfig;
@@ -53,7 +71,6 @@ use log::Log;
 use membership::Membership;
 use message::{Entry, Message, Payload, SnapshotMeta, Vote};
 use note::{Note, RoleReason, TransferEnd};
-use planted::vote_at_boot;
 use read::ReadIndexRequests;
 use read::lease::Promise;
 use storage::Records;
@@ -229,7 +246,7 @@ impl Raft {
     /// Does the work of [`Raft::boot`].
     fn start(
         config: &RaftConfig,
-        vote: Vote,
+        mut vote: Vote,
         commit_hint: Index,
         snapshot: Option<SnapshotMeta>,
         log: Vec<Entry>,
@@ -242,7 +259,8 @@ impl Raft {
             let what = format!("entry {} in term {}", log.last(), vote.term);
             return Err(damaged(what));
         }
-        let vote = vote_at_boot(vote, config);
+        // A vote holds for its whole term, across restarts (paper, section 5.2).
+        vote.voted_for.take_if(|_| config.has(Bug::ForgetVote));
         let covered = snapshot.as_ref().map_or(Index(0), |meta| meta.last.index);
         // The hint may be newer than the end of the log, if an unsynced tail was lost.
         let commit = commit_hint.clamp(covered, log.last().index);
@@ -296,7 +314,7 @@ impl Raft {
             config: Arc::new(config.clone()),
         };
         raft.promise_at_start();
-        raft.draw_timeout();
+        raft.randomize_timeout();
         if raft.is_voter() && raft.membership.voters() == [config.id] {
             raft.timer.due = now; // The only voter waits for no leader.
         }
@@ -311,7 +329,9 @@ impl Raft {
         self.now = self.now.max(now);
         let term = message.term();
         let timer = self.timer;
-        if !self.answers(term) {
+        // Requests from an old term are answered, so that their senders learn the current one
+        // (paper, section 5.1).
+        if self.config.has(Bug::OldTermIgnored) && term < self.vote.term {
             return;
         }
         match message {
@@ -321,7 +341,7 @@ impl Raft {
             }
             Message::Vote { last, transfer, .. } => self.on_vote(from, term, last, transfer, out),
             Message::VoteReply { granted, .. } => {
-                if self.is_current(term, out) {
+                if self.check_term(term, out) {
                     self.on_vote_reply(from, granted, out);
                 }
             }
@@ -331,8 +351,10 @@ impl Raft {
                 commit,
                 ..
             } => {
-                if self.hears_leader(from, term, out) {
-                    self.count_sign_of_life(timer, |raft| raft.log.contains(prev));
+                if self.accept_leader(from, term, out) {
+                    if self.config.has(Bug::RecoveringHearsNobody) && !self.log.contains(prev) {
+                        self.timer = timer;
+                    }
                     self.on_append(from, prev, entries, commit, out);
                 } else {
                     self.refuse_old_term(from, out);
@@ -340,22 +362,17 @@ impl Raft {
             }
             Message::Heartbeat { commit, round, .. } => {
                 let mut promised = false;
-                if self.hears_leader(from, term, out) {
-                    self.count_sign_of_life(timer, |_| Index(0) < commit);
+                if self.accept_leader(from, term, out) {
+                    if self.config.has(Bug::RecoveringHearsNobody) && commit == Index(0) {
+                        self.timer = timer;
+                    }
                     promised = self.promise(from);
                     self.on_heartbeat(commit, out);
                 }
-                // An answer goes to the leader of an old term too, so that it learns of the current one.
-                let term = self.vote.term;
-                let reply = Message::HeartbeatReply {
-                    term,
-                    round,
-                    promised,
-                };
-                self.send_when_durable(from, reply, self.heartbeat_reply_waits_for(), out);
+                self.answer_heartbeat(from, round, promised, out);
             }
             Message::SnapshotOffer { meta, .. } => {
-                if self.hears_leader(from, term, out) {
+                if self.accept_leader(from, term, out) {
                     self.on_offer(from, meta, out);
                 } else {
                     self.refuse_old_term(from, out);
@@ -368,7 +385,7 @@ impl Raft {
                 bytes,
                 ..
             } => {
-                if self.hears_leader(from, term, out) {
+                if self.accept_leader(from, term, out) {
                     out.push(Effect::Part {
                         from,
                         last,
@@ -379,39 +396,40 @@ impl Raft {
                 }
             }
             Message::TimeoutNow { last, .. } => {
-                if self.hears_leader(from, term, out) {
+                if self.accept_leader(from, term, out) {
                     self.on_timeout_now(last, out);
                 }
             }
             Message::ReadIndex { number, .. } => {
-                if self.is_current(term, out) {
+                if self.check_term(term, out) {
                     self.on_read_index(from, number);
                 }
             }
             Message::ReadIndexReply { number, index, .. } => {
-                if self.hears_leader(from, term, out) {
+                if self.accept_leader(from, term, out) {
                     self.on_read_index_reply(number, index, out);
                 }
             }
             Message::Appended { matched, .. } => {
-                if self.is_current_ack(term, out) {
+                // An ack from an earlier term may refer to entries that have since been replaced.
+                if self.check_term(term, out) || self.config.has(Bug::AckOfOldTermCounts) {
                     self.on_appended(from, matched, out);
                 }
             }
             Message::Rejected { prev, hint, .. } => {
-                if self.is_current(term, out) {
+                if self.check_term(term, out) {
                     self.on_rejected(from, prev, hint, out);
                 }
             }
             Message::HeartbeatReply {
                 round, promised, ..
             } => {
-                if self.is_current(term, out) {
+                if self.check_term(term, out) {
                     self.on_heartbeat_reply(from, round, promised, out);
                 }
             }
             Message::SnapshotPull { last, cursor, .. } => {
-                if self.is_current(term, out) {
+                if self.check_term(term, out) {
                     self.on_pull(from, last, cursor, out);
                 }
             }
@@ -494,8 +512,8 @@ impl Raft {
     /// Campaigns as if the election timeout had run out, on behalf of an operator.
     pub fn campaign(&mut self, now: Time, out: &mut Vec<Effect>) {
         self.now = self.now.max(now);
-        if !self.halted && !self.is_leader() && self.may_campaign() && self.is_free() {
-            self.pre_campaign(RoleReason::Asked, out);
+        if !self.halted && !self.is_leader() && self.may_campaign() && self.is_promise_over() {
+            self.become_pre_candidate(RoleReason::Asked, out);
         }
     }
 
@@ -514,22 +532,22 @@ impl Raft {
             if stalled
                 && (given_up || self.transfer.is_none() && !self.transfer_before_stepping_down(out))
             {
-                self.follow(self.vote.term, None, RoleReason::DiskStalled, out);
+                self.become_follower(self.vote.term, None, RoleReason::DiskStalled, out);
             } else if self.quorum_due() <= self.now {
-                self.follow(self.vote.term, None, RoleReason::NoQuorum, out);
+                self.become_follower(self.vote.term, None, RoleReason::NoQuorum, out);
             } else {
                 self.hand_over_wrong_clock(out);
                 self.request_heartbeat_round();
-                if self.commits_alone() {
+                if self.config.has(Bug::CommitsAlone) && self.has_lost_quorum() {
                     self.advance_commit(out);
                 }
             }
         } else if self.timer.due <= self.now {
-            if self.may_campaign() && self.is_free() && self.is_election_over() {
-                self.pre_campaign(RoleReason::ElectionTimeout, out);
+            if self.may_campaign() && self.is_promise_over() && self.is_election_over() {
+                self.become_pre_candidate(RoleReason::ElectionTimeout, out);
             } else {
                 self.forget_leader();
-                self.draw_timeout();
+                self.randomize_timeout();
             }
         } else if self.forget_due() <= self.now {
             self.forget_leader();
@@ -610,7 +628,10 @@ impl Raft {
         let risen = self.vote.term < vote.term;
         debug_assert!(risen || self.vote.term == vote.term && self.vote.voted_for.is_none());
         if risen {
-            self.drop_withheld();
+            // Messages that still wait for the disk belong to the old term.
+            let keep_acks = self.config.has(Bug::WithheldAckSurvivesTruncation);
+            self.disk
+                .retain_withheld(|it| keep_acks && matches!(it, Message::Appended { .. }));
             self.back_off.terms = self.back_off.terms.saturating_add(1);
         }
         self.vote = vote;
@@ -633,16 +654,21 @@ impl Raft {
         let hint = self.commit.min(last);
         let commit_hint = (self.disk.hinted < hint).then_some(hint);
         self.disk.hinted = self.disk.hinted.max(hint);
+        // The vote precedes the entries in one write, so no entry is on disk before its term.
         let records = Records {
             vote: vote.then_some(self.vote),
             keep_log_from: cut.as_ref().map(|cut| cut.keep_from),
             drop_log: cut.as_ref().is_some_and(|cut| cut.origin != Origin::Own),
             snapshot: cut.map(|cut| cut.meta),
-            sync: self.is_synced(&entries),
+            // A vote must survive a crash just as an entry must.
+            sync: !(self.config.has(Bug::VoteNotSynced) && entries.is_empty()),
             entries,
             commit_hint,
         };
-        self.hand_over(id, records, out);
+        if self.config.has(Bug::EntriesBeforeVote) {
+            return self.write_vote_last(id, records, out);
+        }
+        out.push(Effect::Write { id, records });
     }
 
     fn note(&self, note: impl FnOnce() -> Note, out: &mut Vec<Effect>) {

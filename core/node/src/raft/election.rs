@@ -1,5 +1,5 @@
-//! Elections: timeouts, pre-votes, votes, and loyalty to a leader that is heard. Of the log, elections see
-//! the last entry only.
+//! Leader election (paper, sections 5.2 and 5.4.1), in the order in which it happens: the pre-vote,
+//! the vote, winning, and stepping down. The election timer comes last.
 
 pub(super) mod back_off;
 pub(super) mod transfer;
@@ -13,18 +13,20 @@ use super::note::{Note, Role, RoleReason, VoteRefusal};
 use super::{Ballot, Effect, Leadership, Raft, State};
 use crate::base::id::{LogId, NodeId, Term};
 use crate::base::time::{Span, Time};
+use crate::config::{Bug, Flaw};
 use crate::raft::halt::Halt;
 
+/// The pre-vote.
 impl Raft {
-    /// Asks the other members whether they would vote for this node. A pre-vote changes no term, so that a
-    /// node which cannot win, such as one behind a broken link, disturbs no leader (Raft dissertation,
-    /// section 9.6).
-    pub(super) fn pre_campaign(&mut self, why: RoleReason, out: &mut Vec<Effect>) {
-        if !self.asks_for_pre_votes() {
-            return self.campaign_in_next_term(false, out);
+    /// Asks the other members whether they would vote for this node. A pre-vote changes no term, so
+    /// that a node which cannot win, such as one behind a broken link, disturbs no leader (Raft
+    /// dissertation, section 9.6).
+    pub(super) fn become_pre_candidate(&mut self, why: RoleReason, out: &mut Vec<Effect>) {
+        if self.config.has(Bug::NoPreVote) {
+            return self.become_candidate(false, out);
         }
         self.ballot += 1;
-        self.draw_timeout();
+        self.randomize_timeout();
         self.state = State::PreCandidate(Ballot {
             granted: [self.config.id].into(),
             refused: Vec::new(),
@@ -36,120 +38,7 @@ impl Raft {
         self.count_pre_votes(out);
     }
 
-    /// Raises the term, votes for this node and requests the votes of the others.
-    ///
-    /// With `transfer`, the leader has asked for this election: there was no pre-vote, and the voters'
-    /// loyalty to that leader does not count.
-    pub(super) fn campaign_in_next_term(&mut self, transfer: bool, out: &mut Vec<Effect>) {
-        let term = self.vote.term.next();
-        let voted_for = Some(self.config.id);
-        self.set_vote(Vote { term, voted_for });
-        self.draw_timeout();
-        self.state = State::Candidate(self.first_ballot());
-        let why = match transfer {
-            true => RoleReason::Asked,
-            false => RoleReason::PreVoteWon,
-        };
-        self.note_role(why, out);
-        let facts = self.vote_request_waits_for();
-        let own = Message::VoteReply {
-            term,
-            granted: true,
-        };
-        self.send_when_durable(self.config.id, own, facts, out);
-        let request = Message::Vote {
-            term,
-            last: self.log.last(),
-            transfer,
-        };
-        self.send_to_peers(&request, facts, out);
-    }
-
-    /// Becomes the leader of the current term.
-    fn lead(&mut self, out: &mut Vec<Effect>) {
-        let next = self.log.last().index.next();
-        let mut leadership = Leadership::new(next, self.now);
-        let (audience, now) = (self.audience(), self.now);
-        leadership.track_peers(&audience, self.membership.configuration(), next, now);
-        self.state = State::Leader(leadership);
-        self.back_off.terms = 0;
-        self.settle_transfer(self.config.id, out);
-        self.note_role(RoleReason::Won, out);
-        // Entries of earlier terms are committed along with this one; see `advance_commit`.
-        self.append_own(super::Payload::Noop);
-    }
-
-    /// Becomes a follower, in the current term or in a higher one. `leader` is `None` as long as it is
-    /// unknown.
-    pub(super) fn follow(
-        &mut self,
-        term: Term,
-        leader: Option<NodeId>,
-        why: RoleReason,
-        out: &mut Vec<Effect>,
-    ) {
-        let was = self.role();
-        let risen = self.vote.term < term;
-        if risen {
-            let voted_for = None;
-            self.set_vote(Vote { term, voted_for });
-        }
-        self.keep_vote(was);
-        if was == Role::Leader {
-            self.draw_timeout();
-        }
-        if let State::Leader(leadership) = &self.state
-            && !leadership.waiting_reads.is_empty()
-        {
-            let count = leadership.waiting_reads.len() as u64;
-            self.note(|| Note::ReadsLost { count }, out);
-        }
-        let heard = self.now;
-        self.state = State::Follower { leader, heard };
-        if risen || was != Role::Follower {
-            self.note_role(why, out);
-        }
-    }
-
-    /// Takes note that a leader has sent a message. False if its term is old. Otherwise the message is a sign
-    /// of life, whatever its content, and this node follows that leader.
-    pub(super) fn hears_leader(&mut self, from: NodeId, term: Term, out: &mut Vec<Effect>) -> bool {
-        if term < self.vote.term {
-            return false;
-        }
-        if term == self.vote.term && self.is_leader() {
-            let (other, own) = (from, self.config.id);
-            self.halt(Halt::TwoLeaders { other, own, term }, out);
-            return false;
-        }
-        match &mut self.state {
-            State::Follower { leader, heard } if term == self.vote.term => {
-                *leader = Some(from);
-                *heard = self.now;
-            }
-            _ => {
-                let why = match term == self.vote.term {
-                    true => RoleReason::LeaderFound,
-                    false => RoleReason::HigherTerm,
-                };
-                self.follow(term, Some(from), why, out);
-            }
-        }
-        self.back_off.terms = 0;
-        self.settle_transfer(from, out);
-        self.rearm();
-        true
-    }
-
-    /// Whether a message that only a candidate or leader expects is of the current term. A newer term makes
-    /// this node a follower.
-    pub(super) fn is_current(&mut self, term: Term, out: &mut Vec<Effect>) -> bool {
-        if self.vote.term < term {
-            self.follow(term, None, RoleReason::HigherTerm, out);
-        }
-        term == self.vote.term && !matches!(self.state, State::Follower { .. })
-    }
-
+    /// Says whether this node would grant its vote, without changing its term or vote.
     pub(super) fn on_pre_vote(
         &mut self,
         from: NodeId,
@@ -163,16 +52,17 @@ impl Raft {
         let refused = if term <= own {
             Some(VoteRefusal::OldTerm { own })
         } else {
-            self.loyalty(from).or_else(|| self.compare_logs(last))
+            self.refuse_while_leader_lives(from)
+                .or_else(|| self.refuse_stale_log(last))
         };
         let granted = refused.is_none();
         self.note_vote(from, term, true, refused, out);
         let gives_way = self.config.gives_way && from < self.config.id;
         if granted && gives_way && matches!(self.state, State::PreCandidate(_)) {
-            // Both would win their pre-votes, and then split the votes. The longer messages travel, the more likely that
-            // is, and so would be a split of the next election.
-            self.follow(own, None, RoleReason::Voted, out);
-            self.rearm();
+            // Both would win their pre-votes, and then split the votes. The longer messages travel,
+            // the more likely that is, and so would be a split of the next election.
+            self.become_follower(own, None, RoleReason::Voted, out);
+            self.reset_election_timer();
         }
         let reply = Message::PreVoteReply {
             term: if granted { term } else { own },
@@ -190,9 +80,9 @@ impl Raft {
         round: u64,
         out: &mut Vec<Effect>,
     ) {
-        if !granted && self.vote.term < term {
+        if !granted && term > self.vote.term {
             // With an old term this node cannot win.
-            return self.follow(term, None, RoleReason::HigherTerm, out);
+            return self.become_follower(term, None, RoleReason::HigherTerm, out);
         }
         let asked = self.vote.term.next();
         let State::PreCandidate(ballot) = &mut self.state else {
@@ -207,12 +97,56 @@ impl Raft {
 
     fn count_pre_votes(&mut self, out: &mut Vec<Effect>) {
         match self.outcome() {
-            Outcome::Won => self.campaign_in_next_term(false, out),
-            Outcome::Lost => self.follow(self.vote.term, None, RoleReason::Lost, out),
+            Outcome::Won => self.become_candidate(false, out),
+            Outcome::Lost => self.become_follower(self.vote.term, None, RoleReason::Lost, out),
             Outcome::Open => {}
         }
     }
+}
 
+/// The election.
+impl Raft {
+    /// Raises the term, votes for this node and requests the votes of the others (paper, section
+    /// 5.2).
+    ///
+    /// With `transfer`, the leader has asked for this election: there was no pre-vote, and members
+    /// vote even though they still hear that leader.
+    pub(super) fn become_candidate(&mut self, transfer: bool, out: &mut Vec<Effect>) {
+        let term = self.vote.term.next();
+        let voted_for = Some(self.config.id);
+        self.set_vote(Vote { term, voted_for });
+        self.randomize_timeout();
+        // The count starts from zero, because a pre-vote does not bind its voter.
+        self.state = State::Candidate(match &self.state {
+            State::PreCandidate(ballot) if self.config.has(Bug::PreVotesCount) => ballot.clone(),
+            _ => Ballot::default(),
+        });
+        let why = if transfer {
+            RoleReason::Asked
+        } else {
+            RoleReason::PreVoteWon
+        };
+        self.note_role(why, out);
+        // The candidate's own vote must be durable first. Otherwise it could restart and vote for
+        // another candidate in the same term.
+        let mut facts = self.disk.vote();
+        if self.config.has(Bug::VoteRequestBeforeSync) {
+            facts = self.disk.nothing();
+        }
+        let own = Message::VoteReply {
+            term,
+            granted: true,
+        };
+        self.send_when_durable(self.config.id, own, facts, out);
+        let request = Message::Vote {
+            term,
+            last: self.log.last(),
+            transfer,
+        };
+        self.send_to_peers(&request, facts, out);
+    }
+
+    /// The receiver's side of RequestVote (Figure 2).
     pub(super) fn on_vote(
         &mut self,
         from: NodeId,
@@ -221,28 +155,34 @@ impl Raft {
         transfer: bool,
         out: &mut Vec<Effect>,
     ) {
-        if !self.answers_candidates() {
+        // A learner answers too: the entry that promotes it may be committed before it arrives
+        // here, and then this vote may be needed (dissertation, section 4.1).
+        if self.config.has(Bug::LearnersDoNotVote) && !self.is_voter() {
             return;
         }
-        if self.vote.term <= term
+        if term >= self.vote.term
             && !transfer
-            && let Some(refused) = self.loyalty(from)
+            && let Some(refused) = self.refuse_while_leader_lives(from)
         {
             // The term is ignored too, so that a removed member cannot depose the leader.
             return self.note_vote(from, term, false, Some(refused), out);
         }
-        if self.vote.term < term {
-            let why = match transfer && self.is_leader() {
-                true => RoleReason::LeadershipTransferred,
-                false => RoleReason::HigherTerm,
+        if term > self.vote.term {
+            let why = if transfer && self.is_leader() {
+                RoleReason::LeadershipTransferred
+            } else {
+                RoleReason::HigherTerm
             };
-            self.follow(term, None, why, out);
+            self.become_follower(term, None, why, out);
         }
         let own = self.vote.term;
         let refused = match self.vote.voted_for {
             _ if term < own => Some(VoteRefusal::OldTerm { own }),
-            Some(other) if !self.repeats_vote(other, from) => Some(VoteRefusal::VotedFor { other }),
-            _ => self.compare_logs(last),
+            // One vote per term. The same candidate gets it again, as the reply may have been lost.
+            Some(other) if other != from || self.config.has(Bug::AskedTwiceRefused) => {
+                Some(VoteRefusal::VotedFor { other })
+            }
+            _ => self.refuse_stale_log(last),
         };
         let granted = refused.is_none();
         self.note_vote(from, term, false, refused, out);
@@ -252,22 +192,62 @@ impl Raft {
                 self.set_vote(Vote { term, voted_for });
             }
             if self.role() != Role::Follower {
-                self.follow(term, None, RoleReason::Voted, out);
+                self.become_follower(term, None, RoleReason::Voted, out);
             }
-            self.rearm();
+            // Only a granted vote resets the timer, so a hopeless candidate cannot delay others.
+            self.reset_election_timer();
         }
         let reply = Message::VoteReply { term: own, granted };
         self.send_when_durable(from, reply, self.disk.vote(), out);
     }
 
+    /// The election restriction (paper, section 5.4.1): refuses a candidate whose log is less up to
+    /// date than this one. Every committed entry is on a majority, and the winner needs a vote from
+    /// that majority, so every leader has all committed entries.
+    fn refuse_stale_log(&self, theirs: LogId) -> Option<VoteRefusal> {
+        let own = self.log.last();
+        // Log IDs compare by term first, then by index.
+        let is_behind = theirs < own && !self.config.has(Bug::NoLogCheck);
+        is_behind.then_some(VoteRefusal::LogBehind { own, theirs })
+    }
+
+    /// Leader stickiness: refuses candidates while this node hears a leader or is bound by its
+    /// lease, so that a removed or partitioned member cannot depose it (dissertation, section
+    /// 4.2.3). If the candidate is that leader, it has stepped down.
+    fn refuse_while_leader_lives(&self, candidate: NodeId) -> Option<VoteRefusal> {
+        if self.config.has(Bug::NoLoyalty) {
+            return None;
+        }
+        let promised = self.refusal_by_promise(candidate);
+        if promised.is_some() {
+            return promised;
+        }
+        let leader = match self.state {
+            State::Leader(_) => self.config.id,
+            State::Follower {
+                leader: Some(leader),
+                heard,
+            } if leader != candidate && self.now < self.sticky_until(heard) => leader,
+            _ => return None,
+        };
+        Some(VoteRefusal::LeaderAlive { leader })
+    }
+
+    /// Until when a follower refuses other candidates, if it last heard its leader at `heard`.
+    pub(super) fn sticky_until(&self, heard: Time) -> Time {
+        heard + self.config.election_min + self.patience(heard)
+    }
+
+    /// Counts a vote. Any two majorities overlap, so a term has at most one leader (paper, section
+    /// 5.2).
     pub(super) fn on_vote_reply(&mut self, from: NodeId, granted: bool, out: &mut Vec<Effect>) {
         let State::Candidate(ballot) = &mut self.state else {
             return;
         };
         ballot.count(from, granted);
         match self.outcome() {
-            Outcome::Won => self.lead(out),
-            Outcome::Lost => self.follow(self.vote.term, None, RoleReason::Lost, out),
+            Outcome::Won => self.become_leader(out),
+            Outcome::Lost => self.become_follower(self.vote.term, None, RoleReason::Lost, out),
             Outcome::Open => {}
         }
     }
@@ -281,99 +261,18 @@ impl Raft {
         }
     }
 
-    /// The refusal of a candidate while this node hears a leader, or owes one a promise. The leader itself
-    /// may be the candidate: then it has given up its leadership.
-    fn loyalty(&self, candidate: NodeId) -> Option<VoteRefusal> {
-        if !self.is_loyal() {
-            return None;
-        }
-        let promised = self.refusal_by_promise(candidate);
-        if promised.is_some() {
-            return promised;
-        }
-        let leader = match self.state {
-            State::Leader(_) => self.config.id,
-            State::Follower {
-                leader: Some(leader),
-                heard,
-            } if leader != candidate && self.now < self.loyal_until(heard) => leader,
-            _ => return None,
-        };
-        Some(VoteRefusal::LeaderAlive { leader })
-    }
-
-    /// Until when a follower refuses other candidates, if it last heard its leader at `heard`.
-    pub(super) fn loyal_until(&self, heard: Time) -> Time {
-        heard + self.config.election_min + self.patience(heard)
-    }
-
-    /// The refusal of a candidate whose log is behind this node's. A majority holds each committed entry, so
-    /// a candidate without one cannot win (Raft paper, section 5.4.1).
-    fn compare_logs(&self, theirs: LogId) -> Option<VoteRefusal> {
-        let own = self.log.last();
-        self.is_behind(theirs)
-            .then_some(VoteRefusal::LogBehind { own, theirs })
-    }
-
-    /// Whether this node may campaign: as a voter whose disk responds, whose log is not being replaced and whose clock
-    /// is not known to be wrong.
-    pub(super) fn may_campaign(&self) -> bool {
-        self.may_vote()
-            && self.installing.is_none()
-            && self.now < self.stall_due()
-            && !self.leaves_election_to_others()
-    }
-
-    /// When a member without an election timer, such as a learner, gives up on a silent leader.
-    pub(super) fn forget_due(&self) -> Time {
-        match self.timer.due == Time::NEVER && self.leader().is_some() && self.forgets_leader() {
-            true => self.timer.armed + self.config.election_max + self.patience(self.timer.armed),
-            false => Time::NEVER,
-        }
-    }
-
-    /// Forgets a silent leader without campaigning, so that this node's clients are sent to other members.
-    pub(super) fn forget_leader(&mut self) {
-        if self.leader().is_some() && self.forgets_leader() {
-            let (leader, heard) = (None, self.now);
-            self.state = State::Follower { leader, heard };
-        }
-    }
-
-    /// Whether no promise to a leader keeps this node from campaigning.
-    pub(super) fn is_free(&self) -> bool {
-        self.promised_until() <= self.now
-    }
-
-    /// Draws a new election timeout and starts it.
-    pub(super) fn draw_timeout(&mut self) {
-        let spread = self.election_spread().0;
-        self.timer.timeout = self.config.election_min;
-        self.timer.timeout.0 += self.rng.between(0, spread);
-        self.rearm();
-    }
-
-    /// Shortens the election timeout because the link to the leader broke. The links of a killed process
-    /// close at once, and a pre-vote finds out whether the leader is gone or only the link. Half of the
-    /// timeout's random part remains, so that the members do not all campaign at the same moment; members
-    /// that give way to each other need less.
-    pub(super) fn leader_lost(&mut self) {
-        let part = self.timer.timeout.0 - self.config.election_min.0;
-        let share = if self.config.gives_way { 16 } else { 2 };
-        let soon = (self.now + Span(part / share)).max(self.promised_until());
-        self.timer.due = self.timer.due.min(soon);
-        if let State::Follower { heard, .. } = &mut self.state {
-            *heard = Time(0); // Ends the loyalty to this leader.
-        }
-    }
-
-    /// Starts the election timeout again.
-    pub(super) fn rearm(&mut self) {
-        self.timer.armed = self.now;
-        self.timer.due = match self.may_vote() {
-            true => self.now + self.timer.timeout + self.patience(self.now),
-            false => Time::NEVER,
-        };
+    /// Becomes the leader of the current term.
+    fn become_leader(&mut self, out: &mut Vec<Effect>) {
+        let next = self.log.last().index.next();
+        let mut leadership = Leadership::new(next, self.now);
+        let (audience, now) = (self.audience(), self.now);
+        leadership.track_peers(&audience, self.membership.configuration(), next, now);
+        self.state = State::Leader(leadership);
+        self.back_off.terms = 0;
+        self.settle_transfer(self.config.id, out);
+        self.note_role(RoleReason::Won, out);
+        // Entries of earlier terms are committed along with this one; see `advance_commit`.
+        self.append_own(super::Payload::Noop);
     }
 
     fn send_to_peers(
@@ -382,16 +281,10 @@ impl Raft {
         facts: super::DurableUpTo,
         out: &mut Vec<Effect>,
     ) {
-        // Learners are asked too; see `answers_candidates`.
+        // Learners are asked too; see `on_vote`.
         for to in self.audience() {
             self.send_when_durable(to, message.clone(), facts, out);
         }
-    }
-
-    fn note_role(&self, why: RoleReason, out: &mut Vec<Effect>) {
-        let (role, term) = (self.role(), self.vote.term);
-        // Servers show their elections, which are rare, even if `Config::notes` is off.
-        out.push(Effect::Note(Note::Role { role, term, why }));
     }
 
     fn note_vote(
@@ -412,11 +305,175 @@ impl Raft {
     }
 }
 
+/// Terms, and stepping down.
+impl Raft {
+    /// Follows the sender of a leader's message, unless its term is old (paper, sections 5.1 and
+    /// 5.2). Returns whether it did.
+    pub(super) fn accept_leader(
+        &mut self,
+        from: NodeId,
+        term: Term,
+        out: &mut Vec<Effect>,
+    ) -> bool {
+        if term < self.vote.term {
+            return false;
+        }
+        if term == self.vote.term && self.is_leader() {
+            let (other, own) = (from, self.config.id);
+            self.halt(Halt::TwoLeaders { other, own, term }, out);
+            return false;
+        }
+        match &mut self.state {
+            State::Follower { leader, heard } if term == self.vote.term => {
+                *leader = Some(from);
+                *heard = self.now;
+            }
+            _ => {
+                let why = if term == self.vote.term {
+                    RoleReason::LeaderFound
+                } else {
+                    RoleReason::HigherTerm
+                };
+                self.become_follower(term, Some(from), why, out);
+            }
+        }
+        self.back_off.terms = 0;
+        self.settle_transfer(from, out);
+        // Any message shows that the leader is alive, even if the logs do not match yet.
+        self.reset_election_timer();
+        true
+    }
+
+    /// Whether a message that only a candidate or leader expects is of the current term. A newer
+    /// term makes this node a follower (paper, section 5.1).
+    pub(super) fn check_term(&mut self, term: Term, out: &mut Vec<Effect>) -> bool {
+        if term > self.vote.term {
+            self.become_follower(term, None, RoleReason::HigherTerm, out);
+        }
+        term == self.vote.term && !matches!(self.state, State::Follower { .. })
+    }
+
+    /// Becomes a follower, in the current term or in a higher one. `leader` is `None` as long as it
+    /// is unknown.
+    pub(super) fn become_follower(
+        &mut self,
+        term: Term,
+        leader: Option<NodeId>,
+        why: RoleReason,
+        out: &mut Vec<Effect>,
+    ) {
+        let was = self.role();
+        let risen = term > self.vote.term;
+        if risen {
+            let voted_for = None;
+            self.set_vote(Vote { term, voted_for });
+        }
+        // Within a term the vote stands, or two candidates could each collect a majority.
+        if self.config.has(Bug::VoteForgottenOnStepDown) && was == Role::Candidate {
+            self.vote.voted_for = None;
+        }
+        if was == Role::Leader {
+            self.randomize_timeout();
+        }
+        if let State::Leader(leadership) = &self.state
+            && !leadership.waiting_reads.is_empty()
+        {
+            let count = leadership.waiting_reads.len() as u64;
+            self.note(|| Note::ReadsLost { count }, out);
+        }
+        let heard = self.now;
+        self.state = State::Follower { leader, heard };
+        if risen || was != Role::Follower {
+            self.note_role(why, out);
+        }
+    }
+
+    fn note_role(&self, why: RoleReason, out: &mut Vec<Effect>) {
+        let (role, term) = (self.role(), self.vote.term);
+        // Servers show their elections, which are rare, even if `Config::notes` is off.
+        out.push(Effect::Note(Note::Role { role, term, why }));
+    }
+}
+
+/// The election timer.
+impl Raft {
+    /// Whether this node may campaign: as a voter whose disk responds, whose log is not being
+    /// replaced and whose clock is not known to be wrong.
+    pub(super) fn may_campaign(&self) -> bool {
+        self.may_vote()
+            && self.installing.is_none()
+            && self.now < self.stall_due()
+            && !self.leaves_election_to_others()
+    }
+
+    /// When a member without an election timer, such as a learner, gives up on a silent leader.
+    pub(super) fn forget_due(&self) -> Time {
+        let has_leader = self.leader().is_some() && !self.has_flaw(Flaw::LeaderNeverForgotten);
+        if self.timer.due == Time::NEVER && has_leader {
+            self.timer.armed + self.config.election_max + self.patience(self.timer.armed)
+        } else {
+            Time::NEVER
+        }
+    }
+
+    /// Forgets a silent leader without campaigning, so that this node's clients are sent to other
+    /// members.
+    pub(super) fn forget_leader(&mut self) {
+        if self.leader().is_some() && !self.has_flaw(Flaw::LeaderNeverForgotten) {
+            let (leader, heard) = (None, self.now);
+            self.state = State::Follower { leader, heard };
+        }
+    }
+
+    /// Whether no promise to a leader keeps this node from campaigning.
+    pub(super) fn is_promise_over(&self) -> bool {
+        self.promised_until() <= self.now
+    }
+
+    /// Draws a new election timeout and starts it.
+    pub(super) fn randomize_timeout(&mut self) {
+        // Random timeouts keep members from campaigning together and splitting the vote (paper,
+        // section 5.2).
+        let mut spread = self.config.election_spread.0;
+        if self.config.has(Bug::EqualTimeouts) {
+            spread = 0;
+        }
+        self.timer.timeout = self.config.election_min;
+        self.timer.timeout.0 += self.rng.between(0, spread);
+        self.reset_election_timer();
+    }
+
+    /// Shortens the election timeout because the link to the leader broke. The links of a killed
+    /// process close at once, and a pre-vote finds out whether the leader is gone or only the link.
+    /// Half of the timeout's random part remains, so that the members do not all campaign at the
+    /// same moment; members that give way to each other need less.
+    pub(super) fn leader_lost(&mut self) {
+        let part = self.timer.timeout.0 - self.config.election_min.0;
+        let share = if self.config.gives_way { 16 } else { 2 };
+        let soon = (self.now + Span(part / share)).max(self.promised_until());
+        self.timer.due = self.timer.due.min(soon);
+        if let State::Follower { heard, .. } = &mut self.state {
+            *heard = Time(0); // Other candidates are no longer refused.
+        }
+    }
+
+    /// Starts the election timeout again.
+    pub(super) fn reset_election_timer(&mut self) {
+        self.timer.armed = self.now;
+        self.timer.due = if self.may_vote() {
+            self.now + self.timer.timeout + self.patience(self.now)
+        } else {
+            Time::NEVER
+        };
+    }
+}
+
 impl Ballot {
     fn count(&mut self, voter: NodeId, granted: bool) {
-        let votes = match granted {
-            true => &mut self.granted,
-            false => &mut self.refused,
+        let votes = if granted {
+            &mut self.granted
+        } else {
+            &mut self.refused
         };
         if !votes.contains(&voter) {
             votes.push(voter);

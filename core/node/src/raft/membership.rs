@@ -12,10 +12,10 @@ use self::quorum::Quorum;
 use super::config::RaftConfig;
 use super::message::Payload;
 use super::note::{Note, RoleReason};
-use super::planted::{is_in_force_at_once, voters_of};
 use super::{Effect, Raft, State};
 use crate::base::id::{Index, LogId, NodeId, ReplicaId};
 use crate::base::time::Span;
+use crate::config::Bug;
 use crate::members::{Configuration, MemberRole, Step};
 
 /// The configurations that are, or may turn out to be, in force.
@@ -63,10 +63,15 @@ impl Membership {
         configuration: Configuration,
         config: &RaftConfig,
     ) {
-        let voters = voters_of(&configuration, config);
-        let old_voters = match configuration.is_joint() {
-            true => configuration.old_voters().collect(),
-            false => Vec::new(),
+        // Learners receive the log, but count in no majority (paper, section 6).
+        let mut voters: Vec<NodeId> = configuration.voters().collect();
+        if config.has(Bug::LearnerCounts) {
+            voters.extend(configuration.learners());
+        }
+        let old_voters = if configuration.is_joint() {
+            configuration.old_voters().collect()
+        } else {
+            Vec::new()
         };
         self.list.push(Placed {
             index,
@@ -74,7 +79,9 @@ impl Membership {
             voters,
             old_voters,
         });
-        if is_in_force_at_once(config) {
+        // A configuration takes effect before it is committed. Its commit then proves that a
+        // majority has stopped using the previous one (paper, section 6).
+        if !config.has(Bug::ConfigurationAtCommit) {
             self.in_force = self.list.len() - 1;
         }
     }
@@ -135,6 +142,20 @@ impl Membership {
 }
 
 impl Raft {
+    /// The voters that decide elections and commits. Joint consensus needs a majority of both the
+    /// old and the new set, so that neither can decide alone. A leader that is being removed does
+    /// not count itself (paper, section 6).
+    pub(super) fn quorum(&self) -> Quorum<'_> {
+        let mut quorum = self.membership.quorum();
+        if self.config.has(Bug::NewSetDecidesAlone) {
+            quorum = quorum.without_old();
+        }
+        if self.config.has(Bug::RemovedLeaderCounts) && self.is_leader() {
+            quorum = quorum.with(self.config.id);
+        }
+        quorum
+    }
+
     /// Adds a configuration to the log of a leader. It is in force at once, and the next `flush` sends it.
     /// Once a joint configuration is committed, the leader adds the one that it leads to.
     ///
@@ -148,7 +169,7 @@ impl Raft {
         if self.halted || !self.is_leader() {
             return Err(Unready::NotLeader);
         }
-        if !self.may_reconfigure() {
+        if !self.serving() && !self.config.has(Bug::NoOwnTermBarrier) {
             return Err(Unready::OwnTerm);
         }
         if self.commit < self.membership.index() || self.configuration().is_joint() {
@@ -161,10 +182,12 @@ impl Raft {
                     next.member(*id)
                         .is_some_and(|member| member.standing == MemberRole::Incoming)
                 };
+                // A voter that is far behind could stall commits (dissertation, section 4.2.1).
                 if let Some(learner) = next
                     .voters()
                     .filter(incoming)
-                    .find(|id| !self.may_promote(*id))
+                    .find(|id| !self.has_caught_up(*id))
+                    && !self.config.has(Bug::PromotedUnready)
                 {
                     return Err(Unready::Behind(learner));
                 }
@@ -272,7 +295,9 @@ impl Raft {
         if is_behind || possible.any(is_it) || was_removed {
             return Ok(());
         }
-        if self.accepts_other_replica(own.configuration.member(id).is_some()) {
+        // Another data directory under a member's ID has forgotten that member's votes and entries
+        // (dissertation, section 3.8).
+        if self.config.has(Bug::ReplicaReused) && own.configuration.member(id).is_some() {
             return Ok(());
         }
         Err(match own.configuration.member(id) {
@@ -306,12 +331,11 @@ impl Raft {
         if !self.membership.list.iter().any(was_member) {
             return;
         }
-        let notifies = self.notifies_removed_members();
         let configuration = self.membership.configuration();
         let next = self.log.last().index.next();
         if let State::Leader(leadership) = &mut self.state
             && !leadership.peers.iter().any(|peer| peer.id == from)
-            && notifies
+            && !self.config.has(Bug::LeaversNotTold)
         {
             leadership.track_peers(&[from], configuration, next, self.now);
         }
@@ -331,7 +355,7 @@ impl Raft {
 
     /// Returns to the configuration before `from`, because the log has lost its entries from there on.
     pub(super) fn roll_back(&mut self, from: Index, out: &mut Vec<Effect>) {
-        if self.truncate_membership(from) {
+        if !self.config.has(Bug::ConfigurationNotRolledBack) && self.membership.truncated(from) {
             self.reconfigured(out);
         }
     }
@@ -339,16 +363,17 @@ impl Raft {
     /// Adapts the leader's peers, or the election timer, to a new configuration in force.
     pub(super) fn reconfigured(&mut self, out: &mut Vec<Effect>) {
         let (audience, next, now) = (self.audience(), self.log.last().index.next(), self.now);
-        let notifies = self.notifies_removed_members();
         let configuration = self.membership.configuration();
         match &mut self.state {
             State::Leader(leadership) => {
+                // Removed members stay peers for a while. Unless they learn of their removal, they
+                // campaign forever (dissertation, section 4.2.3).
                 leadership.track_peers(&audience, configuration, next, now);
-                if !notifies {
+                if self.config.has(Bug::LeaversNotTold) {
                     leadership.drop_removed_peers(Span(0), now);
                 }
             }
-            _ => self.rearm(),
+            _ => self.reset_election_timer(),
         }
         let index = self.membership.index();
         let joint = self.configuration().is_joint();
@@ -362,7 +387,10 @@ impl Raft {
         if !self.is_leader() || !configuration.is_joint() {
             return;
         }
-        if self.may_leave_joint_phase() {
+        // Until the joint configuration is committed, the old set may still decide alone (paper,
+        // section 6). A new leader also commits an entry of its own first; see `reconfigure`.
+        let is_committed = self.membership.index() <= self.commit && self.serving();
+        if is_committed || self.config.has(Bug::JointLeftEarly) {
             let settled = configuration.settled();
             self.append_configuration(settled, out);
         }
@@ -373,7 +401,7 @@ impl Raft {
     pub(super) fn leave_when_removed(&mut self, out: &mut Vec<Effect>) {
         let committed = self.membership.index() <= self.commit;
         if self.is_leader() && committed && !self.is_voter() {
-            self.follow(self.vote.term, None, RoleReason::Removed, out);
+            self.become_follower(self.vote.term, None, RoleReason::Removed, out);
         }
     }
 

@@ -135,8 +135,8 @@ pub enum Message {
         term: Term,
         /// The candidate's last entry.
         last: LogId,
-        /// Whether the leader has asked for this election to transfer its leadership. The receiver's loyalty
-        /// to the leader then does not count.
+        /// Whether the leader has asked for this election to transfer its leadership. The receiver
+        /// then votes even though it still hears that leader.
         transfer: bool,
     },
     /// Answer to `Vote`.

@@ -15,6 +15,7 @@ use super::{Effect, Raft, State};
 use crate::base::id::{Index, NodeId, Term};
 use crate::base::rng::Rng;
 use crate::base::time::Time;
+use crate::config::Bug;
 
 /// The read index requests of this node, to one leader after another. Numbers begin at a random place at each
 /// start, so that a late answer to a request from before a restart answers nothing (compare
@@ -121,13 +122,15 @@ impl Raft {
             None => self.begin_round(self.now),
             Some(_) => self.round + 1,
         };
-        let State::Leader(leadership) = &self.state else {
-            return;
-        };
-        let index = self.read_index(leadership);
         let State::Leader(leadership) = &mut self.state else {
             return;
         };
+        // A new leader does not know yet which earlier entries are committed, but all of them
+        // precede its no-op entry (paper, section 8).
+        let mut index = self.commit.max(leadership.noop_index());
+        if self.config.has(Bug::ReadBeforeOwnTerm) {
+            index = self.commit;
+        }
         let waiting = &mut leadership.waiting_reads;
         let is_same = |read: &WaitingRead| read.from == from && read.number == number;
         if self.config.waiting_reads as usize <= waiting.len() || waiting.iter().any(is_same) {
@@ -149,9 +152,12 @@ impl Raft {
         {
             return;
         }
-        let confirmed = match self.reads_need_no_round() {
-            false => self.confirmed_round(),
-            true => u64::MAX,
+        // A deposed leader would return stale data. Only a lease, or a round that a quorum has
+        // answered, rules that out (paper, section 8).
+        let confirmed = if self.lease().is_some() || self.config.has(Bug::ReadUnconfirmed) {
+            u64::MAX
+        } else {
+            self.confirmed_round()
         };
         let State::Leader(leadership) = &mut self.state else {
             return;

@@ -1,7 +1,8 @@
-//! The leader's side of replication: heartbeats, appends and snapshot offers to each peer, their answers, and
-//! the commit index that follows from them. The follower's side is in `follower`.
+//! The leader's side of log replication (paper, sections 5.3 and 5.4.2): what it sends, what it
+//! learns from the replies, and when it commits. The follower's side is in `follower`.
 
 mod follower;
+mod heartbeat;
 pub(super) mod progress;
 mod reserve;
 mod snapshot;
@@ -10,99 +11,12 @@ pub(super) mod timing;
 use alloc::vec::Vec;
 
 use self::progress::{Progress, Stream};
-use super::leadership::Leadership;
 use super::message::{Entry, Message, Payload};
 use super::note::{Note, PeerState, StreamReason};
-use super::planted::is_repeated;
 use super::{Effect, Raft, State};
 use crate::base::batch::Load;
 use crate::base::id::{Index, LogId, NodeId};
-use crate::base::time::Time;
-
-/// Rounds of heartbeats, which confirm that a quorum still follows this leader.
-impl Raft {
-    /// Asks for a heartbeat round at the end of this step. Once `confirmed_round` reaches the returned
-    /// number, a quorum has followed this leader at some moment after this call. On a node that does not
-    /// lead, the number is never reached.
-    pub fn begin_round(&mut self, now: Time) -> u64 {
-        self.now = self.now.max(now);
-        match &mut self.state {
-            State::Leader(leadership) => {
-                leadership.round_requested = true;
-                self.round + 1
-            }
-            _ => u64::MAX,
-        }
-    }
-
-    /// The highest round that a quorum has answered in this leadership; 0 if there is none.
-    #[must_use]
-    pub fn confirmed_round(&self) -> u64 {
-        let State::Leader(leadership) = &self.state else {
-            return 0;
-        };
-        let own = self.round + u64::from(leadership.round_requested);
-        let of = leadership.reached((self.config.id, own), |peer| peer.round);
-        self.quorum().reached(of)
-    }
-
-    /// When a leader without further answers gives up its leadership. Answers count from the moment when
-    /// their rounds were sent.
-    pub(super) fn quorum_due(&self) -> Time {
-        match &self.state {
-            State::Leader(leadership) if self.checks_quorum() => self.silent_from(leadership),
-            _ => Time::NEVER,
-        }
-    }
-
-    /// When the latest round that a quorum has answered will be an election timeout old.
-    pub(super) fn silent_from(&self, leadership: &Leadership) -> Time {
-        let of = leadership.reached((self.config.id, Time::NEVER), |peer| peer.answered);
-        let answered = self.quorum().reached(of);
-        answered + self.config.election_max + self.patience(answered)
-    }
-
-    /// Requests a round if a heartbeat is due.
-    pub(super) fn request_heartbeat_round(&mut self) {
-        if let State::Leader(leadership) = &mut self.state
-            && leadership.heartbeat_due() <= self.now
-        {
-            leadership.round_requested = true;
-            leadership.drop_removed_peers(self.config.farewell, self.now);
-        }
-    }
-
-    pub(super) fn on_heartbeat_reply(
-        &mut self,
-        from: NodeId,
-        round: u64,
-        promised: bool,
-        out: &mut Vec<Effect>,
-    ) {
-        let State::Leader(leadership) = &self.state else {
-            return;
-        };
-        if self.round < round {
-            return;
-        }
-        let sent = leadership.sent_at(round).unwrap_or_default();
-        let (confirmed, promise_began) = (self.confirmed_by(round), self.promise_began(sent));
-        let last = self.log.last().index;
-        let State::Leader(leadership) = &mut self.state else {
-            return;
-        };
-        let Some(peer) = leadership.peer_mut(from) else {
-            return;
-        };
-        peer.round = peer.round.max(confirmed);
-        peer.answered = peer.answered.max(sent);
-        if promised {
-            peer.promised = peer.promised.max(promise_began);
-        }
-        peer.advance_catch_up(last, self.config.election_min, self.now);
-        self.repeat_lost(from, out);
-    }
-}
+use crate::config::Bug;
 
 /// What a leader sends.
 impl Raft {
@@ -133,8 +47,8 @@ impl Raft {
         }
     }
 
-    /// Sends each peer what is due to it. Appends leave before the leader's own disk has the entries, because
-    /// they state nothing about that disk.
+    /// Sends each peer what is due to it. Appends leave before the leader's own disk has the
+    /// entries, because they state nothing about that disk (dissertation, section 10.2.1).
     pub(super) fn replicate(&mut self, out: &mut Vec<Effect>) {
         let State::Leader(leadership) = &mut self.state else {
             return;
@@ -155,8 +69,8 @@ impl Raft {
         });
     }
 
-    /// Calls `act` for each peer of a leader. The peers are taken out of the state for that time, so that
-    /// `act` can read the rest of the node.
+    /// Calls `act` for each peer of a leader. The peers are taken out of the state for that time,
+    /// so that `act` can read the rest of the node.
     fn for_each_peer(&mut self, mut act: impl FnMut(&Self, &mut Progress)) {
         let State::Leader(leadership) = &mut self.state else {
             return;
@@ -171,7 +85,11 @@ impl Raft {
     }
 
     fn send_heartbeat(&self, peer: &mut Progress, out: &mut Vec<Effect>) {
-        let commit = self.commit_limit(peer);
+        // A heartbeat has no consistency check, and beyond `matched` the peer's log may differ.
+        let mut commit = self.commit.min(peer.matched);
+        if self.config.has(Bug::CommitBeyondMatch) {
+            commit = self.commit;
+        }
         peer.sent_commit = peer.sent_commit.max(commit);
         let message = Message::Heartbeat {
             term: self.vote.term,
@@ -182,7 +100,7 @@ impl Raft {
         out.push(Effect::Send { to, message });
     }
 
-    /// Offers the snapshot to a peer whose next entry is in the log no more.
+    /// Offers the snapshot to a peer whose next entry has been compacted away (paper, section 7).
     fn offer_snapshot(&self, peer: &mut Progress, out: &mut Vec<Effect>) {
         if matches!(peer.stream, Stream::Snapshot { .. }) {
             return;
@@ -201,8 +119,8 @@ impl Raft {
         self.note_stream(to, PeerState::Snapshot, StreamReason::Compacted, out);
     }
 
-    /// The next append for this peer, which counts as sent. `None` if nothing is due, or if the peer must
-    /// answer first.
+    /// The next append for this peer, which counts as sent. `None` if nothing is due, or if the
+    /// peer must answer first.
     fn next_append(&self, peer: &mut Progress) -> Option<Message> {
         let (commit, prev) = (self.commit, peer.next.prev());
         let is_commit_due = peer.commit_due(commit, &self.config) <= self.now;
@@ -215,13 +133,19 @@ impl Raft {
         let limit_bytes = self.config.append_bytes;
         let room = peer.room(&self.config).filter(|_| prev < last);
         let (prev, upto, limit_bytes) = match (&peer.stream, room) {
+            // Until the logs are known to match, one append is in flight at a time.
             (Stream::Probe { sent: None }, _) if peer.matched < last => (prev, last, limit_bytes),
+            // After that, appends are pipelined (dissertation, section 10.2.2).
             (Stream::Replicate(_), Some(room)) => (prev, last, limit_bytes.min(room)),
             // Without entries to send, a new commit index travels alone.
             (Stream::Replicate(_), None) if is_commit_due => (known, known, limit_bytes),
             _ => return None,
         };
-        let entries = self.entries_after(prev, upto, limit_bytes);
+        let mut entries = self.log.entries(prev.next(), upto, limit_bytes);
+        if self.config.has(Bug::HoleInAppend) && entries.len() > 2 {
+            entries.remove(1);
+        }
+        // The paper's `prevLogIndex` and `prevLogTerm`, for the follower's consistency check.
         let prev = self.log.id_at(prev)?;
         let end = Index(prev.index.0 + entries.len() as u64);
         peer.sent_commit = peer.sent_commit.max(commit.min(end));
@@ -255,8 +179,8 @@ impl Raft {
         }
     }
 
-    /// Repeats what this peer has not answered for `Config::retry`. The peer has just answered a heartbeat,
-    /// so the link works and the message or its answer was lost.
+    /// Repeats what this peer has not answered for `Config::retry`. The peer has just answered a
+    /// heartbeat, so the link works and the message or its answer was lost.
     fn repeat_lost(&mut self, from: NodeId, out: &mut Vec<Effect>) {
         let State::Leader(leadership) = &mut self.state else {
             return;
@@ -264,7 +188,13 @@ impl Raft {
         let Some(peer) = leadership.peer_mut(from) else {
             return;
         };
-        if !is_repeated(&peer.stream, &self.config) || !peer.is_stuck(self.config.retry, self.now) {
+        // Every state needs a retry, because the message that would end it may be lost.
+        let never_retries = self.config.has(match peer.stream {
+            Stream::Probe { .. } => Bug::ProbeSentOnce,
+            Stream::Replicate(_) => Bug::WindowNotAsked,
+            Stream::Snapshot { .. } => Bug::SnapshotOfferedOnce,
+        });
+        if never_retries || !peer.is_stuck(self.config.retry, self.now) {
             return;
         }
         let term = self.vote.term;
@@ -276,8 +206,9 @@ impl Raft {
                 *last = meta.last;
                 Message::SnapshotOffer { term, meta }
             }
-            // An append without entries, after all that are in flight: its answer says whether they arrived. It names no new
-            // commit index, because a follower leaves such a message without an answer.
+            // An append without entries, after all that are in flight: its answer says whether they
+            // arrived. It names no new commit index, because a follower leaves such a message
+            // without an answer.
             Stream::Replicate(_) => {
                 let Some(prev) = self.log.id_at(peer.next.prev()) else {
                     if peer.probe_again() {
@@ -325,6 +256,7 @@ impl Raft {
 
 /// What a leader learns from the answers to appends.
 impl Raft {
+    /// A peer has stored an append: advances its `matchIndex` and `nextIndex` (paper, section 5.3).
     pub(super) fn on_appended(&mut self, from: NodeId, matched: Index, out: &mut Vec<Effect>) {
         let reachable = self.log.base().index <= matched;
         let last = self.log.last().index;
@@ -334,7 +266,7 @@ impl Raft {
         let Some(peer) = leadership.peer_mut(from) else {
             return;
         };
-        if last < matched {
+        if matched > last {
             return; // No answer to this leader.
         }
         let begins = peer.acknowledged(matched, reachable, self.now);
@@ -345,15 +277,17 @@ impl Raft {
         if begins {
             self.note_stream(from, PeerState::Replicate, StreamReason::Agreed, out);
         }
-        if self.commit < matched {
+        if matched > self.commit {
             self.advance_commit(out);
         }
     }
 
-    /// A peer does not have the entry before an append, so the leader probes further back.
+    /// A peer does not have the entry before an append, so the leader probes further back (paper,
+    /// section 5.3).
     ///
-    /// Probing one entry at a time would take a message for each entry that differs. Both sides therefore
-    /// skip what cannot match, by terms. An example, in which the leader probes after entry 9 of term 5:
+    /// Probing one entry at a time would take a message for each entry that differs. Both sides
+    /// therefore skip what cannot match, by terms. An example, in which the leader probes after
+    /// entry 9 of term 5:
     ///
     /// ```text
     /// index      1  2  3  4  5  6  7  8  9
@@ -361,13 +295,14 @@ impl Raft {
     /// follower   1  1  1  2  2  2
     /// ```
     ///
-    /// The follower rejects the append with a hint: its last entry at or below index 9 whose term is at most
-    /// 5, here entry 6 of term 2. The leader continues after its own last entry at or below the hint whose
-    /// term is at most 2: entry 1. That matches, after one rejection instead of eight.
+    /// The follower rejects the append with a hint: its last entry at or below index 9 whose term
+    /// is at most 5, here entry 6 of term 2. The leader continues after its own last entry at or
+    /// below the hint whose term is at most 2: entry 1. That matches, after one rejection instead
+    /// of eight.
     ///
-    /// No matching entry is skipped. Terms never fall along a log. An entry that both logs share, at or below
-    /// the probe, has at most the probe's term, so it is at or below the hint; and it has at most the hint's
-    /// term, so it is at or below the leader's choice.
+    /// No matching entry is skipped. Terms never fall along a log. An entry that both logs share,
+    /// at or below the probe, has at most the probe's term, so it is at or below the hint; and it
+    /// has at most the hint's term, so it is at or below the leader's choice.
     pub(super) fn on_rejected(
         &mut self,
         from: NodeId,
@@ -382,7 +317,18 @@ impl Raft {
         if !leadership.peers.iter().any(is_current) {
             return;
         }
-        let last_match = self.last_possible_match(prev, hint);
+        // Each probe is earlier than the last, so the search ends.
+        let mut limit = hint.index.min(prev.prev());
+        if self.config.has(Bug::HintBeyondProbe) {
+            limit = hint.index;
+        }
+        let last_match = if limit < self.log.base().index {
+            limit // The peer needs the snapshot, whatever its terms are.
+        } else if self.config.has(Bug::BackOffByOne) {
+            prev.prev()
+        } else {
+            self.log.last_common(limit, hint.term).index
+        };
         let State::Leader(leadership) = &mut self.state else {
             return;
         };
@@ -417,8 +363,8 @@ impl Raft {
         Entry { id, stamp, payload }
     }
 
-    /// Notes, once, that the timestamps of the log are far ahead of this leader's clock. An earlier leader
-    /// had a wrong clock, and clients see its time until the clocks catch up.
+    /// Notes, once, that the timestamps of the log are far ahead of this leader's clock. An earlier
+    /// leader had a wrong clock, and clients see its time until the clocks catch up.
     pub(super) fn compare_clocks(&mut self, out: &mut Vec<Effect>) {
         let ahead = self.log.last_stamp().since(self.now);
         let alarm = self.is_leader() && self.config.stamp_ahead_limit < ahead;
@@ -429,11 +375,12 @@ impl Raft {
         self.alarmed = alarm;
     }
 
-    /// Commits the last entry that a quorum has on disk, and all before it, if that entry is of the leader's
-    /// own term.
+    /// The commit rule: commits the last entry that a quorum has on disk, and all before it, if
+    /// that entry is of the leader's own term.
     ///
-    /// Copies of an entry of an older term do not commit it, because another member may still win an election
-    /// and replace it. An example with five members, whose entries are shown by their terms:
+    /// Copies of an entry of an older term do not commit it, because another member may still win
+    /// an election and replace it. An example with five members, whose entries are shown by their
+    /// terms:
     ///
     /// ```text
     /// index   1  2  3
@@ -444,24 +391,53 @@ impl Raft {
     /// S5      1  3       led term 3
     /// ```
     ///
-    /// A majority holds entry 2 of term 2. Yet S5 can win term 5 with the votes of S2, S3 and S4, because its
-    /// last entry is of a higher term, and then replaces entry 2. Once a majority holds entry 3 of term 4, S5
-    /// cannot win any longer: entry 3 is committed, and entry 2 with it (Raft paper, section 5.4.2). So that
-    /// this comes soon, each leader begins its term with a no-op entry.
+    /// A majority holds entry 2 of term 2. Yet S5 can win term 5 with the votes of S2, S3 and S4,
+    /// because its last entry is of a higher term, and then replaces entry 2. Once a majority holds
+    /// entry 3 of term 4, S5 cannot win any longer: entry 3 is committed, and entry 2 with it (Raft
+    /// paper, section 5.4.2). So that this comes soon, each leader begins its term with a no-op
+    /// entry.
     pub(super) fn advance_commit(&mut self, out: &mut Vec<Effect>) {
         let State::Leader(leadership) = &self.state else {
             return;
         };
-        let index = self.quorum_match(leadership);
-        let commits = |entry| self.commits_by_copies(entry);
-        if self.log.id_at(index).is_some_and(commits) {
+        let own = (self.config.id, self.own_match());
+        let matched = leadership.reached(own, |peer| peer.matched);
+        let mut index = self.quorum().reached(matched);
+        if self.config.has(Bug::CommitsAlone) && self.has_lost_quorum() {
+            index = self.own_match();
+        }
+        if let Some(entry) = self.log.id_at(index)
+            && (entry.term == self.vote.term || self.config.has(Bug::CommitOldTerm))
+        {
             self.commit_to(index, out);
         }
     }
 
+    /// This node's own `matchIndex`. A leader writes in parallel with its followers, so it counts
+    /// only what is on its disk (dissertation, section 10.2.1).
+    pub(super) fn own_match(&self) -> Index {
+        if self.config.has(Bug::LeaderCountsBeforeSync) && self.is_leader() {
+            return self.log.last().index;
+        }
+        self.disk.durable()
+    }
+
+    /// The last entry that is both committed and durable here. A snapshot on disk reaches no
+    /// further, nor does the state machine without `Config::reserve_wait`.
+    #[must_use]
+    pub fn ready(&self) -> Index {
+        if self.config.has(Bug::AppliesUnsynced) {
+            return self.commit;
+        }
+        if self.config.has(Bug::AppliesUncommitted) {
+            return self.own_match();
+        }
+        self.commit.min(self.own_match())
+    }
+
     /// Raises the commit index to `index`. It never falls.
     pub(super) fn commit_to(&mut self, index: Index, out: &mut Vec<Effect>) {
-        if self.commit < index {
+        if index > self.commit {
             self.commit = index;
             let covered = self
                 .snapshot

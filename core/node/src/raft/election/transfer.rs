@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 
 use crate::base::id::{LogId, NodeId};
 use crate::base::time::Time;
+use crate::config::Bug;
 use crate::raft::message::Message;
 use crate::raft::note::{Note, TransferEnd, TransferStage};
-use crate::raft::planted::may_take_over;
 use crate::raft::replication::progress::Stream;
 use crate::raft::{Effect, Raft, State};
 
@@ -127,7 +127,8 @@ impl Raft {
             return;
         };
         let again = transfer.asked.map(|asked| asked + self.config.heartbeat);
-        let ready = may_take_over(peer.matched, last.index, &self.config);
+        // With a shorter log, the target could lose the election.
+        let ready = peer.matched >= last.index || self.config.has(Bug::TransferUnready);
         if !ready || again.is_some_and(|again| now < again) {
             return;
         }
@@ -142,9 +143,9 @@ impl Raft {
 
     /// Campaigns because the leader transfers its leadership to this node.
     pub(in crate::raft) fn on_timeout_now(&mut self, last: LogId, out: &mut Vec<Effect>) {
-        let ready = may_take_over(self.log.last(), last, &self.config);
+        let ready = self.log.last() >= last || self.config.has(Bug::TransferUnready);
         if ready && self.may_campaign() {
-            self.campaign_in_next_term(true, out);
+            self.become_candidate(true, out);
         }
     }
 

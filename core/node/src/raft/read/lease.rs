@@ -16,8 +16,8 @@ use crate::raft::config::RaftConfig;
 use crate::raft::note::VoteRefusal;
 use crate::raft::{Raft, State};
 
-/// The promise to vote for no other candidate than this leader for a while. Unlike loyalty, it outlives a
-/// broken link, a change of role and a restart.
+/// The promise to vote for no other candidate than this leader for a while. Unlike leader
+/// stickiness, it outlives a broken link, a change of role and a restart.
 #[derive(Clone, Copy, Default)]
 pub(in crate::raft) struct Promise {
     /// The leader; `None` after a restart, when it is unknown.

@@ -1,21 +1,21 @@
-//! The follower's side of replication: it stores what the leader of its term sends, and answers once that is
-//! durable.
+//! The follower's side of replication: it stores what the leader of its term sends, and answers
+//! once that is durable.
 
 use alloc::vec::Vec;
 
 use crate::base::id::{Index, LogId, NodeId, Term};
+use crate::config::Bug;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, Message, Payload};
 use crate::raft::note::Note;
-use crate::raft::planted::Junction;
 use crate::raft::{Effect, Raft, is_long};
 
 impl Raft {
-    /// Stores the entries of an append after `prev`.
+    /// The receiver's side of AppendEntries (Figure 2, steps 2 to 5; section 5.3).
     ///
-    /// Entries that the log holds already stay, and so do those after them: a late or repeated message
-    /// shortens nothing. Only an entry with another term than the log has at its index proves a conflict. It
-    /// goes, and all after it:
+    /// Entries that the log holds already stay, and so do those after them: a late or repeated
+    /// message shortens nothing. Only an entry with another term than the log has at its index
+    /// proves a conflict. It goes, and all after it:
     ///
     /// ```text
     /// index            1  2  3  4  5
@@ -35,13 +35,23 @@ impl Raft {
         if self.installing.is_some() || !are_contiguous(prev, &entries, term) {
             return;
         }
-        match self.junction(prev) {
-            Junction::Fits => {}
-            Junction::Differs => return self.reject(from, prev, out),
-            Junction::Contradicts => return self.contradicted(from, prev, out),
+        if self.config.has(Bug::StaleBelowSnapshot) && !self.log.contains(prev) {
+            return self.reject(from, prev, out);
+        }
+        // Step 2, the consistency check. If this log has `prev`, then by induction it equals the
+        // leader's up to there: the Log Matching Property. Compacted entries are committed, so they
+        // match too.
+        if prev.index >= self.log.base().index && !self.log.contains(prev) {
+            if prev.index <= self.commit {
+                return self.contradicted(from, prev, out);
+            }
+            return self.reject(from, prev, out);
         }
         let end = Index(prev.index.0 + entries.len() as u64);
-        self.keep_tail(end, from, out);
+        if self.config.has(Bug::TruncateMatchingTail) {
+            self.truncate(end.max(self.commit).next(), from, out);
+        }
+        // Steps 3 and 4: truncate at the first conflict, and append what is new.
         let (brings_entries, before) = (!entries.is_empty(), self.commit);
         let mut is_repeat = true;
         for entry in entries {
@@ -61,7 +71,7 @@ impl Raft {
                 Payload::Membership(configuration) => Some(configuration.clone()),
                 Payload::Command(command) if is_long(command.len() as u64) => {
                     self.expect_stalls(command.len() as u64);
-                    self.rearm();
+                    self.reset_election_timer();
                     None
                 }
                 Payload::Noop | Payload::Command(_) => None,
@@ -71,19 +81,36 @@ impl Raft {
                 self.adopt(index, &configuration, out);
             }
         }
-        self.commit_to(self.commit_proved(commit, end), out);
-        if self.config.spares_messages && !brings_entries && before < self.commit {
-            return; // The leader only told a commit index, and has an ack of these entries or will ask for it.
+        // Step 5. Entries after `end` were not checked, and may come from another leader.
+        let mut checked = end;
+        if self.config.has(Bug::CommitBeyondMatch) {
+            checked = self.log.last().index;
         }
-        let matched = self.acknowledged(end, is_repeat);
-        let message = Message::Appended { term, matched };
-        self.send_when_durable(from, message, self.ack_waits_for(end), out);
+        self.commit_to(commit.min(checked), out);
+        if self.config.spares_messages && !brings_entries && self.commit > before {
+            // The leader only sent a commit index. It has an ack for these entries, or will ask.
+            return;
+        }
+        // A duplicate is acknowledged in full, because the first ack may have been lost.
+        let mut matched = end;
+        if self.config.has(Bug::RepeatNotAcked) && is_repeat {
+            matched = self.commit.min(end);
+        }
+        // The leader counts the ack as a copy that survives a crash, so it waits for the sync.
+        let mut facts = self.disk.log(end);
+        if self.config.has(Bug::AckBeforeSync) {
+            facts = self.disk.nothing();
+        }
+        self.send_when_durable(from, Message::Appended { term, matched }, facts, out);
     }
 
-    /// Answers an append that does not fit the log. `Raft::on_rejected` shows what the leader does with the
-    /// hint.
+    /// Answers an append that does not fit the log. `Raft::on_rejected` shows what the leader does
+    /// with the hint.
     fn reject(&mut self, leader: NodeId, prev: LogId, out: &mut Vec<Effect>) {
-        let hint = self.rejection_hint(prev);
+        let mut hint = self.log.last_common(prev.index, prev.term);
+        if self.config.has(Bug::HintBeyondProbe) {
+            hint = self.log.last();
+        }
         let note = || Note::Refused { leader, prev, hint };
         self.note(note, out);
         let message = Message::Rejected {
@@ -94,6 +121,8 @@ impl Raft {
         self.send_when_durable(leader, message, self.disk.term(), out);
     }
 
+    /// Halts, because a leader lacks a committed entry. That breaks Leader Completeness (paper,
+    /// section 5.4.3), so some disk has lost data.
     fn contradicted(&mut self, leader: NodeId, entry: LogId, out: &mut Vec<Effect>) {
         self.halt(Halt::CommittedDiffers { leader, entry }, out);
     }
@@ -106,7 +135,13 @@ impl Raft {
         }
         self.log.truncate(from);
         self.disk.truncated(from);
-        self.void_claims(from);
+        // Writes in flight hold the old entries, and prove nothing about their replacements.
+        if !self.config.has(Bug::ClaimsNotLowered) {
+            self.disk.lower_claims(from.prev());
+        }
+        if !self.config.has(Bug::WithheldAckSurvivesTruncation) {
+            self.disk.drop_acks(from);
+        }
         self.note(|| Note::Truncated { from, to, leader }, out);
         self.roll_back(from, out);
     }
@@ -121,17 +156,41 @@ impl Raft {
         self.send_when_durable(from, message, self.disk.term(), out);
     }
 
-    /// Takes over the leader's commit index. A heartbeat names only entries that this node has acknowledged,
-    /// so a commit index beyond the log means that the disk has lost some of them.
+    /// Takes over the leader's commit index. A heartbeat names only entries that this node has
+    /// acknowledged, so a commit index beyond the log means that the disk has lost some of them.
     pub(in crate::raft) fn on_heartbeat(&mut self, commit: Index, out: &mut Vec<Effect>) {
         if self.installing.is_some() {
             return;
         }
         let last = self.log.last().index;
-        if last < commit && self.notices_lost_entries() {
+        if commit > last
+            && !self.config.has(Bug::CommitBeyondMatch)
+            && !self.config.has(Bug::LostLogUnnoticed)
+        {
             return self.halt(Halt::AcknowledgedLost { commit, last }, out);
         }
         self.commit_to(commit.min(last), out);
+    }
+
+    /// Answers a heartbeat, even from an old term, so that its sender learns the current one.
+    pub(in crate::raft) fn answer_heartbeat(
+        &mut self,
+        leader: NodeId,
+        round: u64,
+        promised: bool,
+        out: &mut Vec<Effect>,
+    ) {
+        let reply = Message::HeartbeatReply {
+            term: self.vote.term,
+            round,
+            promised,
+        };
+        // Only the term must be durable, so a slow disk here does not depose the leader.
+        let mut facts = self.disk.term();
+        if self.config.has(Bug::HeartbeatsWaitForData) {
+            facts = self.disk.log(self.log.last().index);
+        }
+        self.send_when_durable(leader, reply, facts, out);
     }
 }
 

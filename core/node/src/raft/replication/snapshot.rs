@@ -1,5 +1,5 @@
-//! Snapshots in place of entries: offers, pulls, and what becomes of the log. Raft knows neither the content
-//! of a snapshot nor how its parts are saved.
+//! Snapshots in place of entries (paper, section 7, Figure 13): offers, pulls, and what becomes of
+//! the log. Raft knows neither the content of a snapshot nor how its parts are saved.
 
 use alloc::vec::Vec;
 
@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use super::progress::{Progress, Stream};
 use crate::base::id::{Index, LogId, NodeId};
+use crate::config::Bug;
 use crate::raft::disk::{Cut, Origin};
 use crate::raft::halt::Halt;
 use crate::raft::membership::Membership;
@@ -75,7 +76,7 @@ impl Raft {
         if self.halted {
             return;
         }
-        if meta.last.index <= self.commit || self.continues(meta.last) {
+        if meta.last.index <= self.commit || self.log_reaches(meta.last) {
             return self.commit_to(meta.last.index, out);
         }
         if self.is_leader() {
@@ -90,6 +91,12 @@ impl Raft {
         });
     }
 
+    /// Whether the log has a received snapshot's last entry. If so, the entries after it must stay,
+    /// because the leader may have counted them towards a majority (Figure 13, step 6).
+    fn log_reaches(&self, snapshot: LogId) -> bool {
+        self.log.contains(snapshot) && !self.config.has(Bug::DropTailOnMatch)
+    }
+
     /// Compacts the log up to a snapshot of this node's own that is in force.
     pub(in crate::raft) fn compacted(&mut self, cut: Cut) {
         self.log.cut(cut.keep_from);
@@ -100,7 +107,13 @@ impl Raft {
     pub(in crate::raft) fn installed(&mut self, meta: SnapshotMeta, out: &mut Vec<Effect>) {
         let index = meta.last.index;
         self.installing = None;
-        self.replace_log(&meta);
+        // The log ends before the snapshot or conflicts with it, so all of it goes (Figure 13, step
+        // 7).
+        if self.config.has(Bug::KeepTailOnConflict) && index <= self.log.last().index {
+            self.log.cut(index.next());
+        } else {
+            self.log.replace(&meta);
+        }
         self.disk.replaced(index);
         self.commit_to(index, out);
         self.membership = Membership::new(index, meta.configuration.clone(), &self.config);
@@ -112,7 +125,7 @@ impl Raft {
             ..
         } = self.state
         {
-            self.rearm();
+            self.reset_election_timer();
             self.acknowledge(leader, index, out);
         }
     }
@@ -127,7 +140,7 @@ impl Raft {
         if self.installing.is_some() {
             return;
         }
-        if self.commit < meta.last.index && !self.continues(meta.last) {
+        if self.commit < meta.last.index && !self.log_reaches(meta.last) {
             return out.push(Effect::Offered { from, meta });
         }
         self.commit_to(meta.last.index, out);

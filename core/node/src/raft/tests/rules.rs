@@ -49,9 +49,9 @@ fn all_servers_a_request_of_a_higher_term_makes_a_follower() {
     }
 }
 
-/// In the paper a candidate of a higher term makes every server a follower. Here the servers that hear a
-/// leader ignore the candidate (Raft dissertation, section 4.2.3), and a pre-vote raises no term (section
-/// 9.6).
+/// In the paper a candidate of a higher term makes every server a follower. Here the servers that
+/// hear a leader ignore the candidate (Raft dissertation, section 4.2.3), and a pre-vote raises no
+/// term (paper, section 9.6).
 #[test]
 fn all_servers_but_those_that_hear_a_leader_are_moved_by_a_candidate() {
     let mut net = Net::new(3);

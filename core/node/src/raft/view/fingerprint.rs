@@ -95,7 +95,7 @@ impl Raft {
             State::Follower {
                 leader: Some(_),
                 heard,
-            } => self.now < self.loyal_until(heard),
+            } => self.now < self.sticky_until(heard),
             _ => false,
         }
     }
