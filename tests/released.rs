@@ -1,6 +1,7 @@
 //! What each release left behind still works. `tests/released/README.md` lists the fixtures and how they were made.
 
 mod data;
+mod entry_points;
 mod golden;
 mod program;
 mod runs;

@@ -18,12 +18,12 @@ use bytes::Bytes;
 use otterkeeper_core::base::id::{ConnId, Index, NodeId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::config::Config;
-use otterkeeper_core::node::{Boot, Input, Node, Output};
+use otterkeeper_core::config::NodeConfig;
+use otterkeeper_core::node::{Boot, Node, NodeInput, NodeOutput};
 use otterkeeper_core::raft::message::Message as Raft;
 use otterkeeper_core::request::{Acl, Connect, CreateMode, Op, Request};
 use otterkeeper_core::wire;
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_core::wire::message::PeerMessage;
 
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
@@ -78,7 +78,7 @@ fn main() {
 
 /// Not inlined, so that a profiler can find it by name.
 #[inline(never)]
-fn fixed_rounds(cluster: &mut Cluster, batches: Vec<Vec<Input>>) {
+fn fixed_rounds(cluster: &mut Cluster, batches: Vec<Vec<NodeInput>>) {
     for (round, batch) in batches.into_iter().enumerate() {
         cluster.ask(round % 3, batch);
     }
@@ -101,8 +101,8 @@ fn ack(bencher: Bencher) {
     let (term, matched) = (view.term(), view.last().index);
     let from = MEMBERS[(leader + 1) % 3];
     bencher.bench_local(|| {
-        let message = Message::Raft(Raft::Appended { term, matched });
-        cluster.inputs[leader].push(black_box(Input::Peer { from, message }));
+        let message = PeerMessage::Raft(Raft::Appended { term, matched });
+        cluster.inputs[leader].push(black_box(NodeInput::Peer { from, message }));
         cluster.step(leader);
     });
 }
@@ -120,9 +120,9 @@ fn ack_that_commits(bencher: Bencher, size: u64) {
             cluster.inputs[leader] = cluster.batch(size);
             cluster.awaited = size as usize;
             let last = Index(cluster.members[leader].view().last().index.0 + size);
-            let completes = |input: &Input| match input {
-                Input::Peer { message, .. } => {
-                    matches!(message, Message::Raft(Raft::Appended { matched, .. }) if *matched == last)
+            let completes = |input: &NodeInput| match input {
+                NodeInput::Peer { message, .. } => {
+                    matches!(message, PeerMessage::Raft(Raft::Appended { matched, .. }) if *matched == last)
                 }
                 _ => false,
             };
@@ -141,8 +141,8 @@ fn ack_that_commits(bencher: Bencher, size: u64) {
 struct Cluster {
     members: [Node; 3],
     /// What each member gets in its next step.
-    inputs: [Vec<Input>; 3],
-    out: Vec<Output>,
+    inputs: [Vec<NodeInput>; 3],
+    out: Vec<NodeOutput>,
     now: Time,
     rng: Rng,
     /// The requests that have no reply yet.
@@ -153,8 +153,8 @@ impl Cluster {
     fn new() -> Self {
         let now = Time(1_767_225_600_000_000);
         let boot = |id: NodeId| {
-            let config = Config::new(id, MEMBERS.into()).for_server();
-            Node::boot(config, Boot::default(), [id.0 as u8; 32], now)
+            let config = NodeConfig::new(id, MEMBERS.into()).for_server();
+            Node::new(config, Boot::default(), [id.0 as u8; 32], now)
                 .expect("an empty disk is fine")
         };
         let mut cluster = Self {
@@ -184,7 +184,7 @@ impl Cluster {
 
     fn connect(&mut self, member: usize, client: u64) {
         // The client's address travels with each of its writes.
-        self.inputs[member].push(Input::ClientOpened {
+        self.inputs[member].push(NodeInput::ClientOpened {
             conn: ConnId(client),
             address: format!("10.0.0.{}:5000", 1 + client % MACHINES),
         });
@@ -205,7 +205,7 @@ impl Cluster {
     }
 
     /// Writes of one member's clients. Those of one client arrive together, as they do from a socket.
-    fn batch(&mut self, size: u64) -> Vec<Input> {
+    fn batch(&mut self, size: u64) -> Vec<NodeInput> {
         let (first, data) = (self.rng.below(CLIENTS), Bytes::from(vec![7; 200]));
         let write = |at| {
             let op = Op::SetData {
@@ -225,7 +225,7 @@ impl Cluster {
     }
 
     /// Runs until these requests to a member are answered.
-    fn ask(&mut self, member: usize, requests: Vec<Input>) {
+    fn ask(&mut self, member: usize, requests: Vec<NodeInput>) {
         self.awaited += requests.len();
         self.inputs[member].extend(requests);
         self.until(Self::is_idle);
@@ -251,30 +251,31 @@ impl Cluster {
     fn step(&mut self, member: usize) {
         self.now += Span(1);
         let inputs = mem::take(&mut self.inputs[member]);
-        self.members[member].step(self.now, inputs, &mut self.out);
+        self.members[member].handle(self.now, inputs, &mut self.out);
         // Like a server, this encodes an append for both followers only once.
         let mut last_append = None;
         for output in self.out.drain(..) {
             match output {
-                Output::Write { id, .. } => self.inputs[member].push(Input::Written(id)),
-                Output::Save { id, .. } => self.inputs[member].push(Input::Saved(id)),
-                Output::Send { to, message } => {
+                NodeOutput::Write { id, .. } => self.inputs[member].push(NodeInput::Written(id)),
+                NodeOutput::Save { id, .. } => self.inputs[member].push(NodeInput::Saved(id)),
+                NodeOutput::Send { to, message } => {
                     let bytes = match (append_key(&message), &mut last_append) {
-                        (None, _) => wire::encode_message(&message),
+                        (None, _) => wire::encode_peer_message(&message),
                         (Some(key), Some((last, bytes))) if key == *last => Bytes::clone(bytes),
-                        (Some(key), last) => {
-                            last.insert((key, wire::encode_message(&message))).1.clone()
-                        }
+                        (Some(key), last) => last
+                            .insert((key, wire::encode_peer_message(&message)))
+                            .1
+                            .clone(),
                     };
-                    let message = wire::decode_message(&bytes).expect("it was just encoded");
+                    let message = wire::decode_peer_message(&bytes).expect("it was just encoded");
                     let from = MEMBERS[member];
-                    self.inputs[to.0 as usize - 1].push(Input::Peer { from, message });
+                    self.inputs[to.0 as usize - 1].push(NodeInput::Peer { from, message });
                 }
-                Output::Reply { reply, .. } => {
+                NodeOutput::Reply { reply, .. } => {
                     reply.result.expect("every request succeeds");
                     self.awaited -= 1;
                 }
-                Output::Halt(why) => panic!("{why}"),
+                NodeOutput::Halt(why) => panic!("{why}"),
                 _ => {}
             }
         }
@@ -282,9 +283,9 @@ impl Cluster {
 }
 
 /// What distinguishes the appends of one step; `None` for other messages.
-fn append_key(message: &Message) -> Option<(Index, usize, Index)> {
+fn append_key(message: &PeerMessage) -> Option<(Index, usize, Index)> {
     match message {
-        Message::Raft(Raft::Append {
+        PeerMessage::Raft(Raft::Append {
             prev,
             entries,
             commit,
@@ -298,10 +299,6 @@ fn path(znode: u64) -> String {
     format!("/bench-{znode:04}")
 }
 
-fn input(client: u64, request: Request) -> Input {
-    Input::Client {
-        conn: ConnId(client),
-        tag: 0,
-        request,
-    }
+fn input(client: u64, request: Request) -> NodeInput {
+    NodeInput::client(ConnId(client), 0, request)
 }

@@ -1,7 +1,7 @@
 //! Otterkeeper's core: a coordination service on Raft as one deterministic state machine.
 //!
 //! This crate has no logic of its own. It re-exports three crates, each built on the one before it, and keeps the paths and
-//! names of earlier versions.
+//! names of earlier versions. Every item is listed, so nothing becomes public here by accident.
 //!
 //! | Crate | Feature | Contents |
 //! |---|---|---|
@@ -12,19 +12,13 @@
 //! The crate documentation of `otterkeeper-node` lists the five promises that the driver of a node must keep.
 
 #![no_std]
+#![allow(deprecated)]
 #![warn(missing_docs)]
 
 #[cfg(feature = "sim")]
 extern crate alloc;
 
-#[cfg(feature = "node")]
-#[doc(inline)]
-pub use otterkeeper_node::trace;
-#[doc(inline)]
-pub use otterkeeper_protocol::{base, client, recipe, request};
-#[cfg(feature = "sim")]
-#[doc(inline)]
-pub use otterkeeper_sim::cluster_view;
+mod compat;
 
 #[cfg(feature = "node")]
 #[doc(hidden)]
@@ -44,164 +38,445 @@ pub use self::{
     wire::message,
 };
 
+/// IDs, time, hashes and seeded random numbers.
+pub mod base {
+
+    /// The hash of the service's state.
+    pub mod hash {
+        pub use otterkeeper_protocol::base::hash::{of_bytes, of_words};
+    }
+
+    /// Newtypes for IDs and counters, so that they cannot be mixed up.
+    pub mod id {
+        pub use otterkeeper_protocol::base::id::{
+            ConnId, Index, LogId, NodeId, ReplicaId, SaveId, SessionId, Term, WriteId,
+        };
+    }
+
+    /// Random numbers from a seed.
+    pub mod rng {
+        pub use otterkeeper_protocol::base::rng::Rng;
+    }
+
+    /// Points in time and spans, in microseconds.
+    pub mod time {
+        pub use otterkeeper_protocol::base::time::{Span, Time};
+    }
+
+    /// The words of a command line, for the shell and for the page's console.
+    #[doc(hidden)]
+    pub mod words {
+        pub use otterkeeper_protocol::base::words::{quoted, split};
+    }
+}
+
+/// ZooKeeper's operations and replies as types.
+pub mod request {
+    pub use otterkeeper_protocol::request::{
+        Acl, Batch, Change, ChangeKind, ChangeRecord, CloseReason, Connect, CreateMode, Deed, Done,
+        Error, EventKind, Explained, Extended, Extension, Fate, Hangup, Identity, List, Listed,
+        MAX_TTL_MS, Moment, NodeRequest, Once, Op, Operation, Password, Query, Read, ReadKind,
+        Reconfig, Reply, Request, Response, SessionStatus, SetWatches, Stat, Subject, WatchEvent,
+        WatchKind, WatchMode,
+    };
+}
+
+/// A client implemented as a state machine, with no sockets, clock or entropy of its own.
+pub mod client {
+    pub use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
+}
+
+/// Locks, leader election, queues, group membership, service discovery, settings, barriers and
+/// counters, built on znodes.
+pub mod recipe {
+    pub use otterkeeper_protocol::recipe::{
+        Any, Out, Recipe, RecipeCommand, RecipeEvent, RecipeKind, RecipeOutput, RecipeSet,
+        RecipeStatus, Standing, Told, Trade, Wanted, Wish,
+    };
+
+    /// Barriers, compatible with kazoo's.
+    pub mod barrier {
+        pub use otterkeeper_protocol::recipe::barrier::{
+            Barrier, BarrierEvent, DoubleBarrier, DoubleBarrierEvent, Passed, Told,
+        };
+    }
+
+    /// A shared counter, compatible with kazoo's `Counter`.
+    pub mod counter {
+        pub use otterkeeper_protocol::recipe::counter::{Counter, CounterEvent, Told};
+    }
+
+    /// Leader election, compatible with kazoo's `Election`.
+    pub mod election {
+        pub use otterkeeper_protocol::recipe::election::{Election, ElectionEvent, Told};
+    }
+
+    /// The resource side of fencing.
+    pub mod fence {
+        pub use otterkeeper_protocol::recipe::fence::Fence;
+    }
+
+    /// Group membership, compatible with kazoo's `Party`.
+    pub mod group {
+        pub use otterkeeper_protocol::recipe::group::{
+            Called, GroupEvent, GroupMember, GroupWatcher, Member, MemberEvent, Membership, Roll,
+            Seat,
+        };
+    }
+
+    /// Exclusive and shared locks, compatible with kazoo's `Lock`, `ReadLock` and `WriteLock`.
+    pub mod lock {
+        pub use otterkeeper_protocol::recipe::lock::{Kind, Lock, LockEvent, Told};
+    }
+
+    /// A priority queue, compatible with kazoo's `LockingQueue`.
+    pub mod queue {
+        pub use otterkeeper_protocol::recipe::queue::{
+            Consumer, ConsumerEvent, LAST_PRIORITY, Producer, ProducerEvent, Put, Take,
+        };
+    }
+
+    /// Service discovery.
+    pub mod service {
+        pub use otterkeeper_protocol::recipe::service::{Directory, DirectoryEvent, Seen};
+    }
+
+    /// Settings that are read and updated atomically.
+    pub mod settings {
+        pub use otterkeeper_protocol::recipe::settings::{
+            Reader, Settings, SettingsEvent, Shown, Update, Writer, Written,
+        };
+    }
+}
+
 /// A node's settings, and the limits that are the same everywhere.
 #[cfg(feature = "node")]
 pub mod config {
-    #[doc(inline)]
-    pub use otterkeeper_node::config::*;
+    pub use otterkeeper_node::config::{
+        APPLY_LATER_FROM, BATCH_WAIT, Bug, Config, EXTENSIONS_LEVEL, FEATURE_LEVEL, Flaw,
+        KEPT_ANSWER_BYTES, KEPT_ANSWERS, LEASE_LEVEL, MAX_COUNTER, MAX_REQUEST_BYTES, NodeConfig,
+        RESERVE_WAIT, SHORT_REQUEST_BYTES,
+    };
     #[doc(hidden)]
     pub use otterkeeper_protocol::client::ClientConfig;
 
-    /// The earlier name of [`MAX_COUNTER`].
-    #[deprecated(note = "renamed to `MAX_COUNTER`")]
-    pub const NUMBERS: u64 = MAX_COUNTER;
+    #[doc(hidden)]
+    pub use crate::compat::NUMBERS;
 }
 
-/// Raft: one member's part in electing a leader, replicating its log and agreeing on what is committed.
+/// Raft: elections, replication, membership changes and snapshots.
 #[cfg(feature = "node")]
 pub mod raft {
-    #[doc(inline)]
-    pub use otterkeeper_node::raft::*;
+    pub use otterkeeper_node::raft::{Effect, Raft, Refusal, Unready};
 
     /// The members of a cluster and their roles.
     pub mod configuration {
-        #[doc(inline)]
-        pub use otterkeeper_node::members::*;
+        pub use otterkeeper_node::members::{
+            BadChange, Change, Configuration, Member, MemberRole, Reader, Step, is_named, named,
+            named_with_election_port, parse, shown,
+        };
 
-        /// The earlier name of [`MemberRole`].
-        #[deprecated(note = "renamed to `MemberRole`")]
-        pub type Standing = MemberRole;
+        #[doc(hidden)]
+        pub use crate::compat::Standing;
+    }
+
+    /// The reasons for which a member stops for good.
+    pub mod halt {
+        pub use otterkeeper_node::raft::halt::{Halt, REPLACE_MEMBER};
+    }
+
+    /// The messages between members, and the entries of the log, as types.
+    pub mod message {
+        pub use otterkeeper_node::raft::message::{Entry, Message, Payload, SnapshotMeta, Vote};
+    }
+
+    /// Transitions of Raft with their reasons, for people, the page and the checkers.
+    pub mod note {
+        pub use otterkeeper_node::raft::note::{
+            Note, PeerState, Role, RoleReason, StreamReason, TransferEnd, TransferStage,
+            VoteRefusal,
+        };
+    }
+
+    /// The records that Raft hands to the disk.
+    pub mod storage {
+        pub use otterkeeper_node::raft::storage::Records;
+    }
+
+    /// The readable state of Raft, for the node, the page, metrics and tests.
+    pub mod view {
+        pub use otterkeeper_node::raft::view::{PeerState, PeerView, WithheldView};
     }
 }
 
-/// The coordination service as a state machine: znodes, sessions, watches, permissions and quotas.
+/// The coordination service as a state machine.
 pub mod service {
-    #[cfg(feature = "node")]
-    #[doc(inline)]
-    pub use otterkeeper_node::service::*;
-    #[doc(inline)]
-    pub use otterkeeper_protocol::service::path;
 
-    /// The commands in the log, and what applying them changes.
+    /// ZooKeeper's rules for the paths of znodes.
+    pub mod path {
+        pub use otterkeeper_protocol::service::path::{
+            CONFIG, InvalidPath, MIRROR, QUOTA, ZOOKEEPER, check, depth, is_plausible, is_system,
+            is_valid, name, parent, prefix,
+        };
+    }
+
+    /// Access control lists.
+    #[cfg(feature = "node")]
+    pub mod acl {
+        pub use otterkeeper_node::service::acl::{
+            SUPER, masked, named, parse, permits, read_only, stored, text, user,
+        };
+    }
+
+    /// Commands of the service, which the log holds, and their results.
     #[cfg(feature = "node")]
     pub mod command {
-        #[doc(inline)]
-        pub use otterkeeper_node::service::command::*;
+        pub use otterkeeper_node::service::command::{
+            Applied, Asker, Change, Command, Directive, ExpiredZnode, IdleSession, LogCommand,
+            Mirror, MirroredChange, MirroredZnode, Origin, Reconfigure, WriteRequest,
+        };
 
-        /// The earlier name of [`ExpiredZnode`].
-        #[deprecated(note = "renamed to `ExpiredZnode`")]
-        pub type Worn = ExpiredZnode;
+        #[doc(hidden)]
+        pub use crate::compat::{Silent, Worn};
+    }
 
-        /// The earlier name of [`IdleSession`].
-        #[deprecated(note = "renamed to `IdleSession`")]
-        pub type Silent = IdleSession;
+    /// The state machine of the service.
+    #[cfg(feature = "node")]
+    pub mod machine {
+        pub use otterkeeper_node::service::machine::{
+            Cursor, ImportedSession, Machine, Members, Pending, Retired, StoredStat, StoredZnode,
+        };
+    }
+
+    /// Quotas as ZooKeeper stores them.
+    #[cfg(feature = "node")]
+    pub mod quota {
+        pub use otterkeeper_node::service::quota::{
+            Limits, Usage, limits_path, of_limits, of_stats, stats_path,
+        };
+    }
+
+    /// The replicated state of sessions.
+    #[cfg(feature = "node")]
+    pub mod session {
+        pub use otterkeeper_node::service::session::{Deadlines, Session};
+    }
+
+    /// Znodes with everything that ZooKeeper stores of them.
+    #[cfg(feature = "node")]
+    pub mod stored {
+        pub use otterkeeper_node::service::stored::{StoredStat, StoredZnode};
+    }
+
+    /// The znodes.
+    #[cfg(feature = "node")]
+    pub mod tree {
+        pub use otterkeeper_node::service::tree::{Tree, Znode};
+    }
+
+    /// The watches of the connections of one node.
+    #[cfg(feature = "node")]
+    pub mod watch {
+        pub use otterkeeper_node::service::watch::Watches;
     }
 }
 
-/// Bytes of messages, commands, log records, snapshots, client frames, flight recordings and traces.
+/// Bytes of messages, commands, log records, snapshots and client frames.
 pub mod wire {
     #[cfg(feature = "node")]
-    #[doc(inline)]
-    pub use otterkeeper_node::{flight::wire as flight, trace::wire as trace, wire::*};
-    #[cfg(not(feature = "node"))]
-    #[doc(inline)]
-    pub use otterkeeper_protocol::wire::*;
+    pub use otterkeeper_node::wire::{
+        Rebuild, apply_entry, decode_command, decode_configuration, decode_directive, decode_entry,
+        decode_log_command, decode_message, decode_message_shared, decode_meta,
+        decode_peer_message, decode_peer_message_shared, decode_vote, encode_command,
+        encode_configuration, encode_directive, encode_entry, encode_log_command, encode_message,
+        encode_meta, encode_peer_message, encode_vote,
+    };
+    pub use otterkeeper_protocol::wire::WireError;
 
-    /// The version that every format had at first.
-    #[deprecated(note = "each format has its own version, see `wire::format`")]
-    pub const VERSION: u8 = 1;
+    #[doc(hidden)]
+    pub use crate::compat::VERSION;
+    #[cfg(feature = "node")]
+    pub use crate::{flight::wire as flight, trace::wire as trace};
+
+    /// Binary frames between a client and a server over a WebSocket.
+    pub mod client {
+        pub use otterkeeper_protocol::wire::client::{
+            ClientFrame, ServerFrame, decode_client, decode_server, encode_client, encode_server,
+        };
+    }
+
+    /// The encoding that all formats share.
+    #[doc(hidden)]
+    pub mod codec {
+        pub use otterkeeper_protocol::wire::codec::{append, body, decoded, encode, encoded};
+    }
+
+    /// The formats of the core.
+    pub mod format {
+        pub use otterkeeper_protocol::wire::format::{
+            CLIENT, COMMAND, DIRECTIVE, FLIGHT, Format, INTERVENTION, LOG, MESSAGE, SNAPSHOT,
+            SNAPSHOT_OF_LEVEL_3, TRACE, WireError,
+        };
+    }
+
+    /// Text frames between a client and a server over a WebSocket.
+    #[cfg(feature = "node")]
+    pub mod json {
+        pub use otterkeeper_node::wire::json::{
+            JsonError, decode_request, decode_server, encode_bye, encode_error, encode_event,
+            encode_refusal, encode_reply, encode_request,
+        };
+    }
+
+    /// Messages between members.
+    #[cfg(feature = "node")]
+    pub mod message {
+        pub use otterkeeper_node::wire::message::{Message, PeerMessage, Signal};
+    }
+
+    /// Snapshots.
+    #[cfg(feature = "node")]
+    pub mod snapshot {
+        pub use otterkeeper_node::wire::snapshot::Rebuild;
+    }
 }
 
-/// One member of the cluster: consensus, the service and its clients behind one call.
+/// One member of the cluster.
 #[cfg(feature = "node")]
 pub mod node {
-    #[doc(inline)]
-    pub use otterkeeper_node::node::*;
+    pub use otterkeeper_node::node::{
+        Admin, Boot, BootError, CloseCause, CloseReason, ConnView, DataNow, Deferred, Inheritance,
+        Input, Node, NodeInput, NodeOutput, Note, Notice, Objection, Outage, Output, PeerState,
+        PeerView, ReadNow, Reconfigure, Records, RefusalCause, SavePart, SnapshotImage,
+        SnapshotStage, View, WithheldView, digest_id, reaches_mark, reaches_mark_with,
+    };
     #[doc(hidden)]
-    #[allow(deprecated)]
     pub use otterkeeper_protocol::request::Hangup;
 }
 
-/// What a server's flight recorder keeps, and its playback.
+/// Recorded runs.
+#[cfg(feature = "node")]
+pub mod trace {
+    pub use otterkeeper_node::trace::{
+        CallTrace, DIGEST_EVERY, Divergence, Replayed, Step, Trace, TraceStep, replay,
+        replay_calls, with_bug,
+    };
+
+    /// Bytes of a trace file.
+    pub mod wire {
+        pub use otterkeeper_node::trace::wire::{
+            decode_calls, decode_trace, encode_calls, encode_trace,
+        };
+    }
+}
+
+/// What a server's flight recorder keeps.
 #[cfg(feature = "node")]
 pub mod flight {
-    #[doc(inline)]
-    pub use otterkeeper_node::flight::*;
+    pub use otterkeeper_node::flight::{
+        Header, Kind, Piece, Progress, Record, Recorder, Standing, What, empty, is_rare,
+    };
+
+    /// A flight recording as a cluster that can be looked at, at any of its moments.
     #[cfg(feature = "sim")]
-    #[doc(inline)]
-    pub use otterkeeper_sim::playback::{recording, replayed};
+    pub mod recording {
+        pub use otterkeeper_sim::playback::recording::Recording;
+    }
+
+    /// The log of a recording, applied again.
+    #[cfg(feature = "sim")]
+    pub mod replayed {
+        pub use otterkeeper_sim::playback::replayed::{Data, Digests, Replayed};
+    }
+
+    /// Bytes of flight recordings.
+    pub mod wire {
+        pub use otterkeeper_node::flight::wire::{
+            LONGEST_RECORD, MAGIC, Pieces, Records, begin, put_piece, put_record,
+        };
+    }
 }
 
-/// A whole cluster in virtual time: nodes, links, disks, clients, faults, and the checks on all of them.
+/// A whole cluster in virtual time.
 #[cfg(feature = "sim")]
 pub mod sim {
-    #[doc(inline)]
-    pub use otterkeeper_sim::sim::*;
+    pub use otterkeeper_sim::sim::{
+        Breach, Call, CallEnd, Cargo, ClientEvent, ClientId, ClientView, Counterexample,
+        DRIFT_PER_MILLE, DiskProfile, DiskView, End, Event, EventDetail, Fault, Faults, Finding,
+        Flight, FlightId, Guarantee, Intervention, Invariant, LinkProfile, LinkState, LossReason,
+        Packet, PacketBody, Property, Sim, SimAction, SimConfig, SimEvent, SimEventKind,
+        SimSettings, Store, TimedAction, TimedIntervention, Violation, Workload, digest_of_seed,
+    };
 
-    /// The earlier name of [`TimedIntervention`].
-    #[deprecated(note = "renamed to `TimedIntervention`")]
     #[doc(hidden)]
-    pub type Deed = TimedIntervention;
+    pub use crate::compat::sim::{Deed, What, linear, shrink, tell};
 
-    /// The earlier name of [`SimEventKind`].
-    #[deprecated(note = "renamed to `SimEventKind`")]
-    #[doc(hidden)]
-    pub type What = SimEventKind;
+    /// Runs one seed from beginning to end.
+    pub mod swarm {
+        pub use otterkeeper_sim::sim::swarm::{
+            EVENTS, Failure, LIVENESS, Options, Outcome, Profile, Reached, SeedOptions,
+            SeedOutcome, TIME, digest_of_seed, plan, plan_seed, recover, run_seed, run_seed_with,
+            simulate_seed,
+        };
+    }
 
-    /// The earlier path of [`judge`] and [`linearizability`].
-    #[doc(hidden)]
-    pub mod linear {
+    /// Judges whether one order explains all replies to clients (linearizability).
+    pub mod judge {
         pub use otterkeeper_sim::sim::judge::{Behind, Judgement, Met, Misfit};
-        pub use otterkeeper_sim::sim::linearizability::*;
-
-        /// The earlier name of [`Outcome`].
-        #[deprecated(note = "renamed to `Outcome`")]
-        pub type What = Outcome;
     }
 
-    /// The earlier path of [`scenario::Case`](crate::scenario::Case).
-    #[doc(hidden)]
-    pub mod shrink {
-        pub use otterkeeper_sim::scenario::Case;
-        pub use otterkeeper_sim::scenario::pieces::Pieces;
-
-        /// The earlier name of [`Case::RUNS`].
-        pub const RUNS: u32 = Case::RUNS;
-    }
-
-    /// The earlier path of [`scenario::write`](crate::scenario::write).
-    #[doc(hidden)]
-    pub mod tell {
-        pub use otterkeeper_sim::scenario::write::{intervention as deed, settings};
+    /// The search for an order of operations that explains every reply.
+    pub mod linearizability {
+        pub use otterkeeper_sim::sim::linearizability::{
+            BUDGET, Cell, Contradiction, History, Operation, Outcome, Reason, Step, Verdict,
+        };
     }
 }
 
-/// The script language for simulated clusters, which tests, exported runs and the lessons of the page share.
+/// The script language for simulated clusters.
 #[cfg(feature = "sim")]
 pub mod scenario {
-    use alloc::string::String;
-    use alloc::vec::Vec;
+    pub use otterkeeper_sim::scenario::{
+        Case, FailingRun, Goal, Lesson, Order, PATIENCE, Progress, Record, RunRecord, Scene,
+        ScriptError, Search, Shrink, Step, Wanted, compare, holds, interventions, is_of_client,
+        parse_actions, parse_settings, play, play_line, set_up, span,
+    };
 
     #[doc(hidden)]
-    pub use otterkeeper_sim::scenario::format as words;
-    #[doc(inline)]
-    pub use otterkeeper_sim::scenario::*;
-    use otterkeeper_sim::sim::{Intervention, Sim};
+    pub use self::format as words;
+    #[doc(hidden)]
+    pub use crate::compat::sim::{Lessen, Miss, deeds};
 
-    /// The earlier name of [`interventions`].
-    ///
-    /// # Errors
-    /// Those of [`interventions`].
-    #[deprecated(note = "renamed to `interventions`")]
-    pub fn deeds(sim: &Sim, words: &[&str]) -> Result<Vec<Intervention>, String> {
-        interventions(sim, words)
+    /// Writes a run for other programs.
+    pub mod export {
+        pub use otterkeeper_sim::scenario::export::{Export, Kind, as_rust_test, rust_test};
     }
 
-    /// The earlier name of [`Shrink`].
-    #[deprecated(note = "renamed to `Shrink`")]
-    pub type Lessen = Shrink;
+    /// Events, messages, requests and entries as lines of text.
+    pub mod format {
+        pub use otterkeeper_sim::scenario::format::{
+            cargo, client_name, describe, ends, moment, packet_body, payload, role_name, sentence,
+        };
+    }
 
-    /// The earlier name of [`ScriptError`].
-    #[deprecated(note = "renamed to `ScriptError`")]
-    pub type Miss = ScriptError;
+    /// Chooses which pieces of a list to leave out, one after the other.
+    #[doc(hidden)]
+    pub mod pieces {
+        pub use otterkeeper_sim::scenario::pieces::Pieces;
+    }
+
+    /// Writes the settings of a run and its interventions as lines of a script.
+    pub mod write {
+        pub use otterkeeper_sim::scenario::write::{
+            action_line, intervention, settings, settings_line,
+        };
+    }
+}
+
+/// A cluster as the page shows it, whatever the cluster is.
+#[cfg(feature = "sim")]
+pub mod cluster_view {
+    pub use otterkeeper_sim::cluster_view::{
+        ClusterView, Items, MemberView, RecipeView, ServiceView, SessionView, leader,
+    };
 }

@@ -4,6 +4,8 @@
 //! re-exports from `otterkeeper-server` and `otterkeeper-client`. Programs that talk to a cluster need only the latter.
 
 pub mod cli;
-mod earlier;
+mod compat;
 
-pub use self::earlier::*;
+pub use self::compat::{
+    client, config, disk, driver, files, http, identity, peer, snapshots, wal, ws, zk,
+};

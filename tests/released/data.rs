@@ -9,7 +9,7 @@ use otterkeeper::files::Dir;
 use otterkeeper::identity::DataDir;
 use otterkeeper::snapshots::Snapshots;
 use otterkeeper::wal::{SEGMENT_BYTES, Wal};
-use otterkeeper_core::config::Config;
+use otterkeeper_core::config::NodeConfig;
 use otterkeeper_core::id::{Index, NodeId, SessionId};
 use otterkeeper_core::node::{Boot, Node, digest_id};
 use otterkeeper_core::request::{Identity, Reply, Request};
@@ -221,11 +221,11 @@ fn read_by_the_library(fixture: &Fixture) {
             snapshot: Some(image),
             log: found.log,
         };
-        let mut config = Config::new(NodeId(member), fixture.members.map(NodeId).into());
+        let mut config = NodeConfig::new(NodeId(member), fixture.members.map(NodeId).into());
         config.replica = identity.replica.number();
         let now = Time(1_800_000_000_000_000);
-        let mut node = Node::boot(config, boot, [1; 32], now).expect("it is in order");
-        node.step(now, [], &mut Vec::new());
+        let mut node = Node::new(config, boot, [1; 32], now).expect("it is in order");
+        node.handle(now, [], &mut Vec::new());
         assert!(!node.view().is_halted());
 
         let ids = [("digest", digest_id(ANN)), ("ip", "127.0.0.1".into())];

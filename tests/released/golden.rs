@@ -19,10 +19,10 @@ use otterkeeper_core::base::id::{Index, NodeId, SessionId};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::request::{Acl, Op, Reply, Response};
-use otterkeeper_core::service::command::{Command, Origin, WriteRequest};
+use otterkeeper_core::service::command::{LogCommand, Origin, WriteRequest};
 use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire::client::{self, ServerFrame};
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_core::wire::{self, Rebuild, WireError};
 use otterkeeper_tests::counting::peak_bytes;
 
@@ -67,7 +67,7 @@ fn golden_bytes_are_kept() {
     for kind in kinds() {
         for (number, bytes) in kind.samples.iter().enumerate() {
             let name = kind.name;
-            writeln!(text, "{name} {number} {}", hex(bytes)).expect("a string takes it");
+            writeln!(text, "{name} {number} {}", hex::encode(bytes)).expect("a string takes it");
         }
     }
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/golden/v1.txt");
@@ -161,7 +161,7 @@ fn try_bytes(kind: &Kind, bytes: &[u8]) -> Result<Bytes, WireError> {
         peak <= 4_096 + 256 * bytes.len(),
         "{}: {peak} bytes for {}",
         kind.name,
-        hex(bytes)
+        hex::encode(bytes)
     );
     if let Ok(once) = &result {
         assert_eq!(
@@ -169,17 +169,10 @@ fn try_bytes(kind: &Kind, bytes: &[u8]) -> Result<Bytes, WireError> {
             Ok(once),
             "{}: {}",
             kind.name,
-            hex(bytes)
+            hex::encode(bytes)
         );
     }
     result
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("a string takes it");
-        text
-    })
 }
 
 fn kinds() -> Vec<Kind> {
@@ -187,14 +180,14 @@ fn kinds() -> Vec<Kind> {
         Kind::new(
             "message",
             messages(),
-            wire::encode_message,
-            wire::decode_message,
+            wire::encode_peer_message,
+            wire::decode_peer_message,
         ),
         Kind::new(
             "command",
             commands(),
-            wire::encode_command,
-            wire::decode_command,
+            wire::encode_log_command,
+            wire::decode_log_command,
         ),
         Kind::new(
             "entry",
@@ -260,7 +253,7 @@ fn part() -> Kind {
     };
     let write = |number, op| {
         let (session, epoch) = (SessionId(2), Index(2));
-        Command::Write {
+        LogCommand::Write {
             session,
             epoch,
             number,
@@ -272,13 +265,13 @@ fn part() -> Kind {
         panic!("there are more")
     };
     let log = [
-        Command::Init {
+        LogCommand::Init {
             members: configuration(),
             secret: [7; 32],
             features: 1,
             max_depth: 1_024,
         },
-        Command::Open {
+        LogCommand::Open {
             origin,
             timeout_ms: 30_000,
             replaces: None,
@@ -308,7 +301,7 @@ fn part() -> Kind {
                 version: 0,
             },
         ),
-        Command::Write {
+        LogCommand::Write {
             session: SessionId(2),
             epoch: Index(2),
             number: 5,
@@ -318,7 +311,7 @@ fn part() -> Kind {
     ];
     for (index, command) in (1..).zip(&log) {
         let stamp = Time(1_700_000_000_000_000 + index * 1_000_000);
-        machine.apply(Index(index), stamp, command, &mut Vec::new());
+        machine.execute(Index(index), stamp, command, &mut Vec::new());
     }
     let used = machine.part(&[], u64::MAX).0;
     let again = |bytes: &[u8]| {
@@ -343,8 +336,8 @@ fn golden_entries_and_messages_know_their_length() {
     }
     for message in messages() {
         // The bytes before it are the version and the variant of a Raft message.
-        if let Message::Raft(raft) = &message {
-            let bytes = wire::encode_message(&message).len() as u64;
+        if let PeerMessage::Raft(raft) = &message {
+            let bytes = wire::encode_peer_message(&message).len() as u64;
             assert_eq!(bytes, 2 + raft.encoded_bytes(), "{raft:?}");
         }
     }

@@ -6,13 +6,15 @@ use std::path::Path;
 use otterkeeper_core::base::id::{ConnId, NodeId};
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::cluster_view::leader;
-use otterkeeper_core::config::Bug;
+use otterkeeper_core::config::Flaw;
 use otterkeeper_core::flight::recording::Recording;
-use otterkeeper_core::node::Input;
-use otterkeeper_core::scenario::{Lesson, Order, Progress, Record, holds, play, play_line, set_up};
-use otterkeeper_core::sim::{Event, Invariant, Sim, SimEventKind};
-use otterkeeper_core::trace::{Step, Trace, replay};
-use otterkeeper_core::wire::trace::{decode_trace, encode_trace};
+use otterkeeper_core::node::NodeInput;
+use otterkeeper_core::scenario::{
+    Lesson, Order, Progress, RunRecord, holds, parse_settings, play, play_line,
+};
+use otterkeeper_core::sim::{EventDetail, Property, Sim, SimEvent};
+use otterkeeper_core::trace::{TraceStep, replay_calls};
+use otterkeeper_core::wire::trace::{decode_calls, encode_calls};
 use otterkeeper_tests::process::temp_folder;
 
 use super::{path, text, unpack};
@@ -41,27 +43,26 @@ fn traces_are_played_again() {
     for (name, calls, planted) in [
         ("0.1.0/node", 18, None),
         ("0.1.0/cluster", 806, None),
-        ("0.1.0/planted", 839, Some(Bug::NoPreVote)),
+        ("0.1.0/planted", 839, Some(Flaw::NoPreVote)),
         ("0.1.1/cluster", 320, None),
         ("0.1.2/cluster", 313, None),
     ] {
         let bytes = fs::read(path(&format!("{name}.trace"))).expect("it was kept");
-        let trace = decode_trace(&bytes).expect("it is a trace");
+        let trace = decode_calls(&bytes).expect("it is a trace");
         assert!(
-            encode_trace(&trace) == bytes,
+            encode_calls(&trace) == bytes,
             "{name}: its release wrote other bytes"
         );
-        let is_planted =
-            |step: &Step| matches!(step, Step::Boot { planted: found, .. } if *found == planted);
+        let is_planted = |step: &TraceStep| matches!(step, TraceStep::Boot { config, .. } if config.planted == planted);
         assert!(trace.steps.iter().any(is_planted), "{name}");
         if is_same_core(name) {
-            replay(&trace, None).expect("it goes as it went");
+            replay_calls(&trace, None).expect("it goes as it went");
         }
         // With another core it may go another way, but it goes.
         let without_digest = |step| match step {
-            Step::Call {
+            TraceStep::Call {
                 node, now, inputs, ..
-            } => Step::Call {
+            } => TraceStep::Call {
                 node,
                 now,
                 inputs,
@@ -70,7 +71,7 @@ fn traces_are_played_again() {
             boot => boot,
         };
         let steps = trace.steps.into_iter().map(without_digest).collect();
-        let replayed = replay(&Trace { steps }, None).expect("it can be played");
+        let replayed = replay_calls(&steps, None).expect("it can be played");
         assert_eq!(replayed.calls, calls, "{name}");
     }
 }
@@ -79,8 +80,13 @@ fn traces_are_played_again() {
 fn a_version_2_trace_keeps_its_settings_and_inputs() {
     let bytes = fs::read(path("0.1.1/cluster.trace")).expect("it was kept");
     assert_eq!(bytes[0], 2);
-    let steps = decode_trace(&bytes).expect("it is a trace").steps;
-    let [Step::Boot { config, .. }, .., Step::Call { inputs, .. }] = &steps[..] else {
+    let steps = decode_calls(&bytes).expect("it is a trace").steps;
+    let [
+        TraceStep::Boot { config, .. },
+        ..,
+        TraceStep::Call { inputs, .. },
+    ] = &steps[..]
+    else {
         panic!("it begins with a boot and ends with a call");
     };
     assert!(config.gives_way && config.spares_messages);
@@ -96,17 +102,17 @@ fn a_version_2_trace_keeps_its_settings_and_inputs() {
     ];
     assert_eq!(counts, [2, 1_000, 30, 40]);
     let expected = [
-        Input::ReadyReply {
+        NodeInput::ReadyReply {
             conn: ConnId(1),
             tag: 5,
             reply: "reply".into(),
             close: None,
         },
-        Input::Identified {
+        NodeInput::Identified {
             question: 6,
             replica: None,
         },
-        Input::Room { is_left: false },
+        NodeInput::Room { is_left: false },
     ];
     assert_eq!(*inputs, expected);
 }
@@ -126,12 +132,12 @@ fn incident(archive: &str) -> (Vec<u64>, usize) {
     assert_eq!(recording.recorders.len(), 2);
     let (mut events, mut leaders) = (Vec::new(), Vec::new());
     recording.rewind();
-    while recording.step(&mut events) {
+    while recording.advance(&mut events) {
         leaders.extend(leader(&recording).map(|id| id.0));
     }
     leaders.dedup();
     let died = events.iter().filter_map(|event| match event.what {
-        SimEventKind::Died { node, .. } => Some(node),
+        EventDetail::Died { node, .. } => Some(node),
         _ => None,
     });
     assert_eq!(died.collect::<Vec<_>>(), [NodeId(1)]);
@@ -145,7 +151,7 @@ fn incident(archive: &str) -> (Vec<u64>, usize) {
 #[test]
 fn a_record_is_played_again() {
     let text = text("0.1.0/record.txt");
-    let record = Record::parse(&text).expect("it is a record");
+    let record = RunRecord::parse(&text).expect("it is a record");
     assert_eq!(record.deeds.len(), 95);
     let (moments, digest) = text.split_once("digest").expect("it ends with one");
     let sim = play(moments).expect("it can be played");
@@ -158,7 +164,7 @@ fn a_record_is_played_again() {
 fn scripts_are_understood() {
     let sim = play(&text("0.1.0/scenario.txt"))
         .expect("each line is carried out, and each condition comes");
-    assert!(sim.violations().is_empty());
+    assert!(sim.counterexamples().is_empty());
 }
 
 /// Every name that a script can say: of a bug to plant, and of an invariant that may break.
@@ -170,10 +176,10 @@ fn names_are_understood() {
         rows.filter(|row| row[0] == word).collect()
     };
     let planted = names("planted");
-    let mut bugs: Vec<Bug> = planted
+    let mut bugs: Vec<Flaw> = planted
         .iter()
         .map(|row| {
-            set_up(&["nodes", "3", "planted", row[1]])
+            parse_settings(&["nodes", "3", "planted", row[1]])
                 .expect("it is a bug")
                 .0
         })
@@ -185,31 +191,31 @@ fn names_are_understood() {
     let broken = names("broken");
     assert_eq!(broken.len(), 25);
     for row in &broken {
-        let invariant = Invariant::named(row[1]);
+        let invariant = Property::named(row[1]);
         assert!(invariant.is_some(), "{row:?}");
-        assert_eq!(invariant, Invariant::named(row[2]), "{row:?}");
+        assert_eq!(invariant, Property::named(row[2]), "{row:?}");
     }
     // Members that do everything wrong break most of them; a script says so with the name of then.
     let mut seen = Vec::new();
     for bug in [
-        Bug::AckBeforeSync,
-        Bug::ConfigurationAtCommit,
-        Bug::FrozenDiskLeads,
-        Bug::PersistentWatchesLost,
-        Bug::ListsShownToAll,
-        Bug::PageSkips,
-        Bug::PreVotesCount,
-        Bug::RepeatsRunAgain,
+        Flaw::AckBeforeSync,
+        Flaw::ConfigurationAtCommit,
+        Flaw::FrozenDiskLeads,
+        Flaw::PersistentWatchesLost,
+        Flaw::ListsShownToAll,
+        Flaw::PageSkips,
+        Flaw::PreVotesCount,
+        Flaw::RepeatsRunAgain,
     ] {
         for seed in 1..=4 {
             let sim = troubled(bug, seed);
-            for violation in sim.violations() {
+            for violation in sim.counterexamples() {
                 let row = broken
                     .iter()
-                    .find(|row| Invariant::named(row[2]) == Some(violation.invariant))
+                    .find(|row| Property::named(row[2]) == Some(violation.property))
                     .expect("it has its name of then");
                 assert_eq!(holds(&sim, &["broken", row[1]]), Ok(true), "{row:?}");
-                seen.push(violation.invariant);
+                seen.push(violation.property);
             }
         }
     }
@@ -219,15 +225,15 @@ fn names_are_understood() {
 }
 
 /// A cluster with a bug, to which much happens.
-fn troubled(bug: Bug, seed: u64) -> Sim {
+fn troubled(bug: Flaw, seed: u64) -> Sim {
     let text = text("0.1.0/trouble.txt");
     let mut lines = text
         .lines()
         .map(|line| line.split_whitespace().collect::<Vec<_>>());
     let (mut config, _) =
-        set_up(&lines.next().expect("it begins with `nodes`")).expect("it is a cluster");
+        parse_settings(&lines.next().expect("it begins with `nodes`")).expect("it is a cluster");
     config.planted = Some(bug);
-    let mut sim = Sim::new(config, seed);
+    let mut sim = Sim::launch(config, seed);
     for line in lines {
         // What cannot be done in this run is left out.
         let _ = play_line(&mut sim, &line);
@@ -244,8 +250,8 @@ fn lessons_are_understood() {
         let scene = &lesson.scenes[step.scene];
         if lesson.opens_scene(place) {
             let words: Vec<&str> = scene.nodes.split_whitespace().collect();
-            let (config, seed) = set_up(&words).expect("it is a cluster");
-            let begun = sim.insert(Sim::new(config, seed));
+            let (config, seed) = parse_settings(&words).expect("it is a cluster");
+            let begun = sim.insert(Sim::launch(config, seed));
             scene
                 .begin
                 .iter()
@@ -258,14 +264,14 @@ fn lessons_are_understood() {
             .for_each(|order| carry_out(sim, order, &mut events));
         let checks = step.checks.iter().map(String::as_str);
         let mut progress = Progress::new(checks.clone()).expect("these are conditions");
-        events.iter().for_each(|event| progress.observe(event));
+        events.iter().for_each(|event| progress.count(event));
         for (check, holds) in checks.zip(progress.each(sim)) {
             assert!(holds, "{}: {check}", step.name);
         }
     }
 }
 
-fn carry_out(sim: &mut Sim, order: &Order, events: &mut Vec<Event>) {
+fn carry_out(sim: &mut Sim, order: &Order, events: &mut Vec<SimEvent>) {
     let line = match order {
         Order::Run(span) => format!("run {}us", span.0),
         Order::Until(condition) => match condition.strip_prefix("seen ") {
@@ -274,8 +280,8 @@ fn carry_out(sim: &mut Sim, order: &Order, events: &mut Vec<Event>) {
                 let mut progress = Progress::new([condition.as_str()]).expect("it is a condition");
                 while !progress.is_done(sim) {
                     assert!(sim.step_event(), "{condition}");
-                    let new = sim.take_log();
-                    new.iter().for_each(|event| progress.observe(event));
+                    let new = sim.take_events();
+                    new.iter().for_each(|event| progress.count(event));
                     events.extend(new);
                 }
                 return;
@@ -285,5 +291,5 @@ fn carry_out(sim: &mut Sim, order: &Order, events: &mut Vec<Event>) {
     };
     let words: Vec<&str> = line.split_whitespace().collect();
     play_line(sim, &words).unwrap_or_else(|miss| panic!("{line}: {}", miss.text()));
-    events.extend(sim.take_log());
+    events.extend(sim.take_events());
 }

@@ -10,24 +10,24 @@ use std::{env, fs};
 
 use otterkeeper_core::base::id::{Index, LogId, NodeId, SessionId, Term};
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::config::Config;
-use otterkeeper_core::node::{Boot, Node, Output};
+use otterkeeper_core::config::NodeConfig;
+use otterkeeper_core::node::{Boot, Node, NodeOutput};
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::halt::Halt;
 use otterkeeper_core::raft::message::{Entry, Payload, Vote};
 use otterkeeper_core::request::{Acl, CreateMode, Op};
-use otterkeeper_core::service::command::{Command, IdleSession, Origin, WriteRequest};
+use otterkeeper_core::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
 use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire;
 
 const STAMP: u64 = 1_700_000_000_000_000;
 
 /// Every kind of command, and every kind of change of a znode.
-fn history() -> Vec<Command> {
+fn history() -> Vec<LogCommand> {
     let mut number = 0;
     let mut write = |request| {
         number += 1;
-        Command::Write {
+        LogCommand::Write {
             session: SessionId(2),
             epoch: Index(2),
             number,
@@ -56,14 +56,14 @@ fn history() -> Vec<Command> {
         incarnation: 77,
         ticket,
     };
-    let open = |node, ticket| Command::Open {
+    let open = |node, ticket| LogCommand::Open {
         replaces: None,
         origin: origin(node, ticket),
         timeout_ms: 10_000,
     };
     let members = Configuration::of_voters((1..=3).map(NodeId));
     vec![
-        Command::Init {
+        LogCommand::Init {
             members,
             secret: [7; 32],
             features: 1,
@@ -90,14 +90,14 @@ fn history() -> Vec<Command> {
         write(WriteRequest::Op(delete("/a"))),
         open(1, 1),
         open(2, 1),
-        Command::Attach {
+        LogCommand::Attach {
             origin: origin(2, 2),
             session: SessionId(2),
             password: [0; 16],
             timeout_ms: 5_000,
         },
-        Command::Abandon { change: Index(1) },
-        Command::Expire {
+        LogCommand::Abandon { change: Index(1) },
+        LogCommand::Expire {
             sessions: [(12, 12), (2, 3)]
                 .map(|(session, epoch)| IdleSession {
                     session: SessionId(session),
@@ -115,8 +115,8 @@ fn history() -> Vec<Command> {
 fn told(commands: impl Iterator<Item = Vec<u8>>) -> String {
     let (mut machine, mut text, mut changes) = (Machine::new(), String::new(), Vec::new());
     for (index, bytes) in (1..).zip(commands) {
-        let command = wire::decode_command(&bytes).expect("an entry of version 1 can be read");
-        machine.apply(Index(index), Time(STAMP + index), &command, &mut changes);
+        let command = wire::decode_log_command(&bytes).expect("an entry of version 1 can be read");
+        machine.execute(Index(index), Time(STAMP + index), &command, &mut changes);
         let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
         writeln!(text, "{hex} {:016x}", machine.digest()).expect("it has room");
     }
@@ -128,7 +128,7 @@ fn old_entries_give_the_state_that_they_gave() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/golden/log-v1.txt");
     if env::var("GOLDEN").is_ok_and(|what| what == "rewrite") {
         let commands = history().into_iter();
-        let text = told(commands.map(|command| wire::encode_command(&command).to_vec()));
+        let text = told(commands.map(|command| wire::encode_log_command(&command).to_vec()));
         fs::write(&path, text).expect("it can be written");
     }
     let text = fs::read_to_string(&path).expect("it can be read");
@@ -161,11 +161,11 @@ fn a_node_stops_at_an_entry_that_it_does_not_know() {
         log: vec![entry],
         ..Boot::default()
     };
-    let config = Config::new(NodeId(1), vec![NodeId(1)]);
-    let mut node = Node::boot(config, boot, [5; 32], Time(STAMP)).expect("in order");
+    let config = NodeConfig::new(NodeId(1), vec![NodeId(1)]);
+    let mut node = Node::new(config, boot, [5; 32], Time(STAMP)).expect("in order");
     let mut out = Vec::new();
-    node.step(Time(STAMP), [], &mut out);
-    let is_it = |output: &Output| matches!(output, Output::Halt(Halt::Unreadable { .. }));
+    node.handle(Time(STAMP), [], &mut out);
+    let is_it = |output: &NodeOutput| matches!(output, NodeOutput::Halt(Halt::Unreadable { .. }));
     assert!(out.iter().any(is_it), "{out:?}");
     assert_eq!(node.view().applied(), Index(1));
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use otterkeeper_core::sim::Guarantee;
+use otterkeeper_core::sim::Property;
 use otterkeeper_tests::workspace::{Workspace, root};
 
 use self::markdown::Page;
@@ -101,7 +101,10 @@ fn the_readme_lists_every_page() {
 #[test]
 fn every_invariant_has_its_promise() {
     let rows = first_cells("docs/invariants.md");
-    let names = Guarantee::all().map(|invariant| format!("`{}`", invariant.name()));
+    let names = Property::ALL
+        .iter()
+        .copied()
+        .map(|invariant| format!("`{}`", invariant.name()));
     assert_eq!(
         rows,
         names.collect(),

@@ -11,7 +11,7 @@ use otterkeeper_core::cluster_view::{ClusterView, leader};
 use otterkeeper_core::flight::recording::Recording;
 use otterkeeper_core::node::Note;
 use otterkeeper_core::raft::note::{Note as RaftNote, Role, RoleReason};
-use otterkeeper_core::sim::{Event, SimEventKind};
+use otterkeeper_core::sim::{EventDetail, SimEvent};
 use otterkeeper_tests::process::{Cluster, Process, binary, otterkeeper, temp_folder, wait_until};
 
 /// Records of usual messages that a test reads.
@@ -49,17 +49,17 @@ fn has(bytes: &[u8], text: &str) -> bool {
 }
 
 /// All events of a recording.
-fn events(recording: &mut Recording) -> Vec<Event> {
+fn events(recording: &mut Recording) -> Vec<SimEvent> {
     let mut events = Vec::new();
     recording.rewind();
-    while recording.step(&mut events) {}
+    while recording.advance(&mut events) {}
     events
 }
 
 /// The leaders that an event names, with their terms.
-fn elected(event: &Event) -> Option<(NodeId, Term)> {
+fn elected(event: &SimEvent) -> Option<(NodeId, Term)> {
     match event.what {
-        SimEventKind::Note {
+        EventDetail::Note {
             node,
             note:
                 Note::Raft(RaftNote::Role {
@@ -101,7 +101,7 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
     let mut recording = Recording::read(&bytes, MOST).expect("it was just written");
     let events = events(&mut recording);
     let died =
-        |event: &&Event| matches!(event.what, SimEventKind::Died { node, .. } if node == id(old));
+        |event: &&SimEvent| matches!(event.what, EventDetail::Died { node, .. } if node == id(old));
     let died = events.iter().find(died).expect("nobody hears it any more");
     let (elected, term) = events
         .iter()
@@ -111,10 +111,10 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
     assert_eq!(elected, id(new));
     // A death is dated by the last message that any member took. A busy follower may take that after the other one has
     // seen its link close, so the election can begin first.
-    let asks = |event: &&Event| {
+    let asks = |event: &&SimEvent| {
         matches!(
             &event.what,
-            SimEventKind::Note {
+            EventDetail::Note {
                 node,
                 note: Note::Raft(RaftNote::Role {
                     role: Role::PreCandidate,
@@ -189,13 +189,13 @@ fn a_saved_incident_shows_the_same_forth_and_back() {
     let bytes = include_bytes!("../browser/incident.flight");
     let mut recording = Recording::read(bytes, MOST).expect("its format has not changed");
     let all = events(&mut recording);
-    let terms = |all: &[Event]| all.iter().filter_map(elected).collect::<Vec<_>>();
+    let terms = |all: &[SimEvent]| all.iter().filter_map(elected).collect::<Vec<_>>();
     let elections = terms(&all);
     let [.., (new, term)] = elections[..] else {
         panic!("nobody was elected");
     };
     assert_eq!(leader(&recording), Some(new));
-    let died = |event: &&Event| matches!(event.what, SimEventKind::Died { .. });
+    let died = |event: &&SimEvent| matches!(event.what, EventDetail::Died { .. });
     let died = all.iter().find(died).expect("its leader was killed");
     recording.go_to_event(died.number - 1);
     let old = leader(&recording).expect("it was heard");
@@ -203,7 +203,7 @@ fn a_saved_incident_shows_the_same_forth_and_back() {
 
     // Every message arrives after it was sent, and each moment is the same however it is reached.
     for event in &all {
-        if let SimEventKind::Delivered { sent, .. } = event.what {
+        if let EventDetail::Delivered { sent, .. } = event.what {
             assert!(sent <= event.time);
         }
     }

@@ -59,7 +59,7 @@ impl Wire {
         self.0.read_exact(&mut length).unwrap();
         let mut bytes = vec![0; u32::from_be_bytes(length) as usize];
         self.0.read_exact(&mut bytes).unwrap();
-        hex(&bytes)
+        hex::encode(&bytes)
     }
 
     /// The next frame with its zxid masked, because the zxid depends on earlier requests.
@@ -81,10 +81,6 @@ impl Wire {
         let in_time = end.map_or_else(|error| error.kind() != io::ErrorKind::WouldBlock, |_| true);
         rest.is_empty() && in_time
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 fn check(got: &str, expected: &str) {

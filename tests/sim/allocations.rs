@@ -4,8 +4,8 @@
 use bytes::Bytes;
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, SessionId};
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::config::Config;
-use otterkeeper_core::node::{Boot, Input, Node, Output};
+use otterkeeper_core::config::NodeConfig;
+use otterkeeper_core::node::{Boot, Node, NodeInput, NodeOutput};
 use otterkeeper_core::raft::message::Vote;
 use otterkeeper_core::request::{Acl, Connect, CreateMode, Op, Request, Response};
 use otterkeeper_core::wire;
@@ -20,7 +20,7 @@ const ZNODES: usize = 100;
 struct Cluster {
     members: Vec<Node>,
     now: Time,
-    inputs: Vec<Vec<Input>>,
+    inputs: Vec<Vec<NodeInput>>,
     replies: usize,
 }
 
@@ -35,8 +35,8 @@ impl Cluster {
                 snapshot: None,
                 log: vec![],
             };
-            let config = Config::new(id, ids.to_vec());
-            Node::boot(config, boot, [id.0 as u8; 32], now).expect("an empty disk")
+            let config = NodeConfig::new(id, ids.to_vec());
+            Node::new(config, boot, [id.0 as u8; 32], now).expect("an empty disk")
         };
         let mut cluster = Self {
             members: ids.into_iter().map(boot).collect(),
@@ -59,17 +59,18 @@ impl Cluster {
         for (at, from) in [1, 2, 3].map(NodeId).into_iter().enumerate() {
             let mut outputs = Vec::new();
             let inputs = core::mem::take(&mut self.inputs[at]);
-            self.members[at].step(self.now, inputs, &mut outputs);
+            self.members[at].handle(self.now, inputs, &mut outputs);
             for output in outputs {
                 match output {
-                    Output::Write { id, .. } => self.inputs[at].push(Input::Written(id)),
-                    Output::Send { to, message } => {
-                        let bytes = wire::encode_message(&message);
-                        let message = wire::decode_message(&bytes).expect("it was just encoded");
+                    NodeOutput::Write { id, .. } => self.inputs[at].push(NodeInput::Written(id)),
+                    NodeOutput::Send { to, message } => {
+                        let bytes = wire::encode_peer_message(&message);
+                        let message =
+                            wire::decode_peer_message(&bytes).expect("it was just encoded");
                         let to = &mut self.inputs[to.0 as usize - 1];
-                        to.push(Input::Peer { from, message });
+                        to.push(NodeInput::Peer { from, message });
                     }
-                    Output::Reply { reply, .. } => {
+                    NodeOutput::Reply { reply, .. } => {
                         assert!(reply.result.is_ok_and(|reply| reply != Response::Expired));
                         self.replies += 1;
                     }
@@ -82,11 +83,7 @@ impl Cluster {
     /// Sends these requests of a client to a member.
     fn send(&mut self, member: usize, client: u64, requests: impl IntoIterator<Item = Request>) {
         let conn = ConnId(client);
-        let input = |request| Input::Client {
-            conn,
-            tag: 0,
-            request,
-        };
+        let input = |request| NodeInput::client(conn, 0, request);
         self.inputs[member].extend(requests.into_iter().map(input));
     }
 
@@ -106,7 +103,7 @@ fn path(znode: usize) -> String {
 fn a_write_costs_each_member_few_allocations() {
     let mut cluster = Cluster::start();
     for (member, client) in (0..3).flat_map(|member| (0..CLIENTS).map(move |id| (member, id))) {
-        cluster.inputs[member].push(Input::ClientOpened {
+        cluster.inputs[member].push(NodeInput::ClientOpened {
             conn: ConnId(client),
             address: "127.0.0.1:5000".into(),
         });

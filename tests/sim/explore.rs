@@ -16,7 +16,7 @@ mod search;
 use std::env;
 use std::time::Instant;
 
-use otterkeeper_core::config::Bug;
+use otterkeeper_core::config::Flaw;
 
 use self::search::{Bound, Search};
 
@@ -28,7 +28,7 @@ fn states() -> usize {
 }
 
 /// Explores one model, prints a summary, and returns the violation if there is one.
-fn explore(name: &str, bug: Option<Bug>, bound: Bound, states: usize) -> Option<String> {
+fn explore(name: &str, bug: Option<Flaw>, bound: Bound, states: usize) -> Option<String> {
     let begun = Instant::now();
     let mut search = Search::new(bug, bound);
     let found = search.run(states);
@@ -132,9 +132,9 @@ fn planted_bugs_are_found() {
         ..LIFE
     };
     for (bug, bound) in [
-        (Bug::NoLogCheck, no_crash),
-        (Bug::LeaderCountsBeforeSync, crash),
-        (Bug::ForgetVote, duel),
+        (Flaw::NoLogCheck, no_crash),
+        (Flaw::LeaderCountsBeforeSync, crash),
+        (Flaw::ForgetVote, duel),
     ] {
         let found = explore(&format!("{bug:?}"), Some(bug), bound, 2_000_000);
         assert!(found.is_some(), "{bug:?} survived");

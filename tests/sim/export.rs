@@ -11,25 +11,25 @@ use std::{env, fs};
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::request::{Acl, CreateMode, Op, Request};
-use otterkeeper_core::scenario::export::{Export, Kind, rust_test};
-use otterkeeper_core::scenario::{Record, play};
-use otterkeeper_core::sim::{ClientId, Intervention, Sim, SimConfig, Workload};
+use otterkeeper_core::scenario::export::{Export, Kind, as_rust_test};
+use otterkeeper_core::scenario::{RunRecord, play};
+use otterkeeper_core::sim::{ClientId, Sim, SimAction, SimSettings, Workload};
 use serde_json::Value;
 
 /// A leader is killed while clients write, a link is cut, a message is repeated, and the cluster heals.
 fn run() -> Sim {
-    let mut config = SimConfig::new(5);
+    let mut config = SimSettings::new(5);
     config.workload = Some(Workload {
         ops_per_second: 0,
         ..Workload::default()
     });
-    let mut sim = Sim::new(config, 42);
+    let mut sim = Sim::launch(config, 42);
     let pass = |sim: &mut Sim, ms: u64| {
         sim.run_until(sim.now() + Span::from_ms(ms), u64::MAX);
     };
     pass(&mut sim, 700);
     let (one, leader) = (ClientId(1), sim.leader().expect("there is one"));
-    sim.apply(&Intervention::OpenClient {
+    sim.intervene(&SimAction::OpenClient {
         client: one,
         node: NodeId(2),
     });
@@ -41,35 +41,35 @@ fn run() -> Sim {
             mode: CreateMode::Persistent,
             stat: false,
         };
-        sim.apply(&Intervention::Client {
+        sim.intervene(&SimAction::Client {
             client: one,
             request: Request::Write(op),
         });
     }
-    sim.apply(&Intervention::Workload { ops_per_second: 40 });
+    sim.intervene(&SimAction::Workload { ops_per_second: 40 });
     pass(&mut sim, 200);
-    let flight = sim.flights().next().expect("something is under way").id;
-    sim.apply(&Intervention::DuplicateFlight(flight));
-    sim.apply(&Intervention::Loss {
+    let flight = sim.packets().next().expect("something is under way").id;
+    sim.intervene(&SimAction::DuplicateFlight(flight));
+    sim.intervene(&SimAction::Loss {
         link: None,
         per_mille: 100,
     });
     pass(&mut sim, 100);
-    sim.apply(&Intervention::Kill(leader));
-    sim.apply(&Intervention::Cut {
+    sim.intervene(&SimAction::Kill(leader));
+    sim.intervene(&SimAction::Cut {
         from: NodeId(1),
         to: NodeId(3),
     });
     pass(&mut sim, 900);
-    sim.apply(&Intervention::Restart(leader));
-    sim.apply(&Intervention::HealAll);
+    sim.intervene(&SimAction::Restart(leader));
+    sim.intervene(&SimAction::HealAll);
     pass(&mut sim, 500);
     sim
 }
 
-fn written(kind: Kind, record: Record) -> String {
+fn written(kind: Kind, record: RunRecord) -> String {
     let digest = record.digest;
-    let mut export = Export::new(kind, record);
+    let mut export = Export::of(kind, record);
     while !export.advance(100) {}
     assert_eq!(Some(export.sim().digest()), digest);
     export.finish()
@@ -77,9 +77,9 @@ fn written(kind: Kind, record: Record) -> String {
 
 #[test]
 fn a_record_is_read_as_it_was_written_and_comes_to_its_digest() {
-    let record = Record::of(&run());
+    let record = RunRecord::of(&run());
     let script = record.script();
-    assert_eq!(Record::parse(&script).as_ref(), Ok(&record));
+    assert_eq!(RunRecord::parse(&script).as_ref(), Ok(&record));
     assert_eq!(play(&script).map(|sim| sim.digest()).ok(), record.digest);
     let wrong = script.replace("kill", "isolate");
     let complaint = play(&wrong).err().expect("it goes another way");
@@ -93,7 +93,7 @@ fn a_record_is_read_as_it_was_written_and_comes_to_its_digest() {
         "nodes 3 clients 4000000000",
         "nodes 3\ndigest 1\nkill 1",
     ] {
-        assert!(Record::parse(bad).is_err(), "{bad}");
+        assert!(RunRecord::parse(bad).is_err(), "{bad}");
     }
 }
 
@@ -106,9 +106,9 @@ fn every_story_can_be_written_as_a_record() {
         // Checks that only stories have are not part of the language.
         let Ok(sim) = play(&text) else { continue };
         played += 1;
-        let record = Record::of(&sim);
+        let record = RunRecord::of(&sim);
         let script = record.script();
-        if Record::parse(&script).as_ref() != Ok(&record) {
+        if RunRecord::parse(&script).as_ref() != Ok(&record) {
             wrong.push(format!("{path:?} is read as something else:\n{script}"));
         } else if let Err(complaint) = play(&script) {
             wrong.push(format!("{path:?}: {complaint}"));
@@ -121,7 +121,7 @@ fn every_story_can_be_written_as_a_record() {
 #[test]
 fn the_exported_test_is_the_one_that_runs_in_this_suite() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("sim/export/exported.rs");
-    let text = rust_test(&Record::of(&run()));
+    let text = as_rust_test(&RunRecord::of(&run()));
     if env::var_os("OTTERKEEPER_REWRITE").is_some() {
         fs::write(&path, &text).expect("it can be written");
     }
@@ -134,7 +134,7 @@ fn the_exported_test_is_the_one_that_runs_in_this_suite() {
 
 #[test]
 fn a_timeline_has_a_start_for_every_arrival() {
-    let text = written(Kind::Perfetto, Record::of(&run()));
+    let text = written(Kind::Perfetto, RunRecord::of(&run()));
     let trace: Value = serde_json::from_str(&text).expect("it is JSON");
     let events = trace["traceEvents"].as_array().expect("it has events");
     let mut left = BTreeMap::new();
@@ -184,8 +184,8 @@ fn logged(text: &str) -> Vec<Logged> {
 
 #[test]
 fn a_picture_has_an_arrow_for_every_message() {
-    let log = written(Kind::ShiViz, Record::of(&run()));
-    let text = written(Kind::Lanes, Record::of(&run()));
+    let log = written(Kind::ShiViz, RunRecord::of(&run()));
+    let text = written(Kind::Lanes, RunRecord::of(&run()));
     let of = |class: &str| {
         let arrows = text
             .lines()
@@ -219,7 +219,7 @@ fn a_picture_has_an_arrow_for_every_message() {
 
 #[test]
 fn vector_clocks_say_what_happened_before() {
-    let log = logged(&written(Kind::ShiViz, Record::of(&run())));
+    let log = logged(&written(Kind::ShiViz, RunRecord::of(&run())));
     let mut last: BTreeMap<&str, &Logged> = BTreeMap::new();
     let mut sent: BTreeMap<&str, &Logged> = BTreeMap::new();
     let (mut arrived, mut copies) = (0, 0);

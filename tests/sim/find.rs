@@ -3,8 +3,8 @@
 
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::scenario::{Goal, Lesson, Record, Search, Shrink, Wanted, play};
-use otterkeeper_core::sim::{Sim, TimedIntervention};
+use otterkeeper_core::scenario::{Goal, Lesson, RunRecord, Search, Shrink, Wanted, play};
+use otterkeeper_core::sim::{Sim, TimedAction};
 
 fn search(wanted: Wanted, nodes: u8) -> Search {
     let mut search = Search::new(wanted, nodes, 1);
@@ -13,8 +13,8 @@ fn search(wanted: Wanted, nodes: u8) -> Search {
 }
 
 /// Shrinks a record for a goal.
-fn lessened(record: &Record, goal: &Goal) -> Shrink {
-    let mut lessen = Shrink::new(record, goal).expect("the goal makes sense");
+fn lessened(record: &RunRecord, goal: &Goal) -> Shrink {
+    let mut lessen = Shrink::of(record, goal).expect("the goal makes sense");
     while !lessen.advance(1_000) {}
     lessen
 }
@@ -28,7 +28,7 @@ fn leaders(sim: &Sim) -> usize {
 fn two_leaders_are_found_with_nothing_that_is_not_needed() {
     for nodes in [3, 5] {
         let search = search(Wanted::TwoLeaders, nodes);
-        let record = search.found().expect("there is such a run");
+        let record = search.result().expect("there is such a run");
         let sim = play(&record.script()).expect("it comes to the same digest");
         assert_eq!(leaders(&sim), 2);
         let (drawn, needed) = search.lengths().expect("it was found");
@@ -37,10 +37,10 @@ fn two_leaders_are_found_with_nothing_that_is_not_needed() {
         let goal = Goal::Conditions(vec!["leaders 2".into()]);
         for place in 0..needed {
             let mut less = record.clone();
-            let deeds: &mut Vec<TimedIntervention> = &mut less.deeds;
+            let deeds: &mut Vec<TimedAction> = &mut less.deeds;
             deeds.remove(place);
             assert!(
-                lessened(&less, &goal).best().is_none(),
+                lessened(&less, &goal).shortest().is_none(),
                 "{place} is not needed"
             );
         }
@@ -50,7 +50,7 @@ fn two_leaders_are_found_with_nothing_that_is_not_needed() {
 #[test]
 fn split_votes_are_found() {
     let search = search(Wanted::SplitVotes, 4);
-    let record = search.found().expect("there is such a run");
+    let record = search.result().expect("there is such a run");
     let sim = play(&record.script()).expect("it comes to the same digest");
     let (tried, _) = search.progress();
     println!(
@@ -69,7 +69,7 @@ fn split_votes_are_found() {
 #[test]
 fn the_longest_outage_is_longer_than_that_of_a_usual_crash() {
     let search = search(Wanted::Outage, 5);
-    let record = search.found().expect("there is such a run");
+    let record = search.result().expect("there is such a run");
     let outage = search.outage().expect("it was measured");
     println!("* longest outage {} ms", outage.as_ms());
     assert_eq!(record.deeds.len(), 1);
@@ -105,11 +105,11 @@ fn damage_that_does_not_matter_is_left_out() {
         until leader 5
         run 1s";
     let sim = play(script).expect("it can be played");
-    assert!(!sim.violations().is_empty());
+    assert!(!sim.counterexamples().is_empty());
     let checks = lesson.steps[0].checks.iter();
     let damage = checks.filter(|check| check.starts_with("broken "));
     let goal = Goal::Conditions(damage.cloned().collect());
-    let mut lessen = Shrink::new(&Record::of(&sim), &goal)
+    let mut lessen = Shrink::of(&RunRecord::of(&sim), &goal)
         .expect("the goal makes sense")
         .with_fewer_members();
     while !lessen.advance(1_000) {}
@@ -122,8 +122,8 @@ fn damage_that_does_not_matter_is_left_out() {
     let (long, short) = lessen.spans();
     println!("* {} ms, {} needed", long.as_ms(), short.as_ms());
     assert!(short.0 < long.0 / 2, "nobody waits without need");
-    let best = lessen.best().expect("it was found");
+    let best = lessen.shortest().expect("it was found");
     assert_eq!(best.config.nodes, 3, "two of five do nothing");
     let sim = play(&best.script()).expect("it comes to the same digest");
-    assert!(!sim.violations().is_empty());
+    assert!(!sim.counterexamples().is_empty());
 }

@@ -4,9 +4,9 @@
 use std::fs;
 use std::path::Path;
 
-use otterkeeper_core::scenario::format::{moment, sentence};
+use otterkeeper_core::scenario::format::{describe, moment};
 use otterkeeper_core::scenario::{self, Lesson, Order, PATIENCE, Progress, Step};
-use otterkeeper_core::sim::{Event, Invariant, Sim, Violation};
+use otterkeeper_core::sim::{Counterexample, Property, Sim, SimEvent};
 
 #[test]
 fn every_step_of_every_lesson_can_be_done_and_is_noticed() {
@@ -50,15 +50,15 @@ fn teach(lesson: &Lesson) -> Result<(), String> {
             sim = scene(lesson, step.scene)?;
         }
         let mut events = Vec::new();
-        let told = |events: &[Event], sim: &Sim| {
-            let start = sim.config().start;
+        let told = |events: &[SimEvent], sim: &Sim| {
+            let start = sim.settings().start;
             let lines = events.iter().filter_map(|event| {
-                let text = sentence(&event.what, true)?;
+                let text = describe(&event.what, true)?;
                 Some(format!("    {} {text}\n", moment(start, event.time)))
             });
             lines.collect::<String>()
         };
-        sim.take_log();
+        sim.take_events();
         if !step.is_reading() && is_done(step, &events, &sim)? {
             return Err(format!("{} is done before anything is", step.name));
         }
@@ -76,12 +76,15 @@ fn teach(lesson: &Lesson) -> Result<(), String> {
             return Err(format!("{}: {open:?} does not hold\n{told}", step.name));
         }
         println!("{} {}: {} events", lesson.name, step.name, events.len());
-        let expected = |broken: &&Violation| {
+        let expected = |broken: &&Counterexample| {
             let mut names = lesson.breaks();
-            names.any(|name| Invariant::named(name) == Some(broken.invariant))
+            names.any(|name| Property::named(name) == Some(broken.property))
         };
-        let broken = sim.violations().iter().filter(|broken| !expected(broken));
-        let broken: Vec<&Violation> = broken.collect();
+        let broken = sim
+            .counterexamples()
+            .iter()
+            .filter(|broken| !expected(broken));
+        let broken: Vec<&Counterexample> = broken.collect();
         if !broken.is_empty() {
             return Err(format!("{}: {broken:?}", step.name));
         }
@@ -93,8 +96,8 @@ fn teach(lesson: &Lesson) -> Result<(), String> {
 fn scene(lesson: &Lesson, scene: usize) -> Result<Sim, String> {
     let scene = &lesson.scenes[scene];
     let words: Vec<&str> = scene.nodes.split_whitespace().collect();
-    let (config, seed) = scenario::set_up(&words)?;
-    let mut sim = Sim::new(config, seed);
+    let (config, seed) = scenario::parse_settings(&words)?;
+    let mut sim = Sim::launch(config, seed);
     for order in &scene.begin {
         carry_out(&mut sim, order, &mut Vec::new())
             .map_err(|wrong| format!("begin {order:?}: {wrong}"))?;
@@ -102,29 +105,29 @@ fn scene(lesson: &Lesson, scene: usize) -> Result<Sim, String> {
     Ok(sim)
 }
 
-fn is_done(step: &Step, events: &[Event], sim: &Sim) -> Result<bool, String> {
+fn is_done(step: &Step, events: &[SimEvent], sim: &Sim) -> Result<bool, String> {
     Ok(progress(step, events)?.is_done(sim))
 }
 
-fn progress(step: &Step, events: &[Event]) -> Result<Progress, String> {
+fn progress(step: &Step, events: &[SimEvent]) -> Result<Progress, String> {
     seen(step.checks.iter().map(String::as_str), events)
 }
 
 fn seen<'a>(
     conditions: impl IntoIterator<Item = &'a str>,
-    events: &[Event],
+    events: &[SimEvent],
 ) -> Result<Progress, String> {
     let mut progress = Progress::new(conditions)?;
-    events.iter().for_each(|event| progress.observe(event));
+    events.iter().for_each(|event| progress.count(event));
     Ok(progress)
 }
 
-fn carry_out(sim: &mut Sim, order: &Order, events: &mut Vec<Event>) -> Result<(), String> {
+fn carry_out(sim: &mut Sim, order: &Order, events: &mut Vec<SimEvent>) -> Result<(), String> {
     match order {
         Order::Run(time) => {
             let until = sim.now() + *time;
             sim.run_until(until, u64::MAX);
-            events.extend(sim.take_log());
+            events.extend(sim.take_events());
         }
         Order::Until(condition) => {
             let deadline = sim.now() + PATIENCE;
@@ -133,17 +136,17 @@ fn carry_out(sim: &mut Sim, order: &Order, events: &mut Vec<Event>) -> Result<()
                 if deadline < sim.now() || !sim.step_event() {
                     return Err("it does not come".into());
                 }
-                let new = sim.take_log();
-                new.iter().for_each(|event| progress.observe(event));
+                let new = sim.take_events();
+                new.iter().for_each(|event| progress.count(event));
                 events.extend(new);
             }
         }
         Order::Do(line) => {
             let words: Vec<&str> = line.split_whitespace().collect();
-            for deed in scenario::interventions(sim, &words)? {
-                sim.apply(&deed);
+            for deed in scenario::parse_actions(sim, &words)? {
+                sim.intervene(&deed);
             }
-            events.extend(sim.take_log());
+            events.extend(sim.take_events());
         }
     }
     Ok(())

@@ -3,8 +3,8 @@
 
 use otterkeeper_core::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::config::Config;
-use otterkeeper_core::node::{Boot, CloseReason, Input, Node, Output};
+use otterkeeper_core::config::NodeConfig;
+use otterkeeper_core::node::{Boot, CloseReason, Node, NodeInput, NodeOutput, RefusalCause};
 use otterkeeper_core::request::{
     Acl, Change, Connect, CreateMode, Error, Once, Op, Read, ReadKind, Request, Response,
 };
@@ -18,19 +18,21 @@ pub(crate) struct Alone {
     now: Time,
     hung_up: Vec<(ConnId, CloseReason)>,
     answered: usize,
+    causes: Vec<RefusalCause>,
     pub(crate) results: Vec<Result<Response, Error>>,
 }
 
 impl Alone {
-    pub(crate) fn new(adjust: impl Fn(&mut Config)) -> Self {
-        let mut config = Config::new(NodeId(1), vec![NodeId(1)]);
+    pub(crate) fn new(adjust: impl Fn(&mut NodeConfig)) -> Self {
+        let mut config = NodeConfig::new(NodeId(1), vec![NodeId(1)]);
         adjust(&mut config);
-        let node = Node::boot(config, Boot::default(), [5; 32], NOW).expect("an empty disk");
+        let node = Node::new(config, Boot::default(), [5; 32], NOW).expect("an empty disk");
         let mut alone = Self {
             node,
             now: NOW,
             hung_up: Vec::new(),
             answered: 0,
+            causes: Vec::new(),
             results: Vec::new(),
         };
         (0..20).for_each(|_| alone.step(Vec::new()));
@@ -38,17 +40,18 @@ impl Alone {
         alone
     }
 
-    pub(crate) fn step(&mut self, mut inputs: Vec<Input>) {
+    pub(crate) fn step(&mut self, mut inputs: Vec<NodeInput>) {
         while {
             let mut out = Vec::new();
             self.now += Span::from_ms(1);
             self.node
-                .step(self.now, core::mem::take(&mut inputs), &mut out);
+                .handle(self.now, core::mem::take(&mut inputs), &mut out);
             for output in out {
                 match output {
-                    Output::Write { id, .. } => inputs.push(Input::Written(id)),
-                    Output::Hangup { conn, reason } => self.hung_up.push((conn, reason)),
-                    Output::Reply { reply, .. } => {
+                    NodeOutput::Write { id, .. } => inputs.push(NodeInput::Written(id)),
+                    NodeOutput::Hangup { conn, reason } => self.hung_up.push((conn, reason.into())),
+                    NodeOutput::Reply { reply, cause, .. } => {
+                        self.causes.extend(cause);
                         self.answered += 1;
                         self.results.push(reply.result);
                     }
@@ -61,7 +64,7 @@ impl Alone {
 
     fn open(&mut self, conn: u64) {
         let (conn, address) = (ConnId(conn), String::new());
-        self.step(vec![Input::ClientOpened { conn, address }]);
+        self.step(vec![NodeInput::ClientOpened { conn, address }]);
     }
 
     pub(crate) fn attach(&mut self, conn: u64) {
@@ -79,7 +82,7 @@ impl Alone {
             last_zxid: Default::default(),
         });
         let tag = 0;
-        self.step(vec![Input::Client { conn, tag, request }]);
+        self.step(vec![NodeInput::client(conn, tag, request)]);
     }
 }
 
@@ -90,7 +93,7 @@ fn a_node_takes_no_more_connections_than_the_limit() {
     assert_eq!(alone.hung_up, []);
     alone.open(4);
     assert_eq!(alone.hung_up, [(ConnId(4), CloseReason::Refused)]);
-    alone.step(vec![Input::ClientGone { conn: ConnId(2) }]);
+    alone.step(vec![NodeInput::ClientGone { conn: ConnId(2) }]);
     alone.open(5);
     assert_eq!(alone.hung_up.len(), 1, "there is room again");
 }
@@ -101,14 +104,15 @@ fn a_connection_has_no_more_requests_than_the_limit() {
     alone.attach(1);
     assert_eq!(alone.answered, 1);
     // Linearizable reads wait for a confirmation; all reads of one step wait for the same one.
-    let latest = |tag| Input::Client {
+    let latest = |tag| NodeInput::Client {
         conn: ConnId(1),
         tag,
         request: Request::Latest(Read {
             kind: ReadKind::Data,
             path: "/".into(),
             watch: false,
-        }),
+        })
+        .into(),
     };
     alone.step((1..=4).map(latest).collect());
     assert_eq!((alone.answered, &*alone.hung_up), (5, &[][..]));
@@ -125,7 +129,7 @@ fn a_client_has_no_more_watches_and_ephemerals_than_the_limits() {
     (1..=2).for_each(|conn| alone.attach(conn));
     let mut ask = |conn, request| {
         let (conn, tag) = (ConnId(conn), 1);
-        alone.step(vec![Input::Client { conn, tag, request }]);
+        alone.step(vec![NodeInput::client(conn, tag, request)]);
         alone.results.pop().expect("an answer")
     };
     let create = |path: &str| {
@@ -178,7 +182,7 @@ fn a_repeated_change_gets_its_first_result_even_at_a_limit() {
             }),
         });
         let (conn, tag) = (ConnId(1), number);
-        alone.step(vec![Input::Client { conn, tag, request }]);
+        alone.step(vec![NodeInput::client(conn, tag, request)]);
         alone.results.pop().expect("an answer")
     };
     let first = create(1, "/a");
@@ -192,7 +196,7 @@ fn an_identity_sends_no_more_requests_a_second_than_the_limit() {
     let mut alone = Alone::new(|config| config.requests_per_second = 10);
     let mut connect = |conn, address: &str| {
         let (conn, address) = (ConnId(conn), address.to_owned());
-        alone.step(vec![Input::ClientOpened { conn, address }]);
+        alone.step(vec![NodeInput::ClientOpened { conn, address }]);
         alone.ask_for_session(conn);
     };
     for (conn, address) in [(1, "10.0.0.1:1"), (2, "10.0.0.1:2"), (3, "10.0.0.3:1")] {
@@ -201,11 +205,7 @@ fn an_identity_sends_no_more_requests_a_second_than_the_limit() {
     let mut taken = |conn, request: &Request| {
         alone.results.clear();
         let (conn, tag) = (ConnId(conn), 1);
-        let ask = || Input::Client {
-            conn,
-            tag,
-            request: request.clone(),
-        };
+        let ask = || NodeInput::client(conn, tag, request.clone());
         alone.step((0..20).map(|_| ask()).collect());
         let is_refused = |result: &&Result<_, _>| **result == Err(Error::ThrottledOp);
         20 - alone.results.iter().filter(is_refused).count()
@@ -235,7 +235,7 @@ fn a_multi_copies_a_large_parent_once_however_many_children_it_creates() {
     };
     let mut ask = |request| {
         let (conn, tag) = (ConnId(1), 1);
-        alone.step(vec![Input::Client { conn, tag, request }]);
+        alone.step(vec![NodeInput::client(conn, tag, request)]);
     };
     ask(Request::Write(create("/table".into(), DATA)));
     let rows = (0..200).map(|row| create(format!("/table/{row}"), 0));
@@ -246,4 +246,44 @@ fn a_multi_copies_a_large_parent_once_however_many_children_it_creates() {
         alone.node.view().machine().tree().count_below("/table"),
         200
     );
+}
+
+#[test]
+fn limits_that_share_an_error_code_have_different_causes() {
+    let mut alone = Alone::new(|config| {
+        config.watches_per_connection = 1;
+        config.ephemerals_per_session = 1;
+    });
+    alone.attach(1);
+    let ask = |request: Request| NodeInput::client(ConnId(1), 0, request);
+    let create = |path: &str, data: &'static str, mode| {
+        ask(Request::Write(Op::create(path, Some(data.into()), mode)))
+    };
+    let watch = |path| {
+        ask(Request::Read(Read {
+            watch: true,
+            ..Read::new(ReadKind::Exists, path)
+        }))
+    };
+    let (persistent, ephemeral) = (CreateMode::Persistent, CreateMode::Ephemeral);
+    let quota = "count=-1,bytes=-1=;countHardLimit=1";
+    for input in [
+        create("/a", "", persistent),
+        create("/zookeeper/quota/a", "", persistent),
+        create("/zookeeper/quota/a/zookeeper_limits", quota, persistent),
+        create("/zookeeper/quota/a/zookeeper_stats", "", persistent),
+        create("/a/1", "", ephemeral),
+        create("/1", "", ephemeral),
+        create("/2", "", ephemeral),
+        watch("/1"),
+        watch("/2"),
+        NodeInput::Room { is_left: false },
+        create("/3", "", persistent),
+    ] {
+        alone.step(vec![input]);
+    }
+    use RefusalCause::{DiskFull, EphemeralLimit, Quota, WatchLimit};
+    assert_eq!(alone.causes, [Quota, EphemeralLimit, WatchLimit, DiskFull]);
+    let errors: Vec<_> = alone.results.into_iter().filter_map(Result::err).collect();
+    assert_eq!(errors, [Error::QuotaExceeded; 4]);
 }

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Span;
-use otterkeeper_core::config::Bug;
-use otterkeeper_core::scenario::{ScriptError, play_line, set_up};
+use otterkeeper_core::config::Flaw;
+use otterkeeper_core::scenario::{ScriptError, parse_settings, play_line};
 use otterkeeper_core::sim::linear::{
     BUDGET, Cell, History, Judgement, Operation, Outcome, Reason, Step, Verdict,
 };
-use otterkeeper_core::sim::swarm::{Options, plan};
+use otterkeeper_core::sim::swarm::{SeedOptions, plan_seed};
 use otterkeeper_core::sim::{ClientId, Sim};
 use stateright::semantics::register::{Register, RegisterOp, RegisterRet};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
@@ -610,23 +610,21 @@ fn swap_moments<Op, Ret>(rng: &mut Rng, operations: &mut [Done<Op, Ret>]) {
 fn a_run_judged_on_its_way_is_judged_as_at_its_end() {
     let mut rng = Rng::new(3);
     let (mut orders, mut broken, mut undecided) = (0, 0, 0);
-    let bugs = [None, Some(Bug::WritesRunAgain), Some(Bug::CommitsAlone)];
+    let bugs = [None, Some(Flaw::WritesRunAgain), Some(Flaw::CommitsAlone)];
     for number in 0..12 * bugs.len() as u64 {
         let planted = bugs[number as usize % bugs.len()];
-        let options = Options {
-            planted,
-            checks: false,
-            ..Options::default()
-        };
-        let (config, _) = plan(number + 1, &options);
-        let mut sim = Sim::new(config, number + 1);
+        let mut options = SeedOptions::default();
+        options.planted = planted;
+        options.checks = false;
+        let (config, _) = plan_seed(number + 1, &options);
+        let mut sim = Sim::launch(config, number + 1);
         let mut along = sim.clone();
         while sim.events() < options.events {
             let count = rng.between(1, 600);
             for sim in [&mut sim, &mut along] {
                 let until = sim.now() + Span::from_ms(60_000);
                 sim.run_until(until, count);
-                sim.take_log();
+                sim.take_events();
             }
             along.judge_along();
         }
@@ -652,7 +650,7 @@ const COURSES: u64 = 12;
 /// A deposed leader answers a read by itself, about a znode below another one.
 #[test]
 fn an_old_answer_about_a_nested_znode_fits_nowhere() {
-    for planted in [None, Some(Bug::ReadUnconfirmed)] {
+    for planted in [None, Some(Flaw::ReadUnconfirmed)] {
         let judgements: Vec<Judgement> = (1..=COURSES)
             .filter_map(|seed| deposed(planted, seed))
             .collect();
@@ -670,7 +668,7 @@ fn an_old_answer_about_a_nested_znode_fits_nowhere() {
 }
 
 /// Plays the scenario; `None` if the other member does not become the leader.
-fn deposed(planted: Option<Bug>, seed: u64) -> Option<Judgement> {
+fn deposed(planted: Option<Flaw>, seed: u64) -> Option<Judgement> {
     let course = [
         "campaign 1",
         "until leader 1",
@@ -695,11 +693,11 @@ fn deposed(planted: Option<Bug>, seed: u64) -> Option<Judgement> {
     ];
     let seed = seed.to_string();
     let words = ["nodes", "3", "seed", &seed, "election", "200ms+1s"];
-    let (mut config, seed) = set_up(&words).expect("those are its words");
+    let (mut config, seed) = parse_settings(&words).expect("those are its words");
     config.planted = planted;
     // The other checks are off, so that they do not find the bug first.
     config.checks = false;
-    let mut sim = Sim::new(config, seed);
+    let mut sim = Sim::launch(config, seed);
     is_played(&mut sim, &course).then(|| sim.verdict())
 }
 
@@ -720,8 +718,8 @@ fn is_played(sim: &mut Sim, lines: &[&str]) -> bool {
 /// A client that is gone and returns keeps its history, because other clients have seen its writes.
 #[test]
 fn what_a_client_did_before_it_came_again_counts() {
-    let (config, seed) = set_up(&["nodes", "3", "seed", "1"]).expect("those are its words");
-    let mut sim = Sim::new(config, seed);
+    let (config, seed) = parse_settings(&["nodes", "3", "seed", "1"]).expect("those are its words");
+    let mut sim = Sim::launch(config, seed);
     let course = [
         "until leader",
         "a at 1",

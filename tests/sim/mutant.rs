@@ -8,10 +8,10 @@ use std::time::Instant;
 use std::{env, thread};
 
 use otterkeeper_core::base::time::Span;
-use otterkeeper_core::config::{Bug, Flaw};
-use otterkeeper_core::sim::Guarantee;
-use otterkeeper_core::sim::shrink::{Case, RUNS};
-use otterkeeper_core::sim::swarm::{Options, Profile, run_seed_with};
+use otterkeeper_core::config::Flaw;
+use otterkeeper_core::scenario::FailingRun;
+use otterkeeper_core::sim::Property;
+use otterkeeper_core::sim::swarm::{Profile, SeedOptions, simulate_seed};
 
 use super::script::{self, By};
 use super::swarm::run_caught;
@@ -22,28 +22,28 @@ const SEEDS: u64 = 500;
 
 /// Bugs that the swarm finds never, or after hundreds of seeds: the suite relies on their stories.
 /// `OTTERKEEPER_MUTANTS=all`, or a list of names with commas, hunts them with the swarm too.
-const BY_STORY: &[Bug] = &[
-    Bug::WithheldAckSurvivesTruncation,
-    Bug::CommitOldTerm,
-    Bug::AckOfOldTermCounts,
-    Bug::RepeatNotAcked,
-    Bug::BackOffByOne,
-    Bug::NoPreVote,
-    Bug::NoQuorumCheck,
-    Bug::RecoveringHearsNobody,
-    Bug::NoLoyalty,
-    Bug::TransferUnready,
-    Bug::EqualTimeouts,
-    Bug::AskedTwiceRefused,
-    Bug::LeaversNotTold,
-    Bug::LearnersDoNotVote,
-    Bug::KeepTailOnConflict,
-    Bug::DropTailOnMatch,
-    Bug::LateAnswersConfirm,
-    Bug::WindowNotAsked,
-    Bug::HeartbeatsWaitForData,
-    Bug::LeaseFromReceipt,
-    Bug::LostLogUnnoticed,
+const BY_STORY: &[Flaw] = &[
+    Flaw::WithheldAckSurvivesTruncation,
+    Flaw::CommitOldTerm,
+    Flaw::AckOfOldTermCounts,
+    Flaw::RepeatNotAcked,
+    Flaw::BackOffByOne,
+    Flaw::NoPreVote,
+    Flaw::NoQuorumCheck,
+    Flaw::RecoveringHearsNobody,
+    Flaw::NoLoyalty,
+    Flaw::TransferUnready,
+    Flaw::EqualTimeouts,
+    Flaw::AskedTwiceRefused,
+    Flaw::LeaversNotTold,
+    Flaw::LearnersDoNotVote,
+    Flaw::KeepTailOnConflict,
+    Flaw::DropTailOnMatch,
+    Flaw::LateAnswersConfirm,
+    Flaw::WindowNotAsked,
+    Flaw::HeartbeatsWaitForData,
+    Flaw::LeaseFromReceipt,
+    Flaw::LostLogUnnoticed,
 ];
 
 /// The first seed that caught each of the rarest bugs and flaws. It is tried before the others, so
@@ -111,27 +111,27 @@ fn every_planted_bug_is_caught() {
     }
     println!(
         "* {} planted bugs: {by_swarm} caught by the swarm, {by_expectation} only by what a story expects; in {:.1} s",
-        Bug::ALL.len(),
+        hunted().count(),
         begun.elapsed().as_secs_f64()
     );
     assert!(survivors.is_empty(), "survived: {}", survivors.join(", "));
     if env::var("OTTERKEEPER_MUTANTS").is_ok_and(|asked| asked != "all") {
         return;
     }
-    assert!(LEAST.0 <= Bug::ALL.len(), "{} bugs", Bug::ALL.len());
+    assert!(LEAST.0 <= hunted().count(), "{} bugs", hunted().count());
     assert!(LEAST.1 <= by_swarm, "the swarm caught {by_swarm}");
 }
 
 /// Hunts all bugs, one on each core at a time. A hunt ends with its first catch.
-fn hunt_all() -> Vec<(Bug, Hunt)> {
+fn hunt_all() -> Vec<(Flaw, Hunt)> {
     let asked = env::var("OTTERKEEPER_MUTANTS").ok();
-    let named = |bug: &&Bug| {
+    let named = |bug: &&Flaw| {
         let name = format!("{bug:?}");
         asked
             .as_ref()
             .is_none_or(|asked| asked == "all" || asked.split(',').any(|asked| asked == name))
     };
-    let bugs: Vec<Bug> = Bug::ALL.iter().filter(named).copied().collect();
+    let bugs: Vec<Flaw> = hunted().filter(named).copied().collect();
     let next = AtomicUsize::new(0);
     let hunts = Mutex::new(Vec::new());
     let cores = thread::available_parallelism().map_or(2, usize::from);
@@ -158,7 +158,7 @@ fn hunt_all() -> Vec<(Bug, Hunt)> {
 }
 
 /// The stories that fail with the bug.
-fn by_story(bug: Bug) -> Vec<(By, Catch)> {
+fn by_story(bug: Flaw) -> Vec<(By, Catch)> {
     let stories = script::caught_by_stories(bug).into_iter();
     stories
         .filter_map(|(story, failure)| {
@@ -183,11 +183,9 @@ fn seeds_for(planted: impl Debug) -> impl Iterator<Item = u64> {
 }
 
 /// A seed that fails with the bug.
-fn by_seed(bug: Bug) -> Option<Catch> {
-    let options = Options {
-        planted: Some(bug),
-        ..Options::default()
-    };
+fn by_seed(bug: Flaw) -> Option<Catch> {
+    let mut options = SeedOptions::default();
+    options.planted = Some(bug);
     let mut events = 0;
     let (seeds, by, text) = seeds_for(bug).find_map(|seed| match run_caught(seed, &options) {
         Ok(run) => {
@@ -205,47 +203,54 @@ fn by_seed(bug: Bug) -> Option<Catch> {
     })
 }
 
+/// The flaws that must break one particular property. `hunt_all` takes all others.
+const EXPECTED: &[(Flaw, Property)] = &[
+    (Flaw::LeaderNeverForgotten, Property::StalledMemberLetsGo),
+    (Flaw::ServesWithoutLease, Property::OneHolder),
+    (Flaw::SlowDiskForgiven, Property::SilentSessionEnds),
+    (Flaw::StalledMemberServes, Property::StalledMemberLetsGo),
+    (Flaw::NoBackOff, Property::MajorityCommits),
+    (
+        Flaw::SessionsSurviveRestore,
+        Property::NoSessionOutlivesHistory,
+    ),
+    (
+        Flaw::RestoreRepeatsZxids,
+        Property::NoSessionOutlivesHistory,
+    ),
+    (Flaw::ReplaysFromClientZxid, Property::NoEventTwice),
+    (Flaw::WrongClockLeads, Property::WrongClockNeverLeads),
+    (Flaw::RaisesLevelUnasked, Property::FeatureLevelSupported),
+    (Flaw::ShortLogStarts, Property::ShortLogStopsStart),
+    (Flaw::ClientSuspendsLate, Property::OneHolder),
+    (Flaw::ParentCopiedPerChild, Property::LoadHarmsNoOne),
+    (Flaw::CleanUpUnbounded, Property::MemoryWithinLimits),
+    (Flaw::NoWriteWindow, Property::LoadHarmsNoOne),
+    (Flaw::SnapshotPartPerRoundTrip, Property::FollowerCatchesUp),
+    (Flaw::RepliesNotCounted, Property::MemoryWithinLimits),
+    (Flaw::BusyReaderExpires, Property::LoadHarmsNoOne),
+    (Flaw::NoTurns, Property::LoadHarmsNoOne),
+    (Flaw::SentBytesKept, Property::MemoryWithinLimits),
+    (Flaw::ReplacesLiveMember, Property::AutoJoinIsSafe),
+    (Flaw::RemovalForgotten, Property::AutoJoinIsSafe),
+];
+
+fn hunted() -> impl Iterator<Item = &'static Flaw> {
+    let is_expected = |flaw| EXPECTED.iter().any(|(listed, _)| *listed == flaw);
+    Flaw::ALL.iter().filter(move |flaw| !is_expected(**flaw))
+}
+
 /// Each flaw is found by the swarm, and by the guarantee that it breaks.
 #[test]
 fn every_planted_flaw_is_caught() {
-    let expected = [
-        (Flaw::LeaderNeverForgotten, Guarantee::StalledMemberLetsGo),
-        (Flaw::ServesWithoutLease, Guarantee::OneHolder),
-        (Flaw::SlowDiskForgiven, Guarantee::SilentSessionEnds),
-        (Flaw::StalledMemberServes, Guarantee::StalledMemberLetsGo),
-        (Flaw::NoBackOff, Guarantee::MajorityCommits),
-        (
-            Flaw::SessionsSurviveRestore,
-            Guarantee::NoSessionOutlivesHistory,
-        ),
-        (
-            Flaw::RestoreRepeatsZxids,
-            Guarantee::NoSessionOutlivesHistory,
-        ),
-        (Flaw::ReplaysFromClientZxid, Guarantee::NoEventTwice),
-        (Flaw::WrongClockLeads, Guarantee::WrongClockNeverLeads),
-        (Flaw::RaisesLevelUnasked, Guarantee::FeatureLevelSupported),
-        (Flaw::ShortLogStarts, Guarantee::ShortLogStopsStart),
-        (Flaw::ClientSuspendsLate, Guarantee::OneHolder),
-        (Flaw::ParentCopiedPerChild, Guarantee::LoadHarmsNoOne),
-        (Flaw::CleanUpUnbounded, Guarantee::MemoryWithinLimits),
-        (Flaw::NoWriteWindow, Guarantee::LoadHarmsNoOne),
-        (Flaw::SnapshotPartPerRoundTrip, Guarantee::FollowerCatchesUp),
-        (Flaw::RepliesNotCounted, Guarantee::MemoryWithinLimits),
-        (Flaw::BusyReaderExpires, Guarantee::LoadHarmsNoOne),
-        (Flaw::NoTurns, Guarantee::LoadHarmsNoOne),
-        (Flaw::SentBytesKept, Guarantee::MemoryWithinLimits),
-        (Flaw::ReplacesLiveMember, Guarantee::AutoJoinIsSafe),
-        (Flaw::RemovalForgotten, Guarantee::AutoJoinIsSafe),
-    ];
-    assert_eq!(expected.map(|(flaw, _)| flaw), Flaw::ALL);
-    for (flaw, guarantee) in expected {
-        let mut options = Options::default();
+    for &(flaw, guarantee) in EXPECTED {
+        let mut options = SeedOptions::default();
         // Load comes last in a seed, on a cluster of its own, so the phase before it can be empty.
         if (Flaw::ParentCopiedPerChild..=Flaw::SentBytesKept).contains(&flaw) {
             (options.events, options.time) = (0, Span(0));
         }
-        let run = |seed| Some((seed, run_seed_with(flaw, seed, &options).failure?));
+        options.planted = Some(flaw);
+        let run = |seed| Some((seed, simulate_seed(seed, &options).failure?));
         let catch = seeds_for(flaw)
             .filter_map(run)
             .find(|(_, failure)| failure.name == guarantee.name());
@@ -260,16 +265,14 @@ fn every_planted_flaw_is_caught() {
 /// A failing seed becomes a short script that fails in the same way, and only with the bug.
 #[test]
 fn a_failing_seed_shrinks_to_a_script() {
-    for (bug, most) in [(Bug::NoLogCheck, 8), (Bug::LeaderCountsBeforeSync, 12)] {
-        let options = Options {
-            planted: Some(bug),
-            profile: Profile::Storm,
-            ..Options::default()
-        };
-        let case = (1..=SEEDS).find_map(|seed| Case::of_seed(seed, &options));
+    for (bug, most) in [(Flaw::NoLogCheck, 8), (Flaw::LeaderCountsBeforeSync, 12)] {
+        let mut options = SeedOptions::default();
+        options.planted = Some(bug);
+        options.profile = Profile::Storm;
+        let case = (1..=SEEDS).find_map(|seed| FailingRun::of_seed(seed, &options));
         let case = case.expect("the swarm finds this bug");
         let (name, before) = (case.failure.name, case.deeds.len());
-        let small = case.shrink(RUNS, |_, _| {});
+        let small = case.shrink(FailingRun::RUNS, |_, _| {});
         let script = small.script();
         println!("{bug:?}: from {before} interventions\n{script}");
         assert!(small.deeds.len() <= most, "{} are left", small.deeds.len());

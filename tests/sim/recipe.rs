@@ -11,8 +11,8 @@ use otterkeeper_core::recipe::lock::{Kind, LockEvent as LockTold};
 use otterkeeper_core::recipe::{RecipeCommand, RecipeEvent};
 use otterkeeper_core::request::{Request, Response};
 use otterkeeper_core::sim::{
-    Cargo, ClientEvent, ClientId, End, Faults, Flight, FlightId, Intervention, Sim, SimConfig,
-    SimEventKind,
+    ClientEvent, ClientId, End, EventDetail, Faults, FlightId, Packet, PacketBody, Sim, SimAction,
+    SimSettings,
 };
 
 mod lock;
@@ -39,10 +39,10 @@ struct World {
 
 impl World {
     fn new(seed: u64, faults: Option<Faults>) -> Self {
-        let mut config = SimConfig::new(3);
+        let mut config = SimSettings::new(3);
         config.node.session_max = TIMEOUT;
         config.faults = faults;
-        let mut sim = Sim::new(config, seed);
+        let mut sim = Sim::launch(config, seed);
         sim.run_until(sim.now() + Span::from_ms(2_000), u64::MAX);
         let mut world = Self {
             sim,
@@ -64,11 +64,11 @@ impl World {
     /// Starts a process of this client.
     fn open(&mut self, client: ClientId) {
         let node = NodeId(self.rng.between(1, 3));
-        self.sim.apply(&Intervention::OpenClient { client, node });
+        self.sim.intervene(&SimAction::OpenClient { client, node });
     }
 
     fn wish(&mut self, client: ClientId, wish: RecipeCommand) {
-        self.sim.apply(&Intervention::Recipe { client, wish });
+        self.sim.intervene(&SimAction::Recipe { client, wish });
     }
 
     /// Connects members again whose time has come.
@@ -76,7 +76,7 @@ impl World {
         let now = self.sim.now();
         let due = self.cut_off.extract_if(.., |_, until| *until <= now);
         for (node, _) in due {
-            self.sim.apply(&Intervention::Rejoin(node));
+            self.sim.intervene(&SimAction::Rejoin(node));
         }
     }
 
@@ -87,8 +87,8 @@ impl World {
     }
 
     fn listen(&mut self) {
-        for event in self.sim.take_log() {
-            if let SimEventKind::Client { client, event } = event.what {
+        for event in self.sim.take_events() {
+            if let EventDetail::Client { client, event } = event.what {
                 self.heard.push((client, event));
             }
         }
@@ -128,9 +128,9 @@ impl World {
     }
 
     /// A message under way that `is` takes; runs until there is one.
-    fn flight(&mut self, is: impl Fn(&Flight) -> bool) -> FlightId {
+    fn flight(&mut self, is: impl Fn(&Packet) -> bool) -> FlightId {
         for _ in 0..100_000 {
-            if let Some(flight) = self.sim.flights().find(|flight| is(flight)) {
+            if let Some(flight) = self.sim.packets().find(|flight| is(flight)) {
                 return flight.id;
             }
             self.step();
@@ -139,7 +139,7 @@ impl World {
     }
 
     fn is_broken(&self) -> bool {
-        !self.sim.violations().is_empty()
+        !self.sim.counterexamples().is_empty()
     }
 }
 
@@ -177,14 +177,14 @@ fn rough() -> Faults {
 
 fn heal(world: &mut World) {
     for node in core::mem::take(&mut world.cut_off).into_keys() {
-        world.sim.apply(&Intervention::Rejoin(node));
+        world.sim.intervene(&SimAction::Rejoin(node));
     }
-    world.sim.apply(&Intervention::HealAll);
+    world.sim.intervene(&SimAction::HealAll);
     for node in world.sim.nodes().collect::<Vec<_>>() {
-        world.sim.apply(&Intervention::ThawDisk(node));
-        world.sim.apply(&Intervention::Resume(node));
+        world.sim.intervene(&SimAction::ThawDisk(node));
+        world.sim.intervene(&SimAction::Resume(node));
         if world.sim.node(node).is_none() {
-            world.sim.apply(&Intervention::Restart(node));
+            world.sim.intervene(&SimAction::Restart(node));
         }
     }
 }

@@ -3,10 +3,10 @@
 
 use otterkeeper_core::base::id::NodeId;
 use otterkeeper_core::base::time::Span;
-use otterkeeper_core::sim::swarm::{Options, Profile, plan, run_seed};
+use otterkeeper_core::sim::swarm::{Profile, SeedOptions, plan_seed, simulate_seed};
 use otterkeeper_core::sim::{Sim, digest_of_seed};
-use otterkeeper_core::trace::{Divergence, Step, replay};
-use otterkeeper_core::wire::trace::{decode_trace, encode_trace};
+use otterkeeper_core::trace::{Divergence, TraceStep, replay_calls};
+use otterkeeper_core::wire::trace::{decode_calls, encode_calls};
 
 #[test]
 fn two_runs_of_a_seed_are_equal() {
@@ -19,14 +19,10 @@ fn two_runs_of_a_seed_are_equal() {
 
 #[test]
 fn a_clone_goes_on_like_its_original() {
-    let (config, _) = plan(
-        3,
-        &Options {
-            profile: Profile::Storm,
-            ..Options::default()
-        },
-    );
-    let mut sim = Sim::new(config, 3);
+    let mut options = SeedOptions::default();
+    options.profile = Profile::Storm;
+    let (config, _) = plan_seed(3, &options);
+    let mut sim = Sim::launch(config, 3);
     for _ in 0..20 {
         sim.run_until(sim.now() + Span::from_ms(60_000), 300);
         let mut clone = sim.clone();
@@ -39,18 +35,16 @@ fn a_clone_goes_on_like_its_original() {
 
 #[test]
 fn a_trace_replays_to_equal_digests() {
-    let options = Options {
-        profile: Profile::Storm,
-        record: true,
-        events: 4_000,
-        time: Span::from_ms(1_000),
-        ..Options::default()
-    };
-    let trace = run_seed(11, &options).trace.expect("it was asked for");
-    let bytes = encode_trace(&trace);
-    let mut read = decode_trace(&bytes).expect("it was just written");
+    let mut options = SeedOptions::default();
+    options.profile = Profile::Storm;
+    options.record = true;
+    options.events = 4_000;
+    options.time = Span::from_ms(1_000);
+    let trace = simulate_seed(11, &options).trace.expect("it was asked for");
+    let bytes = encode_calls(&trace);
+    let mut read = decode_calls(&bytes).expect("it was just written");
     assert_eq!(read, trace);
-    let all = replay(&read, None).expect("the same calls give the same digests");
+    let all = replay_calls(&read, None).expect("the same calls give the same digests");
     assert!(
         30 <= all.digests,
         "{} digests in {} calls",
@@ -58,20 +52,20 @@ fn a_trace_replays_to_equal_digests() {
         all.calls
     );
     for (node, digest) in &all.nodes {
-        let one = replay(&read, Some(*node)).expect("one node's calls replay alone");
+        let one = replay_calls(&read, Some(*node)).expect("one node's calls replay alone");
         assert_eq!(one.nodes.get(node), Some(digest));
     }
 
     // A changed trace is noticed.
     let dropped = read.steps.iter().position(
-        |step| matches!(step, Step::Call { node: NodeId(1), inputs, .. } if !inputs.is_empty()),
+        |step| matches!(step, TraceStep::Call { node: NodeId(1), inputs, .. } if !inputs.is_empty()),
     );
     read.steps.remove(dropped.expect("node 1 was called"));
     assert!(matches!(
-        replay(&read, Some(NodeId(1))),
+        replay_calls(&read, Some(NodeId(1))),
         Err(Divergence::Digest { .. })
     ));
     for cut in [0, 1, bytes.len() / 2, bytes.len() - 1] {
-        assert!(decode_trace(&bytes[..cut]).is_err());
+        assert!(decode_calls(&bytes[..cut]).is_err());
     }
 }

@@ -5,8 +5,8 @@ use otterkeeper_core::base::time::Span;
 use otterkeeper_core::config::RESERVE_WAIT;
 use otterkeeper_core::raft::note::PeerState;
 use otterkeeper_core::request::{Op, Request};
-use otterkeeper_core::sim::swarm::{self, Options};
-use otterkeeper_core::sim::{ClientId, Intervention, Sim, SimConfig};
+use otterkeeper_core::sim::swarm::{self, SeedOptions};
+use otterkeeper_core::sim::{ClientId, Sim, SimAction, SimSettings};
 
 const WRITES: u64 = 1_000;
 
@@ -14,23 +14,23 @@ const WRITES: u64 = 1_000;
 fn has_reserve(sim: &Sim) -> bool {
     let leader = sim.leader().and_then(|leader| sim.node(leader));
     let mut peers = leader.map_or_else(Vec::new, |leader| leader.peers());
-    let window = leader.map_or(0, |leader| leader.config().inflight_messages);
+    let window = leader.map_or(0, |leader| leader.settings().inflight_messages);
     peers.retain(|peer| peer.state == PeerState::Replicate && peer.inflight < window);
     peers.windows(2).any(|pair| pair[0].next != pair[1].next)
 }
 
 /// The mean time in us of a single client's writes at each of three members, if a sync takes between these times.
 fn write_us(reserve_wait: Span, (min, max): (u64, u64)) -> u64 {
-    let mut config = SimConfig::new(3);
+    let mut config = SimSettings::new(3);
     (config.node.reserve_wait, config.node.spares_messages) = (reserve_wait, true);
     (config.disk.min, config.disk.max) = (Span(min), Span(max));
     (config.link.delay_min, config.link.delay_max) = (Span(100), Span(101));
     config.client_link = config.link;
-    let (mut sim, mut total) = (Sim::new(config, 1), 0);
+    let (mut sim, mut total) = (Sim::launch(config, 1), 0);
     for number in 1..=3 {
         let (client, node) = (ClientId(number), NodeId(number.into()));
         sim.run_until(sim.now() + Span::from_ms(2_000), u64::MAX);
-        sim.apply(&Intervention::OpenClient { client, node });
+        sim.intervene(&SimAction::OpenClient { client, node });
         let begun = sim.now();
         for _ in 0..WRITES {
             let request = Request::Write(Op::SetData {
@@ -38,7 +38,7 @@ fn write_us(reserve_wait: Span, (min, max): (u64, u64)) -> u64 {
                 data: None,
                 version: -1,
             });
-            sim.apply(&Intervention::Client { client, request });
+            sim.intervene(&SimAction::Client { client, request });
             while sim
                 .history(client)
                 .last()
@@ -50,7 +50,7 @@ fn write_us(reserve_wait: Span, (min, max): (u64, u64)) -> u64 {
         }
         total += sim.now().since(begun).0;
     }
-    assert!(sim.violations().is_empty());
+    assert!(sim.counterexamples().is_empty());
     total / (3 * WRITES)
 }
 
@@ -65,18 +65,18 @@ fn a_reserve_costs_little_time_where_members_share_nothing() {
 
 #[test]
 fn random_clusters_reach_a_reserve() {
-    let reaches = |(config, seed): &(SimConfig, u64)| {
-        let mut sim = Sim::new(config.clone(), *seed);
+    let reaches = |(config, seed): &(SimSettings, u64)| {
+        let mut sim = Sim::launch(config.clone(), *seed);
         (0..5_000).any(|_| {
             sim.step_event();
             has_reserve(&sim)
         })
     };
-    let plans = (1..=120).map(|seed| (swarm::plan(seed, &Options::default()).0, seed));
+    let plans = (1..=120).map(|seed| (swarm::plan_seed(seed, &SeedOptions::default()).0, seed));
     // The swarm's clients are too slow for the short wait of a server's settings.
     let plans = plans.filter(|(config, _)| config.node.reserve_wait != RESERVE_WAIT);
     // A window that is full by its bytes would look like a reserve.
-    let window = SimConfig::new(1).node.inflight_bytes;
+    let window = SimSettings::new(1).node.inflight_bytes;
     let plans = plans.filter(|(config, _)| config.node.inflight_bytes == window);
     let (with, without): (Vec<_>, Vec<_>) =
         plans.partition(|(config, _)| config.node.reserve_wait != Span(0));

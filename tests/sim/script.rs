@@ -10,9 +10,9 @@ mod stage;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use otterkeeper_core::config::Bug;
+use otterkeeper_core::config::Flaw;
 use otterkeeper_core::scenario::ScriptError;
-use otterkeeper_core::sim::Invariant;
+use otterkeeper_core::sim::Property;
 
 pub(crate) use rule::caught_by_stories;
 use stage::Stage;
@@ -60,7 +60,7 @@ fn stories() {
 }
 
 /// What fails in a script.
-pub(crate) fn complaints(text: &str, bug: Option<Bug>) -> Vec<String> {
+pub(crate) fn complaints(text: &str, bug: Option<Flaw>) -> Vec<String> {
     let complaints = tell(text, bug).complaints.into_iter();
     complaints.map(|complaint| complaint.text).collect()
 }
@@ -110,7 +110,7 @@ pub(crate) enum By {
     /// The healed cluster does not recover.
     Recovery,
     /// An invariant is broken.
-    Invariant(Invariant),
+    Invariant(Property),
 }
 
 impl Complaint {
@@ -136,7 +136,7 @@ impl By {
 }
 
 /// Plays all commands. The comments stay, and everything under `----` is written anew.
-fn tell(text: &str, bug: Option<Bug>) -> Story {
+fn tell(text: &str, bug: Option<Flaw>) -> Story {
     let mut stage = Stage::new(bug);
     let mut story = String::new();
     let mut complaints = Vec::new();

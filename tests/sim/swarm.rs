@@ -10,10 +10,12 @@ use std::thread;
 use std::time::Instant;
 
 use otterkeeper_core::base::time::Time;
-use otterkeeper_core::scenario::format::{moment, sentence};
-use otterkeeper_core::sim::shrink::{Case, RUNS};
-use otterkeeper_core::sim::swarm::{Failure, Options, Outcome, Profile, Reached, run_seed};
-use otterkeeper_core::sim::{Event, SimConfig};
+use otterkeeper_core::scenario::FailingRun;
+use otterkeeper_core::scenario::format::{describe, moment};
+use otterkeeper_core::sim::swarm::{
+    Failure, Profile, Reached, SeedOptions, SeedOutcome, simulate_seed,
+};
+use otterkeeper_core::sim::{SimEvent, SimSettings};
 
 /// How many fresh seeds run by default.
 const SEEDS: u64 = 300;
@@ -34,10 +36,8 @@ fn seeds() {
         None => setting("OTTERKEEPER_SEEDS").unwrap_or(SEEDS),
     };
     let known: Vec<u64> = only.map_or_else(|| regressions().collect(), |_| Vec::new());
-    let mut options = Options {
-        profile: profile(),
-        ..Options::default()
-    };
+    let mut options = SeedOptions::default();
+    options.profile = profile();
     if only.is_some() {
         options.last = 1_000_000;
     }
@@ -66,10 +66,10 @@ fn seeds() {
         println!("  {count:>9} {}", name.replace('_', " "));
     }
     if let Some(seed) = tally.failed.first()
-        && let Some(case) = Case::of_seed(*seed, &options)
+        && let Some(case) = FailingRun::of_seed(*seed, &options)
     {
         println!("seed {seed} with what it needs to fail, for tests/scripts:\n");
-        println!("{}", case.shrink(RUNS, |_, _| {}).script());
+        println!("{}", case.shrink(FailingRun::RUNS, |_, _| {}).script());
     }
     // Reports show only the end of the output, so the message names the seeds.
     let failed = &tally.failed;
@@ -98,7 +98,7 @@ struct Tally {
 }
 
 impl Tally {
-    fn add(&mut self, seed: u64, run: Result<Outcome, String>, alone: bool) {
+    fn add(&mut self, seed: u64, run: Result<SeedOutcome, String>, alone: bool) {
         self.seeds += 1;
         match run {
             Ok(run) => {
@@ -110,7 +110,7 @@ impl Tally {
                     self.failed.push(seed);
                     print_failure(seed, &run.plan, failure);
                     if alone {
-                        print_end(SimConfig::new(1).start, &run.last);
+                        print_end(SimSettings::new(1).start, &run.last);
                     }
                 }
             }
@@ -142,8 +142,8 @@ fn profile() -> Profile {
 /// runs end.
 fn run_all(
     seeds: impl Iterator<Item = u64> + Send,
-    options: &Options,
-    mut done: impl FnMut(u64, Result<Outcome, String>),
+    options: &SeedOptions,
+    mut done: impl FnMut(u64, Result<SeedOutcome, String>),
 ) {
     let seeds = Mutex::new(seeds);
     let (sender, runs) = mpsc::channel();
@@ -172,8 +172,8 @@ fn run_all(
 }
 
 /// Runs one seed; a panic of a node is a result too.
-pub(crate) fn run_caught(seed: u64, options: &Options) -> Result<Outcome, String> {
-    catch_unwind(AssertUnwindSafe(|| run_seed(seed, options))).map_err(|panic| {
+pub(crate) fn run_caught(seed: u64, options: &SeedOptions) -> Result<SeedOutcome, String> {
+    catch_unwind(AssertUnwindSafe(|| simulate_seed(seed, options))).map_err(|panic| {
         let text = panic.downcast_ref::<String>().cloned();
         text.or_else(|| panic.downcast_ref::<&str>().map(ToString::to_string))
             .unwrap_or_default()
@@ -195,12 +195,12 @@ fn print_failure(seed: u64, plan: &str, failure: &Failure) {
 }
 
 /// Prints the last events before a failure.
-fn print_end(start: Time, last: &[Event]) {
+fn print_end(start: Time, last: &[SimEvent]) {
     let lines = env::var("OTTERKEEPER_LINES").map_or(80, |lines| lines.parse().expect("a number"));
     let told: Vec<String> = last
         .iter()
         .filter_map(|event| {
-            let text = sentence(&event.what, true)?;
+            let text = describe(&event.what, true)?;
             Some(format!(
                 "  {:>6} {} {text}",
                 event.number,

@@ -6,7 +6,7 @@ use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::request::{Acl, CreateMode, Op};
-use otterkeeper_core::service::command::{Applied, Command, Origin, WriteRequest};
+use otterkeeper_core::service::command::{Applied, LogCommand, Origin, WriteRequest};
 use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire::Rebuild;
 use otterkeeper_tests::counting::{live_bytes, turnover};
@@ -43,7 +43,7 @@ impl Service {
             epoch: Index(0),
             number: 0,
         };
-        service.apply(&Command::Init {
+        service.apply(&LogCommand::Init {
             members: Configuration::of_voters(MEMBERS.to_vec()),
             secret: [1; 32],
             features: 1,
@@ -54,7 +54,7 @@ impl Service {
             incarnation: 1,
             ticket: 1,
         };
-        let opened = service.apply(&Command::Open {
+        let opened = service.apply(&LogCommand::Open {
             origin,
             timeout_ms: 10_000,
             replaces: None,
@@ -69,18 +69,18 @@ impl Service {
         }
     }
 
-    fn apply(&mut self, command: &Command) -> Applied {
+    fn apply(&mut self, command: &LogCommand) -> Applied {
         self.index = self.index.next();
         let stamp = Time(1_700_000_000_000_000 + self.index.0 * 10);
         self.machine
-            .apply(self.index, stamp, command, &mut Vec::new())
+            .execute(self.index, stamp, command, &mut Vec::new())
     }
 
     fn write(&mut self, op: Op) {
         self.number += 1;
         let (session, epoch, number) = (self.session, self.epoch, self.number);
         let request = WriteRequest::Op(op);
-        let applied = self.apply(&Command::Write {
+        let applied = self.apply(&LogCommand::Write {
             session,
             epoch,
             number,

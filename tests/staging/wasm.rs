@@ -6,9 +6,9 @@ use std::{env, fs};
 
 use otterkeeper_core::base::time::Span;
 use otterkeeper_core::sim::digest_of_seed;
-use otterkeeper_core::sim::swarm::{Options, Profile, run_seed};
-use otterkeeper_core::trace::{Trace, replay};
-use otterkeeper_core::wire::trace::encode_trace;
+use otterkeeper_core::sim::swarm::{Profile, SeedOptions, simulate_seed};
+use otterkeeper_core::trace::{CallTrace, replay_calls};
+use otterkeeper_core::wire::trace::encode_calls;
 use otterkeeper_tests::process::temp_folder;
 
 const SEEDS: [u64; 8] = [1, 2, 3, 5, 8, 13, 21, 1 << 40];
@@ -27,11 +27,11 @@ fn wasm_and_native_agree() {
     let mut files = Vec::new();
     for seed in 1..=TRACES {
         let trace = record(seed);
-        let native = replay(&trace, None).expect("the same calls give the same digests");
+        let native = replay_calls(&trace, None).expect("the same calls give the same digests");
         let sum = |sum: u64, digest: &u64| sum.wrapping_add(*digest);
         expected.push(native.nodes.values().fold(0, sum));
         let file = folder.path().join(format!("{seed}.trace"));
-        fs::write(&file, encode_trace(&trace)).expect("the trace is written");
+        fs::write(&file, encode_calls(&trace)).expect("the trace is written");
         files.push(file);
     }
 
@@ -55,14 +55,14 @@ fn wasm_and_native_agree() {
 }
 
 /// The inputs of the nodes in one run.
-fn record(seed: u64) -> Trace {
+fn record(seed: u64) -> CallTrace {
     let profiles = Profile::ALL.len() as u64;
-    let options = Options {
-        profile: Profile::ALL[(seed % profiles) as usize],
-        record: true,
-        events: TRACE_EVENTS,
-        time: Span::from_ms(1_000),
-        ..Options::default()
-    };
-    run_seed(seed, &options).trace.expect("it was asked for")
+    let mut options = SeedOptions::default();
+    options.profile = Profile::ALL[(seed % profiles) as usize];
+    options.record = true;
+    options.events = TRACE_EVENTS;
+    options.time = Span::from_ms(1_000);
+    simulate_seed(seed, &options)
+        .trace
+        .expect("it was asked for")
 }

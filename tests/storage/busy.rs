@@ -13,17 +13,17 @@ use std::rc::Rc;
 use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
 
-use otterkeeper::driver::{Clock, DiskStatus, Driver, Network, Storage};
+use otterkeeper::driver::{Clock, DiskStatus, Driver, Storage, Transport};
 use otterkeeper::http::{self, Site};
 use otterkeeper::identity::DataDir;
 use otterkeeper::peer::Peers;
 use otterkeeper::zk;
 use otterkeeper_core::base::id::{NodeId, SaveId, WriteId};
 use otterkeeper_core::base::time::Span;
-use otterkeeper_core::config::Config;
+use otterkeeper_core::config::NodeConfig;
 use otterkeeper_core::node::{Boot, Node, Records, SavePart};
 use otterkeeper_core::raft::configuration::Configuration;
-use otterkeeper_core::wire::message::Message as PeerMessage;
+use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_tests::process::{self, PATIENCE, metric, temp_folder, wait_until};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -164,16 +164,14 @@ async fn assemble(
     http: TcpListener,
 ) -> Result<Infallible, String> {
     let id = NodeId(1);
-    let config = Config {
-        uncommitted_bytes: UNCOMMITTED,
-        pending_bytes: PENDING,
-        // The leader must stay busy and must not step down.
-        disk_stall_limit: Span::from_ms(600_000),
-        ..Config::new(id, vec![id])
-    };
+    let mut config = NodeConfig::new(id, vec![id]);
+    config.uncommitted_bytes = UNCOMMITTED;
+    config.pending_bytes = PENDING;
+    config.// The leader must stay busy and must not step down.
+        disk_stall_limit = Span::from_ms(600_000);
     let request_bytes = config.request_bytes;
     let clock = Clock::start();
-    let node = Node::boot(config, Boot::default(), [7; 32], clock.now()).expect("an empty disk");
+    let node = Node::new(config, Boot::default(), [7; 32], clock.now()).expect("an empty disk");
     let lane = Lane {
         disk: Arc::clone(&disk),
         reported: WriteId(0),
@@ -237,14 +235,14 @@ impl Storage for Lane {
 /// A network without other members.
 struct Nobody;
 
-impl Network for Nobody {
-    fn send(&mut self, _: NodeId, _: &PeerMessage) -> bool {
+impl Transport for Nobody {
+    fn enqueue(&mut self, _: NodeId, _: &PeerMessage) -> bool {
         false
     }
 
-    fn flush(&mut self) {}
+    fn transmit(&mut self) {}
 
-    fn configured(&mut self, _: &Configuration) {}
+    fn set_members(&mut self, _: &Configuration) {}
 }
 
 /// The error code of a success.

@@ -8,4 +8,4 @@ pub mod map;
 pub(crate) mod prefix;
 pub(crate) mod varint;
 
-pub use otterkeeper_protocol::base::*;
+pub use otterkeeper_protocol::base::{hash, id, rng, time, words};

@@ -4,17 +4,16 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use serde::{Deserialize, Serialize};
-
 use crate::base::id::{NodeId, ReplicaId};
 use crate::base::time::Span;
 use crate::members::Configuration;
 
-mod bug;
 mod flaw;
 
-pub use self::bug::Bug;
 pub use self::flaw::Flaw;
+
+#[allow(deprecated)]
+pub use crate::compat::config::{Bug, Config};
 
 /// Upper bound of terms, indexes, timestamps and rounds. A message with a higher number comes from a faulty
 /// peer and is dropped, so that counting up never overflows and every zxid fits into Java's `long`.
@@ -26,13 +25,14 @@ pub const KEPT_ANSWERS: usize = 32;
 /// Encoded bytes of the answers that a session keeps for repeated writes.
 pub const KEPT_ANSWER_BYTES: u64 = 64 << 10;
 
-/// The default of [`Config::batch_wait`] on a server.
+/// The default of [`NodeConfig::batch_wait`] on a server.
 pub const BATCH_WAIT: Span = Span::from_ms(2);
 
-/// The default of [`Config::reserve_wait`] on a server.
+/// The default of [`NodeConfig::reserve_wait`] on a server.
 pub const RESERVE_WAIT: Span = Span::from_ms(10);
 
-/// The value of [`Config::apply_later_from`] on a server. Fewer entries take less time than another step.
+/// The value of [`NodeConfig::apply_later_from`] on a server. Fewer entries take less time than
+/// another step.
 pub const APPLY_LATER_FROM: u32 = 32;
 
 /// The newest feature level that this version supports (docs/design-rules.md#feature-levels).
@@ -57,24 +57,27 @@ pub(crate) const GAP_LEVEL: u32 = 3;
 /// The feature level from which all members can log, relay and snapshot requests of [`MAX_REQUEST_BYTES`].
 pub(crate) const LONG_REQUEST_LEVEL: u32 = 3;
 
-/// The feature level from which writes may have [extensions](crate::request::Extension).
+/// The feature level from which writes may have [any operation](crate::request::Operation).
 pub const EXTENSIONS_LEVEL: u32 = 3;
 
-/// Upper bound of [`Config::request_bytes`].
+/// Upper bound of [`NodeConfig::request_bytes`].
 pub const MAX_REQUEST_BYTES: u32 = 64 << 20;
 
 /// Upper bound of a request below feature level 3, and at any level of everything in a request but znode data.
 pub const SHORT_REQUEST_BYTES: u32 = 8 << 20;
 
-/// Lower bound of [`Config::stall_limit_max`]. A write can wait for one sync and then need another, of up to 2 s each.
+/// Lower bound of [`NodeConfig::stall_limit_max`]. A write can wait for one sync and then need
+/// another, of up to 2 s each.
 const STALL_LIMIT_MAX: Span = Span::from_ms(6_000);
 
-/// Lower bound of a server's [`Config::leaderless_limit`], so that an election of 1 s disconnects no client.
+/// Lower bound of a server's [`NodeConfig::leaderless_limit`], so that an election of 1 s
+/// disconnects no client.
 const LEADERLESS_LIMIT: Span = Span::from_ms(1_200);
 
-/// A node's settings. `Config::new` gives the defaults.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Config {
+/// A node's settings. `NodeConfig::new` gives the defaults.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct NodeConfig {
     /// This member's number.
     pub id: NodeId,
     /// The random number of this member's data directory.
@@ -88,32 +91,25 @@ pub struct Config {
     /// Upper bound of the random part that is added to each election timeout.
     pub election_spread: Span,
     /// Whether a node that asks for pre-votes gives way to one with a lower number, so that the two do not split the votes.
-    /// Servers have this; simulated clusters show Raft as the paper has it. Traces carry it beside the settings.
-    #[serde(skip)]
+    /// Servers have this; simulated clusters show Raft as the paper has it.
     pub gives_way: bool,
     /// Whether news of a commit goes with the next entries if these follow soon, and otherwise without an answer. Servers
-    /// have this; simulated clusters show each message. Traces carry it beside the settings.
-    #[serde(skip)]
+    /// have this; simulated clusters show each message.
     pub spares_messages: bool,
     /// Longest time for which commands wait for those of other clients, to share their messages and syncs
     /// (docs/design-rules.md#batches). Servers have [`BATCH_WAIT`]; with zero, each command leaves at once.
-    /// Traces carry it beside the settings.
-    #[serde(skip)]
     pub batch_wait: Span,
     /// Longest time for which a follower in reserve postpones a write, and for which a commit goes without such followers
     /// (docs/design-rules.md#reserve). Servers have [`RESERVE_WAIT`]. With zero, a leader keeps no reserve, and a node
-    /// applies only what is on its own disk. Traces carry it beside the settings.
-    #[serde(skip)]
+    /// applies only what is on its own disk.
     pub reserve_wait: Span,
     /// From this many committed entries on, a step leaves them to the next one, which is due at once. Peers and the disk
     /// then get their work first, and do it while this node applies. Servers have [`APPLY_LATER_FROM`]; 0 turns it off.
-    /// Traces carry it beside the settings.
-    #[serde(skip)]
     pub apply_later_from: u32,
     /// Time between two heartbeats of a leader.
     pub heartbeat: Span,
     /// How long a leader's disk may lag behind the commits of the others before it gives up its leadership. The limit
-    /// backs off to [`Config::stall_limit_max`] while the disk is known to be slow.
+    /// backs off to [`NodeConfig::stall_limit_max`] while the disk is known to be slow.
     pub disk_stall_limit: Span,
     /// Time without a leader after which a server closes its client connections, so that clients look for a
     /// server that has a leader.
@@ -193,18 +189,15 @@ pub struct Config {
     pub requests_per_connection: u32,
     /// Client connections of this node.
     pub connections: u32,
-    /// Requests of one identity within a second, or 0 for any number. Those beyond the limit are refused. Traces carry it
-    /// beside the settings.
-    #[serde(skip)]
+    /// Requests of one identity within a second, or 0 for any number. Those beyond the limit are
+    /// refused.
     pub requests_per_second: u32,
-    /// Watches of one connection, or 0 for any number. Traces carry it beside the settings.
-    #[serde(skip)]
+    /// Watches of one connection, or 0 for any number.
     pub watches_per_connection: u32,
-    /// Ephemeral znodes of one session, or 0 for any number. Traces carry it beside the settings.
-    #[serde(skip)]
+    /// Ephemeral znodes of one session, or 0 for any number.
     pub ephemerals_per_session: u32,
     /// Bytes of one client request, and so of one command in the log (ZooKeeper's `jute.maxbuffer`). See
-    /// [`Config::request_bytes_at`].
+    /// [`NodeConfig::request_bytes_at`].
     pub request_bytes: u32,
     /// Elements of one path.
     pub max_depth: u32,
@@ -229,16 +222,14 @@ pub struct Config {
     pub notes: bool,
     /// Whether the node leaves out what costs a server too much at each write or read, and only simulations need: its
     /// note, and the hash of the log in `Node::digest`. A lean node also frees old entries and snapshots as soon as it can.
-    #[serde(skip)]
     pub lean: bool,
-    /// The planted bug of this node. Traces and links carry it beside the settings, so that builds with and
-    /// without planted bugs read both.
-    #[cfg(feature = "planted")]
-    #[serde(skip)]
-    pub planted: Option<Bug>,
+    /// The planted bug of this node. It has no effect without the feature `planted`.
+    pub planted: Option<Flaw>,
+    /// A second bug, planted while the node runs.
+    pub(crate) planted_later: Option<Flaw>,
 }
 
-impl Config {
+impl NodeConfig {
     /// The default settings of member `id` in a cluster of `members`.
     #[must_use]
     pub fn new(id: NodeId, members: Vec<NodeId>) -> Self {
@@ -298,8 +289,8 @@ impl Config {
             digest_every: 256,
             notes: false,
             lean: false,
-            #[cfg(feature = "planted")]
             planted: None,
+            planted_later: None,
         }
     }
 
@@ -357,16 +348,8 @@ impl Config {
     /// is constant (docs/design-rules.md#planted-bugs).
     #[must_use]
     #[inline]
-    pub fn has(&self, bug: Bug) -> bool {
-        self.planted_bug() == Some(bug)
-    }
-
-    #[inline]
-    pub(crate) const fn planted_bug(&self) -> Option<Bug> {
-        #[cfg(feature = "planted")]
-        return self.planted;
-        #[cfg(not(feature = "planted"))]
-        None
+    pub fn has(&self, bug: Flaw) -> bool {
+        bug.is(self.planted) || bug.is(self.planted_later)
     }
 }
 

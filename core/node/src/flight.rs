@@ -17,7 +17,7 @@ use crate::members::Configuration;
 use crate::node::{Note, View};
 use crate::raft::message::{Entry, Message as Raft, Payload, SnapshotMeta};
 use crate::raft::note::{Note as RaftNote, Role};
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 
 /// Something that happened at a member.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -127,11 +127,11 @@ pub enum Kind {
     ReadIndex,
     /// `Message::ReadIndexReply` of Raft.
     ReadIndexReply,
-    /// `Message::Forward`.
+    /// `PeerMessage::Forward`.
     Forward,
-    /// `Message::Touch`.
+    /// `PeerMessage::Touch`.
     Touch,
-    /// `Message::Digest`.
+    /// `PeerMessage::Digest`.
     Digest,
 }
 
@@ -199,22 +199,29 @@ impl Header {
 
     /// The header of a message.
     #[must_use]
-    pub fn of(message: &Message) -> Self {
+    pub fn of_message(message: &PeerMessage) -> Self {
         match message {
-            Message::Raft(message) => Self::of_raft(message),
-            // Recordings of version 1 have no kind for signals. Nearly all of them keep sessions alive.
-            _ if message.is_signal() => Self::new(Kind::Touch, Term(0)),
-            Message::Forward { at, commands, .. } => Self {
+            PeerMessage::Raft(message) => Self::of_raft(message),
+            // Recordings of version 1 have no kind for these. Nearly all of them keep sessions
+            // alive.
+            PeerMessage::Renew { .. }
+            | PeerMessage::Renewed { .. }
+            | PeerMessage::AskLevel { .. }
+            | PeerMessage::Level { .. }
+            | PeerMessage::Gap { .. }
+            | PeerMessage::LongRequest
+            | PeerMessage::Unknown(_) => Self::new(Kind::Touch, Term(0)),
+            PeerMessage::Forward { at, commands, .. } => Self {
                 number: *at,
                 count: commands.len() as u64,
                 bytes: commands.iter().map(|bytes| bytes.len() as u64).sum(),
                 ..Self::new(Kind::Forward, Term(0))
             },
-            Message::Touch { sessions } => Self {
+            PeerMessage::Touch { sessions } => Self {
                 count: sessions.len() as u64,
                 ..Self::new(Kind::Touch, Term(0))
             },
-            Message::Digest { index, digest } => Self {
+            PeerMessage::Digest { index, digest } => Self {
                 index: *index,
                 number: *digest,
                 ..Self::new(Kind::Digest, Term(0))
@@ -307,7 +314,7 @@ impl Header {
     /// A message with this header, whose entries and commands are empty. The entries have the term of the message, and
     /// there are at most `most`, because a header from a file may claim any number.
     #[must_use]
-    pub fn message(&self, most: usize) -> Message {
+    pub fn to_message(&self, most: usize) -> PeerMessage {
         let Self {
             yes, term, number, ..
         } = *self;
@@ -383,25 +390,25 @@ impl Header {
                 index,
             },
             Kind::Forward => {
-                return Message::Forward {
+                return PeerMessage::Forward {
                     stream: 0,
                     at: number,
                     commands: alloc::vec![Bytes::new(); count],
                 };
             }
             Kind::Touch => {
-                return Message::Touch {
+                return PeerMessage::Touch {
                     sessions: Vec::new(),
                 };
             }
             Kind::Digest => {
-                return Message::Digest {
+                return PeerMessage::Digest {
                     index,
                     digest: number,
                 };
             }
         };
-        Message::Raft(raft)
+        PeerMessage::Raft(raft)
     }
 }
 
@@ -549,10 +556,10 @@ mod tests {
                 count: 3,
                 bytes: 300,
             }
-            .message(10);
-            let header = Header::of(&message);
+            .to_message(10);
+            let header = Header::of_message(&message);
             assert_eq!(header.kind, kind);
-            assert_eq!(Header::of(&header.message(10)), header);
+            assert_eq!(Header::of_message(&header.to_message(10)), header);
             assert_eq!(header.bytes, 0);
         }
         let entry = Entry {
@@ -560,19 +567,19 @@ mod tests {
             stamp: Time(1),
             payload: Payload::Command(Bytes::from_static(b"secret")),
         };
-        let append = Message::Raft(Raft::Append {
+        let append = PeerMessage::Raft(Raft::Append {
             term: Term(7),
             prev: at(6, 50),
             entries: alloc::vec![entry],
             commit: Index(49),
         });
-        let header = Header::of(&append);
+        let header = Header::of_message(&append);
         assert_eq!((header.count, header.bytes), (1, 6));
         let claims = Header {
             count: u64::MAX,
             ..header
         };
-        let Message::Raft(Raft::Append { entries, .. }) = claims.message(2) else {
+        let PeerMessage::Raft(Raft::Append { entries, .. }) = claims.to_message(2) else {
             panic!("{claims:?}");
         };
         assert_eq!(entries.len(), 2);

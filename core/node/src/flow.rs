@@ -16,7 +16,7 @@ pub(crate) use self::window::read_bytes;
 pub use self::window::{NAME_BYTES, Window, reply_bytes};
 pub use self::write_line::{Room, Turn, WriteLine};
 use crate::base::id::NodeId;
-use crate::config::{Config, Flaw, MAX_REQUEST_BYTES};
+use crate::config::{Flaw, MAX_REQUEST_BYTES, NodeConfig};
 
 /// Limit on a message between members. Beside the largest znode, a snapshot part has two paths as cursors.
 pub const MAX_MESSAGE_BYTES: usize = 2 * MAX_REQUEST_BYTES as usize;
@@ -49,7 +49,7 @@ pub struct Limits {
 impl Limits {
     /// The limits of a node with these settings, and this value of `unsent-bytes`.
     #[must_use]
-    pub fn new(config: &Config, unsent: usize) -> Self {
+    pub fn new(config: &NodeConfig, unsent: usize) -> Self {
         let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX).max(1 << 10);
         let (append, inflight) = (size(config.append_bytes), size(config.inflight_bytes));
         Self {
@@ -93,7 +93,7 @@ impl Limits {
 
 impl Default for Limits {
     fn default() -> Self {
-        Self::new(&Config::new(NodeId(1), Vec::new()), UNSENT_BYTES)
+        Self::new(&NodeConfig::new(NodeId(1), Vec::new()), UNSENT_BYTES)
     }
 }
 
@@ -104,7 +104,7 @@ mod tests {
     #[test]
     fn the_limits_fit_each_other_for_all_settings() {
         for request_bytes in [0, 0xF_FFFF, 8 << 20, MAX_REQUEST_BYTES] {
-            let mut config = Config::new(NodeId(1), Vec::new());
+            let mut config = NodeConfig::new(NodeId(1), Vec::new());
             config.request_bytes = request_bytes;
             let config = config.for_server();
             // The longest request fits beside the large writes that are under way.

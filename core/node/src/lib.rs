@@ -2,7 +2,7 @@
 //!
 //! The driver owns a [`node::Node`], and must keep five promises:
 //!
-//! 1. It calls `step(now, inputs, &mut out)` whenever an input arrives, and no later than
+//! 1. It calls `handle(now, inputs, &mut out)` whenever an input arrives, and no later than
 //!    `deadline()`. `now` never decreases. When a deadline is due, the same call includes the completed
 //!    writes and peer messages that have already arrived.
 //! 2. It carries out every output. Writes are performed in numerical order, and `Written(n)` means
@@ -53,3 +53,6 @@ pub mod node;
 // Records of what a node did.
 pub mod flight;
 pub mod trace;
+
+#[doc(hidden)]
+pub mod compat;

@@ -363,16 +363,6 @@ pub enum BadChange {
     UnknownReplica,
 }
 
-#[allow(non_upper_case_globals)]
-impl BadChange {
-    /// The earlier name of [`BadChange::Invalid`].
-    #[deprecated(note = "renamed to `Invalid`")]
-    pub const Nonsense: Self = Self::Invalid;
-    /// The earlier name of [`BadChange::UnknownReplica`].
-    #[deprecated(note = "renamed to `UnknownReplica`")]
-    pub const Stranger: Self = Self::UnknownReplica;
-}
-
 /// One change of the configuration in the log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Step {

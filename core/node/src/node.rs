@@ -6,13 +6,13 @@ mod access;
 mod admin;
 mod apply;
 mod boot;
+mod cause;
 mod clients;
 mod consistency_check;
 mod inputs;
 mod io;
 mod leader;
 mod outage;
-mod planted;
 mod replica;
 mod snapshots;
 mod view;
@@ -26,10 +26,10 @@ pub use self::boot::inheritance::Inheritance;
 pub use self::boot::sync_mark::reaches_mark;
 #[doc(hidden)]
 pub use self::boot::sync_mark::reaches_mark_with;
+pub use self::cause::{CloseCause, RefusalCause};
 pub use self::clients::{ConnView, Deferred};
-pub use self::io::notice::Notice;
 pub use self::io::{
-    Admin, Boot, BootError, DataNow, Input, Note, Output, ReadNow, SavePart, SnapshotImage,
+    Admin, Boot, BootError, DataNow, NodeInput, NodeOutput, Note, ReadNow, SavePart, SnapshotImage,
     SnapshotStage,
 };
 pub use self::leader::auto_join::Objection;
@@ -39,6 +39,9 @@ pub use crate::raft::storage::Records;
 pub use crate::raft::view::{PeerState, PeerView, WithheldView};
 pub use crate::request::CloseReason;
 pub use crate::service::command::Reconfigure;
+
+#[allow(deprecated)]
+pub use crate::compat::io::{Input, Notice, Output};
 
 use self::admin::{PendingAdmin, transfer_result};
 use self::clients::Clients;
@@ -57,15 +60,17 @@ use self::snapshots::{Part, Snapshots};
 use crate::base::id::{ConnId, LogId};
 use crate::base::rng::Rng;
 use crate::base::time::Time;
-use crate::config::{Config, FEATURE_LEVEL};
+use crate::compat::ConfigMemo;
+use crate::config::Flaw;
+use crate::config::{FEATURE_LEVEL, NodeConfig};
 use crate::raft::halt::REPLACE_MEMBER;
 use crate::raft::{Effect, Raft};
 use crate::request::Request;
-use crate::service::command::{Change, Command};
+use crate::service::command::{Change, LogCommand};
 use crate::service::machine::Machine;
 use crate::service::session::Deadlines;
 use crate::service::watch::history::History;
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 use crate::wire::{self, WireError, snapshot::Rebuild};
 
 /// A member as one value that one task owns. A clone shares the memory that has not changed since.
@@ -88,8 +93,9 @@ pub struct Node {
     effects: Vec<Effect>,
     changes: Vec<Change>,
     spare_path: String,
-    /// Whether the committed entries wait for the next step (`Config::apply_later_from`).
+    /// Whether the committed entries wait for the next step (`NodeConfig::apply_later_from`).
     applies_later: bool,
+    pub(crate) compat: ConfigMemo,
 }
 
 impl Node {
@@ -98,8 +104,8 @@ impl Node {
     ///
     /// # Errors
     /// If the image cannot be the state of any run: it has a gap, a term above the vote's, or a damaged part.
-    pub fn boot(
-        config: Config,
+    pub fn new(
+        config: NodeConfig,
         boot: Boot,
         entropy: [u8; 32],
         now: Time,
@@ -121,7 +127,7 @@ impl Node {
             bytes = image.parts.iter().map(|part| part.len() as u64).sum();
         }
         let frozen = meta.clone().map(|meta| (meta, machine.clone()));
-        let raft = Raft::boot(
+        let raft = Raft::new(
             &config,
             boot.vote,
             boot.commit_hint,
@@ -131,7 +137,13 @@ impl Node {
             now,
         )
         .map_err(BootError)?;
-        let (applied, stamp) = planted::applied_at_boot((applied, stamp), &raft, &config);
+        // The state is the snapshot's, so every entry after it is applied again.
+        if config.has(Flaw::AppliedFromCommit)
+            && let Some(entry) = raft.entry(raft.commit())
+        {
+            (applied, stamp) = (entry.id, entry.stamp);
+        }
+        machine.tree.flaw = config.planted;
         Ok(Self {
             clients: Clients::new(incarnation, now, config.retry),
             forwarded: ForwardedStreams::default(),
@@ -148,6 +160,7 @@ impl Node {
             changes: Vec::new(),
             spare_path: String::new(),
             applies_later: false,
+            compat: ConfigMemo::default(),
             replica: Replica {
                 now,
                 raft,
@@ -170,11 +183,11 @@ impl Node {
 
     /// Handles the inputs in order, then due timers, then applies committed entries. Last it forms messages and one
     /// write, so a larger batch of inputs means larger messages. Outputs are appended to `out`.
-    pub fn step(
+    pub fn handle(
         &mut self,
         now: Time,
-        inputs: impl IntoIterator<Item = Input>,
-        out: &mut Vec<Output>,
+        inputs: impl IntoIterator<Item = NodeInput>,
+        out: &mut Vec<NodeOutput>,
     ) {
         if self.replica.halted {
             return;
@@ -200,7 +213,9 @@ impl Node {
         self.replica.lag.receives_snapshot = self.snapshots.is_receiving();
         self.clients.close_during_outage(&mut self.replica);
         self.clients.flush(&mut self.replica);
-        self.renew_leases();
+        if let Some((leader, request)) = self.clients.next_renewal(&self.replica) {
+            self.send(leader, request, &mut effects);
+        }
         self.snapshots.step(&mut self.replica);
         self.replica.raft.flush(self.replica.now, &mut effects);
         self.carry_out(&mut effects);
@@ -208,14 +223,14 @@ impl Node {
         self.apply_committed();
         self.clients.serve_confirmed(&mut self.replica);
         while let Some((to, answer)) = self.renewals.next_answer(&self.replica) {
-            self.signal(to, answer);
+            self.send(to, answer, &mut effects);
         }
         self.clients.hold_unleased(&mut self.replica);
         self.effects = effects;
         mem::swap(&mut self.replica.out, out);
     }
 
-    /// The latest moment by which `step` must be called again, even with no inputs.
+    /// The latest moment by which `handle` must be called again, even with no inputs.
     #[must_use]
     pub fn deadline(&self) -> Time {
         let replica = &self.replica;
@@ -242,8 +257,9 @@ impl Node {
             .min(self.expiry.deadline(replica))
     }
 
-    /// Answers a request beside `step`, if it changes nothing and no earlier one of its connection waits. The driver
-    /// asks this for every request, after `step` has got all earlier ones of the connection.
+    /// Answers a request beside a step, if it changes nothing and no earlier one of its connection
+    /// waits. The driver asks this for every request, after `handle` has got all earlier ones of
+    /// the connection.
     ///
     /// `now` must be recent: a process that was suspended may have lost the session's lease.
     #[must_use]
@@ -270,8 +286,8 @@ impl Node {
         self.data_at(self.replica.now, conn, path)
     }
 
-    /// After [`Notice::DeferRepliesFrom`], an `Output::ReadyReply` without bytes stands for a long reply. The driver takes
-    /// that reply here before the next step, and holds back the connection's later outputs until it has built and sent it.
+    /// The long reply that a [`NodeOutput::DeferredReply`] announces. The driver takes it before
+    /// the next step, and holds back the connection's later outputs until it has built and sent it.
     pub fn take_deferred(&mut self, conn: ConnId) -> Option<Deferred> {
         self.clients.take_deferred(conn)
     }
@@ -312,20 +328,16 @@ impl Node {
         state
     }
 
-    /// The earlier name of `fingerprint`.
-    #[deprecated(note = "renamed to `fingerprint`")]
-    pub fn shape(&self) -> u64 {
-        self.fingerprint()
-    }
-
     /// Carries out what Raft wants done.
     fn carry_out(&mut self, effects: &mut Vec<Effect>) {
         let replica = &mut self.replica;
         for effect in effects.drain(..) {
             match effect {
-                Effect::Write { id, records } => replica.out.push(Output::Write { id, records }),
-                Effect::Send { to, message } => replica.send(to, Message::Raft(message)),
-                Effect::Note(note) => replica.out.push(Output::Note(Note::Raft(note))),
+                Effect::Write { id, records } => {
+                    replica.out.push(NodeOutput::Write { id, records })
+                }
+                Effect::Send { to, message } => replica.send(to, PeerMessage::Raft(message)),
+                Effect::Note(note) => replica.out.push(NodeOutput::Note(Note::Raft(note))),
                 Effect::Halt(why) => replica.halt(why),
                 Effect::Offered { from, meta } => self.snapshots.offered(from, meta, replica),
                 Effect::Pulled { from, last, cursor } => {
@@ -345,9 +357,10 @@ impl Node {
                 }),
                 Effect::Installed { meta } => {
                     if self.snapshots.install(&meta, replica) {
-                        if planted::closes_clients_on_install(&replica.config) {
+                        // The clients' watches may have missed changes.
+                        if !replica.config.has(Flaw::ClientsOutliveInstall) {
                             self.clients
-                                .close_all(CloseReason::SnapshotInstalled, replica);
+                                .close_all(CloseCause::SnapshotInstalled, replica);
                         }
                         self.admin.end_covered_changes(&mut self.clients, replica);
                         snapshots::note(meta.last.index, SnapshotStage::Installed, replica);
@@ -357,7 +370,7 @@ impl Node {
                 Effect::Transferred { to, end } => {
                     if let Some(tag) = self.admin.transfer.take() {
                         let result = transfer_result(to, end, replica.config.election_max());
-                        replica.out.push(Output::Done { tag, result });
+                        replica.out.push(NodeOutput::Done { tag, result });
                     }
                 }
             }
@@ -390,14 +403,15 @@ impl Node {
 
     fn begin_leadership(&mut self) {
         let replica = &mut self.replica;
-        if planted::renews_sessions(&replica.config) {
+        // Every session gets its full timeout, so that none expires because of an election.
+        if !replica.config.has(Flaw::DeadlinesOutliveLeadership) {
             let sessions = replica.machine.sessions();
             replica.deadlines.reset_all(replica.now, sessions);
         }
         self.cleaning = Cleaning::new(replica.now + replica.config.container_check);
         if !replica.machine.initialised() {
             // A new leader is never too busy: only its no-op entry is uncommitted.
-            replica.propose(&Command::Init {
+            replica.propose(&LogCommand::Init {
                 secret: self.secret,
                 features: self.levels.founding,
                 max_depth: replica.config.max_depth,

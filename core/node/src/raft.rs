@@ -58,7 +58,7 @@ use bytes::Bytes;
 use crate::base::id::{Index, LogId, NodeId, WriteId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::config::{Bug, Flaw, SHORT_REQUEST_BYTES};
+use crate::config::{Flaw, SHORT_REQUEST_BYTES};
 use crate::raft::halt::{Halt, REPLACE_MEMBER};
 
 use config::RaftConfig;
@@ -158,13 +158,6 @@ pub enum Refusal {
     TransferringLeadership,
 }
 
-#[allow(non_upper_case_globals)]
-impl Refusal {
-    /// The earlier name of [`Refusal::TransferringLeadership`].
-    #[deprecated(note = "renamed to `TransferringLeadership`")]
-    pub const HandingOver: Self = Self::TransferringLeadership;
-}
-
 pub(crate) use log::SharedEntries;
 pub use membership::Unready;
 
@@ -208,7 +201,6 @@ pub struct Raft {
     alarmed: bool,
     mark: invariant::Mark,
     halted: bool,
-    flaw: Option<Flaw>,
     /// The index and the bytes of each very long entry that this node has proposed lately.
     long_entries: Vec<(Index, u64)>,
 }
@@ -243,7 +235,7 @@ struct Timer {
 }
 
 impl Raft {
-    /// Does the work of [`Raft::boot`].
+    /// Does the work of [`Raft::new`].
     fn start(
         config: &RaftConfig,
         mut vote: Vote,
@@ -260,7 +252,7 @@ impl Raft {
             return Err(damaged(what));
         }
         // A vote holds for its whole term, across restarts (paper, section 5.2).
-        vote.voted_for.take_if(|_| config.has(Bug::ForgetVote));
+        vote.voted_for.take_if(|_| config.has(Flaw::ForgetVote));
         let covered = snapshot.as_ref().map_or(Index(0), |meta| meta.last.index);
         // The hint may be newer than the end of the log, if an unsynced tail was lost.
         let commit = commit_hint.clamp(covered, log.last().index);
@@ -309,7 +301,6 @@ impl Raft {
             alarmed: false,
             mark: invariant::Mark::default(),
             halted: false,
-            flaw: None,
             long_entries: Vec::new(),
             config: Arc::new(config.clone()),
         };
@@ -331,7 +322,7 @@ impl Raft {
         let timer = self.timer;
         // Requests from an old term are answered, so that their senders learn the current one
         // (paper, section 5.1).
-        if self.config.has(Bug::OldTermIgnored) && term < self.vote.term {
+        if self.config.has(Flaw::OldTermIgnored) && term < self.vote.term {
             return;
         }
         match message {
@@ -352,7 +343,7 @@ impl Raft {
                 ..
             } => {
                 if self.accept_leader(from, term, out) {
-                    if self.config.has(Bug::RecoveringHearsNobody) && !self.log.contains(prev) {
+                    if self.config.has(Flaw::RecoveringHearsNobody) && !self.log.contains(prev) {
                         self.timer = timer;
                     }
                     self.on_append(from, prev, entries, commit, out);
@@ -363,7 +354,7 @@ impl Raft {
             Message::Heartbeat { commit, round, .. } => {
                 let mut promised = false;
                 if self.accept_leader(from, term, out) {
-                    if self.config.has(Bug::RecoveringHearsNobody) && commit == Index(0) {
+                    if self.config.has(Flaw::RecoveringHearsNobody) && commit == Index(0) {
                         self.timer = timer;
                     }
                     promised = self.promise(from);
@@ -412,7 +403,7 @@ impl Raft {
             }
             Message::Appended { matched, .. } => {
                 // An ack from an earlier term may refer to entries that have since been replaced.
-                if self.check_term(term, out) || self.config.has(Bug::AckOfOldTermCounts) {
+                if self.check_term(term, out) || self.config.has(Flaw::AckOfOldTermCounts) {
                     self.on_appended(from, matched, out);
                 }
             }
@@ -437,7 +428,7 @@ impl Raft {
     }
 
     /// Adds an entry to the log of a leader. The next `flush` sends it, unless it waits for its batch
-    /// (`Config::batch_wait`).
+    /// (`NodeConfig::batch_wait`).
     ///
     /// # Errors
     /// Why the leader does not take the entry, or that this node does not lead.
@@ -538,7 +529,7 @@ impl Raft {
             } else {
                 self.hand_over_wrong_clock(out);
                 self.request_heartbeat_round();
-                if self.config.has(Bug::CommitsAlone) && self.has_lost_quorum() {
+                if self.config.has(Flaw::CommitsAlone) && self.has_lost_quorum() {
                     self.advance_commit(out);
                 }
             }
@@ -629,7 +620,7 @@ impl Raft {
         debug_assert!(risen || self.vote.term == vote.term && self.vote.voted_for.is_none());
         if risen {
             // Messages that still wait for the disk belong to the old term.
-            let keep_acks = self.config.has(Bug::WithheldAckSurvivesTruncation);
+            let keep_acks = self.config.has(Flaw::WithheldAckSurvivesTruncation);
             self.disk
                 .retain_withheld(|it| keep_acks && matches!(it, Message::Appended { .. }));
             self.back_off.terms = self.back_off.terms.saturating_add(1);
@@ -661,11 +652,11 @@ impl Raft {
             drop_log: cut.as_ref().is_some_and(|cut| cut.origin != Origin::Own),
             snapshot: cut.map(|cut| cut.meta),
             // A vote must survive a crash just as an entry must.
-            sync: !(self.config.has(Bug::VoteNotSynced) && entries.is_empty()),
+            sync: !(self.config.has(Flaw::VoteNotSynced) && entries.is_empty()),
             entries,
             commit_hint,
         };
-        if self.config.has(Bug::EntriesBeforeVote) {
+        if self.config.has(Flaw::EntriesBeforeVote) {
             return self.write_vote_last(id, records, out);
         }
         out.push(Effect::Write { id, records });

@@ -1,5 +1,5 @@
-//! Recorded runs. A trace holds the calls that each node got: its boots, and each `step` with the time and
-//! the inputs.
+//! Recorded runs. A trace holds the calls that each node got: its boots, and each `handle` with the
+//! time and the inputs.
 //!
 //! Outputs are computed again on replay. A message is an input of its receiver, so the calls of one node
 //! replay alone. Digests along the way show where a replay diverges.
@@ -11,32 +11,43 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use serde::{Deserialize, Serialize};
-
 use crate::base::id::NodeId;
 use crate::base::time::Time;
-use crate::config::{Bug, Config};
-use crate::node::{Boot, Input, Node};
+use crate::config::NodeConfig;
+use crate::node::{Boot, Node, NodeInput};
+
+#[allow(deprecated)]
+pub use crate::compat::{
+    config::with_bug,
+    trace::{Step, Trace, replay},
+};
 
 /// The number of calls of one node between two recorded digests.
 pub const DIGEST_EVERY: u64 = 64;
 
 /// A recorded run of one or several nodes.
-#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-pub struct Trace {
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct CallTrace {
     /// The steps of all nodes, in the order in which they happened.
-    pub steps: Vec<Step>,
+    pub steps: Vec<TraceStep>,
+}
+
+impl FromIterator<TraceStep> for CallTrace {
+    fn from_iter<I: IntoIterator<Item = TraceStep>>(steps: I) -> Self {
+        let steps = steps.into_iter().collect();
+        Self { steps }
+    }
 }
 
 /// One recorded event of a node.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Step {
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum TraceStep {
     /// The node booted. If it was running before, the earlier process had ended.
     Boot {
         /// The node's settings, which include its number.
-        config: Box<Config>,
-        /// The node's planted bug, if it has one.
-        planted: Option<Bug>,
+        config: Box<NodeConfig>,
         /// The state on the node's disk.
         boot: Boot,
         /// The random bytes that the node got.
@@ -44,14 +55,14 @@ pub enum Step {
         /// The time of the boot.
         now: Time,
     },
-    /// The node's `step` was called.
+    /// The node's `handle` was called.
     Call {
         /// The number of the node.
         node: NodeId,
         /// The time of the call.
         now: Time,
         /// The inputs of the call.
-        inputs: Vec<Input>,
+        inputs: Vec<NodeInput>,
         /// The node's digest after the call; `None` for most calls, because a digest costs time.
         digest: Option<u64>,
     },
@@ -60,7 +71,7 @@ pub enum Step {
 /// The result of a complete replay.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Replayed {
-    /// The number of calls of `step`.
+    /// The number of calls of `handle`.
     pub calls: u64,
     /// The number of recorded digests, all of which the replay reproduced.
     pub digests: u64,
@@ -98,15 +109,14 @@ pub enum Divergence {
 ///
 /// # Errors
 /// The first step at which the replay diverges from the recording.
-pub fn replay(trace: &Trace, only: Option<NodeId>) -> Result<Replayed, Divergence> {
+pub fn replay_calls(trace: &CallTrace, only: Option<NodeId>) -> Result<Replayed, Divergence> {
     let mut nodes: BTreeMap<NodeId, Node> = BTreeMap::new();
     let mut out = Vec::new();
     let (mut calls, mut digests) = (0, 0);
     for (step, recorded) in trace.steps.iter().enumerate() {
         match recorded {
-            Step::Boot {
+            TraceStep::Boot {
                 config,
-                planted,
                 boot,
                 entropy,
                 now,
@@ -114,13 +124,13 @@ pub fn replay(trace: &Trace, only: Option<NodeId>) -> Result<Replayed, Divergenc
                 if only.is_some_and(|only| only != config.id) {
                     continue;
                 }
-                let config = with_bug((**config).clone(), *planted);
+                let config = (**config).clone();
                 let id = config.id;
-                let node = Node::boot(config, boot.clone(), *entropy, *now)
+                let node = Node::new(config, boot.clone(), *entropy, *now)
                     .map_err(|why| Divergence::Boot { step, why: why.0 })?;
                 nodes.insert(id, node);
             }
-            Step::Call {
+            TraceStep::Call {
                 node: id,
                 now,
                 inputs,
@@ -132,7 +142,7 @@ pub fn replay(trace: &Trace, only: Option<NodeId>) -> Result<Replayed, Divergenc
                 let Some(node) = nodes.get_mut(id) else {
                     return Err(Divergence::NotBooted { step });
                 };
-                node.step(*now, inputs.iter().cloned(), &mut out);
+                node.handle(*now, inputs.iter().cloned(), &mut out);
                 out.clear();
                 calls += 1;
                 if let Some(recorded) = *digest {
@@ -158,18 +168,4 @@ pub fn replay(trace: &Trace, only: Option<NodeId>) -> Result<Replayed, Divergenc
         digests,
         nodes,
     })
-}
-
-/// Settings with a planted bug. A build without the feature `planted` ignores the bug.
-#[must_use]
-pub fn with_bug(config: Config, planted: Option<Bug>) -> Config {
-    #[cfg(feature = "planted")]
-    {
-        Config { planted, ..config }
-    }
-    #[cfg(not(feature = "planted"))]
-    {
-        let _ = planted;
-        config
-    }
 }

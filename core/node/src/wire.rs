@@ -7,19 +7,33 @@
 //! (`docs/design-rules.md#format-versions`).
 
 mod bulk;
+pub(crate) mod command;
 pub mod json;
 pub mod message;
 mod node;
+pub(crate) mod peer;
 pub mod snapshot;
 mod znode_write;
 
 use bytes::BufMut;
 
-pub use node::*;
+pub use command::{decode_log_command, encode_log_command};
+pub(crate) use node::to_text;
+pub use node::{
+    apply_entry, decode_configuration, decode_entry, decode_meta, decode_vote,
+    encode_configuration, encode_entry, encode_meta, encode_vote,
+};
 #[doc(hidden)]
 pub use otterkeeper_protocol::wire::codec;
 pub use otterkeeper_protocol::wire::{WireError, client, format};
+pub use peer::{decode_peer_message, decode_peer_message_shared, encode_peer_message};
 pub use snapshot::Rebuild;
+
+#[allow(deprecated)]
+pub use crate::compat::{
+    command::{decode_command, decode_directive, encode_command, encode_directive},
+    message::{decode_message, decode_message_shared, encode_message},
+};
 pub(crate) use znode_write::*;
 
 use crate::base::varint;

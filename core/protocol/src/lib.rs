@@ -22,3 +22,5 @@ pub mod wire;
 // A client without sockets, and recipes on it.
 pub mod client;
 pub mod recipe;
+
+mod compat;

@@ -1,7 +1,8 @@
 //! ZooKeeper's operations and replies as types: requests, responses, Stat, watch events and error codes.
 //!
-//! Applications construct and match on these types, so their fields never change, and new [`Request`] variants are only
-//! appended. The types also define the encoding of client frames and log entries, which `tests/released/golden` pins.
+//! Applications match on these types exhaustively, so they never change: a new operation goes into
+//! [`Operation`] or [`Query`]. The types also define the encoding of client frames and log entries,
+//! which `tests/released/golden` pins.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -13,13 +14,16 @@ use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
 
 mod error;
 mod explain;
-mod extension;
+mod operation;
 mod znode;
 
 pub use error::Error;
 pub use explain::{ChangeKind, ChangeRecord, Explained, Moment, SessionStatus, Subject};
-pub use extension::{Extended, Extension};
+pub use operation::{Batch, NodeRequest, Operation, Query};
 pub use znode::{Acl, CreateMode, Identity, MAX_TTL_MS, Stat};
+
+#[allow(deprecated)]
+pub use crate::compat::extension::{Extended, Extension};
 
 /// A request on a client connection. The first request on each connection is `Connect`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -536,7 +540,8 @@ pub enum CloseReason {
     Moved,
     /// This server is behind: it has not reached a zxid that the client has seen, or has stopped applying entries.
     Behind,
-    /// This server has had no contact with a leader for longer than `Config::leaderless_limit`, or is not a member.
+    /// This server has had no contact with a leader for longer than `NodeConfig::leaderless_limit`,
+    /// or is not a member.
     Leaderless,
     /// This server is installing a snapshot, so watches may have missed changes.
     SnapshotInstalled,

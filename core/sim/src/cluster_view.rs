@@ -32,7 +32,7 @@ use crate::recipe::{RecipeKind, RecipeStatus};
 use crate::service::tree::Tree;
 use crate::sim::judge::Behind;
 use crate::sim::{
-    Call, ClientId, ClientView, DiskView, Flight, FlightId, LinkState, Sim, Store, Violation,
+    Call, ClientId, ClientView, Counterexample, DiskView, FlightId, LinkState, Packet, Sim, Store,
 };
 
 /// A member whose process runs.
@@ -238,12 +238,12 @@ pub trait ClusterView {
     }
 
     /// The messages under way, in the order in which they were sent.
-    fn flights(&self) -> Items<'_, &Flight> {
+    fn packets(&self) -> Items<'_, &Packet> {
         Box::new(iter::empty())
     }
 
     /// One message under way.
-    fn flight(&self, _id: FlightId) -> Option<&Flight> {
+    fn packet(&self, _id: FlightId) -> Option<&Packet> {
         None
     }
 
@@ -283,9 +283,11 @@ pub trait ClusterView {
     }
 
     /// The invariants that have broken, the first violation of each.
-    fn violations(&self) -> &[Violation] {
+    fn counterexamples(&self) -> &[Counterexample] {
         &[]
     }
+
+    crate::compat::cluster_view_methods!(provided);
 }
 
 /// The running leader of the highest term.
@@ -300,7 +302,7 @@ pub fn leader(cluster: &dyn ClusterView) -> Option<NodeId> {
 
 impl ClusterView for Sim {
     fn start(&self) -> Time {
-        self.config().start
+        self.settings().start
     }
 
     fn now(&self) -> Time {
@@ -391,12 +393,12 @@ impl ClusterView for Sim {
         Some(self.link(from, to))
     }
 
-    fn flights(&self) -> Items<'_, &Flight> {
-        Box::new(self.flights())
+    fn packets(&self) -> Items<'_, &Packet> {
+        Box::new(self.packets())
     }
 
-    fn flight(&self, id: FlightId) -> Option<&Flight> {
-        self.flight(id)
+    fn packet(&self, id: FlightId) -> Option<&Packet> {
+        self.packet(id)
     }
 
     fn clients(&self) -> Items<'_, ClientView> {
@@ -434,15 +436,17 @@ impl ClusterView for Sim {
         Box::new(self.stores())
     }
 
-    fn violations(&self) -> &[Violation] {
-        self.violations()
+    fn counterexamples(&self) -> &[Counterexample] {
+        self.counterexamples()
     }
+
+    crate::compat::cluster_view_methods!(for Sim);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::SimConfig;
+    use crate::sim::SimSettings;
 
     /// A source that knows the least: one member that runs and one that does not.
     struct Least(MemberView);
@@ -467,7 +471,7 @@ mod tests {
 
     #[test]
     fn every_source_shows_its_leader() {
-        let mut sim = Sim::new(SimConfig::new(3), 1);
+        let mut sim = Sim::launch(SimSettings::new(3), 1);
         while sim.leader().is_none() {
             assert!(sim.step_event());
         }
@@ -480,6 +484,6 @@ mod tests {
         });
         assert_eq!(leader(&other), Some(NodeId(2)));
         assert_eq!(other.clock(NodeId(2)), Time(1));
-        assert_eq!(other.flights().count(), 0);
+        assert_eq!(other.packets().count(), 0);
     }
 }

@@ -26,3 +26,5 @@ pub mod scenario;
 
 // Flight recordings, shown like a simulated cluster.
 pub mod playback;
+
+mod compat;

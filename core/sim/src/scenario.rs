@@ -28,14 +28,17 @@ mod shrink;
 mod trial;
 pub mod write;
 
-pub use self::case::Case;
+pub use self::case::FailingRun;
 pub use self::goal::Goal;
 pub use self::lesson::{Lesson, Order, Progress, Scene, Step};
 pub use self::parse::client::is_of_client;
 pub use self::parse::condition::{PATIENCE, compare, holds};
-pub use self::parse::intervention::{interventions, set_up};
+pub use self::parse::intervention::{parse_actions, parse_settings};
 pub use self::parse::span;
 pub use self::play::{ScriptError, play, play_line};
-pub use self::record::Record;
+pub use self::record::RunRecord;
 pub use self::search::{Search, Wanted};
 pub use self::shrink::Shrink;
+
+#[allow(deprecated)]
+pub use crate::compat::scripts::{Case, Record, interventions, set_up};

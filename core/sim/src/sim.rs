@@ -1,9 +1,9 @@
 //! A whole cluster in virtual time: nodes, links, disks, clients, faults, and the checks on all of them. The
 //! page, the tests and `otterkeeper sim` run this cluster.
 //!
-//! A run is a configuration, a seed and a list of interventions with their moments. These three give the same
-//! digests on every target. The simulator calls a node through `step`, `read` and `view` alone, as a server
-//! does.
+//! A run is a configuration, a seed and a list of interventions with their moments. These three
+//! give the same digests on every target. The simulator calls a node through `handle`, `read` and
+//! `view` alone, as a server does.
 //!
 //! Time jumps from event to event: the next message that arrives, the next disk that reports, the next
 //! deadline of a node or a client, the next fault.
@@ -27,18 +27,26 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-pub use self::event::{Call, CallEnd, ClientEvent, Event, LossReason, SimEventKind};
-pub use self::intervention::{Intervention, TimedIntervention};
-pub use self::profile::{DiskProfile, Faults, LinkProfile, SimConfig, Workload};
+pub use self::event::{Call, CallEnd, ClientEvent, EventDetail, LossReason, SimEvent};
+pub use self::intervention::{SimAction, TimedAction};
+pub use self::profile::{DiskProfile, Faults, LinkProfile, SimSettings, Workload};
 pub use self::swarm::digest_of_seed;
-pub use self::verify::check::{Finding, Violation};
-pub use self::verify::guarantee::{Breach, Guarantee};
-pub use self::verify::invariant::Invariant;
+pub use self::verify::check::{Counterexample, Finding};
+pub use self::verify::property::Property;
 pub use self::verify::{judge, linearizability};
-pub use self::view::{Cargo, ClientId, ClientView, DiskView, End, Flight, FlightId, LinkState};
+pub use self::view::{
+    ClientId, ClientView, DiskView, End, FlightId, LinkState, Packet, PacketBody,
+};
 pub use self::workload::store::Store;
 pub use self::world::clock::DRIFT_PER_MILLE;
 pub use self::world::fault::Fault;
+
+#[allow(deprecated)]
+pub use crate::compat::{
+    events::{Cargo, Event, Flight, Intervention, SimEventKind, TimedIntervention},
+    properties::{Breach, Guarantee, Invariant, Violation},
+    runs::SimConfig,
+};
 
 use litemap::LiteMap;
 
@@ -58,14 +66,15 @@ use self::world::net::Net;
 use crate::base::id::{Index, NodeId, ReplicaId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
+use crate::compat::SimMemo;
 use crate::config::Flaw;
-use crate::node::{Output, View};
+use crate::node::{NodeOutput, View};
 use crate::raft::note::Role;
 use crate::recipe::group::GroupMember;
 use crate::recipe::{RecipeKind, RecipeStatus};
-use crate::trace::{Step, Trace};
+use crate::trace::{CallTrace, TraceStep};
 
-/// Events kept for `take_log`.
+/// Events kept for `take_events`.
 const LOG: usize = 65_536;
 /// Number of the first client of the workload.
 const FIRST_WORKER: u32 = 1_000;
@@ -74,7 +83,7 @@ const FIRST_WORKER: u32 = 1_000;
 /// is cheap.
 #[derive(Clone)]
 pub struct Sim {
-    config: SimConfig,
+    config: SimSettings,
     seed: u64,
     now: Time,
     events: u64,
@@ -97,17 +106,17 @@ pub struct Sim {
     conns: u64,
     disk_rng: Rng,
     boot_rng: Rng,
-    log: VecDeque<Event>,
-    interventions: CowVec<TimedIntervention>,
-    trace: CowVec<Step>,
-    violations: Vec<Violation>,
-    breaches: Vec<Breach>,
+    log: VecDeque<SimEvent>,
+    interventions: CowVec<TimedAction>,
+    trace: CowVec<TraceStep>,
+    violations: Vec<Counterexample>,
+    pub(crate) compat: SimMemo,
     /// What is judged of the clients' calls. The next search is due when this many calls wait for one.
     judge: Arc<Judge>,
     judge_at: u64,
-    out: Vec<Output>,
+    out: Vec<NodeOutput>,
     /// If present, messages and outputs for clients are left here, for a driver that models sockets itself.
-    diverted: Option<Vec<Output>>,
+    diverted: Option<Vec<NodeOutput>>,
 }
 
 /// The random stream of each cause, so that more chance in one does not change the others.
@@ -135,7 +144,7 @@ enum Due {
 impl Sim {
     /// Makes a cluster whose nodes have booted on empty disks at `config.start`.
     #[must_use]
-    pub fn new(config: SimConfig, seed: u64) -> Self {
+    pub fn launch(config: SimSettings, seed: u64) -> Self {
         let now = config.start;
         let net_rng = Rng::stream(seed, stream::NET);
         let mut sim = Self {
@@ -159,7 +168,7 @@ impl Sim {
             monitor: Monitor::new(now, config.begins_after == Index(0)),
             clocks: Clocks::new(now),
             wrong_clocks: Vec::new(),
-            flaw: None,
+            flaw: config.planted,
             conns: 0,
             disk_rng: Rng::stream(seed, stream::DISK),
             boot_rng: Rng::stream(seed, stream::BOOT),
@@ -167,7 +176,7 @@ impl Sim {
             interventions: CowVec::new(0),
             trace: CowVec::new(0),
             violations: Vec::new(),
-            breaches: Vec::new(),
+            compat: SimMemo::default(),
             judge: Arc::new(Judge::default()),
             judge_at: 0,
             out: Vec::new(),
@@ -190,7 +199,7 @@ impl Sim {
 
     /// The configuration that the cluster was made with.
     #[must_use]
-    pub fn config(&self) -> &SimConfig {
+    pub fn settings(&self) -> &SimSettings {
         &self.config
     }
 
@@ -296,22 +305,14 @@ impl Sim {
     }
 
     /// The interventions so far, with their moments. Faults that were drawn are not among them.
-    pub fn interventions(&self) -> impl Iterator<Item = &TimedIntervention> {
+    pub fn actions(&self) -> impl Iterator<Item = &TimedAction> {
         self.interventions.iter()
-    }
-
-    /// The earlier name of [`Sim::interventions`].
-    #[deprecated(note = "renamed to `interventions`")]
-    pub fn deeds(&self) -> impl Iterator<Item = &TimedIntervention> {
-        self.interventions()
     }
 
     /// The recorded calls of all nodes. Empty unless `config.record` is on.
     #[must_use]
-    pub fn trace(&self) -> Trace {
-        Trace {
-            steps: self.trace.iter().cloned().collect(),
-        }
+    pub fn call_trace(&self) -> CallTrace {
+        self.trace.iter().cloned().collect()
     }
 
     /// The numbers of all members, in ascending order, whether they are up or down.
@@ -332,14 +333,14 @@ impl Sim {
             .map_or(self.now, |member| member.clock(self.now))
     }
 
-    /// Whether `Intervention::Pause` holds a member's process. What arrives waits until
-    /// `Intervention::Resume`.
+    /// Whether `SimAction::Pause` holds a member's process. What arrives waits until
+    /// `SimAction::Resume`.
     #[must_use]
     pub fn is_paused(&self, id: NodeId) -> bool {
         self.member(id).is_some_and(Member::is_paused)
     }
 
-    /// Whether `Intervention::Isolate` has cut a member off. `Intervention::Rejoin` ends that.
+    /// Whether `SimAction::Isolate` has cut a member off. `SimAction::Rejoin` ends that.
     #[must_use]
     pub fn is_isolated(&self, id: NodeId) -> bool {
         self.net.is_isolated(id)
@@ -358,13 +359,13 @@ impl Sim {
     }
 
     /// All messages under way, in the order in which they were sent.
-    pub fn flights(&self) -> impl Iterator<Item = &Flight> {
+    pub fn packets(&self) -> impl Iterator<Item = &Packet> {
         self.net.flights()
     }
 
     /// One message under way. `None` once it has arrived or is lost.
     #[must_use]
-    pub fn flight(&self, id: FlightId) -> Option<&Flight> {
+    pub fn packet(&self, id: FlightId) -> Option<&Packet> {
         self.net.flight(id)
     }
 
@@ -430,33 +431,24 @@ impl Sim {
 
     /// Takes the events since the last call, in order, and at most the last 65,536. Empty unless `config.log`
     /// is on.
-    pub fn take_log(&mut self) -> Vec<Event> {
+    pub fn take_events(&mut self) -> Vec<SimEvent> {
         self.log.drain(..).collect()
     }
 
-    /// The broken invariants, in order of discovery, each with its first violation.
+    /// The violated properties, in order of discovery, each with its first violation.
     #[must_use]
-    pub fn violations(&self) -> &[Violation] {
+    pub fn counterexamples(&self) -> &[Counterexample] {
         &self.violations
     }
 
-    /// The broken guarantees other than invariants, in order of discovery.
+    /// Whether this property has been violated.
     #[must_use]
-    pub fn breaches(&self) -> &[Breach] {
-        &self.breaches
-    }
-
-    /// Whether this guarantee has been broken.
-    #[must_use]
-    pub fn is_broken(&self, guarantee: Guarantee) -> bool {
-        let invariants = self.violations.iter().map(|it| it.invariant);
-        let others = self.breaches.iter().map(|it| it.guarantee);
-        let mut broken = invariants.map(Guarantee::Invariant).chain(others);
-        broken.any(|one| one == guarantee)
+    pub fn violates(&self, property: Property) -> bool {
+        self.violations.iter().any(|it| it.property == property)
     }
 
     fn has_failed(&self) -> bool {
-        !self.violations.is_empty() || !self.breaches.is_empty()
+        !self.violations.is_empty()
     }
 
     /// The number of facts about clients that were dropped because a limit was reached. A contradiction to
@@ -516,17 +508,18 @@ impl Sim {
         (time != Time::NEVER).then_some((time, due))
     }
 
-    fn deliver(&mut self, flight: Flight) {
+    fn deliver(&mut self, flight: Packet) {
         if let End::Node(id) = flight.to
             && self.member(id).is_none_or(|member| !member.is_up())
         {
-            if let (&Cargo::Open { conn }, End::Client(client)) = (&flight.cargo, flight.from) {
-                let end = Cargo::End { conn, reason: None };
+            if let (&PacketBody::Open { conn }, End::Client(client)) = (&flight.cargo, flight.from)
+            {
+                let end = PacketBody::End { conn, reason: None };
                 self.net.member_sends(self.now, id, client, end);
             }
             return self.lost(flight, LossReason::Down);
         }
-        self.note(|| SimEventKind::Delivered {
+        self.note(|| EventDetail::Delivered {
             flight: flight.id,
             from: flight.from,
             to: flight.to,
@@ -536,7 +529,7 @@ impl Sim {
         match flight.to {
             End::Node(id) => self.arrive_at_node(id, flight),
             End::Client(id) => {
-                if let Cargo::End { conn, .. } = &flight.cargo {
+                if let PacketBody::End { conn, .. } = &flight.cargo {
                     self.net.forget(*conn);
                 }
                 match self.contender(id) {
@@ -547,10 +540,10 @@ impl Sim {
         }
     }
 
-    fn lost(&mut self, flight: Flight, why: LossReason) {
+    fn lost(&mut self, flight: Packet, why: LossReason) {
         let way = flight.arrives.since(flight.sent).0.max(1);
         let at = self.now.since(flight.sent).0.min(way);
-        self.note(|| SimEventKind::Lost {
+        self.note(|| EventDetail::Lost {
             flight: flight.id,
             from: flight.from,
             to: flight.to,
@@ -586,7 +579,7 @@ impl Sim {
             self.clients.remove(&id);
         }
         for event in events {
-            self.note(|| SimEventKind::Client { client: id, event });
+            self.note(|| EventDetail::Client { client: id, event });
         }
         if let Err(Complaint(invariant, text)) = verdict
             && self.config.checks
@@ -627,30 +620,27 @@ impl Sim {
         self.monitor();
     }
 
-    fn broken(&mut self, invariant: Invariant, seen: impl Into<Finding>) {
-        if self
-            .violations
-            .iter()
-            .any(|violation| violation.invariant == invariant)
-        {
+    fn broken(&mut self, property: Property, seen: impl Into<Finding>) {
+        if self.violates(property) {
             return;
         }
-        let violation = Violation {
-            invariant,
+        self.compat.clear();
+        let violation = Counterexample {
+            property,
             event: self.events,
             time: self.now,
             seen: seen.into(),
         };
-        self.note(|| SimEventKind::Violated(violation.clone()));
+        self.note(|| EventDetail::Violated(violation.clone()));
         self.violations.push(violation);
     }
 
-    fn note(&mut self, what: impl FnOnce() -> SimEventKind) {
+    fn note(&mut self, what: impl FnOnce() -> EventDetail) {
         if self.config.log {
             if LOG <= self.log.len() {
                 self.log.pop_front();
             }
-            self.log.push_back(Event {
+            self.log.push_back(SimEvent {
                 number: self.events,
                 time: self.now,
                 what: what(),

@@ -57,8 +57,8 @@
 
 mod access;
 mod client;
+mod compat;
 mod dial;
-mod earlier;
 mod error;
 mod events;
 mod link;
@@ -89,8 +89,6 @@ pub use self::dial::dial;
 #[doc(hidden)]
 pub use self::dial::pem;
 #[doc(hidden)]
-pub use self::earlier::*;
-#[doc(hidden)]
 pub use self::error::{CLOSED, ConnectError, culprit, explain, why};
 pub use self::error::{ClientError, ErrorKind};
 pub use self::events::{Events, SessionEvent};
@@ -102,3 +100,6 @@ pub use self::running::{Running, unique};
 pub use self::service::{Registration, ServiceEvent, ServiceWatch};
 pub use self::settings::SettingsReader;
 pub use self::transaction::Transaction;
+#[doc(hidden)]
+#[allow(deprecated)]
+pub use crate::compat::{Options, ServiceSeen, Watch};

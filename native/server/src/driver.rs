@@ -1,6 +1,7 @@
-//! The one task that owns the node. It gathers what happened since the last step (completions of the disk first,
-//! then peers, then clients), calls `step`, and carries out the outputs: writes go to the disk thread, messages to
-//! the links, replies to the connections. The driver knows no bytes, no sockets and no members.
+//! The one task that owns the node. It gathers what happened since the last step (completions of
+//! the disk first, then peers, then clients), calls `handle`, and carries out the outputs: writes
+//! go to the disk thread, messages to the links, replies to the connections. The driver knows no
+//! bytes, no sockets and no members.
 
 pub(crate) mod backup;
 mod builder;
@@ -28,20 +29,21 @@ use std::time::Instant;
 
 use otterkeeper_node::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
 use otterkeeper_node::members::Configuration;
-use otterkeeper_node::node::{Input, Node, Note, Notice, Output};
+use otterkeeper_node::node::{Node, NodeInput, NodeOutput, Note};
 use otterkeeper_node::raft::message::Message as RaftMessage;
 use otterkeeper_node::raft::note::Note as RaftNote;
 use otterkeeper_node::raft::note::Role;
-use otterkeeper_node::wire::message::Message;
+use otterkeeper_node::wire::message::PeerMessage;
 
 pub(crate) use self::changes::RoleChanges;
 pub use self::disk_status::DiskStatus;
 pub use self::handle::{Counters, NodeHandle, TooMany};
 pub use self::limits::ClientLimits;
-#[doc(hidden)]
-pub use self::traits::Scout;
-pub use self::traits::{ClientSink, Network, PeerProbe, Storage};
+pub use self::traits::{ClientSink, PeerProbe, Storage, Transport};
 pub use crate::os::clock::Clock;
+
+#[allow(deprecated)]
+pub use crate::compat::{Hub, Network, Scout, Signals};
 
 pub(crate) use self::handle::Reading;
 pub(crate) use self::traits::Encoder;
@@ -63,8 +65,8 @@ pub struct Driver<S, N> {
     storage: S,
     network: N,
     clock: Clock,
-    inputs: Vec<Input>,
-    outputs: Vec<Output>,
+    inputs: Vec<NodeInput>,
+    outputs: Vec<NodeOutput>,
     /// Connections whose sinks were given something in the step under way.
     unflushed: Vec<ConnId>,
     /// Absent if its thread could not be started. The node then builds all replies itself.
@@ -84,7 +86,7 @@ pub struct Driver<S, N> {
     configuration: Configuration,
 }
 
-impl<S: Storage, N: Network> Driver<S, N> {
+impl<S: Storage, N: Transport> Driver<S, N> {
     /// A driver for `node`, and the handle for connections, links and operators. `connections` limits the clients.
     pub fn new(
         node: Node,
@@ -98,13 +100,13 @@ impl<S: Storage, N: Network> Driver<S, N> {
         let builder = Builder::start(Arc::clone(&disk)).ok();
         let handle = NodeHandle::new(node, clock, connections, disk);
         let long = u32::try_from(handle.flow().step).unwrap_or(u32::MAX);
-        let defers = builder.as_ref().map(|_| Notice::DeferRepliesFrom(long));
+        let defers = builder.as_ref().map(|_| NodeInput::DeferRepliesFrom(long));
         let driver = Self {
             handle: handle.clone(),
             storage,
             network,
             clock,
-            inputs: defers.into_iter().map(Input::from).collect(),
+            inputs: defers.into_iter().collect(),
             outputs: Vec::new(),
             unflushed: Vec::new(),
             builder,
@@ -161,7 +163,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
                 .0
                 .node
                 .borrow_mut()
-                .step(now, self.inputs.drain(..), &mut self.outputs);
+                .handle(now, self.inputs.drain(..), &mut self.outputs);
             self.handle
                 .with_view(|node| self.handle.flight().look(node));
             self.carry_out()?;
@@ -193,12 +195,12 @@ impl<S: Storage, N: Network> Driver<S, N> {
         let written = shared.disk.last_written();
         if self.written < written {
             self.written = written;
-            self.inputs.push(Input::Written(written));
+            self.inputs.push(NodeInput::Written(written));
         }
         let saved = shared.disk.last_saved();
         if self.saved < saved {
             self.saved = saved;
-            self.inputs.push(Input::Saved(saved));
+            self.inputs.push(NodeInput::Saved(saved));
         }
         let mut queues = shared.queues.borrow_mut();
         let peers = queues.peers.len().min(INPUTS_PER_STEP);
@@ -212,7 +214,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
                     client.touched = false;
                 }
             }
-            self.inputs.push(Input::Touched { conns });
+            self.inputs.push(NodeInput::Touched { conns });
         }
         let requests = queues.take_clients(INPUTS_PER_STEP, &mut self.inputs);
         self.handle.count(|counters| {
@@ -235,11 +237,11 @@ impl<S: Storage, N: Network> Driver<S, N> {
         };
         delivery.take_built();
         for output in self.outputs.drain(..) {
-            if let Output::Note(note) = &output {
+            if let NodeOutput::Note(note) = &output {
                 shared.flight.note(note);
             }
             match output {
-                Output::Write { id, records } => {
+                NodeOutput::Write { id, records } => {
                     counters.writes += 1;
                     shared.measure(&records.entries);
                     if let Some(last) = records.entries.last() {
@@ -247,39 +249,41 @@ impl<S: Storage, N: Network> Driver<S, N> {
                     }
                     self.storage.write(id, records);
                 }
-                Output::Save { id, part } => self.storage.save(id, part),
-                Output::Send { to, message } => {
+                NodeOutput::Save { id, part } => self.storage.save(id, part),
+                NodeOutput::Send { to, message } => {
                     counters.sent += 1;
-                    let is_queued = self.network.send(to, &message);
+                    let is_queued = self.network.enqueue(to, &message);
                     counters.dropped += u64::from(!is_queued);
-                    if let Message::Raft(RaftMessage::SnapshotPart { next: None, .. }) = message {
+                    if let PeerMessage::Raft(RaftMessage::SnapshotPart { next: None, .. }) = message
+                    {
                         SNAPSHOTS_SENT.add(is_queued.into());
                     }
                     shared.flight.send(to, &message, is_queued);
                 }
-                Output::Reply { conn, .. }
-                | Output::ReadyReply { conn, .. }
-                | Output::Notify { conn, .. }
-                | Output::Hangup { conn, .. } => delivery.take(conn, output)?,
-                Output::Identify {
+                NodeOutput::Reply { conn, .. }
+                | NodeOutput::ReadyReply { conn, .. }
+                | NodeOutput::DeferredReply { conn, .. }
+                | NodeOutput::Notify { conn, .. }
+                | NodeOutput::Hangup { conn, .. } => delivery.take(conn, output)?,
+                NodeOutput::Identify {
                     question,
                     id,
                     address,
                 } => self.handle.identify_server(question, id, address),
-                Output::Done { tag, result } => {
+                NodeOutput::Done { tag, result } => {
                     if let Some(operator) = shared.queues.borrow_mut().admin_requests.remove(&tag) {
                         // An error means that the operator did not wait for the end.
                         let _ = operator.send(result);
                     }
                 }
-                Output::Note(Note::Raft(RaftNote::ClockBehind { by })) => tracing::warn!(
+                NodeOutput::Note(Note::Raft(RaftNote::ClockBehind { by })) => tracing::warn!(
                     "the log's timestamps are {} s ahead of this machine's clock: either this clock is slow, or an earlier leader's clock was fast",
                     by.as_ms() / 1_000
                 ),
-                Output::Note(Note::Raft(RaftNote::Role { role, term, why })) => {
+                NodeOutput::Note(Note::Raft(RaftNote::Role { role, term, why })) => {
                     shared.changes.borrow_mut().note(role, term, why);
                 }
-                Output::Note(Note::SessionClosed {
+                NodeOutput::Note(Note::SessionClosed {
                     session,
                     expired: true,
                 }) => note(Incident::SessionExpired, || {
@@ -287,12 +291,13 @@ impl<S: Storage, N: Network> Driver<S, N> {
                         "session {session} has expired: its client was not heard from within the timeout"
                     )
                 }),
-                Output::Note(_) => {}
-                Output::Halt(why) => return Err(why.to_string()),
+                NodeOutput::Note(_) => {}
+                NodeOutput::Halt(why) => return Err(why.to_string()),
+                _ => return Err("the node gave an unknown output; please report this bug".into()),
             }
         }
         self.storage.flush();
-        self.network.flush();
+        self.network.transmit();
         delivery.flush();
         shared.counters.set(counters);
         Ok(())
@@ -355,7 +360,7 @@ impl<S: Storage, N: Network> Driver<S, N> {
         }
         self.configuration = configuration.clone();
         drop(node);
-        self.network.configured(&self.configuration);
+        self.network.set_members(&self.configuration);
     }
 }
 
@@ -372,11 +377,3 @@ async fn let_ready_tasks_run() {
     })
     .await;
 }
-
-/// The earlier name of [`DiskStatus`].
-#[deprecated(note = "renamed to `DiskStatus`")]
-pub type Signals = DiskStatus;
-
-/// The earlier name of [`NodeHandle`].
-#[deprecated(note = "renamed to `NodeHandle`")]
-pub type Hub = NodeHandle;

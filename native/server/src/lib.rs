@@ -20,6 +20,7 @@
 //! | `member` | Assembles all of these and runs them |
 
 pub mod api;
+mod compat;
 pub mod driver;
 pub mod member;
 pub mod migration;

@@ -33,8 +33,9 @@ use crate::driver::{Clock, DiskStatus, Driver, NodeHandle, backup, memory};
 use crate::migration::follower::Follower;
 use crate::os::open_files::{self, Purpose};
 use crate::os::service_manager;
+use crate::peer::Links;
 use crate::peer::{Peers, Reserve};
-use crate::settings::{Predecessor, Server, Settings, Setup, ZooCfg};
+use crate::settings::{Predecessor, Settings, Setup, ZooCfg};
 use crate::storage::files::Patience;
 use crate::storage::identity::{self, Cluster, DataDir};
 use crate::storage::store::Store;
@@ -193,7 +194,7 @@ async fn serve(
     drive(driver, &peers, &patience, (hub, stop)).await
 }
 
-fn start_audit_log(server: &Server) -> anyhow::Result<()> {
+fn start_audit_log(server: &Setup) -> anyhow::Result<()> {
     let Some(file) = &server.audit_log else {
         return Ok(());
     };
@@ -207,7 +208,7 @@ fn start_node(
     cluster: &Cluster,
     store: Store,
     peers: &Peers,
-) -> anyhow::Result<(Driver<Disk, Peers>, NodeHandle)> {
+) -> anyhow::Result<(Driver<Disk, Links>, NodeHandle)> {
     let mut config = server.node.clone();
     config.replica = peers.replica();
     config.members = first_members(cluster, &server.members);
@@ -216,11 +217,11 @@ fn start_node(
         clock.keep_within(config.clock_drift_per_mille);
     }
     let connections = config.connections as usize;
-    let node = Node::boot(config, store.boot, identity::random()?, clock.now());
+    let node = Node::new(config, store.boot, identity::random()?, clock.now());
     let node = node.map_err(|error| anyhow!("{}", error.0))?;
     let signals = Arc::<DiskStatus>::default();
     let disk = Disk::start(store.wal, store.snapshots, &signals)?;
-    let (driver, hub) = Driver::new(node, clock, connections, signals, disk, peers.clone());
+    let (driver, hub) = Driver::new(node, clock, connections, signals, disk, peers.transport());
     let snapshots = server.data.join("snapshots");
     hub.flight().begin(server.flight_bytes, snapshots);
     spawn_local(memory::free_when_calm(hub.clone()));
@@ -244,7 +245,7 @@ async fn take_over(
 
 /// Runs a member until it is to stop, until the other members refuse it, or until its disk fails.
 async fn drive(
-    driver: Driver<Disk, Peers>,
+    driver: Driver<Disk, Links>,
     peers: &Peers,
     patience: &Patience,
     (hub, mut stop): (NodeHandle, StopSignals),

@@ -53,8 +53,8 @@ use std::rc::Rc;
 use otterkeeper_node::base::id::{Index, NodeId};
 use otterkeeper_node::flow::{Limits, is_bulk};
 use otterkeeper_node::members::{Configuration, Member as Configured};
-use otterkeeper_node::node::{Notice, View};
-use otterkeeper_node::wire::message::Message;
+use otterkeeper_node::node::{NodeInput, View};
+use otterkeeper_node::wire::message::PeerMessage;
 use tokio::sync::Notify;
 use tokio::task::spawn_local;
 use tokio_tungstenite::tungstenite::Message as Frame;
@@ -80,7 +80,7 @@ use self::wire::last_append::LastAppend;
 use self::wire::pulse::Mark;
 pub(crate) use self::wire::traffic::LinkView;
 use self::wire::traffic::Traffic;
-use crate::driver::{Network, NodeHandle};
+use crate::driver::{NodeHandle, Transport};
 use crate::net::transport::Gate;
 use crate::storage::identity::{DataDir, Identity, Member, RandomId};
 
@@ -291,7 +291,7 @@ impl Peers {
 
     /// Sets the node that receives the messages.
     pub fn attach(&self, hub: NodeHandle) {
-        hub.notify(Notice::FoundingLevel(self.0.level.get()));
+        hub.notify(NodeInput::FoundingLevel(self.0.level.get()));
         spawn_local(self.clone().keep_addresses(hub.clone()));
         spawn_local(self.clone().watch_health(hub.clone()));
         spawn_local(self.clone().add_ensemble(hub.clone()));
@@ -340,31 +340,42 @@ impl Peers {
     }
 }
 
-impl Network for Peers {
-    fn send(&mut self, to: NodeId, message: &Message) -> bool {
-        let peers = self.0.peers.borrow();
+/// The driver's way to the other members.
+pub(crate) struct Links(Peers);
+
+impl Peers {
+    pub(crate) fn transport(&self) -> Links {
+        Links(self.clone())
+    }
+}
+
+impl Transport for Links {
+    fn enqueue(&mut self, to: NodeId, message: &PeerMessage) -> bool {
+        let Peers(shared) = &self.0;
+        let peers = shared.peers.borrow();
         let Some(lane) = peers.get(&to).map(|peer| peer.lane(lane_of(message))) else {
             return false;
         };
         if !lane.up.get() {
             return false;
         }
-        let queued = lane.push(Frame::Binary(self.0.encoded.encode(message)));
-        if !queued && let Some(hub) = &*self.0.hub.borrow() {
+        let queued = lane.push(Frame::Binary(shared.encoded.encode(message)));
+        if !queued && let Some(hub) = &*shared.hub.borrow() {
             hub.peer_lost(to);
         }
         queued
     }
 
-    fn flush(&mut self) {
-        self.0.encoded.clear();
-        for lane in self.0.peers.borrow().values().flat_map(|peer| &peer.lanes) {
+    fn transmit(&mut self) {
+        let Peers(shared) = &self.0;
+        shared.encoded.clear();
+        for lane in shared.peers.borrow().values().flat_map(|peer| &peer.lanes) {
             lane.flush();
         }
     }
 
-    fn configured(&mut self, configuration: &Configuration) {
-        self.follow(configuration);
+    fn set_members(&mut self, configuration: &Configuration) {
+        self.0.follow(configuration);
     }
 }
 
@@ -413,7 +424,7 @@ impl Peer {
     }
 }
 
-const fn lane_of(message: &Message) -> LaneKind {
+const fn lane_of(message: &PeerMessage) -> LaneKind {
     match is_bulk(message) {
         true => LaneKind::Bulk,
         false => LaneKind::Control,

@@ -14,24 +14,21 @@ mod zoo_cfg;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use crate::driver::ClientLimits;
 use crate::os::text_file;
 
 use anyhow::{Context, bail};
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::config::{Config, SHORT_REQUEST_BYTES};
+use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 use otterkeeper_node::members::Configuration;
 use serde::Deserialize;
-use tracing::Level;
 
 #[doc(hidden)]
 pub use self::client_ports::ClientPorts;
 pub(crate) use self::predecessor::Predecessor;
 pub use self::setting::{Preset, Setting};
-pub use self::setup::Server;
-pub(crate) use self::setup::Setup;
+pub use self::setup::Setup;
 pub use self::table::{SETTINGS, markdown};
 pub(crate) use self::zoo_cfg::QuorumTls;
 #[doc(hidden)]
@@ -43,8 +40,10 @@ pub(crate) use self::zoo_cfg::ZooServer;
 pub use self::zoo_cfg::control;
 pub use crate::security::{ClientCertificates, Part, Secret, Security};
 
+#[allow(deprecated)]
+pub use crate::compat::Server;
+
 use self::setting::Value;
-use crate::api::zookeeper::{Users, four_letter_words};
 use crate::os::address::{host_of, is_any};
 
 /// Values that were given for settings, by the name of the setting and not yet checked.
@@ -110,32 +109,8 @@ impl Settings {
     ///
     /// # Errors
     /// A list of everything that is wrong.
-    pub fn validate(self) -> anyhow::Result<Server> {
-        Ok(self.into_setup()?.server)
-    }
-
-    /// As `validate`, with the settings that [`Server`] has no fields for.
-    pub(crate) fn into_setup(self) -> anyhow::Result<Setup> {
-        let mut setup = Setup::new(Server {
-            node: Config::new(NodeId(0), Vec::new()).for_server(),
-            data: PathBuf::new(),
-            listen: String::new(),
-            zk_listen: None,
-            zk_advertise: None,
-            members: BTreeMap::new(),
-            is_alone: false,
-            joins: false,
-            host_names: Vec::new(),
-            words: four_letter_words::Allowed::default(),
-            users: Users::new(),
-            security: Security::default(),
-            log_level: Level::INFO,
-            log_json: false,
-            limits: ClientLimits::default(),
-            audit_log: None,
-            disk_reserve: 0,
-            flight_bytes: 0,
-        });
+    pub fn into_setup(self) -> anyhow::Result<Setup> {
+        let mut setup = Setup::new();
         let mut wrong = Vec::new();
         for setting in SETTINGS {
             let given = self.0.get(setting.name);
@@ -156,15 +131,13 @@ impl Settings {
         if !wrong.is_empty() {
             bail!("the settings are not valid:\n  {}", wrong.join("\n  "));
         }
-        let Setup {
-            server, advertise, ..
-        } = &mut setup;
+        let server = &mut setup;
         let id = server.node.id;
         server.is_alone = server.members.is_empty() && !server.joins;
         server.joins |= !server.members.is_empty() && !server.members.contains_key(&id);
         let security = &mut server.security;
         security.find_unprotected(&server.listen, server.is_alone);
-        let own = advertise.as_ref().or(server.members.get(&id));
+        let own = server.advertise.as_ref().or(server.members.get(&id));
         server
             .members
             .insert(id, own.unwrap_or(&server.listen).clone());
@@ -353,11 +326,14 @@ fn arg(setting: &Setting) -> Arg {
 mod tests {
     use otterkeeper_node::base::time::Span;
 
+    use otterkeeper_node::config::NodeConfig;
+
     use super::*;
+    use crate::api::zookeeper::four_letter_words;
 
     fn check(file: &str, expected: &[&str]) {
         let settings: Settings = toml::from_str(file).unwrap();
-        match settings.validate() {
+        match settings.into_setup() {
             Ok(_) => assert!(expected.is_empty(), "{expected:?}"),
             Err(error) => {
                 let text = error.to_string();
@@ -449,7 +425,7 @@ mod tests {
                 format!("data = 'x'\nlisten = 'l:1'\npeer = ['1=ws://a:1', '2=ws://b:1']\n{more}");
             let server = toml::from_str::<Settings>(&file)
                 .unwrap()
-                .validate()
+                .into_setup()
                 .unwrap();
             (server.joins, server.members[&server.node.id].clone())
         };
@@ -463,7 +439,7 @@ mod tests {
     fn its_own_names_are_the_servers_names() {
         let names = |file: &str| {
             let settings: Settings = toml::from_str(file).unwrap();
-            settings.validate().unwrap().host_names
+            settings.into_setup().unwrap().host_names
         };
         let file = "id = 1\ndata = 'x'\nlisten = 'zk1:8080'\nhost-name = ['keeper.example']\n\
                     peer = ['1=ws://zk1.lan:8080', '2=ws://zk2.lan:8080']";
@@ -478,7 +454,7 @@ mod tests {
             .nth(1)
             .and_then(|rest| rest.split("```").next());
         let settings: Settings = toml::from_str(sample.expect("there is a sample")).unwrap();
-        assert_eq!(settings.validate().unwrap().members.len(), 3);
+        assert_eq!(settings.into_setup().unwrap().members.len(), 3);
     }
 
     #[test]
@@ -489,7 +465,7 @@ mod tests {
         let text = "\u{FEFF}id = 1\r\ndata = 'file'\r\nheartbeat-ms = 20\r\n\r\n";
         std::fs::write(&path, text).unwrap();
         let flags = Settings([("data", vec!["flag".into()])].into());
-        let server = flags.over_file(Some(&path)).unwrap().validate().unwrap();
+        let server = flags.over_file(Some(&path)).unwrap().into_setup().unwrap();
         assert_eq!(
             (server.data, server.node.heartbeat),
             ("flag".into(), Span::from_ms(20))
@@ -499,8 +475,8 @@ mod tests {
     #[test]
     fn defaults_are_those_of_the_core() {
         let settings: Settings = toml::from_str("id = 1\ndata = 'x'").unwrap();
-        let server = settings.validate().unwrap();
-        let expected = Config::new(NodeId(1), vec![NodeId(1)]).for_server();
+        let server = settings.into_setup().unwrap();
+        let expected = NodeConfig::new(NodeId(1), vec![NodeId(1)]).for_server();
         assert_eq!(server.node, expected);
         assert_eq!(server.words, four_letter_words::Allowed::default());
     }

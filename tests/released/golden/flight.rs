@@ -27,7 +27,7 @@ pub(super) fn records() -> Vec<Record> {
         bytes: 1_000,
     });
     let messages = headers.map(|header| What::Received { from: two, header });
-    let header = Header::of(&super::samples::messages()[0]);
+    let header = Header::of_message(&super::samples::messages()[0]);
     let others = [
         What::Sent { to: two, header },
         What::Dropped { to: two, header },

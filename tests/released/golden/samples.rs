@@ -12,12 +12,12 @@ use otterkeeper_core::request::{
     Response, SessionStatus, SetWatches, Stat, Subject, WatchEvent, WatchKind, WatchMode,
 };
 use otterkeeper_core::service::command::{
-    Command, ExpiredZnode, IdleSession, Mirror, MirroredChange, MirroredZnode, Origin, Reconfigure,
-    WriteRequest,
+    ExpiredZnode, IdleSession, LogCommand, Mirror, MirroredChange, MirroredZnode, Origin,
+    Reconfigure, WriteRequest,
 };
 use otterkeeper_core::service::stored::StoredStat;
 use otterkeeper_core::wire::client::{ClientFrame, ServerFrame};
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_core::wire::message::PeerMessage;
 
 pub(super) fn log_id(term: u64, index: u64) -> LogId {
     LogId {
@@ -74,7 +74,7 @@ pub(super) fn votes() -> Vec<Vote> {
         .into()
 }
 
-pub(super) fn messages() -> Vec<Message> {
+pub(super) fn messages() -> Vec<PeerMessage> {
     let (term, last) = (Term(4), log_id(3, 500));
     let (commit, round) = (Index(480), 77);
     let cursor = Bytes::from_static(&[1, 9]);
@@ -148,18 +148,18 @@ pub(super) fn messages() -> Vec<Message> {
             index: commit,
         },
     ];
-    let mut messages: Vec<Message> = about_the_log.into_iter().map(Message::Raft).collect();
+    let mut messages: Vec<PeerMessage> = about_the_log.into_iter().map(PeerMessage::Raft).collect();
     let commands = vec![Bytes::from_static(&[1, 2]), Bytes::new()];
-    messages.push(Message::Forward {
+    messages.push(PeerMessage::Forward {
         stream: 5,
         at: 300,
         commands,
     });
-    messages.push(Message::Digest {
+    messages.push(PeerMessage::Digest {
         index: Index(256),
         digest: u64::MAX,
     });
-    messages.push(Message::Touch {
+    messages.push(PeerMessage::Touch {
         sessions: vec![SessionId(2), SessionId(700)],
     });
     messages
@@ -215,14 +215,14 @@ pub(super) fn ops() -> Vec<Op> {
     ]
 }
 
-pub(super) fn commands() -> Vec<Command> {
+pub(super) fn commands() -> Vec<LogCommand> {
     let origin = Origin {
         node: NodeId(2),
         incarnation: u64::MAX,
         ticket: 9,
     };
     let (session, epoch, timeout_ms) = (SessionId(40), Index(41), 30_000);
-    let write = |request| Command::Write {
+    let write = |request| LogCommand::Write {
         session,
         epoch,
         number: 6,
@@ -230,29 +230,29 @@ pub(super) fn commands() -> Vec<Command> {
         request,
     };
     let mut commands = vec![
-        Command::Init {
+        LogCommand::Init {
             members: configuration(),
             secret: [7; 32],
             features: 1,
             max_depth: 1_024,
         },
-        Command::Open {
+        LogCommand::Open {
             origin,
             timeout_ms,
             replaces: None,
         },
-        Command::Open {
+        LogCommand::Open {
             origin,
             timeout_ms,
             replaces: Some((session, [9; 16])),
         },
-        Command::Attach {
+        LogCommand::Attach {
             origin,
             session,
             password: [9; 16],
             timeout_ms,
         },
-        Command::Reconfigure {
+        LogCommand::Reconfigure {
             origin,
             request: Reconfigure {
                 version: Some(Index(300)),
@@ -262,22 +262,22 @@ pub(super) fn commands() -> Vec<Command> {
                 },
             },
         },
-        Command::Reconfigure {
+        LogCommand::Reconfigure {
             origin,
             request: Reconfigure {
                 version: None,
                 change: Change::Replace(Vec::new()),
             },
         },
-        Command::Abandon { change: Index(301) },
-        Command::Clean {
+        LogCommand::Abandon { change: Index(301) },
+        LogCommand::Clean {
             znodes: vec![ExpiredZnode {
                 path: "/a".into(),
                 czxid: Index(300),
                 mzxid: Index(301),
             }],
         },
-        Command::Expire {
+        LogCommand::Expire {
             sessions: [(session, epoch), (SessionId(50), Index(60))]
                 .map(|(session, epoch)| IdleSession {
                     session,
@@ -293,7 +293,7 @@ pub(super) fn commands() -> Vec<Command> {
         write(WriteRequest::Once(once())),
     ];
     commands.extend(ops().into_iter().map(|op| write(WriteRequest::Op(op))));
-    commands.push(Command::Mirror {
+    commands.push(LogCommand::Mirror {
         origin,
         request: mirror(),
     });

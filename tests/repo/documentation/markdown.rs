@@ -1,8 +1,11 @@
-//! As much of Markdown as the documentation uses: headings, links, tables, inline code and blocks of code.
+//! The headings, links, tables and code of a page of the documentation.
 
+use core::ops::Range;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
 /// A page, or a section of one.
 pub(crate) struct Page {
@@ -38,94 +41,96 @@ impl Page {
         below.display().to_string()
     }
 
-    /// The lines outside of blocks of code.
-    fn prose(&self) -> impl Iterator<Item = &str> {
-        let mut is_code = false;
-        self.text.lines().filter(move |line| {
-            let is_fence = line.trim_start().starts_with("```");
-            is_code ^= is_fence;
-            !is_code && !is_fence
-        })
+    /// The elements of the page, each with its place in the text.
+    fn events(&self) -> impl Iterator<Item = (Event<'_>, Range<usize>)> {
+        Parser::new_ext(&self.text, Options::ENABLE_TABLES).into_offset_iter()
     }
 
-    /// The headings as they are linked to: in small letters, words joined by hyphens.
+    /// Each heading's anchor and place.
+    fn headings(&self) -> impl Iterator<Item = (String, Range<usize>)> {
+        self.events()
+            .filter(|(event, _)| matches!(event, Event::Start(Tag::Heading { .. })))
+            .map(|(_, place)| (anchor(&self.text[place.clone()]), place))
+    }
+
+    /// The headings as they are linked to: in lower case, with hyphens between words.
     pub(super) fn anchors(&self) -> BTreeSet<String> {
-        let headings = self.prose().filter(|line| line.starts_with('#'));
-        headings
-            .map(|line| anchor(line.trim_start_matches('#')))
-            .collect()
+        self.headings().map(|(anchor, _)| anchor).collect()
     }
 
     /// The part below a heading, up to the next one.
     pub(super) fn section(&self, wanted: &str) -> Self {
-        let is_heading = |line: &&str| line.starts_with('#');
-        let mut lines = self
-            .prose()
-            .skip_while(|line| !is_heading(line) || anchor(line.trim_start_matches('#')) != wanted);
-        assert!(
-            lines.next().is_some(),
-            "{} has no section {wanted}",
-            self.name()
-        );
-        let lines: Vec<&str> = lines.take_while(|line| !is_heading(line)).collect();
+        let mut headings = self.headings().skip_while(|(anchor, _)| anchor != wanted);
+        let Some((_, heading)) = headings.next() else {
+            panic!("{} has no section {wanted}", self.name());
+        };
+        let end = headings
+            .next()
+            .map_or(self.text.len(), |(_, next)| next.start);
         Self {
             path: self.path.clone(),
-            text: lines.join("\n"),
+            text: self.text[heading.end..end].to_owned(),
         }
     }
 
     /// The targets of all links and pictures.
     pub(super) fn links(&self) -> Vec<String> {
-        let targets = self.prose().flat_map(|line| line.split("](").skip(1));
-        targets
-            .filter_map(|rest| Some(rest.split_once(')')?.0.to_owned()))
-            .collect()
+        let targets = self.events().filter_map(|(event, _)| match event {
+            Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
+                Some(dest_url.into_string())
+            }
+            _ => None,
+        });
+        targets.collect()
     }
 
     /// The cells of the rows of all tables, without their heads.
     pub(super) fn rows(&self) -> impl Iterator<Item = Vec<String>> {
-        let mut below_head = false;
-        self.prose().filter_map(move |line| {
-            let inner = line
-                .strip_prefix('|')
-                .and_then(|line| line.strip_suffix('|'));
-            let is_ruler = line.starts_with("|---");
-            let is_row = below_head && inner.is_some() && !is_ruler;
-            below_head = inner.is_some() && (below_head || is_ruler);
-            let cells = inner?.split(" | ").map(|cell| cell.trim().to_owned());
-            is_row.then(|| cells.collect())
+        let mut cells = Vec::new();
+        self.events().filter_map(move |(event, place)| {
+            match event {
+                Event::Start(Tag::TableRow) => cells.clear(),
+                Event::Start(Tag::TableCell) => cells.push(self.text[place].trim().to_owned()),
+                Event::End(TagEnd::TableRow) => return Some(cells.clone()),
+                _ => {}
+            }
+            None
         })
     }
 
     /// What stands between backticks.
     pub(super) fn inline_code(&self) -> Vec<String> {
-        let text: String = self.prose().flat_map(|line| [line, "\n"]).collect();
-        let pieces = text.split('`').skip(1).step_by(2);
-        pieces.map(|code| code.replace('\n', " ")).collect()
+        let code = self.events().filter_map(|(event, _)| match event {
+            Event::Code(code) => Some(code.into_string()),
+            _ => None,
+        });
+        code.collect()
     }
 
+    /// The fenced blocks, except those that are indented within a list.
     pub(crate) fn blocks(&self) -> Vec<Block> {
-        let mut blocks = Vec::new();
-        let mut lines = self.text.lines().enumerate();
-        let (mut not_run, mut section) = (None, String::new());
-        while let Some((number, line)) = lines.next() {
-            if let Some(language) = line.strip_prefix("```") {
-                let code = lines
-                    .by_ref()
-                    .map(|(_, line)| line)
-                    .take_while(|line| *line != "```");
-                blocks.push(Block {
-                    line: number + 2,
-                    section: section.clone(),
-                    language: language.to_owned(),
-                    text: code.collect::<Vec<_>>().join("\n"),
-                    not_run: not_run.take(),
-                });
-            } else if line.starts_with('#') {
-                section = anchor(line.trim_start_matches('#'));
-            } else {
-                let comment = line.strip_prefix("<!-- not run: ");
-                not_run = comment.and_then(|rest| Some(rest.strip_suffix(" -->")?.to_owned()));
+        let (mut blocks, mut section) = (Vec::new(), String::new());
+        for (event, place) in self.events() {
+            let (before, source) = (&self.text[..place.start], &self.text[place]);
+            match event {
+                Event::Start(Tag::Heading { .. }) => section = anchor(source),
+                Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(language)))
+                    if before.ends_with('\n') =>
+                {
+                    let lines: Vec<&str> = source.lines().collect();
+                    let comment = before
+                        .lines()
+                        .last()
+                        .and_then(|line| line.strip_prefix("<!-- not run: ")?.strip_suffix(" -->"));
+                    blocks.push(Block {
+                        line: before.lines().count() + 2,
+                        section: section.clone(),
+                        language: language.into_string(),
+                        text: lines[1..lines.len() - 1].join("\n"),
+                        not_run: comment.map(str::to_owned),
+                    });
+                }
+                _ => {}
             }
         }
         blocks
@@ -134,6 +139,7 @@ impl Page {
 
 fn anchor(heading: &str) -> String {
     let kept = heading
+        .trim_start_matches('#')
         .trim()
         .chars()
         .filter(|c| c.is_alphanumeric() || " -_".contains(*c));

@@ -63,6 +63,8 @@ fn layers(repository: &Repository) -> Vec<Complaint> {
     let modules = repository.below("core").into_iter();
     // The facade only re-exports.
     let modules = modules.filter(|source| source.folder != "core/src");
+    // Deprecated items belong to every layer. The compiler keeps the others from using them.
+    let modules = modules.filter(|source| !is_below(&source.module, "compat"));
     for source in modules.filter(|source| !source.module.is_empty()) {
         let rooms = ROOMS
             .iter()
@@ -79,7 +81,7 @@ fn layers(repository: &Repository) -> Vec<Complaint> {
             let (first, inner) = path.split_once("::").unwrap_or((&path, &path));
             let is_allowed = allowed
                 .split_whitespace()
-                .chain([*room])
+                .chain([*room, "compat"])
                 .any(|prefix| is_below(inner, prefix));
             if CRATES.contains(&first) && !is_allowed {
                 let text = format!("`{room}` may not import `{inner}`; it may: {allowed}");

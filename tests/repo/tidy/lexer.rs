@@ -1,4 +1,8 @@
 //! Splits Rust text into code, comments and tokens. It knows no grammar beyond brackets and modules.
+//!
+//! It uses the compiler's lexer rather than `syn`, which sees neither comments nor inside macros.
+
+use ra_ap_rustc_lexer::{FrontmatterAllowed, TokenKind, tokenize};
 
 /// A comment, or a run of line comments, without its markers.
 pub(super) struct Comment {
@@ -24,97 +28,48 @@ impl Token<'_> {
 /// The code of `text`, with comments and the contents of literals removed but every line in place, and the comments.
 pub(super) fn split(text: &str) -> (String, Vec<Comment>) {
     let (mut code, mut comments) = (String::new(), Vec::<Comment>::new());
-    let (mut rest, mut line) = (text, 1);
+    let (mut offset, mut line) = (0, 1);
     // The line on which another line comment would continue the last one.
     let mut continues = 0;
-    while let Some(first) = rest.chars().next() {
-        let length = if rest.starts_with("//") {
-            let length = rest.find('\n').unwrap_or(rest.len());
-            let text = rest[..length].trim_start_matches(['/', '!']).trim();
-            match comments.last_mut() {
-                Some(last) if continues == line => last.text.extend(["\n", text]),
-                _ => comments.push(Comment {
-                    line,
-                    text: text.to_owned(),
-                }),
+    for token in tokenize(text, FrontmatterAllowed::No) {
+        let piece = &text[offset..][..token.len as usize];
+        match token.kind {
+            TokenKind::LineComment { .. } => {
+                let text = piece.trim_start_matches(['/', '!']).trim().to_owned();
+                match comments.last_mut() {
+                    Some(last) if continues == line => last.text.extend(["\n", &text]),
+                    _ => comments.push(Comment { line, text }),
+                }
+                continues = line + 1;
             }
-            continues = line + 1;
-            length
-        } else if rest.starts_with("/*") {
-            let text = block_comment(rest);
-            comments.push(Comment {
-                line,
-                text: text.to_owned(),
-            });
-            code.push(' ');
-            code.extend(text.matches('\n'));
-            continues = 0;
-            text.len()
-        } else if let Some(literal) = literal(rest) {
-            // serde's attributes name functions in strings.
-            let attribute = code.rsplit([']', ';', '}']).next().unwrap_or_default();
-            if attribute.contains("#[serde(") && literal.contains("::") {
-                code.push_str(literal);
-            } else {
-                code.push('"');
-                code.extend(literal.matches('\n'));
-                code.push('"');
-            }
-            literal.len()
-        } else if rest.starts_with("r#") {
-            "r#".len()
-        } else {
-            let indent = rest.len() - rest.trim_start().len();
-            let length = word_length(rest).max(indent).max(first.len_utf8());
-            code.push_str(&rest[..length]);
-            if !first.is_whitespace() {
+            TokenKind::BlockComment { .. } => {
+                let text = piece.to_owned();
+                comments.push(Comment { line, text });
+                code.push(' ');
+                code.extend(piece.matches('\n'));
                 continues = 0;
             }
-            length
-        };
-        line += rest[..length].matches('\n').count();
-        rest = &rest[length..];
-    }
-    (code, comments)
-}
-
-/// The block comment at the start of `text`. Block comments nest.
-fn block_comment(text: &str) -> &str {
-    let (mut depth, mut at) = (0, 0);
-    loop {
-        match text.as_bytes().get(at..at + 2).expect("a comment ends") {
-            b"/*" => (depth, at) = (depth + 1, at + 2),
-            b"*/" if depth == 1 => return &text[..at + 2],
-            b"*/" => (depth, at) = (depth - 1, at + 2),
-            _ => at += 1,
-        }
-    }
-}
-
-/// The string or character literal at the start of `text`.
-fn literal(text: &str) -> Option<&str> {
-    let rest = text.strip_prefix(['b', 'c']).unwrap_or(text);
-    let after = if let Some(raw) = rest.strip_prefix('r') {
-        let quoted = raw.trim_start_matches('#');
-        let inside = quoted.strip_prefix('"')?;
-        let closing = format!("\"{}", &raw[..raw.len() - quoted.len()]);
-        inside.split_once(&closing).expect("a raw string ends").1
-    } else {
-        let mut chars = rest.chars();
-        let quote = chars.next().filter(|c| matches!(c, '"' | '\''))?;
-        let is_escape = chars.as_str().starts_with('\\');
-        if quote == '\'' && !is_escape && chars.clone().nth(1) != Some('\'') {
-            return None; // A lifetime.
-        }
-        loop {
-            match chars.next().expect("a literal ends") {
-                '\\' => _ = chars.next(),
-                c if c == quote => break chars.as_str(),
-                _ => {}
+            TokenKind::Literal { .. } if piece.contains(['"', '\'']) => {
+                // serde's attributes name functions in strings.
+                let attribute = code.rsplit([']', ';', '}']).next().unwrap_or_default();
+                if attribute.contains("#[serde(") && piece.contains("::") {
+                    code.push_str(piece);
+                } else {
+                    code.push('"');
+                    code.extend(piece.matches('\n'));
+                    code.push('"');
+                }
+            }
+            TokenKind::Whitespace => code.push_str(piece),
+            _ => {
+                code.push_str(piece.strip_prefix("r#").unwrap_or(piece));
+                continues = 0;
             }
         }
-    };
-    Some(&text[..text.len() - after.len()])
+        line += piece.matches('\n').count();
+        offset += piece.len();
+    }
+    (code, comments)
 }
 
 fn word_length(text: &str) -> usize {

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use otterkeeper_core::base::id::{Index, LogId, NodeId, ReplicaId, Term};
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::config::{Bug, Config};
-use otterkeeper_core::node::{Admin, Boot, Input, Node, Output};
+use otterkeeper_core::config::{Flaw, NodeConfig};
+use otterkeeper_core::node::{Admin, Boot, Node, NodeInput, NodeOutput};
 use otterkeeper_core::raft::configuration::{Change, Configuration, Member as Named, MemberRole};
 use otterkeeper_core::raft::message::{Entry, Payload, Vote};
 use otterkeeper_core::raft::note::Role;
-use otterkeeper_core::service::command::{Command, Reconfigure};
+use otterkeeper_core::service::command::{LogCommand, Reconfigure};
 use otterkeeper_core::wire;
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_tests::fuzz::model_disk::ModelDisk;
 
 /// The time at which all clocks begin.
@@ -52,7 +52,7 @@ pub(super) struct Member {
     node: Node,
     disk: ModelDisk,
     now: Time,
-    config: Arc<Config>,
+    config: Arc<NodeConfig>,
 }
 
 /// The part of a member's state that the checks look at.
@@ -75,14 +75,14 @@ pub(super) struct Summary {
 
 impl Member {
     /// Member `id` on a disk that holds one entry.
-    pub(super) fn new(id: NodeId, members: &Configuration, bug: Option<Bug>) -> Self {
-        let mut config = Config::new(id, Vec::new());
+    pub(super) fn new(id: NodeId, members: &Configuration, bug: Option<Flaw>) -> Self {
+        let mut config = NodeConfig::new(id, Vec::new());
         config.replica = ReplicaId(id.0.into());
         if members.member(id).is_some() {
             config.members = members.clone();
         }
         config.stamp_ahead_limit = Span(u64::MAX);
-        let mut config = otterkeeper_core::trace::with_bug(config, bug);
+        config.planted = bug;
         config.notes = false;
         let boot = Boot {
             vote: Vote {
@@ -104,7 +104,7 @@ impl Member {
             Some(_) => boot,
             None => Boot::default(),
         };
-        let node = Node::boot(config.clone(), boot.clone(), [1; 32], START);
+        let node = Node::new(config.clone(), boot.clone(), [1; 32], START);
         Self {
             node: node.expect("a sound disk"),
             disk: ModelDisk::holding(boot),
@@ -162,14 +162,14 @@ impl Member {
     pub(super) fn act(
         &mut self,
         choice: &Choice,
-        message: Option<(NodeId, Message)>,
-    ) -> Vec<(NodeId, Message)> {
+        message: Option<(NodeId, PeerMessage)>,
+    ) -> Vec<(NodeId, PeerMessage)> {
         let input = match choice {
             Choice::Deliver(_) => {
                 let (from, message) = message.expect("a delivery has a message");
-                Some(Input::Peer { from, message })
+                Some(NodeInput::Peer { from, message })
             }
-            Choice::Sync => self.disk.sync(usize::MAX).map(Input::Written),
+            Choice::Sync => self.disk.sync(usize::MAX).map(NodeInput::Written),
             Choice::Quiet => {
                 self.quiet();
                 return Vec::new();
@@ -185,17 +185,17 @@ impl Member {
             Choice::Propose(number) => {
                 // There is no such change, so applying this command has no effect.
                 let change = Index(1_000 + u64::from(*number));
-                let command = wire::encode_command(&Command::Abandon { change });
-                Some(Input::Peer {
+                let command = wire::encode_log_command(&LogCommand::Abandon { change });
+                Some(NodeInput::Peer {
                     from: CLIENT,
-                    message: Message::Forward {
+                    message: PeerMessage::Forward {
                         stream: u64::from(*number) + 1,
                         at: 0,
                         commands: vec![command],
                     },
                 })
             }
-            Choice::Reconfigure => Some(Input::Admin {
+            Choice::Reconfigure => Some(NodeInput::Admin {
                 tag: 1,
                 wish: Admin::Reconfigure(Reconfigure {
                     version: None,
@@ -208,7 +208,7 @@ impl Member {
             Choice::Crash(records) => {
                 let boot = self.disk.crash((*records).into());
                 let config = (*self.config).clone();
-                let node = Node::boot(config, boot, [1; 32], self.now);
+                let node = Node::new(config, boot, [1; 32], self.now);
                 self.node = node.expect("it boots on its own disk");
                 return Vec::new();
             }
@@ -229,15 +229,15 @@ impl Member {
         debug_assert!(said.is_empty());
     }
 
-    fn step(&mut self, input: Option<Input>) -> Vec<(NodeId, Message)> {
+    fn step(&mut self, input: Option<NodeInput>) -> Vec<(NodeId, PeerMessage)> {
         let mut out = Vec::new();
-        self.node.step(self.now, input, &mut out);
+        self.node.handle(self.now, input, &mut out);
         let mut said = Vec::new();
         for output in out {
             match output {
-                Output::Write { id, records } => self.disk.write(id, records),
-                Output::Send { to, message } => said.push((to, message)),
-                Output::Save { .. } => panic!("no snapshot in so short a life"),
+                NodeOutput::Write { id, records } => self.disk.write(id, records),
+                NodeOutput::Send { to, message } => said.push((to, message)),
+                NodeOutput::Save { .. } => panic!("no snapshot in so short a life"),
                 _ => {}
             }
         }

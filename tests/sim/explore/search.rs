@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, HashMap};
 
 use bytes::Bytes;
 use otterkeeper_core::base::id::{NodeId, Term};
-use otterkeeper_core::config::Bug;
+use otterkeeper_core::config::Flaw;
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::wire;
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_core::wire::message::PeerMessage;
 
 use super::member::{Choice, Member, Summary, named};
 
@@ -68,11 +68,11 @@ struct Kept {
 struct Flight {
     from: NodeId,
     to: NodeId,
-    message: Message,
+    message: PeerMessage,
 }
 
 pub(super) struct Search {
-    bug: Option<Bug>,
+    bug: Option<Flaw>,
     bound: Bound,
     kept: Vec<Kept>,
     kept_by_shape: HashMap<(u64, u64), u32>,
@@ -92,7 +92,7 @@ pub(super) struct Search {
 
 impl Search {
     /// Starts from a cluster that has just elected its first leader and is idle.
-    pub(super) fn new(bug: Option<Bug>, bound: Bound) -> Self {
+    pub(super) fn new(bug: Option<Flaw>, bound: Bound) -> Self {
         let mut search = Self {
             bug,
             bound,
@@ -303,8 +303,8 @@ impl Search {
         number
     }
 
-    fn message(&mut self, from: NodeId, to: NodeId, message: Message) -> u32 {
-        let key = (from, to, wire::encode_message(&message));
+    fn message(&mut self, from: NodeId, to: NodeId, message: PeerMessage) -> u32 {
+        let key = (from, to, wire::encode_peer_message(&message));
         if let Some(number) = self.message_by_bytes.get(&key) {
             return *number;
         }
@@ -380,7 +380,7 @@ impl Search {
 }
 
 /// The start: member 1 has been elected, and every member has applied its whole log.
-fn settled(bug: Option<Bug>, bound: Bound) -> [(NodeId, Summary, Member); 3] {
+fn settled(bug: Option<Flaw>, bound: Bound) -> [(NodeId, Summary, Member); 3] {
     let voters = if bound.members == 0 { 3 } else { 2 };
     let configuration = Configuration::new((1..=voters).map(|id| named(NodeId(id))).collect());
     let mut members = [1, 2, 3].map(|id| Member::new(NodeId(id), &configuration, bug));

@@ -25,5 +25,5 @@ digest d777433f0fe5b882
 #[test]
 fn the_run_comes_to_its_digest() {
     let sim = play(RUN).unwrap_or_else(|wrong| panic!("{wrong}"));
-    println!("{} events, {:?}", sim.events(), sim.violations());
+    println!("{} events, {:?}", sim.events(), sim.counterexamples());
 }

@@ -105,15 +105,15 @@ fn count(seed: u64, checks: bool) -> Outcome {
             }
         }
         for client in awake {
-            world.sim.apply(&Intervention::ResumeClient(client));
+            world.sim.intervene(&SimAction::ResumeClient(client));
         }
         world.let_in_again();
         if !is_calm && calm <= now {
             is_calm = true;
             for client in core::mem::take(&mut world.paused).into_keys() {
-                world.sim.apply(&Intervention::ResumeClient(client));
+                world.sim.intervene(&SimAction::ResumeClient(client));
             }
-            world.sim.apply(&Intervention::Faults(false));
+            world.sim.intervene(&SimAction::Faults(false));
             heal(&mut world);
         }
         if !is_calm && mishap <= now {
@@ -158,7 +158,7 @@ fn count(seed: u64, checks: bool) -> Outcome {
         assert!(
             !world.is_broken(),
             "seed {seed}: {:?}",
-            world.sim.violations()
+            world.sim.counterexamples()
         );
     }
     Outcome {
@@ -189,10 +189,10 @@ fn misfortune(world: &mut World, sections: &mut BTreeMap<ClientId, Section>) {
             };
             let span = Span(world.rng.between(shortest, TIMEOUT.0 * 2));
             world.paused.insert(client, world.sim.now() + span);
-            world.sim.apply(&Intervention::PauseClient(client));
+            world.sim.intervene(&SimAction::PauseClient(client));
         }
         5..7 => {
-            world.sim.apply(&Intervention::KillClient(client));
+            world.sim.intervene(&SimAction::KillClient(client));
             sections.remove(&client);
             world.open(client);
             world.wish(client, lock(Kind::Exclusive));
@@ -208,7 +208,7 @@ fn misfortune(world: &mut World, sections: &mut BTreeMap<ClientId, Section>) {
             drop(clients);
             let span = Span(world.rng.between(TIMEOUT.0 / 4, TIMEOUT.0 * 3 / 2));
             world.cut_off.insert(node, world.sim.now() + span);
-            world.sim.apply(&Intervention::Isolate(node));
+            world.sim.intervene(&SimAction::Isolate(node));
         }
     }
 }
@@ -272,7 +272,7 @@ fn two_never_hold_what_excludes_them_while_sessions_live() {
             if mishap <= now {
                 mishap = now + Span::from_ms(world.rng.between(300, 1_500));
                 let client = ClientId(world.rng.between(1, u64::from(CLIENTS)) as u32);
-                world.sim.apply(&Intervention::DropClient(client));
+                world.sim.intervene(&SimAction::DropClient(client));
             }
             for place in (0..due.len()).rev() {
                 let (at, client) = due[place];
@@ -337,13 +337,13 @@ fn one_watch_fires_for_each_release() {
 fn contenders(world: &mut World) -> usize {
     let client = ClientId(900);
     let node = world.sim.leader().expect("there is a leader");
-    world.sim.apply(&Intervention::OpenClient { client, node });
+    world.sim.intervene(&SimAction::OpenClient { client, node });
     let request = Request::Read(otterkeeper_core::request::Read {
         kind: otterkeeper_core::request::ReadKind::Children,
         path: PATH.into(),
         watch: false,
     });
-    world.sim.apply(&Intervention::Client { client, request });
+    world.sim.intervene(&SimAction::Client { client, request });
     world.run(Span::from_ms(1_000));
     let is_listed = |(who, event): &(ClientId, ClientEvent)| match event {
         ClientEvent::Returned { reply, .. } if *who == client => match &reply.result {
@@ -364,10 +364,10 @@ fn a_lost_answer_leaves_no_orphan() {
         world.wish(first, lock(Kind::Exclusive));
         let reply = world.flight(|flight| {
             flight.to == End::Client(first)
-                && matches!(&flight.cargo, Cargo::Reply { reply, .. }
+                && matches!(&flight.cargo, PacketBody::Reply { reply, .. }
                     if matches!(reply.result, Ok(Response::Created { ref path, .. }) if path.contains("__lock__")))
         });
-        world.sim.apply(&Intervention::DropFlight(reply));
+        world.sim.intervene(&SimAction::DropFlight(reply));
         if release_meanwhile {
             world.wish(first, unlock(Kind::Exclusive));
             world.await_told(first, |told| {

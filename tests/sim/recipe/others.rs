@@ -85,7 +85,7 @@ fn nothing_that_was_put_is_lost() {
             assert!(
                 !world.is_broken(),
                 "seed {seed}: {:?}",
-                world.sim.violations()
+                world.sim.counterexamples()
             );
         }
         assert_eq!(stored, ITEMS, "seed {seed}: not all were stored");
@@ -126,7 +126,7 @@ fn one_leads_for_each_number() {
                 if let Some(client) = leader.take() {
                     let span = world.rng.between(TIMEOUT.0, TIMEOUT.0 * 2);
                     world.paused.insert(client, now + Span(span));
-                    world.sim.apply(&Intervention::PauseClient(client));
+                    world.sim.intervene(&SimAction::PauseClient(client));
                 } else if let Some(client) = misfortune(&mut world, Span(TIMEOUT.0 * 2), true) {
                     world.wish(client, stand());
                 }

@@ -61,16 +61,16 @@ pub(super) fn misfortune(world: &mut World, longest: Span, dies: bool) -> Option
         0..4 => {
             let span = world.rng.between(longest.0 / 4, longest.0);
             world.paused.insert(client, world.sim.now() + Span(span));
-            world.sim.apply(&Intervention::PauseClient(client));
+            world.sim.intervene(&SimAction::PauseClient(client));
             None
         }
         4..6 if dies => {
-            world.sim.apply(&Intervention::KillClient(client));
+            world.sim.intervene(&SimAction::KillClient(client));
             world.open(client);
             Some(client)
         }
         _ => {
-            world.sim.apply(&Intervention::DropClient(client));
+            world.sim.intervene(&SimAction::DropClient(client));
             None
         }
     }
@@ -86,14 +86,14 @@ pub(super) fn wake(world: &mut World) {
         .collect();
     for client in due {
         world.paused.remove(&client);
-        world.sim.apply(&Intervention::ResumeClient(client));
+        world.sim.intervene(&SimAction::ResumeClient(client));
     }
 }
 
 fn wake_all(world: &mut World) {
     for client in core::mem::take(&mut world.paused).into_keys() {
-        world.sim.apply(&Intervention::ResumeClient(client));
+        world.sim.intervene(&SimAction::ResumeClient(client));
     }
-    world.sim.apply(&Intervention::Faults(false));
+    world.sim.intervene(&SimAction::Faults(false));
     heal(world);
 }

@@ -13,7 +13,7 @@
 
 use std::fs;
 
-use otterkeeper_core::config::Bug;
+use otterkeeper_core::config::Flaw;
 use otterkeeper_tests::workspace::root;
 
 use super::{By, Complaint, scripts, tell};
@@ -103,12 +103,12 @@ pub(super) fn is_header(line: &str) -> bool {
 /// A story's claim about one trap.
 struct Claim {
     trap: String,
-    without: Vec<Bug>,
+    without: Vec<Flaw>,
     by_construction: Option<String>,
 }
 
-pub(super) fn bug_of(name: &str) -> Option<Bug> {
-    let mut all = Bug::ALL.iter();
+pub(super) fn bug_of(name: &str) -> Option<Flaw> {
+    let mut all = Flaw::ALL.iter();
     all.find(|bug| format!("{bug:?}") == name).copied()
 }
 
@@ -145,7 +145,7 @@ fn claims(text: &str) -> Result<Vec<Claim>, String> {
 
 /// The stories that claim to catch this bug, each with its first failure under the bug. A broken invariant
 /// counts before any other failure.
-pub(crate) fn caught_by_stories(bug: Bug) -> Vec<(String, Option<Complaint>)> {
+pub(crate) fn caught_by_stories(bug: Flaw) -> Vec<(String, Option<Complaint>)> {
     let mut found = Vec::new();
     for (name, path) in scripts() {
         let text = fs::read_to_string(&path).expect("a script can be read");
@@ -161,7 +161,7 @@ pub(crate) fn caught_by_stories(bug: Bug) -> Vec<(String, Option<Complaint>)> {
 }
 
 /// The first failure with the bug; `None` if only a command failed that makes no sense with it.
-fn first_failure(text: &str, bug: Bug) -> Option<Complaint> {
+fn first_failure(text: &str, bug: Flaw) -> Option<Complaint> {
     let first = tell(text, Some(bug)).complaints.into_iter().next();
     first.filter(|complaint| complaint.by != By::Command)
 }

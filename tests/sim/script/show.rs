@@ -3,7 +3,7 @@
 use core::fmt::Write as _;
 
 use otterkeeper_core::base::id::Index;
-use otterkeeper_core::scenario::format::{cargo, ends, payload, role_name};
+use otterkeeper_core::scenario::format::{ends, packet_body, payload, role_name};
 
 use super::stage::{Played, Stage};
 
@@ -72,11 +72,11 @@ impl Stage {
 
     pub(super) fn flights(&mut self) -> Played {
         let sim = self.sim()?.clone();
-        for flight in sim.flights() {
+        for flight in sim.packets() {
             self.line(&format!(
                 "{} {}",
                 ends(flight.from, flight.to),
-                cargo(&flight.cargo)
+                packet_body(&flight.cargo)
             ));
         }
         Ok(())

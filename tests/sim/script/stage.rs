@@ -3,19 +3,19 @@
 use std::collections::BTreeMap;
 
 use otterkeeper_core::base::id::NodeId;
-use otterkeeper_core::config::Bug;
+use otterkeeper_core::config::Flaw;
 use otterkeeper_core::node::Note;
 use otterkeeper_core::raft::note::{Note as RaftNote, Role};
-use otterkeeper_core::scenario::format::{moment, sentence};
+use otterkeeper_core::scenario::format::{describe, moment};
 use otterkeeper_core::scenario::{self, PATIENCE, ScriptError, play_line};
-use otterkeeper_core::sim::{Sim, SimEventKind};
+use otterkeeper_core::sim::{EventDetail, Sim};
 
 use super::{By, Complaint};
 
 pub(super) struct Stage {
     sim: Option<Sim>,
     /// The bug that is planted in every member.
-    bug: Option<Bug>,
+    bug: Option<Flaw>,
     pub(super) out: String,
     /// Whether arrivals of messages are written down.
     messages: bool,
@@ -29,7 +29,7 @@ pub(super) struct Stage {
 pub(super) type Played = Result<(), String>;
 
 impl Stage {
-    pub(super) fn new(bug: Option<Bug>) -> Self {
+    pub(super) fn new(bug: Option<Flaw>) -> Self {
         Self {
             sim: None,
             bug,
@@ -71,9 +71,9 @@ impl Stage {
     }
 
     fn set_up(&mut self, words: &[&str]) -> Played {
-        let (mut config, seed) = scenario::set_up(words)?;
+        let (mut config, seed) = scenario::parse_settings(words)?;
         config.planted = self.bug;
-        (self.sim, self.broken) = (Some(Sim::new(config, seed)), 0);
+        (self.sim, self.broken) = (Some(Sim::launch(config, seed)), 0);
         Ok(())
     }
 
@@ -120,13 +120,13 @@ impl Stage {
         let Some(sim) = &self.sim else {
             return Vec::new();
         };
-        let new = &sim.violations()[self.broken..];
+        let new = &sim.counterexamples()[self.broken..];
         self.broken += new.len();
         new.iter()
             .map(|violation| Complaint {
-                by: By::Invariant(violation.invariant),
+                by: By::Invariant(violation.property),
                 event: violation.event,
-                text: format!("{}: {}", violation.invariant.name(), violation.seen),
+                text: format!("{}: {}", violation.property.name(), violation.seen),
             })
             .collect()
     }
@@ -139,9 +139,9 @@ impl Stage {
     /// Writes down the events since the last call.
     pub(super) fn observe(&mut self) {
         let Some(sim) = &mut self.sim else { return };
-        let start = sim.config().start;
-        for event in sim.take_log() {
-            if let SimEventKind::Note { node, note } = &event.what {
+        let start = sim.settings().start;
+        for event in sim.take_events() {
+            if let EventDetail::Note { node, note } = &event.what {
                 let tally = match note {
                     Note::Raft(RaftNote::Refused { .. }) => Some(&mut self.refusals),
                     Note::Raft(RaftNote::Role { role, .. }) if *role == Role::PreCandidate => {
@@ -153,7 +153,7 @@ impl Stage {
                     *tally.entry(*node).or_default() += 1;
                 }
             }
-            if let Some(text) = sentence(&event.what, self.messages) {
+            if let Some(text) = describe(&event.what, self.messages) {
                 let at = moment(start, event.time);
                 self.line(&format!("{at} {text}"));
             }

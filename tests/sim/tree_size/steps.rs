@@ -7,8 +7,8 @@ use std::collections::VecDeque;
 use otterkeeper_core::base::id::{ConnId, Index, LogId, NodeId, SessionId, Term};
 use otterkeeper_core::base::rng::Rng;
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::config::Config;
-use otterkeeper_core::node::{Admin, Boot, Input, Node, Output, SnapshotImage};
+use otterkeeper_core::config::NodeConfig;
+use otterkeeper_core::node::{Admin, Boot, Node, NodeInput, NodeOutput, SnapshotImage};
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::message::{SnapshotMeta, Vote};
 use otterkeeper_core::raft::note::Role;
@@ -82,7 +82,7 @@ const CONN: ConnId = ConnId(1);
 /// Two members, perfect disks, and a network without delay.
 struct Pair {
     nodes: [Node; 2],
-    inputs: [Vec<Input>; 2],
+    inputs: [Vec<NodeInput>; 2],
     now: Time,
     /// The largest step of each member.
     largest: [usize; 2],
@@ -121,12 +121,10 @@ impl Pair {
                 }),
                 log: Vec::new(),
             };
-            let config = Config {
-                compact_entries: COMPACT_ENTRIES,
-                keep_entries: KEEP_ENTRIES,
-                ..Config::new(NodeId(id), members.clone())
-            };
-            Node::boot(config, boot, [id as u8; 32], now).expect("an image in order")
+            let mut config = NodeConfig::new(NodeId(id), members.clone());
+            config.compact_entries = COMPACT_ENTRIES;
+            config.keep_entries = KEEP_ENTRIES;
+            Node::new(config, boot, [id as u8; 32], now).expect("an image in order")
         };
         let mut pair = Self {
             nodes: [node(1, lasts[0]), node(2, lasts[1])],
@@ -139,7 +137,7 @@ impl Pair {
             saved: [0; 2],
         };
         let (tag, wish) = (1, Admin::Campaign);
-        pair.inputs[0].push(Input::Admin { tag, wish });
+        pair.inputs[0].push(NodeInput::Admin { tag, wish });
         pair
     }
 
@@ -192,7 +190,7 @@ impl Pair {
     /// A client opens a session at the leader.
     fn attach(&mut self) {
         let (conn, address) = (CONN, String::new());
-        self.inputs[0].push(Input::ClientOpened { conn, address });
+        self.inputs[0].push(NodeInput::ClientOpened { conn, address });
         self.ask(Request::Connect(Connect {
             read_only: false,
             replaces: None,
@@ -208,7 +206,7 @@ impl Pair {
     fn ask(&mut self, request: Request) {
         let (conn, tag) = (CONN, 0);
         self.asked.push_back(self.now);
-        self.inputs[0].push(Input::Client { conn, tag, request });
+        self.inputs[0].push(NodeInput::client(conn, tag, request));
     }
 
     fn write(&mut self, rng: &mut Rng) {
@@ -235,27 +233,27 @@ impl Pair {
         for at in 0..2 {
             let inputs = core::mem::take(&mut self.inputs[at]);
             let mut out = Vec::new();
-            let ((), work) = turnover(|| self.nodes[at].step(self.now, inputs, &mut out));
+            let ((), work) = turnover(|| self.nodes[at].handle(self.now, inputs, &mut out));
             self.largest[at] = self.largest[at].max(work);
             for output in out {
                 match output {
-                    Output::Write { id, .. } => self.inputs[at].push(Input::Written(id)),
-                    Output::Save { id, .. } => {
+                    NodeOutput::Write { id, .. } => self.inputs[at].push(NodeInput::Written(id)),
+                    NodeOutput::Save { id, .. } => {
                         self.saved[at] += 1;
-                        self.inputs[at].push(Input::Saved(id));
+                        self.inputs[at].push(NodeInput::Saved(id));
                     }
-                    Output::Send { message, .. } => {
+                    NodeOutput::Send { message, .. } => {
                         let from = NodeId(at as u64 + 1);
-                        self.inputs[1 - at].push(Input::Peer { from, message });
+                        self.inputs[1 - at].push(NodeInput::Peer { from, message });
                     }
-                    Output::Reply { reply, .. } => {
+                    NodeOutput::Reply { reply, .. } => {
                         assert!(reply.result.is_ok(), "{:?}", reply.result);
                         let asked = self.asked.pop_front().expect("a question");
                         self.answered += 1;
                         self.slowest_ms = self.slowest_ms.max(self.now.since(asked).as_ms());
                     }
-                    Output::Hangup { reason, .. } => panic!("{reason:?}"),
-                    Output::Halt(sentence) => panic!("{sentence}"),
+                    NodeOutput::Hangup { reason, .. } => panic!("{reason:?}"),
+                    NodeOutput::Halt(sentence) => panic!("{sentence}"),
                     _ => {}
                 }
             }

@@ -4,7 +4,7 @@
 use core::fmt::Debug;
 
 use otterkeeper_core::wire::client::{decode_client, decode_server, encode_client, encode_server};
-use otterkeeper_core::wire::trace::{decode_trace, encode_trace};
+use otterkeeper_core::wire::trace::{decode_calls, encode_calls};
 use otterkeeper_core::wire::{self, Rebuild, WireError, json};
 
 use super::Draw;
@@ -18,8 +18,8 @@ pub fn decode(bytes: &[u8]) {
     let decoder = draw.below(DECODERS);
     let bytes = draw.rest();
     match decoder {
-        0 => again(bytes, wire::decode_message, wire::encode_message),
-        1 => again(bytes, wire::decode_command, wire::encode_command),
+        0 => again(bytes, wire::decode_peer_message, wire::encode_peer_message),
+        1 => again(bytes, wire::decode_log_command, wire::encode_log_command),
         2 => again(bytes, wire::decode_entry, |entry| {
             let mut out = Vec::new();
             wire::encode_entry(entry, &mut out);
@@ -47,7 +47,7 @@ pub fn decode(bytes: &[u8]) {
         }),
         6 => again(bytes, decode_client, encode_client),
         7 => again(bytes, decode_server, encode_server),
-        8 => again(bytes, decode_trace, encode_trace),
+        8 => again(bytes, decode_calls, encode_calls),
         9 => snapshot(bytes),
         10 => json_request(bytes),
         _ => json_server(bytes),

@@ -80,10 +80,11 @@ fn keeper_packet(draw: &mut Draw<'_>) {
     // Only a client that has read the feature flags gets Keeper's multi-read.
     let mut dialect = Dialect::default();
     let flags = Bytes::from_static(b"\0\0\0\0\0\0\0\x04\0\0\0\x15/keeper/feature_flags\0");
-    dialect.packet(&flags, 3).expect("it has a header");
+    assert!(matches!(dialect.decode(&flags, 3), Ok((_, _, Ok(_)))));
     let (zxid, result) = (Index(1), Err(Error::NoNode));
     dialect.reply(&mut Vec::new(), 0, 4, &Reply { zxid, result });
 
+    #[allow(deprecated, reason = "it covers `decode` and the conversion")]
     let (packet, extensions) = dialect.packet(&frame.into(), 3).expect("it has a header");
     let operations = match &packet.body {
         Ok(Request::Multi(ops)) => ops.len(),

@@ -10,25 +10,25 @@ use otterkeeper_core::raft::message::{Entry, Message as Raft, Payload, SnapshotM
 use otterkeeper_core::request::{
     Acl, Change, CreateMode, Identity, Once, Op, Read, ReadKind, Reconfig,
 };
-use otterkeeper_core::service::command::{Command, IdleSession, Origin, WriteRequest};
+use otterkeeper_core::service::command::{IdleSession, LogCommand, Origin, WriteRequest};
 use otterkeeper_core::wire;
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_core::wire::message::PeerMessage;
 
 use super::Draw;
 
-pub(super) fn message(draw: &mut Draw<'_>, view: View<'_>) -> Message {
+pub(super) fn message(draw: &mut Draw<'_>, view: View<'_>) -> PeerMessage {
     match draw.below(20) {
-        17 => Message::Forward {
+        17 => PeerMessage::Forward {
             stream: draw.number(),
             at: draw.number(),
             commands: (0..draw.below(4)).map(|_| command(draw)).collect(),
         },
-        18 => Message::Touch {
+        18 => PeerMessage::Touch {
             sessions: (0..draw.below(4))
                 .map(|_| SessionId(draw.number()))
                 .collect(),
         },
-        kind => Message::Raft(raft(kind, draw, view)),
+        kind => PeerMessage::Raft(raft(kind, draw, view)),
     }
 }
 
@@ -172,24 +172,24 @@ fn payload(draw: &mut Draw<'_>) -> Payload {
 fn command(draw: &mut Draw<'_>) -> Bytes {
     let session = SessionId(draw.number());
     let command = match draw.below(9) {
-        0 => Command::Init {
+        0 => LogCommand::Init {
             members: configuration(draw),
             secret: [draw.byte(); 32],
             features: u32::from(draw.below(3)),
             max_depth: draw.number() as u32,
         },
-        1 => Command::Open {
+        1 => LogCommand::Open {
             replaces: None,
             origin: origin(draw),
             timeout_ms: draw.number() as u32,
         },
-        2 => Command::Attach {
+        2 => LogCommand::Attach {
             origin: origin(draw),
             session,
             password: [draw.byte(); 16],
             timeout_ms: draw.number() as u32,
         },
-        3 => Command::Expire {
+        3 => LogCommand::Expire {
             sessions: vec![IdleSession {
                 session,
                 epoch: Index(draw.number()),
@@ -197,14 +197,14 @@ fn command(draw: &mut Draw<'_>) -> Bytes {
             }],
             leader: NodeId(draw.below(4).into()),
         },
-        4 => Command::Reconfigure {
+        4 => LogCommand::Reconfigure {
             origin: origin(draw),
             request: reconfigure(draw),
         },
-        5 => Command::Abandon {
+        5 => LogCommand::Abandon {
             change: Index(draw.number()),
         },
-        _ => Command::Write {
+        _ => LogCommand::Write {
             session,
             epoch: Index(draw.near(session.0)),
             number: draw.number(),
@@ -225,7 +225,7 @@ fn command(draw: &mut Draw<'_>) -> Bytes {
             },
         },
     };
-    wire::encode_command(&command)
+    wire::encode_log_command(&command)
 }
 
 pub(super) fn identity(draw: &mut Draw<'_>) -> Identity {

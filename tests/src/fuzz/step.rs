@@ -6,15 +6,15 @@ use std::collections::BTreeMap;
 
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, ReplicaId, SessionId, Term};
 use otterkeeper_core::base::time::{Span, Time};
-use otterkeeper_core::config::Config;
-use otterkeeper_core::node::{Admin, CloseReason, Input, Node, Output};
+use otterkeeper_core::config::NodeConfig;
+use otterkeeper_core::node::{Admin, CloseReason, Node, NodeInput, NodeOutput};
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::raft::message::{Message as Raft, Payload, SnapshotMeta, Vote};
 use otterkeeper_core::raft::note::Role;
 use otterkeeper_core::request::{Connect, Password, Request, Response};
 use otterkeeper_core::service::command::Mirror;
 use otterkeeper_core::service::machine::Machine;
-use otterkeeper_core::wire::message::Message;
+use otterkeeper_core::wire::message::PeerMessage;
 use otterkeeper_core::wire::{self, client::decode_client};
 
 use super::Draw;
@@ -37,7 +37,7 @@ pub fn step(bytes: &[u8]) {
 }
 
 struct Subject {
-    config: Config,
+    config: NodeConfig,
     now: Time,
     node: Node,
     disk: ModelDisk,
@@ -57,7 +57,7 @@ struct Subject {
 impl Subject {
     fn new(draw: &mut Draw<'_>) -> Self {
         let count = [1, 2, 3, 3, 3, 5][usize::from(draw.below(6))];
-        let mut config = Config::new(ME, (1..=count).map(NodeId).collect());
+        let mut config = NodeConfig::new(ME, (1..=count).map(NodeId).collect());
         config.notes = draw.is_one_in(2);
         config.withheld_bytes = 64;
         config.inflight_messages = 4;
@@ -76,7 +76,7 @@ impl Subject {
         }
         let now = Time(1_000_000_000);
         let mut disk = ModelDisk::default();
-        let node = Node::boot(config.clone(), disk.crash(0), [0; 32], now);
+        let node = Node::new(config.clone(), disk.crash(0), [0; 32], now);
         Self {
             node: node.expect("an empty disk"),
             config,
@@ -111,17 +111,17 @@ impl Subject {
                 return self.step(None);
             }
             2..=4 => match self.disk.sync(draw.below(8).into()) {
-                Some(id) => Input::Written(id),
+                Some(id) => NodeInput::Written(id),
                 None => return,
             },
             5 => match self.disk.keep(draw.below(8).into()) {
-                Some(id) => Input::Saved(id),
+                Some(id) => NodeInput::Saved(id),
                 None => return,
             },
             6 => return self.reboot(draw),
-            7 => Input::PeerLost { peer },
-            8 => match wire::decode_message(draw.some()) {
-                Ok(message) => Input::Peer {
+            7 => NodeInput::PeerLost { peer },
+            8 => match wire::decode_peer_message(draw.some()) {
+                Ok(message) => NodeInput::Peer {
                     from: peer,
                     message,
                 },
@@ -130,46 +130,47 @@ impl Subject {
             9 | 10 => self.honest(peer, draw),
             11 => {
                 self.conns += 1;
-                Input::ClientOpened {
+                NodeInput::ClientOpened {
                     conn: ConnId(self.conns),
                     address: String::new(),
                 }
             }
-            12..=14 => Input::Client {
+            12..=14 => NodeInput::Client {
                 conn: self.conn(draw),
                 tag: draw.number(),
                 request: match self.request(draw) {
                     Some(request) => request,
                     None => return,
-                },
+                }
+                .into(),
             },
             15 => match draw.below(6) {
-                5 => Input::ReadyReply {
+                5 => NodeInput::ReadyReply {
                     conn: self.conn(draw),
                     tag: draw.number(),
                     reply: draw.some().to_vec().into(),
-                    close: draw.is_one_in(2).then_some(CloseReason::Refused),
+                    close: draw.is_one_in(2).then_some(CloseReason::Refused.into()),
                 },
-                4 => Input::Identified {
+                4 => NodeInput::Identified {
                     question: draw.below(4).into(),
                     replica: draw.is_one_in(2).then_some(ReplicaId(7)),
                 },
-                3 => Input::ClientIdentified {
+                3 => NodeInput::ClientIdentified {
                     conn: self.conn(draw),
                     identity: identity(draw),
                 },
-                0 => Input::ClientGone {
+                0 => NodeInput::ClientGone {
                     conn: self.conn(draw),
                 },
-                1 => Input::Touched {
+                1 => NodeInput::Touched {
                     conns: vec![self.conn(draw)],
                 },
-                _ => Input::Admin {
+                _ => NodeInput::Admin {
                     tag: 1,
                     wish: admin(draw),
                 },
             },
-            _ => Input::Peer {
+            _ => NodeInput::Peer {
                 from: peer,
                 message: message(draw, self.node.view()),
             },
@@ -178,7 +179,7 @@ impl Subject {
     }
 
     /// A message that helps the member on: a vote, an ack, a leader's next entries, a snapshot.
-    fn honest(&mut self, peer: NodeId, draw: &mut Draw<'_>) -> Input {
+    fn honest(&mut self, peer: NodeId, draw: &mut Draw<'_>) -> NodeInput {
         let view = self.node.view();
         let (term, last) = (view.term(), view.last());
         let raft = match draw.below(8) {
@@ -218,9 +219,9 @@ impl Subject {
                         next,
                         bytes,
                     };
-                    return Input::Peer {
+                    return NodeInput::Peer {
                         from: *from,
-                        message: Message::Raft(message),
+                        message: PeerMessage::Raft(message),
                     };
                 }
                 _ => Raft::Heartbeat {
@@ -230,9 +231,9 @@ impl Subject {
                 },
             },
         };
-        Input::Peer {
+        NodeInput::Peer {
             from: peer,
-            message: Message::Raft(raft),
+            message: PeerMessage::Raft(raft),
         }
     }
 
@@ -271,7 +272,7 @@ impl Subject {
     }
 
     /// Passes the input, and then steps for as long as the member wants another step at once, which must end.
-    fn step(&mut self, input: Option<Input>) {
+    fn step(&mut self, input: Option<NodeInput>) {
         self.step_once(input);
         let mut slices = 0;
         while self.node.deadline() <= self.now {
@@ -281,16 +282,16 @@ impl Subject {
         }
     }
 
-    fn step_once(&mut self, input: Option<Input>) {
+    fn step_once(&mut self, input: Option<NodeInput>) {
         let mut out = Vec::new();
-        self.node.step(self.now, input, &mut out);
+        self.node.handle(self.now, input, &mut out);
         assert!(out.len() <= OUTPUTS, "{} outputs at once", out.len());
         for output in out {
             match output {
-                Output::Write { id, records } => self.disk.write(id, records),
-                Output::Save { id, part } => self.disk.save(id, part),
-                Output::Send { to, message } => self.said(to, message),
-                Output::Reply { reply, .. } => {
+                NodeOutput::Write { id, records } => self.disk.write(id, records),
+                NodeOutput::Save { id, part } => self.disk.save(id, part),
+                NodeOutput::Send { to, message } => self.said(to, message),
+                NodeOutput::Reply { reply, .. } => {
                     if let Ok(Response::Connected {
                         session, password, ..
                     }) = reply.result
@@ -307,11 +308,11 @@ impl Subject {
     }
 
     /// Checks that any crash at this moment keeps what the message states.
-    fn said(&mut self, to: NodeId, message: Message) {
+    fn said(&mut self, to: NodeId, message: PeerMessage) {
         assert_ne!(to, ME, "it sends to itself");
         let durable = self.disk.synced().vote;
         match message {
-            Message::Raft(Raft::VoteReply {
+            PeerMessage::Raft(Raft::VoteReply {
                 term,
                 granted: true,
             }) => {
@@ -322,7 +323,7 @@ impl Subject {
                     "a vote that a crash takes back"
                 );
             }
-            Message::Raft(Raft::Vote { term, .. }) => {
+            PeerMessage::Raft(Raft::Vote { term, .. }) => {
                 let first = *self.granted.entry(term).or_insert(ME);
                 assert_eq!(first, ME, "two votes in {term}");
                 assert!(
@@ -330,13 +331,13 @@ impl Subject {
                     "a campaign that a crash takes back"
                 );
             }
-            Message::Raft(Raft::Appended { matched, .. }) => {
+            PeerMessage::Raft(Raft::Appended { matched, .. }) => {
                 assert!(
                     matched <= self.disk.last(),
                     "an ack of {matched} that a crash takes back"
                 );
             }
-            Message::Raft(pull @ Raft::SnapshotPull { .. }) => self.pulled = Some((to, pull)),
+            PeerMessage::Raft(pull @ Raft::SnapshotPull { .. }) => self.pulled = Some((to, pull)),
             _ => {}
         }
     }
@@ -380,7 +381,7 @@ impl Subject {
         // Only a source of other numbers; its value has no meaning.
         self.life = self.life.wrapping_add(1);
         let config = self.config.clone();
-        let node = Node::boot(config, boot, [self.life; 32], self.now);
+        let node = Node::new(config, boot, [self.life; 32], self.now);
         self.node = node.unwrap_or_else(|why| panic!("it refuses its own disk: {}", why.0));
         let view = self.node.view();
         self.vote = Vote {

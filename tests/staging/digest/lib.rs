@@ -4,8 +4,8 @@
 use core::cell::RefCell;
 
 use otterkeeper_core::sim::digest_of_seed;
-use otterkeeper_core::trace::replay;
-use otterkeeper_core::wire::trace::decode_trace;
+use otterkeeper_core::trace::replay_calls;
+use otterkeeper_core::wire::trace::decode_calls;
 
 thread_local! {
     /// The bytes of the trace that have arrived so far.
@@ -29,9 +29,9 @@ pub extern "C" fn push(byte: u8) {
 #[unsafe(no_mangle)]
 pub extern "C" fn replayed() -> u64 {
     let bytes = TRACE.take();
-    let replayed = decode_trace(&bytes)
+    let replayed = decode_calls(&bytes)
         .ok()
-        .and_then(|trace| replay(&trace, None).ok());
+        .and_then(|trace| replay_calls(&trace, None).ok());
     replayed.map_or(0, |run| {
         run.nodes
             .values()

@@ -4,14 +4,12 @@ use bytes::Bytes;
 use otterkeeper_core::base::id::{ConnId, Index, NodeId, SessionId};
 use otterkeeper_core::base::time::Time;
 use otterkeeper_core::config::EXTENSIONS_LEVEL;
-use otterkeeper_core::node::Notice;
+use otterkeeper_core::node::NodeInput;
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::request::{
-    Acl, CreateMode, Error, Extended, Extension, Op, Request, Response,
+    Acl, Batch, CreateMode, Error, NodeRequest, Op, Operation, Response,
 };
-use otterkeeper_core::service::command::{
-    Applied, Change, Command, Directive, Origin, WriteRequest,
-};
+use otterkeeper_core::service::command::{Applied, Change, LogCommand, Origin, WriteRequest};
 use otterkeeper_core::service::machine::Machine;
 use otterkeeper_core::wire;
 use proptest::prelude::*;
@@ -33,13 +31,13 @@ type Outcome = (Vec<Option<Error>>, Vec<Change>);
 
 impl State {
     fn new() -> Self {
-        let init = Command::Init {
+        let init = LogCommand::Init {
             members: Configuration::of_voters([NodeId(1)]),
             secret: [1; 32],
             features: EXTENSIONS_LEVEL,
             max_depth: 10,
         };
-        let open = Command::Open {
+        let open = LogCommand::Open {
             origin: Origin {
                 node: NodeId(1),
                 incarnation: 1,
@@ -49,14 +47,14 @@ impl State {
             replaces: None,
         };
         let mut machine = Machine::new();
-        machine.apply(Index(1), Time(0), &init, &mut Vec::new());
-        machine.apply(OPENED, Time(0), &open, &mut Vec::new());
+        machine.execute(Index(1), Time(0), &init, &mut Vec::new());
+        machine.execute(OPENED, Time(0), &open, &mut Vec::new());
         Self { machine, writes: 0 }
     }
 
-    fn next(&mut self, ops: Vec<Op>) -> (Index, Command) {
+    fn next(&mut self, ops: Vec<Op>) -> (Index, LogCommand) {
         self.writes += 1;
-        let write = Command::Write {
+        let write = LogCommand::Write {
             session: SessionId(OPENED.0),
             epoch: OPENED,
             number: self.writes,
@@ -68,58 +66,65 @@ impl State {
 
     fn plain(&mut self, ops: Vec<Op>) -> Outcome {
         let ((index, write), mut changes) = (self.next(ops), Vec::new());
-        let applied = self.machine.apply(index, Time(0), &write, &mut changes);
+        let applied = self.machine.execute(index, Time(0), &write, &mut changes);
         (errors(applied), changes)
     }
 
     /// Applies a multi from its bytes in the log, and then again, which must have no effect.
-    fn extended(&mut self, ops: Vec<(Op, Extension)>) -> Outcome {
-        let (ops, extensions) = ops.into_iter().unzip();
-        let ((index, write), mut changes) = (self.next(ops), Vec::new());
-        let write = Box::new(write);
-        let bytes = wire::encode_directive(Directive::ExtendedWrite { write, extensions });
-        let Some(Directive::ExtendedWrite { write, extensions }) = wire::decode_directive(&bytes)
-        else {
-            panic!("the entry cannot be read");
-        };
-        let mut apply = || {
-            self.machine
-                .apply_extended(index, Time(0), &write, &extensions, &mut changes)
-        };
+    fn extended(&mut self, ops: Vec<Operation>) -> Outcome {
+        self.writes += 1;
+        let bytes = wire::encode_log_command(&LogCommand::ExtendedWrite {
+            session: SessionId(OPENED.0),
+            epoch: OPENED,
+            number: self.writes,
+            ids: Vec::new(),
+            operations: Batch::Multi(ops),
+        });
+        let write = wire::decode_log_command(&bytes).unwrap();
+        let (index, mut changes) = (Index(OPENED.0 + self.writes), Vec::new());
+        let mut apply = || self.machine.execute(index, Time(0), &write, &mut changes);
         let applied = apply();
         assert_eq!(apply(), Applied::Nothing);
         (errors(applied), changes)
     }
 
     /// The ordinary operations that have the effect of this one, or its error.
-    fn expand(&self, op: &Op, extension: Extension) -> Result<Vec<Op>, Error> {
+    fn expand(&self, operation: &Operation) -> Result<Vec<Op>, Error> {
         let tree = self.machine.tree();
-        let version = tree.get(op.path()).map(|znode| znode.stat().version);
-        match (extension, op) {
-            (Extension::CreateIfNotExists, _) if version.is_some() => Ok(Vec::new()),
-            (Extension::CheckNotExists, Op::Check { version: asked, .. }) => match version {
+        match operation.clone() {
+            Operation::CreateIfNotExists { path, .. } if tree.get(&path).is_some() => {
+                Ok(Vec::new())
+            }
+            Operation::CreateIfNotExists {
+                path, data, mode, ..
+            } => Ok(vec![Op::create(path, data, mode)]),
+            Operation::CheckNotExists {
+                path,
+                version: ref asked,
+            } => match tree.get(&path).map(|znode| znode.stat().version) {
                 Some(version) if [-1, version].contains(asked) => Err(Error::NodeExists),
                 _ => Ok(Vec::new()),
             },
-            (Extension::RemoveRecursive { limit }, _) => {
-                let below = format!("{}/", op.path());
+            Operation::RemoveRecursive { path: root, limit } => {
+                let below = format!("{root}/");
                 let paths = tree.iter().map(|znode| znode.path());
-                let subtree = paths.filter(|path| *path == op.path() || path.starts_with(&below));
+                let subtree = paths.filter(|path| *path == root || path.starts_with(&below));
                 let mut deletes: Vec<Op> = subtree.map(delete).collect();
                 deletes.reverse();
                 (deletes.len() <= limit as usize)
                     .then_some(deletes)
                     .ok_or(Error::NotEmpty)
             }
-            _ => Ok(vec![op.clone()]),
+            Operation::Standard(op) => Ok(vec![op]),
+            other => panic!("the model lacks {other:?}"),
         }
     }
 
     /// What a multi with extensions should do, found with ordinary multis alone.
-    fn expect(&mut self, ops: &[(Op, Extension)]) -> Outcome {
+    fn expect(&mut self, ops: &[Operation]) -> Outcome {
         let (mut trial, mut all) = (self.clone(), Vec::new());
-        for (at, (op, extension)) in ops.iter().enumerate() {
-            let error = trial.expand(op, *extension).map_or_else(Some, |plain| {
+        for (at, op) in ops.iter().enumerate() {
+            let error = trial.expand(op).map_or_else(Some, |plain| {
                 all.extend(plain.clone());
                 trial.plain(plain).0.into_iter().flatten().next()
             });
@@ -166,35 +171,35 @@ fn delete(path: &str) -> Op {
     }
 }
 
-fn remove(path: &str, limit: u32) -> (Op, Extension) {
-    (delete(path), Extension::RemoveRecursive { limit })
+fn remove(path: &str, limit: u32) -> Operation {
+    Operation::RemoveRecursive {
+        path: path.into(),
+        limit,
+    }
 }
 
-fn operation() -> impl Strategy<Value = (Op, Extension)> {
+fn ensure(path: &str, mode: CreateMode) -> Operation {
+    Operation::CreateIfNotExists {
+        path: path.into(),
+        data: Some(Bytes::from("x")),
+        acl: vec![Acl::open()],
+        mode,
+        stat: false,
+    }
+}
+
+fn operation() -> impl Strategy<Value = Operation> {
     ("(/[ab]){1,3}", 0..12, 0..6_u32).prop_map(|(path, kind, number)| match kind {
-        0 => (create(&path), Extension::Plain),
-        1 => (delete(&path), Extension::Plain),
-        2 => (
-            Op::SetData {
-                path,
-                data: None,
-                version: -1,
-            },
-            Extension::Plain,
-        ),
-        3 => (
-            Op::Check {
-                path,
-                version: number.cast_signed() % 3 - 1,
-            },
-            Extension::CheckNotExists,
-        ),
+        0 => Operation::Standard(create(&path)),
+        1 => Operation::Standard(delete(&path)),
+        2 => Operation::Standard(Op::set_data(path, None, -1)),
+        3 => Operation::CheckNotExists {
+            path,
+            version: number.cast_signed() % 3 - 1,
+        },
         4 | 5 => remove(&path, number),
-        6 => (
-            create_with(&path, "", CreateMode::Ephemeral),
-            Extension::CreateIfNotExists,
-        ),
-        _ => (create(&path), Extension::CreateIfNotExists),
+        6 => ensure(&path, CreateMode::Ephemeral),
+        _ => ensure(&path, CreateMode::Persistent),
     })
 }
 
@@ -216,7 +221,7 @@ proptest! {
         setup.push(create_with("/zookeeper/quota/a/zookeeper_limits", "count=-1,bytes=-1=;countHardLimit=4", CreateMode::Persistent));
         setup.push(create("/zookeeper/quota/a/zookeeper_stats"));
         prop_assert_eq!(state.plain(setup).0, [None; 10]);
-        let beyond = (create("/a/b/b"), Extension::CreateIfNotExists);
+        let beyond = ensure("/a/b/b", CreateMode::Persistent);
         prop_assert_eq!(state.extended(vec![beyond]).0, [Some(Error::QuotaExceeded)]);
         let mut model = state.clone();
         for ops in multis {
@@ -279,24 +284,13 @@ fn extended_writes_are_refused_until_the_feature_level_is_raised() {
     let mut alone = Alone::new(|_| {});
     alone.attach(1);
     let ask = |alone: &mut Alone| {
-        let extended = Extended {
-            request: Request::Write(create("/a")),
-            extensions: vec![Extension::CreateIfNotExists],
-        };
-        let (conn, tag) = (ConnId(1), 0);
-        alone.step(vec![
-            Notice::ExtendedRequest {
-                conn,
-                tag,
-                extended,
-            }
-            .into(),
-        ]);
+        let request = NodeRequest::Write(Batch::One(ensure("/a", CreateMode::Persistent)));
+        alone.step(vec![NodeInput::client(ConnId(1), 0, request)]);
         (0..5).for_each(|_| alone.step(Vec::new()));
         alone.results.pop().expect("it is answered").err()
     };
     assert_eq!(ask(&mut alone), Some(Error::Unimplemented));
     let (tag, level) = (0, EXTENSIONS_LEVEL);
-    alone.step(vec![Notice::RaiseLevel { tag, level }.into()]);
+    alone.step(vec![NodeInput::RaiseLevel { tag, level }]);
     assert_eq!([ask(&mut alone), ask(&mut alone)], [None, None]);
 }

@@ -188,7 +188,7 @@ fn below_feature_level_3_the_flags_offer_only_reads() {
     for (level, flags) in [(1, "\\xc0"), (2, "\\xc0"), (3, "\\xf8")] {
         let (mut dialect, mut out) = (Dialect::default(), Vec::new());
         let frame = [&[0, 0, 0, 1, 0, 0, 0, 4], &get(FLAGS).1[..]].concat();
-        dialect.packet(&frame.into(), level).unwrap();
+        dialect.decode(&frame.into(), level).unwrap().2.unwrap();
         let (zxid, result) = (Index(1), Err(Error::NoNode));
         dialect.reply(&mut out, 1, 4, &Reply { zxid, result });
         assert_eq!(describe(4, 0, &mut Bytes::from(out).split_off(20)), flags);

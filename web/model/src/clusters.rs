@@ -6,13 +6,13 @@ use std::rc::Rc;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::scenario::write as tell;
 use otterkeeper_sim::scenario::{self, Lesson};
-use otterkeeper_sim::sim::{SimConfig, Workload};
+use otterkeeper_sim::sim::{SimSettings, Workload};
 
 use crate::boards;
 use crate::screens::{self, Screen};
 
 /// The lessons in the order in which they are taught, followed by those about planted bugs.
-const SOURCES: [&str; 19] = [
+const SOURCES: &[&str] = &[
     include_str!("../../../www/lessons/01-roles.scenario"),
     include_str!("../../../www/lessons/02-majority.scenario"),
     include_str!("../../../www/lessons/03-catching-up.scenario"),
@@ -42,8 +42,8 @@ const EXPLAIN_BYTES: u64 = 32 << 10;
 pub(crate) const WORKLOAD: u32 = 1_000;
 
 /// A cluster without faults, whose workload rests.
-pub fn plain(nodes: u8) -> SimConfig {
-    let mut config = SimConfig::new(nodes);
+pub fn plain(nodes: u8) -> SimSettings {
+    let mut config = SimSettings::new(nodes);
     config.node.explain_bytes = EXPLAIN_BYTES;
     config.workload = Some(Workload {
         ops_per_second: 0,
@@ -96,7 +96,7 @@ const LONGEST: Span = Span::from_ms(600_000);
 
 /// The name in links of a cluster that is not an ordinary one: that of a lesson's scene, or else its
 /// settings.
-pub(crate) fn name_of(config: &SimConfig, seed: u64) -> String {
+pub(crate) fn name_of(config: &SimSettings, seed: u64) -> String {
     let of_lesson = lessons().into_iter().find_map(|lesson| {
         let mut scenes = (0..lesson.scenes.len()).map(|scene| scene_name(&lesson, scene));
         scenes.find(|name| {
@@ -106,15 +106,15 @@ pub(crate) fn name_of(config: &SimConfig, seed: u64) -> String {
             })
         })
     });
-    let settings = || tell::settings(config, seed).replace(' ', &BLANK.to_string());
+    let settings = || tell::settings_line(config, seed).replace(' ', &BLANK.to_string());
     of_lesson.unwrap_or_else(settings)
 }
 
 /// The configuration and the seed of a cluster with a name.
-pub fn named(name: &str) -> Option<(SimConfig, u64)> {
+pub fn named(name: &str) -> Option<(SimSettings, u64)> {
     if name.starts_with("nodes") {
         let words: Vec<&str> = name.split(BLANK).collect();
-        return scenario::set_up(&words)
+        return scenario::parse_settings(&words)
             .ok()
             .filter(|(config, _)| is_sane(config));
     }
@@ -127,10 +127,10 @@ pub fn named(name: &str) -> Option<(SimConfig, u64)> {
     let lesson = taught.or_else(|| Some(&boards::all().find(|it| it.key() == lesson)?.lesson))?;
     let scene = lesson.scenes.get(scene.parse::<usize>().ok()?)?;
     let words: Vec<&str> = scene.nodes.split_whitespace().collect();
-    scenario::set_up(&words).ok()
+    scenario::parse_settings(&words).ok()
 }
 
-fn is_sane(config: &SimConfig) -> bool {
+fn is_sane(config: &SimSettings) -> bool {
     let node = &config.node;
     let busy = |workload: Workload| CLIENTS < workload.clients || RATE < workload.ops_per_second;
     let spans = [

@@ -8,7 +8,7 @@ use otterkeeper_sim::request::{
     Subject,
 };
 use otterkeeper_sim::service::acl;
-use otterkeeper_sim::service::command::{Command, Directive, WriteRequest};
+use otterkeeper_sim::service::command::{LogCommand, WriteRequest};
 use otterkeeper_sim::sim::{ClientEvent, ClientId};
 use otterkeeper_sim::wire;
 
@@ -218,13 +218,9 @@ pub fn typed(request: &Request) -> String {
 pub fn label(entry: &Entry) -> String {
     match &entry.payload {
         Payload::Noop => "no-op".to_owned(),
-        Payload::Command(bytes) => match wire::decode_command(bytes) {
+        Payload::Command(bytes) => match wire::decode_log_command(bytes) {
             Ok(command) => command_label(&command),
-            Err(_) => match wire::decode_directive(bytes) {
-                Some(Directive::RaiseLevel { .. }) => "raise-level".to_owned(),
-                Some(Directive::ExtendedWrite { write, .. }) => command_label(&write),
-                _ => "?".to_owned(),
-            },
+            Err(_) => "?".to_owned(),
         },
         Payload::Membership(configuration) => {
             let voters: Vec<String> = configuration.voters().map(|id| id.to_string()).collect();
@@ -491,23 +487,28 @@ fn typed_op(op: &Op) -> String {
     }
 }
 
-pub(crate) fn command_label(command: &Command) -> String {
+pub(crate) fn command_label(command: &LogCommand) -> String {
     match command {
-        Command::Init { .. } => "init".to_owned(),
-        Command::Open { .. } => "open session".to_owned(),
-        Command::Attach { session, .. } => format!("attach {session}"),
-        Command::Expire { sessions, .. } => format!("expire {}", sessions.len()),
-        Command::Reconfigure { .. } => "change members".to_owned(),
-        Command::Clean { znodes } => format!("clean {}", znodes.len()),
-        Command::Abandon { .. } => "give up change".to_owned(),
-        Command::Mirror { request, .. } => format!("mirror {}", request.changes.len()),
-        Command::Write { request, .. } => match request {
+        LogCommand::Init { .. } => "init".to_owned(),
+        LogCommand::Open { .. } => "open session".to_owned(),
+        LogCommand::Attach { session, .. } => format!("attach {session}"),
+        LogCommand::Expire { sessions, .. } => format!("expire {}", sessions.len()),
+        LogCommand::Reconfigure { .. } => "change members".to_owned(),
+        LogCommand::Clean { znodes } => format!("clean {}", znodes.len()),
+        LogCommand::Abandon { .. } => "give up change".to_owned(),
+        LogCommand::Mirror { request, .. } => format!("mirror {}", request.changes.len()),
+        LogCommand::Write { request, .. } => match request {
             WriteRequest::Op(op) => typed_op(op),
             WriteRequest::Multi(ops) => format!("multi {}", ops.len()),
             WriteRequest::Close => "close session".to_owned(),
             WriteRequest::Reconfig(_) => "members".to_owned(),
             WriteRequest::Once(once) => typed_change(&once.change),
         },
+        LogCommand::RaiseLevel { .. } => "raise-level".to_owned(),
+        LogCommand::ExtendedWrite { operations, .. } => {
+            format!("multi {}", operations.parts().len())
+        }
+        _ => "?".to_owned(),
     }
 }
 

@@ -25,7 +25,7 @@ fn the_first_look_is_the_beginning_of_the_first_run() {
     let mut roles: Vec<(u64, (u64, bool, u64))> = Vec::new();
     while model.run.now().0 < start + LENGTH.0 && model.run.step() {
         let (now, cluster) = (model.run.now().0 - start, model.cluster());
-        for flight in cluster.flights() {
+        for flight in cluster.packets() {
             if let (End::Node(from), End::Node(to)) = (flight.from, flight.to) {
                 let since = |at| model.run.since_start(at).0.saturating_sub(start);
                 let shape = shape::of(&flight.cargo);

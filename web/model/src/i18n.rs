@@ -236,7 +236,9 @@ mod tests {
             used.insert(key.as_str());
         }
         // Those of guarantees are formed from their names.
-        let of_guarantees: Vec<String> = otterkeeper_sim::sim::Guarantee::all()
+        let of_guarantees: Vec<String> = otterkeeper_sim::sim::Property::ALL
+            .iter()
+            .copied()
             .flat_map(|one| {
                 ["invariant", "promise"].map(|kind| crate::sentence::guarantee_key(kind, one))
             })

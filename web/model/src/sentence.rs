@@ -12,7 +12,7 @@ use otterkeeper_sim::node::{CloseReason, Note, PeerState, SnapshotStage};
 use otterkeeper_sim::raft::note::{
     Note as RaftNote, Role, RoleReason, TransferEnd, TransferStage, VoteRefusal,
 };
-use otterkeeper_sim::sim::{ClientId, End, Event, Guarantee, Invariant, LossReason, SimEventKind};
+use otterkeeper_sim::sim::{ClientId, End, EventDetail, LossReason, Property, SimEvent};
 
 pub use self::client::client_sentence;
 pub use self::finding::{finding, halt, misfit};
@@ -31,29 +31,30 @@ pub enum Actor {
 }
 
 /// The source of an event.
-pub fn actor(what: &SimEventKind) -> Actor {
+pub fn actor(what: &EventDetail) -> Actor {
     match what {
-        SimEventKind::Note { node, .. }
-        | SimEventKind::Synced { node, .. }
-        | SimEventKind::Booted { node }
-        | SimEventKind::Halted { node, .. }
-        | SimEventKind::Died { node, .. } => Actor::Node(*node),
-        SimEventKind::Client { client, .. } => Actor::Client(*client),
-        SimEventKind::Intervened(_) => Actor::Visitor,
-        SimEventKind::Violated(_) => Actor::Check,
-        SimEventKind::Lost { from, .. } | SimEventKind::Delivered { from, .. } => match from {
+        EventDetail::Note { node, .. }
+        | EventDetail::Synced { node, .. }
+        | EventDetail::Booted { node }
+        | EventDetail::Halted { node, .. }
+        | EventDetail::Died { node, .. } => Actor::Node(*node),
+        EventDetail::Client { client, .. } => Actor::Client(*client),
+        EventDetail::Intervened(_) => Actor::Visitor,
+        EventDetail::Violated(_) => Actor::Check,
+        EventDetail::Lost { from, .. } | EventDetail::Delivered { from, .. } => match from {
             End::Node(node) => Actor::Node(*node),
             End::Client(client) => Actor::Client(*client),
         },
+        _ => Actor::Check,
     }
 }
 
 /// An event as a sentence.
-pub fn sentence(words: &Words, event: &Event) -> String {
+pub fn sentence(words: &Words, event: &SimEvent) -> String {
     match &event.what {
-        SimEventKind::Note { node, note } => noted(words, node.0, note),
-        SimEventKind::Delivered { .. } | SimEventKind::Synced { .. } => String::new(),
-        SimEventKind::Lost {
+        EventDetail::Note { node, note } => noted(words, node.0, note),
+        EventDetail::Delivered { .. } | EventDetail::Synced { .. } => String::new(),
+        EventDetail::Lost {
             from,
             to,
             cargo,
@@ -77,23 +78,23 @@ pub fn sentence(words: &Words, event: &Event) -> String {
                 ],
             )
         }
-        SimEventKind::Booted { node } => words.with("booted", &[("node", node.0.into())]),
-        SimEventKind::Died { node, lost: 0 } => words.with("died", &[("node", node.0.into())]),
-        SimEventKind::Died { node, lost } => words.with(
+        EventDetail::Booted { node } => words.with("booted", &[("node", node.0.into())]),
+        EventDetail::Died { node, lost: 0 } => words.with("died", &[("node", node.0.into())]),
+        EventDetail::Died { node, lost } => words.with(
             "died-lost",
             &[
                 ("node", node.0.into()),
                 ("lost", crate::i18n::Word::Count(u64::from(*lost))),
             ],
         ),
-        SimEventKind::Halted { node, why } => words.with(
+        EventDetail::Halted { node, why } => words.with(
             "halted",
             &[("node", node.0.into()), ("why", halt(words, why).into())],
         ),
-        SimEventKind::Client { client, event } => client_sentence(words, *client, event),
-        SimEventKind::Intervened(one) => intervention_text(words, one),
-        SimEventKind::Violated(violation) => {
-            let name = guarantee(words, Guarantee::Invariant(violation.invariant));
+        EventDetail::Client { client, event } => client_sentence(words, *client, event),
+        EventDetail::Intervened(one) => intervention_text(words, one),
+        EventDetail::Violated(violation) => {
+            let name = guarantee(words, violation.property);
             words.with(
                 "violated",
                 &[
@@ -102,6 +103,7 @@ pub fn sentence(words: &Words, event: &Event) -> String {
                 ],
             )
         }
+        _ => String::new(),
     }
 }
 
@@ -136,19 +138,19 @@ pub fn stored_name(data: &str) -> String {
 }
 
 /// The short name of a guarantee.
-pub fn guarantee(words: &Words, guarantee: Guarantee) -> String {
+pub fn guarantee(words: &Words, guarantee: Property) -> String {
     words.get(&guarantee_key("invariant", guarantee))
 }
 
 /// What a guarantee promises, as a sentence.
-pub fn promise(words: &Words, guarantee: Guarantee) -> String {
+pub fn promise(words: &Words, guarantee: Property) -> String {
     words.get(&guarantee_key("promise", guarantee))
 }
 
 /// The key of one of the two texts of a guarantee. A test makes sure that all of them exist.
-pub(crate) fn guarantee_key(kind: &str, guarantee: Guarantee) -> String {
+pub(crate) fn guarantee_key(kind: &str, guarantee: Property) -> String {
     match guarantee {
-        Guarantee::Invariant(Invariant::OneChange) => format!("{kind}-one-change"),
+        Property::OneChange => format!("{kind}-one-change"),
         _ => format!("{kind}-{}", guarantee.name()),
     }
 }

@@ -10,7 +10,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::{Span, Time};
-use otterkeeper_sim::sim::{DRIFT_PER_MILLE, Intervention, TimedIntervention};
+use otterkeeper_sim::sim::{DRIFT_PER_MILLE, SimAction, TimedAction};
 use serde::{Deserialize, Serialize};
 
 pub use self::error::OpenError;
@@ -38,7 +38,7 @@ pub struct SharedRun {
     /// The name of the cluster; `None` for an ordinary one.
     pub lesson: Option<String>,
     /// Each intervention, with the events and the microseconds since the one before.
-    interventions: Vec<(u64, u64, Intervention)>,
+    interventions: Vec<(u64, u64, SimAction)>,
     pub at_us: u64,
     pub event: u64,
     pub hash: Option<u64>,
@@ -51,13 +51,13 @@ impl SharedRun {
     /// A run from its parts: the cluster; its start and the interventions; the present time and event.
     pub fn new(
         (nodes, seed, lesson): (u8, u64, Option<String>),
-        (start, interventions): (Time, &[TimedIntervention]),
+        (start, interventions): (Time, &[TimedAction]),
         (time, event): (Time, u64),
         hash: Option<u64>,
         view_state: ViewState,
     ) -> Self {
         let mut last = (0, start);
-        let step = |one: &TimedIntervention| {
+        let step = |one: &TimedAction| {
             let (events, span) = (one.event - last.0, one.time.since(last.1));
             last = (one.event, one.time);
             (events, span.0, one.intervention.clone())
@@ -77,15 +77,11 @@ impl SharedRun {
     }
 
     /// The interventions with their moments, in a run that begins at `start`.
-    pub fn interventions(&self, start: Time) -> Vec<TimedIntervention> {
+    pub fn interventions(&self, start: Time) -> Vec<TimedAction> {
         let (mut event, mut time) = (0, start);
-        let timed = |(events, us, intervention): &(u64, u64, Intervention)| {
+        let timed = |(events, us, intervention): &(u64, u64, SimAction)| {
             (event, time) = (event + events, time + Span(*us));
-            TimedIntervention {
-                event,
-                time,
-                intervention: intervention.clone(),
-            }
+            TimedAction::new(event, time, intervention.clone())
         };
         self.interventions.iter().map(timed).collect()
     }
@@ -215,7 +211,7 @@ impl SharedRun {
 }
 
 /// Whether an intervention from outside stays within what the page itself offers.
-pub(crate) fn is_sane(intervention: &Intervention, nodes: u8) -> bool {
+pub(crate) fn is_sane(intervention: &SimAction, nodes: u8) -> bool {
     let node = |id: &NodeId| (1..=u64::from(nodes)).contains(&id.0);
     let ends = |link: &Option<(NodeId, NodeId)>| {
         link.as_ref()
@@ -223,40 +219,40 @@ pub(crate) fn is_sane(intervention: &Intervention, nodes: u8) -> bool {
     };
     let spans = |min: &Span, max: &Span| min <= max && max.0 <= 60_000_000;
     match intervention {
-        Intervention::Kill(id)
-        | Intervention::Crash { node: id, .. }
-        | Intervention::Restart(id)
-        | Intervention::Pause(id)
-        | Intervention::Resume(id)
-        | Intervention::Isolate(id)
-        | Intervention::Rejoin(id)
-        | Intervention::FreezeDisk(id)
-        | Intervention::ThawDisk(id)
-        | Intervention::Campaign(id)
-        | Intervention::TakeSnapshot(id)
-        | Intervention::Members { node: id, .. }
-        | Intervention::Wipe(id)
-        | Intervention::CopyDisk(id)
-        | Intervention::PutBackDisk(id)
-        | Intervention::CancelTransfer(id) => node(id),
-        Intervention::Transfer { from, to } => node(from) && to.as_ref().is_none_or(node),
-        Intervention::Cut { from, to }
-        | Intervention::Heal { from, to }
-        | Intervention::Clog { from, to }
-        | Intervention::Unclog { from, to } => node(from) && node(to),
-        Intervention::ClockRate {
+        SimAction::Kill(id)
+        | SimAction::Crash { node: id, .. }
+        | SimAction::Restart(id)
+        | SimAction::Pause(id)
+        | SimAction::Resume(id)
+        | SimAction::Isolate(id)
+        | SimAction::Rejoin(id)
+        | SimAction::FreezeDisk(id)
+        | SimAction::ThawDisk(id)
+        | SimAction::Campaign(id)
+        | SimAction::TakeSnapshot(id)
+        | SimAction::Members { node: id, .. }
+        | SimAction::Wipe(id)
+        | SimAction::CopyDisk(id)
+        | SimAction::PutBackDisk(id)
+        | SimAction::CancelTransfer(id) => node(id),
+        SimAction::Transfer { from, to } => node(from) && to.as_ref().is_none_or(node),
+        SimAction::Cut { from, to }
+        | SimAction::Heal { from, to }
+        | SimAction::Clog { from, to }
+        | SimAction::Unclog { from, to } => node(from) && node(to),
+        SimAction::ClockRate {
             node: id,
             per_mille,
         } => node(id) && per_mille.abs_diff(1_000) <= DRIFT_PER_MILLE,
-        Intervention::ClockJump { node: id, by } => node(id) && by.0 <= 60_000_000,
-        Intervention::Loss { link, per_mille }
-        | Intervention::Duplicate { link, per_mille }
-        | Intervention::Reorder { link, per_mille } => ends(link) && *per_mille <= 1_000,
-        Intervention::Delay { link, min, max } => ends(link) && spans(min, max),
-        Intervention::SlowDisk { node: id, min, max } => node(id) && spans(min, max),
-        Intervention::DelayFlight { by, .. } => by.0 <= 60_000_000,
-        Intervention::OpenClient { client, node: id } => node(id) && client.0 < WORKLOAD,
-        Intervention::OpenClientWith {
+        SimAction::ClockJump { node: id, by } => node(id) && by.0 <= 60_000_000,
+        SimAction::Loss { link, per_mille }
+        | SimAction::Duplicate { link, per_mille }
+        | SimAction::Reorder { link, per_mille } => ends(link) && *per_mille <= 1_000,
+        SimAction::Delay { link, min, max } => ends(link) && spans(min, max),
+        SimAction::SlowDisk { node: id, min, max } => node(id) && spans(min, max),
+        SimAction::DelayFlight { by, .. } => by.0 <= 60_000_000,
+        SimAction::OpenClient { client, node: id } => node(id) && client.0 < WORKLOAD,
+        SimAction::OpenClientWith {
             client,
             servers,
             timeout_ms,
@@ -265,25 +261,27 @@ pub(crate) fn is_sane(intervention: &Intervention, nodes: u8) -> bool {
             let few = servers.len() <= usize::from(nodes);
             few && servers.iter().all(node) && client.0 < WORKLOAD && *timeout_ms <= 60_000
         }
-        Intervention::Store {
+        SimAction::Store {
             client,
             path,
             value,
             ..
         } => client.0 < WORKLOAD && path.len() <= 1_000 && value.len() <= 1_000,
-        Intervention::Client { client, .. }
-        | Intervention::CloseClient(client)
-        | Intervention::KillClient(client)
-        | Intervention::DropClient(client)
-        | Intervention::PauseClient(client)
-        | Intervention::ResumeClient(client)
-        | Intervention::Recipe { client, .. } => client.0 < WORKLOAD,
-        Intervention::Workload { ops_per_second } => *ops_per_second <= 1_000,
-        Intervention::HealAll
-        | Intervention::DropFlight(_)
-        | Intervention::DuplicateFlight(_)
-        | Intervention::DeliverFlight(_)
-        | Intervention::Faults(_) => true,
+        SimAction::Client { client, .. }
+        | SimAction::CloseClient(client)
+        | SimAction::KillClient(client)
+        | SimAction::DropClient(client)
+        | SimAction::PauseClient(client)
+        | SimAction::ResumeClient(client)
+        | SimAction::Recipe { client, .. } => client.0 < WORKLOAD,
+        SimAction::Workload { ops_per_second } => *ops_per_second <= 1_000,
+        SimAction::HealAll
+        | SimAction::DropFlight(_)
+        | SimAction::DuplicateFlight(_)
+        | SimAction::DeliverFlight(_)
+        | SimAction::Faults(_) => true,
+        // A link may contain only what has been checked above.
+        _ => false,
     }
 }
 
@@ -301,8 +299,8 @@ mod tests {
             seed: 42,
             lesson: None,
             interventions: vec![
-                (100, 250_000, Intervention::Kill(NodeId(3))),
-                (7, 1_000, Intervention::HealAll),
+                (100, 250_000, SimAction::Kill(NodeId(3))),
+                (7, 1_000, SimAction::HealAll),
             ],
             at_us: 900_000,
             event: 400,
@@ -375,8 +373,8 @@ mod tests {
         let intervention = |number: u64| {
             let node = NodeId(number / 2 % 5 + 1);
             let what = match number % 2 {
-                0 => Intervention::Kill(node),
-                _ => Intervention::Restart(node),
+                0 => SimAction::Kill(node),
+                _ => SimAction::Restart(node),
             };
             (200 + 17 * number, 300_000 + 9_999 * number, what)
         };

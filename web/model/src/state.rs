@@ -24,8 +24,8 @@ use core::cell::RefCell;
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::cluster_view::{ClusterView, leader};
-use otterkeeper_sim::scenario::Record;
-use otterkeeper_sim::sim::{Breach, Guarantee, Sim};
+use otterkeeper_sim::scenario::RunRecord;
+use otterkeeper_sim::sim::{Property, Sim};
 
 pub use self::action::{
     Action, Client, Game, Intervene, Lanes, Learn, Panel, Timeline, Travel, Ui, Work,
@@ -119,7 +119,7 @@ pub enum Notice {
     /// `RunUntil` reached its limit.
     NotReached,
     /// What an invariant promises.
-    Promise(Guarantee),
+    Promise(Property),
     /// An export is being written: hundredths done.
     Working(u32),
 }
@@ -198,11 +198,6 @@ impl Model {
         &self.run.sim
     }
 
-    /// The broken guarantees that only the simulator can see.
-    pub fn breaches(&self) -> &[Breach] {
-        self.sim().breaches()
-    }
-
     /// The cluster at the present moment: all that components may see of it.
     pub fn cluster(&self) -> &dyn ClusterView {
         match (&self.live, self.shown_dev()) {
@@ -238,8 +233,8 @@ impl Model {
     }
 
     /// The run up to the present moment.
-    pub fn record(&self) -> Record {
-        Record::of(self.sim())
+    pub fn record(&self) -> RunRecord {
+        RunRecord::of(self.sim())
     }
 
     /// Whether a shared run is being executed, or a job is under way.

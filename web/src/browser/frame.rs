@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use litemap::LiteMap;
 use otterkeeper_sim::base::time::{Span, Time};
-use otterkeeper_sim::sim::{End, Flight, FlightId, SimEventKind};
+use otterkeeper_sim::sim::{End, EventDetail, FlightId, Packet};
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::layout::Aspect;
 use otterkeeper_web_model::layout::geometry::{Point, at, between};
@@ -137,7 +137,7 @@ impl Painter {
         self.messages(model);
         let way = (!lost.is_empty()).then(|| model.ways());
         for event in lost {
-            if let SimEventKind::Lost {
+            if let EventDetail::Lost {
                 flight: id,
                 from,
                 to,
@@ -147,14 +147,7 @@ impl Painter {
                 ..
             } = event.what
                 && let Some(way) = &way
-                && let Some((a, b)) = way(&Flight {
-                    id,
-                    from,
-                    to,
-                    sent,
-                    arrives: event.time,
-                    cargo,
-                })
+                && let Some((a, b)) = way(&Packet::new(id, from, to, sent, event.time, cargo))
             {
                 // On a cut link the simulator drops a message at its sender, and the stage has it sink at the link's end.
                 let part = match (from, to) {
@@ -180,7 +173,7 @@ impl Painter {
                 .shown
                 .entry(id)
                 .or_insert_with(|| free.pop().unwrap_or_else(|| Slot::new(&layer)));
-            if let Some(flight) = cluster.flight(id).filter(|_| slot.seen == 0) {
+            if let Some(flight) = cluster.packet(id).filter(|_| slot.seen == 0) {
                 slot.name(id, &sentence::flight(&model.words, flight));
             }
             slot.show(

@@ -114,7 +114,7 @@ fn exported(model: &Model, format: Format) -> Vec<u8> {
     let Some(kind) = format.kind() else {
         return export::picture().unwrap_or_default().into_bytes();
     };
-    let mut export = Export::new(kind, model.record());
+    let mut export = Export::of(kind, model.record());
     while !export.advance(u64::from(u32::MAX)) {}
     export.finish().into_bytes()
 }

@@ -9,7 +9,7 @@ mod znodes;
 
 use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{Event, SimEventKind};
+use otterkeeper_sim::sim::{EventDetail, SimEvent};
 use otterkeeper_web_model::live::{Change, Live, Side};
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::Model;
@@ -102,14 +102,14 @@ fn said(model: &Model, change: &Change) -> String {
     let Some(note) = change.note.clone() else {
         return String::new();
     };
-    let event = Event {
-        number: 0,
-        time: Time(0),
-        what: SimEventKind::Note {
+    let event = SimEvent::new(
+        0,
+        Time(0),
+        EventDetail::Note {
             node: change.member,
             note,
         },
-    };
+    );
     sentence::sentence(&model.words, &event)
 }
 

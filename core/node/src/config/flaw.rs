@@ -1,88 +1,271 @@
-//! The successor of [`Bug`](super::Bug), which takes no new variants: mistakes that this project has made itself.
+//! The catalogue of planted bugs: known mistakes of real systems, this one included, that a
+//! simulated node can be given, to prove that the invariants notice them.
 
 use serde::{Deserialize, Serialize};
 
-/// A known mistake that `Sim::plant` can give to a simulated cluster.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum Flaw {
+/// Declares the bugs, each with its stable name.
+macro_rules! bugs {
+    ($($(#[doc = $doc:literal])* $bug:ident = $name:literal,)*) => {
+        /// A known mistake that a simulated node can be given by `NodeConfig::planted`.
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+        #[non_exhaustive]
+        pub enum Flaw {
+            $($(#[doc = $doc])* $bug,)*
+        }
+
+        impl Flaw {
+            /// All bugs, in the order of declaration.
+            pub const ALL: &'static [Self] = &[$(Self::$bug,)*];
+
+            /// The name of this bug in scripts. It never changes.
+            #[must_use]
+            pub const fn name(self) -> &'static str {
+                match self {
+                    $(Self::$bug => $name,)*
+                }
+            }
+
+            /// The bug with this name. The variants' own names are understood too, as earlier
+            /// versions wrote them.
+            #[must_use]
+            pub fn named(name: &str) -> Option<Self> {
+                match name {
+                    $($name | stringify!($bug) => Some(Self::$bug),)*
+                    "LastingWatchesLost" => Some(Self::PersistentWatchesLost),
+                    "DeadlinesOutliveLead" => Some(Self::DeadlinesOutliveLeadership),
+                    "SnapshotForgetsLives" => Some(Self::SnapshotForgetsIncarnations),
+                    _ => None,
+                }
+            }
+        }
+    };
+}
+
+// Traces store a flaw by its position, so new ones go last.
+bugs! {
     /// A member that may not campaign never forgets a leader that has gone silent.
-    LeaderNeverForgotten,
+    LeaderNeverForgotten = "leader-never-forgotten",
     /// A member answers a session without a lease.
-    ServesWithoutLease,
+    ServesWithoutLease = "serves-without-lease",
     /// A leader adds the duration of each slow write to the deadline of every session.
-    SlowDiskForgiven,
+    SlowDiskForgiven = "slow-disk-forgiven",
     /// A member that has stopped applying entries keeps its clients, and reports itself as ready.
-    StalledMemberServes,
+    StalledMemberServes = "stalled-member-serves",
     /// Election timeouts and stall limits never back off.
-    NoBackOff,
+    NoBackOff = "no-back-off",
     /// A restored or recovered cluster keeps the password key, so that earlier sessions continue.
-    SessionsSurviveRestore,
+    SessionsSurviveRestore = "sessions-survive-restore",
     /// A restored or recovered cluster starts a fixed distance above its last zxid.
-    RestoreRepeatsZxids,
+    RestoreRepeatsZxids = "restore-repeats-zxids",
     /// Persistent watches of ZooKeeper's clients replay from the zxid that the client names.
-    ReplaysFromClientZxid,
+    ReplaysFromClientZxid = "replays-from-client-zxid",
     /// A member leads although its clock is known to be wrong.
-    WrongClockLeads,
+    WrongClockLeads = "wrong-clock-leads",
     /// A leader raises the feature level without asking the other members.
-    RaisesLevelUnasked,
+    RaisesLevelUnasked = "raises-level-unasked",
     /// A member starts with a log that ends before its mark.
-    ShortLogStarts,
+    ShortLogStarts = "short-log-starts",
     /// Our client trusts its locks for the whole session timeout after its last answered request.
-    ClientSuspendsLate,
+    ClientSuspendsLate = "client-suspends-late",
     /// An entry copies and hashes a parent once for each child that it changes.
-    ParentCopiedPerChild,
+    ParentCopiedPerChild = "parent-copied-per-child",
     /// The leader's clean-up is limited in znodes, but not in bytes.
-    CleanUpUnbounded,
+    CleanUpUnbounded = "clean-up-unbounded",
     /// A follower fills all its room with large writes, and forwards them at once.
-    NoWriteWindow,
+    NoWriteWindow = "no-write-window",
     /// A snapshot travels one part at a time, while the leader cuts the log after it.
-    SnapshotPartPerRoundTrip,
+    SnapshotPartPerRoundTrip = "snapshot-part-per-round-trip",
     /// A connection's window does not count the bytes that its requests ask for.
-    RepliesNotCounted,
+    RepliesNotCounted = "replies-not-counted",
     /// A client that is taking bytes does not count as alive.
-    BusyReaderExpires,
+    BusyReaderExpires = "busy-reader-expires",
     /// All large replies that clients ask for are built in one step.
-    NoTurns,
+    NoTurns = "no-turns",
     /// Output that a client has taken is freed only once it has taken everything.
-    SentBytesKept,
+    SentBytesKept = "sent-bytes-kept",
     /// An empty server replaces the member with its number, although that member still answers.
-    ReplacesLiveMember,
+    ReplacesLiveMember = "replaces-live-member",
     /// An empty server joins by itself under a number that an operator has removed.
-    RemovalForgotten,
+    RemovalForgotten = "removal-forgotten",
+    /// An ack that waits for the disk is sent although its entry was truncated in the meantime.
+    WithheldAckSurvivesTruncation = "withheld-ack-survives-truncation",
+    /// A leader whose disk hangs keeps leading (etcd-io/etcd#15247).
+    FrozenDiskLeads = "frozen-disk-leads",
+    /// The leader counts itself in the quorum before its own entries are durable
+    /// (etcd-io/etcd#14370).
+    LeaderCountsBeforeSync = "leader-counts-before-sync",
+    /// A restart forgets the vote (hashicorp/raft#661).
+    ForgetVote = "forget-vote",
+    /// A leader commits entries of older terms by counting their copies (logcabin/logcabin#44; Raft
+    /// paper, figure 8).
+    CommitOldTerm = "commit-old-term",
+    /// Votes are granted without comparing the logs (Raft paper, section 5.4.1).
+    NoLogCheck = "no-log-check",
+    /// A write in flight is still taken for proof that entries are durable which were truncated
+    /// after it began (ClickHouse/ClickHouse#102629).
+    ClaimsNotLowered = "claims-not-lowered",
+    /// A late, shorter append truncates entries that match the leader's log (openraft, commit
+    /// 9540c904).
+    TruncateMatchingTail = "truncate-matching-tail",
+    /// A follower commits entries that it has not compared with its leader's log
+    /// (atomix/copycat#265).
+    CommitBeyondMatch = "commit-beyond-match",
+    /// Vote requests leave before the candidate's term and vote are durable.
+    VoteRequestBeforeSync = "vote-request-before-sync",
+    /// A configuration takes effect only once it is committed (etcd-io/etcd#11284).
+    ConfigurationAtCommit = "configuration-at-commit",
+    /// In a joint configuration the new set of voters decides alone (etcd-io/etcd#12637).
+    NewSetDecidesAlone = "new-set-decides-alone",
+    /// A truncated configuration stays in force (andy-yx-chen/jraft#1).
+    ConfigurationNotRolledBack = "configuration-not-rolled-back",
+    /// A learner counts in quorums (RedisLabs/raft#13).
+    LearnerCounts = "learner-counts",
+    /// A learner is promoted before it has caught up (Raft dissertation, section 4.2.1).
+    PromotedUnready = "promoted-unready",
+    /// A member with an empty data directory is accepted under its old number
+    /// (ClickHouse/ClickHouse#31150).
+    ReplicaReused = "replica-reused",
+    /// A leader that is being removed counts itself in quorums (etcd-io/raft#83).
+    RemovedLeaderCounts = "removed-leader-counts",
+    /// A new leader changes the members before it has committed an entry of its own term
+    /// (databendlabs/openraft#2051).
+    NoOwnTermBarrier = "no-own-term-barrier",
+    /// A leader leaves an inherited joint configuration before that is committed
+    /// (camunda/camunda#60086).
+    JointLeftEarly = "joint-left-early",
+    /// A leader answers linearizable reads without confirming its leadership (hashicorp/raft#359).
+    ReadUnconfirmed = "read-unconfirmed",
+    /// A new leader takes its commit index for the newest acknowledged write (etcd-io/etcd#7331).
+    ReadBeforeOwnTerm = "read-before-own-term",
+    /// One replica skips committed commands (ClickHouse/ClickHouse#65198).
+    ReplicaDiverges = "replica-diverges",
+    /// A follower acknowledges entries before they are durable (NodeDB-Lab/nodedb#161).
+    AckBeforeSync = "ack-before-sync",
+    /// Entries are written before the term that they belong to.
+    EntriesBeforeVote = "entries-before-vote",
+    /// A leader counts acks of earlier terms (openraft, commit f076cf6f).
+    AckOfOldTermCounts = "ack-of-old-term-counts",
+    /// A repeated append is acknowledged only up to the commit index (yugabyte/yugabyte-db#32876).
+    RepeatNotAcked = "repeat-not-acked",
+    /// A follower rejects appends that begin below its snapshot (scylladb/scylladb#9552).
+    StaleBelowSnapshot = "stale-below-snapshot",
+    /// An append leaves out one of its entries (logcabin/logcabin#160).
+    HoleInAppend = "hole-in-append",
+    /// A rejection names the end of the follower's log, and the leader probes there again
+    /// (cubefs/cubefs#2376).
+    HintBeyondProbe = "hint-beyond-probe",
+    /// After each rejection the leader probes only one entry further back (eBay/NuRaft#105).
+    BackOffByOne = "back-off-by-one",
+    /// Committed entries that do not fit into a page count as applied (etcd-io/etcd#9982).
+    PageSkips = "page-skips",
+    /// A write without entries is not synced (etcd-io/raft, commit 0675f3d).
+    VoteNotSynced = "vote-not-synced",
+    /// Committed entries are applied before they are durable here (tikv/raft-rs#543).
+    AppliesUnsynced = "applies-unsynced",
+    /// A restart takes the commit index for the applied index (ongardie/raftscope#12).
+    AppliedFromCommit = "applied-from-commit",
+    /// A node campaigns without a pre-vote (Raft dissertation, section 9.6).
+    NoPreVote = "no-pre-vote",
+    /// Pre-votes count as votes in the election that follows (canonical/raft#196).
+    PreVotesCount = "pre-votes-count",
+    /// Messages of an old term are not answered (etcd-io/etcd#8525).
+    OldTermIgnored = "old-term-ignored",
+    /// A leader without answers from a quorum keeps leading (Cloudflare's outage of November 2020).
+    NoQuorumCheck = "no-quorum-check",
+    /// A leader's messages do not reset the election timer while the logs differ
+    /// (redpanda-data/redpanda#30817).
+    RecoveringHearsNobody = "recovering-hears-nobody",
+    /// A follower that hears its leader votes for other candidates (logcabin/logcabin#56).
+    NoLoyalty = "no-loyalty",
+    /// Leadership is transferred to a member that lacks entries (databendlabs/openraft#1805).
+    TransferUnready = "transfer-unready",
+    /// Election timeouts have no random part (Raft paper, section 9.3).
+    EqualTimeouts = "equal-timeouts",
+    /// A voter refuses a repeated request of the candidate it voted for (vesoft-inc/nebula#2419).
+    AskedTwiceRefused = "asked-twice-refused",
+    /// A candidate that steps down forgets its vote in the same term (xnnyygn/xraft#29).
+    VoteForgottenOnStepDown = "vote-forgotten-on-step-down",
+    /// Removed members do not receive the configuration without them, and campaign forever
+    /// (etcd-io/etcd#11284).
+    LeaversNotTold = "leavers-not-told",
+    /// A member that believes it is a learner answers no candidate (etcd's test
+    /// `campaign_learner_must_vote`).
+    LearnersDoNotVote = "learners-do-not-vote",
+    /// Entries that conflict with an installed snapshot stay in the log (hashicorp/raft#697).
+    KeepTailOnConflict = "keep-tail-on-conflict",
+    /// A received snapshot replaces a log that already continues it (etcd-io/etcd#1763).
+    DropTailOnMatch = "drop-tail-on-match",
+    /// A snapshot holds the newest configuration instead of the one at its index
+    /// (etcd-io/etcd#10864).
+    SnapshotOfNewestMembers = "snapshot-of-newest-members",
+    /// A lost snapshot offer is not repeated (cockroachdb/cockroach#39034).
+    SnapshotOfferedOnce = "snapshot-offered-once",
+    /// The log is cut when a snapshot begins, before that snapshot is durable (tikv/raft-rs#417).
+    LogCutBeforeSnapshot = "log-cut-before-snapshot",
+    /// Client connections survive the installation of a snapshot, although their calls and watches
+    /// are lost (willemt/raft#130).
+    ClientsOutliveInstall = "clients-outlive-install",
+    /// A snapshot lacks part of the sessions' state (logcabin/logcabin, commit 445f383).
+    SnapshotForgetsIncarnations = "snapshot-forgets-incarnations",
+    /// An answer to an old heartbeat round confirms the newest round (etcd-io/raft#397).
+    LateAnswersConfirm = "late-answers-confirm",
+    /// A leader continues with the session deadlines of its previous leadership
+    /// (etcd-io/etcd#15247).
+    DeadlinesOutliveLeadership = "deadlines-outlive-leadership",
+    /// A leader lets sessions expire by its own clock, without a log entry (etcd-io/etcd#15247).
+    ExpiresBesideTheLog = "expires-beside-the-log",
+    /// A lost probe is not repeated (etcd-io/raft#52).
+    ProbeSentOnce = "probe-sent-once",
+    /// A leader does not ask about lost appends while no further entries follow
+    /// (etcd-io/etcd#7042).
+    WindowNotAsked = "window-not-asked",
+    /// The answer to a heartbeat waits until the log is durable (willemt/raft#75).
+    HeartbeatsWaitForData = "heartbeats-wait-for-data",
+    /// A forwarded write that arrives twice is executed twice (Raft dissertation, chapter 6).
+    WritesRunAgain = "writes-run-again",
+    /// A write that its client repeats is executed again (Raft dissertation, section 6.3).
+    RepeatsRunAgain = "repeats-run-again",
+    /// Durable entries are applied before they are committed (ClickHouse/ClickHouse#107556).
+    AppliesUncommitted = "applies-uncommitted",
+    /// A lease counts from the arrival of the answers instead of the sending of the round
+    /// (databendlabs/openraft#1747).
+    LeaseFromReceipt = "lease-from-receipt",
+    /// A leader without a quorum commits what its own disk holds, so that both sides of a partition
+    /// accept writes (MySQL's semi-synchronous replication after its timeout).
+    CommitsAlone = "commits-alone",
+    /// Persistent watches are not registered again after a reconnect (ZOOKEEPER-1416).
+    PersistentWatchesLost = "persistent-watches-lost",
+    /// Any client may read access control lists (CVE-2019-0201, ZOOKEEPER-1392).
+    ListsShownToAll = "lists-shown-to-all",
+    /// A time to live ends by a clock that is ahead of the one it began with.
+    EndsByAnotherClock = "ends-by-another-clock",
+    /// A leader looks for expired znodes only once.
+    CleansOnce = "cleans-once",
+    /// A member that lost acknowledged entries continues with the rest (etcd-io/etcd#10166).
+    LostLogUnnoticed = "lost-log-unnoticed",
 }
 
 impl Flaw {
-    /// All flaws, in the order of declaration.
-    pub const ALL: &'static [Self] = &[
-        Self::LeaderNeverForgotten,
-        Self::ServesWithoutLease,
-        Self::SlowDiskForgiven,
-        Self::StalledMemberServes,
-        Self::NoBackOff,
-        Self::SessionsSurviveRestore,
-        Self::RestoreRepeatsZxids,
-        Self::ReplaysFromClientZxid,
-        Self::WrongClockLeads,
-        Self::RaisesLevelUnasked,
-        Self::ShortLogStarts,
-        Self::ClientSuspendsLate,
-        Self::ParentCopiedPerChild,
-        Self::CleanUpUnbounded,
-        Self::NoWriteWindow,
-        Self::SnapshotPartPerRoundTrip,
-        Self::RepliesNotCounted,
-        Self::BusyReaderExpires,
-        Self::NoTurns,
-        Self::SentBytesKept,
-        Self::ReplacesLiveMember,
-        Self::RemovalForgotten,
-    ];
-
     /// Whether this is the planted flaw. Constant false in the server, which is built without planted bugs.
     #[inline]
     #[doc(hidden)]
     pub fn is(self, planted: Option<Self>) -> bool {
         cfg!(feature = "planted") && planted == Some(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::format;
+
+    use super::*;
+
+    #[test]
+    fn every_bug_is_found_by_its_names() {
+        for bug in Flaw::ALL {
+            assert_eq!(Flaw::named(bug.name()), Some(*bug));
+            assert_eq!(Flaw::named(&format!("{bug:?}")), Some(*bug));
+        }
+        assert_eq!(Flaw::named(""), None);
     }
 }

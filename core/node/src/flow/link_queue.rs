@@ -3,21 +3,21 @@
 use alloc::collections::VecDeque;
 
 use crate::raft::message::Message as RaftMessage;
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 
 /// Whether a message travels on the connection for data. The other one carries what must never wait for data.
 #[must_use]
-pub const fn is_bulk(message: &Message) -> bool {
+pub const fn is_bulk(message: &PeerMessage) -> bool {
     match message {
-        Message::Forward { .. } => !message.is_signal(),
-        Message::Raft(message) => matches!(
+        PeerMessage::Forward { .. } => true,
+        PeerMessage::Raft(message) => matches!(
             message,
             RaftMessage::Append { .. }
                 | RaftMessage::Appended { .. }
                 | RaftMessage::Rejected { .. }
                 | RaftMessage::SnapshotPart { .. }
         ),
-        Message::Touch { .. } | Message::Digest { .. } => false,
+        _ => false,
     }
 }
 

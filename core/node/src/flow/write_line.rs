@@ -19,7 +19,7 @@ const ALIVE_EVERY: Span = Span::from_ms(200);
 pub struct Room {
     /// Those at the node, and those on their way there.
     pub used: u64,
-    /// `Config::pending_bytes`.
+    /// `NodeConfig::pending_bytes`.
     pub limit: u64,
 }
 

@@ -9,7 +9,7 @@ use core::net::SocketAddr;
 
 use sha1::{Digest, Sha1};
 
-use crate::config::Config;
+use crate::config::NodeConfig;
 use crate::request::{Error, Identity, Response};
 use crate::service::acl::{self, SUPER};
 use crate::wire;
@@ -61,7 +61,7 @@ impl Identities {
         &mut self,
         scheme: &str,
         proof: &[u8],
-        config: &Config,
+        config: &NodeConfig,
     ) -> Result<(), Error> {
         match scheme {
             "digest" => {
@@ -81,7 +81,12 @@ impl Identities {
     ///
     /// # Errors
     /// `AuthFailed` beyond the limit, because all identities travel with every write.
-    pub(super) fn add(&mut self, scheme: &str, id: String, config: &Config) -> Result<(), Error> {
+    pub(super) fn add(
+        &mut self,
+        scheme: &str,
+        id: String,
+        config: &NodeConfig,
+    ) -> Result<(), Error> {
         let new = Identity {
             scheme: scheme.into(),
             id,
@@ -99,7 +104,7 @@ impl Identities {
     }
 
     /// Whether the client has proved an identity that the settings demand of all clients.
-    pub(super) fn suffice(&self, config: &Config) -> bool {
+    pub(super) fn suffice(&self, config: &NodeConfig) -> bool {
         let enough = |id: &Identity| config.enforce_auth.contains(&id.scheme);
         config.enforce_auth.is_empty() || self.all().iter().any(enough)
     }
@@ -119,10 +124,10 @@ mod tests {
     use crate::base::id::NodeId;
     use alloc::vec;
 
-    fn config() -> Config {
-        Config {
+    fn config() -> NodeConfig {
+        NodeConfig {
             super_digest: Some("super:D/InIHSb7yEEbrWz8b9l71RjZJU=".into()),
-            ..Config::new(NodeId(1), vec![NodeId(1)])
+            ..NodeConfig::new(NodeId(1), vec![NodeId(1)])
         }
     }
 

@@ -6,7 +6,7 @@ use alloc::string::String;
 use litemap::LiteMap;
 
 use super::clients::Clients;
-use super::io::Output;
+use super::io::NodeOutput;
 use super::replica::Replica;
 use crate::base::id::NodeId;
 use crate::base::time::Span;
@@ -14,7 +14,7 @@ use crate::config::{LONG_REQUEST_LEVEL, MAX_REQUEST_BYTES};
 use crate::raft::note::TransferEnd;
 use crate::service::command::Mirror;
 
-/// The tags of requests that wait for `Output::Done`.
+/// The tags of requests that wait for `NodeOutput::Done`.
 #[derive(Clone, Default)]
 pub(super) struct PendingAdmin {
     /// Changes of the members, and of a mirrored ZooKeeper, by the ticket of their command.
@@ -37,7 +37,7 @@ impl PendingAdmin {
             let is_pending = replica.machine.members().is_pending_for(origin);
             if !is_pending {
                 let result = Err(WHY.into());
-                replica.out.push(Output::Done { tag, result });
+                replica.out.push(NodeOutput::Done { tag, result });
             }
             is_pending
         });

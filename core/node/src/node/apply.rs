@@ -5,15 +5,16 @@
 use alloc::string::ToString;
 use core::mem;
 
-use super::io::{Note, Output};
+use super::Node;
+use super::io::{NodeOutput, Note};
 use super::replica::Replica;
-use super::{Node, planted};
 use crate::base::id::{Index, SessionId};
+use crate::config::Flaw;
 use crate::raft::SharedEntries;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, Payload};
-use crate::request::{Error, Extension, Response};
-use crate::service::command::{Applied, Asker, Command, Directive, Origin};
+use crate::request::{Error, Response};
+use crate::service::command::{Applied, Asker, LogCommand, Origin, WriteRequest};
 use crate::service::machine::Machine;
 use crate::service::znode_write::ZnodeWrite;
 use crate::wire::{self, WireError};
@@ -53,8 +54,9 @@ impl Node {
             self.consistency_check.applied(index, &mut self.replica);
             in_a_row += 1;
             let replica = &mut self.replica;
-            if let Some(Entry { id, stamp, .. }) =
-                planted::skips_to(in_a_row, &replica.raft, &replica.config)
+            if replica.config.has(Flaw::PageSkips)
+                && in_a_row >= 4
+                && let Some(Entry { id, stamp, .. }) = replica.raft.entry(replica.raft.ready())
             {
                 (replica.applied, replica.stamp) = (*id, *stamp);
             }
@@ -64,42 +66,43 @@ impl Node {
     fn apply_encoded(&mut self, index: Index, bytes: &[u8]) -> Result<(), WireError> {
         match self.replica.read_znode_write(bytes) {
             Some(write) => self.apply_znode_write(index, &write),
-            None => match wire::decode_directive(bytes) {
-                Some(Directive::ExtendedWrite { write, extensions }) => {
-                    self.apply_extended(index, &write, &extensions);
-                }
-                Some(directive) => self.direct(directive),
-                None => self.apply(index, &wire::decode_command(bytes)?),
-            },
+            None => self.apply(index, &wire::decode_log_command(bytes)?),
         }
         Ok(())
     }
 
-    fn direct(&mut self, directive: Directive) {
+    pub(super) fn apply(&mut self, index: Index, command: &LogCommand) {
         let replica = &mut self.replica;
-        let had_leases = replica.has_leases();
-        replica.machine.direct(directive);
-        if replica.has_leases() && !had_leases {
-            self.clients.require_leases(replica);
-        }
-    }
-
-    pub(super) fn apply(&mut self, index: Index, command: &Command) {
-        let replica = &mut self.replica;
-        if !planted::applies(index, &replica.config) {
+        if let LogCommand::RaiseLevel { level } = *command {
+            let had_leases = replica.has_leases();
+            replica.machine.raise_level(level);
+            if replica.has_leases() && !had_leases {
+                self.clients.require_leases(replica);
+            }
             return;
         }
-        if let Command::Write {
-            session, number, ..
+        if replica.config.has(Flaw::ReplicaDiverges) && is_sabotaged(index, replica) {
+            return;
+        }
+        if let LogCommand::Write {
+            session,
+            number,
+            request,
+            ..
         } = command
         {
-            planted::allow_repeat(&mut replica.machine, *session, *number, &replica.config);
+            if replica.config.has(Flaw::WritesRunAgain) {
+                replica.machine.sessions.expect_number(*session, *number);
+            }
+            if replica.config.has(Flaw::RepeatsRunAgain) && matches!(request, WriteRequest::Once(_))
+            {
+                replica.machine.sessions.forget_answers(*session);
+            }
         }
-        planted::forget_answers(&mut replica.machine, command, &replica.config);
         let changes = &mut self.changes;
         let applied = replica
             .machine
-            .apply(index, replica.stamp, command, changes);
+            .execute(index, replica.stamp, command, changes);
         let at = replica.moment(index);
         replica
             .recent_changes
@@ -107,23 +110,16 @@ impl Node {
         self.publish(index, applied);
     }
 
-    fn apply_extended(&mut self, index: Index, write: &Command, extensions: &[Extension]) {
-        let (replica, changes) = (&mut self.replica, &mut self.changes);
-        let machine = &mut replica.machine;
-        let applied = machine.apply_extended(index, replica.stamp, write, extensions, changes);
-        let at = replica.moment(index);
-        replica.recent_changes.record(at, write, &applied, changes);
-        self.publish(index, applied);
-    }
-
     /// Applies a command that writes one znode, and which is most frequent. It was the last that the replica read.
     fn apply_znode_write(&mut self, index: Index, write: &ZnodeWrite<'_>) {
         let replica = &mut self.replica;
-        if !planted::applies(index, &replica.config) {
+        if replica.config.has(Flaw::ReplicaDiverges) && is_sabotaged(index, replica) {
             return;
         }
         let (session, number) = (write.session, write.number);
-        planted::allow_repeat(&mut replica.machine, session, number, &replica.config);
+        if replica.config.has(Flaw::WritesRunAgain) {
+            replica.machine.sessions.expect_number(session, number);
+        }
         let Some(author) = replica.known_identities.last() else {
             return;
         };
@@ -252,9 +248,14 @@ impl Node {
         self.clients.settle_admin(origin.ticket, replica);
         if let Some(tag) = self.admin.changes.remove(&origin.ticket) {
             let result = result.map_err(|error| error.to_string());
-            replica.out.push(Output::Done { tag, result });
+            replica.out.push(NodeOutput::Done { tag, result });
         }
     }
+}
+
+/// Which entries the planted bug `ReplicaDiverges` skips.
+const fn is_sabotaged(index: Index, replica: &Replica) -> bool {
+    replica.config.id.0 == 2 && index.0.is_multiple_of(50)
 }
 
 /// A session has expired, or was closed or replaced by its client.
@@ -262,8 +263,8 @@ fn session_ended(session: SessionId, expired: bool, replica: &mut Replica) {
     replica.deadlines.remove(session);
     let note = Note::SessionClosed { session, expired };
     if expired {
-        // A server counts these even if `Config::notes` is off.
-        replica.out.push(Output::Note(note));
+        // A server counts these even if `NodeConfig::notes` is off.
+        replica.out.push(NodeOutput::Note(note));
     } else {
         replica.note(note);
     }

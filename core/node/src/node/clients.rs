@@ -9,6 +9,7 @@ mod conn;
 mod deferred;
 mod held;
 mod keepalive;
+mod proposal;
 mod rates;
 mod read_only;
 mod replies;
@@ -33,12 +34,13 @@ use self::rates::Rates;
 use self::read_only::serves_readers;
 use self::reply_queue::PendingReply;
 use super::access::Identities;
-use super::io::Output;
+use super::io::NodeOutput;
 use super::outage::Outage;
 use super::replica::Replica;
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::{Span, Time};
-use crate::request::{Acl, CloseReason, Error, Extension, Identity, Request};
+use crate::node::cause::CloseCause;
+use crate::request::{Acl, Error, Identity, NodeRequest, Request};
 use crate::service::acl;
 use crate::service::command::{Change, Origin, WriteRequest};
 use crate::service::watch::Watches;
@@ -126,8 +128,8 @@ impl Clients {
     /// Accepts a connection, if there is room for one more.
     pub(super) fn open(&mut self, conn: ConnId, address: String, replica: &mut Replica) {
         if self.conns.len() >= replica.config.connections as usize {
-            let reason = CloseReason::Refused;
-            replica.out.push(Output::Hangup { conn, reason });
+            let reason = CloseCause::Refused;
+            replica.out.push(NodeOutput::Hangup { conn, reason });
             return;
         }
         let ids = Identities::of_address(&address);
@@ -141,7 +143,7 @@ impl Clients {
         };
         let Identity { scheme, id } = identity;
         if client.ids.add(&scheme, id, &replica.config).is_err() {
-            self.close(conn, CloseReason::AuthFailed, replica);
+            self.close(conn, CloseCause::AuthFailed, replica);
         }
     }
 
@@ -150,8 +152,7 @@ impl Clients {
         &mut self,
         conn: ConnId,
         tag: u64,
-        request: Request,
-        extensions: &[Extension],
+        request: NodeRequest,
         replica: &mut Replica,
     ) {
         // Without an entry, the node has closed the connection, and the driver had not noticed yet.
@@ -160,7 +161,7 @@ impl Clients {
         };
         let full = client.replies.len() >= replica.config.requests_per_connection as usize;
         match (client.state, request) {
-            (ConnState::Fresh, Request::Connect(connect)) => {
+            (ConnState::Fresh, NodeRequest::Standard(Request::Connect(connect))) => {
                 self.connect(conn, tag, &connect, replica);
             }
             (ConnState::Attached { session, epoch }, request) if !full => {
@@ -169,22 +170,15 @@ impl Clients {
                 }
                 self.keepalive.touch(session, replica);
                 if !self.limit_rate(conn, tag, &request, replica) {
-                    self.attached_request(
-                        conn,
-                        (session, epoch),
-                        tag,
-                        request,
-                        extensions,
-                        replica,
-                    );
+                    self.attached_request(conn, (session, epoch), tag, request, replica);
                 }
             }
             (ConnState::Parting { .. }, _) => {}
             (ConnState::ReadOnly { .. }, request) => {
-                self.read_only_request(conn, tag, request, extensions, replica);
+                self.read_only_request(conn, tag, request, replica);
             }
             (ConnState::Fresh | ConnState::Attaching { .. } | ConnState::Attached { .. }, _) => {
-                self.close(conn, CloseReason::Refused, replica);
+                self.close(conn, CloseCause::Refused, replica);
             }
         }
     }
@@ -195,8 +189,7 @@ impl Clients {
         conn: ConnId,
         attachment: (SessionId, Index),
         tag: u64,
-        request: Request,
-        extensions: &[Extension],
+        request: NodeRequest,
         replica: &mut Replica,
     ) {
         let Some(client) = self.conns.get(&conn) else {
@@ -204,12 +197,22 @@ impl Clients {
         };
         let enough = client.ids.suffice(&replica.config);
         let ids = client.ids.clone();
-        let mut write = |request| self.write(conn, attachment, tag, request, extensions, replica);
-        let pending = match request {
-            Request::Auth { scheme, proof } => {
+        let request = match request {
+            NodeRequest::Standard(Request::Auth { scheme, proof }) => {
                 return self.prove(conn, tag, &scheme, &proof, replica);
             }
             _ if !enough => return self.refuse_unproved(conn, tag, replica),
+            NodeRequest::Standard(request) => request,
+            NodeRequest::Write(operations) => {
+                return self.write(conn, attachment, tag, &operations, replica);
+            }
+            NodeRequest::Read(queries) => {
+                return self.wait(conn, tag, PendingReply::Queries(ids, queries), replica);
+            }
+            _ => return self.refuse(conn, tag, None, Error::Unimplemented.into(), replica),
+        };
+        let mut write = |request| self.write(conn, attachment, tag, &request, replica);
+        let pending = match request {
             Request::Write(op) => return write(WriteRequest::Op(op)),
             Request::Multi(ops) => return write(WriteRequest::Multi(ops)),
             Request::Once(once) => return write(WriteRequest::Once(once)),
@@ -217,26 +220,17 @@ impl Clients {
             Request::Reconfig(request) if replica.config.reconfig => {
                 return self.reconfig(conn, attachment, tag, request, replica);
             }
-            Request::Connect(_) => return self.close(conn, CloseReason::Refused, replica),
-            Request::Reconfig(_) => PendingReply::Known(Err(Error::ReconfigDisabled)),
+            Request::Connect(_) => return self.close(conn, CloseCause::Refused, replica),
+            Request::Reconfig(_) => PendingReply::Known(Err(Error::ReconfigDisabled.into())),
             Request::WhoAmI => PendingReply::Known(Ok(ids.named())),
             Request::Ping => PendingReply::Ping,
-            reads @ (Request::Read(_) | Request::MultiRead(_)) if !extensions.is_empty() => {
-                PendingReply::filtered(ids, reads, extensions)
-            }
             Request::Read(read) => PendingReply::Read(ids, read),
             Request::Sync { path } => PendingReply::Sync(self.confirm(conn, replica), path),
             Request::Latest(read) => PendingReply::Latest(self.confirm(conn, replica), ids, read),
             Request::List(list) if list.latest => {
                 PendingReply::LatestList(self.confirm(conn, replica), ids, list)
             }
-            local @ (Request::MultiRead(_)
-            | Request::List(_)
-            | Request::Explain(_)
-            | Request::AddWatch { .. }
-            | Request::SetWatches(_)
-            | Request::CheckWatches { .. }
-            | Request::RemoveWatches { .. }) => PendingReply::Local(ids, local),
+            local => PendingReply::Local(ids, local),
         };
         self.wait(conn, tag, pending, replica);
     }
@@ -247,7 +241,7 @@ impl Clients {
         conn: ConnId,
         tag: u64,
         reply: Bytes,
-        close: Option<CloseReason>,
+        close: Option<CloseCause>,
         replica: &mut Replica,
     ) {
         let Some(client) = self.conns.get_mut(&conn) else {
@@ -263,7 +257,7 @@ impl Clients {
                 self.keepalive.touch(session, replica);
             }
             ConnState::ReadOnly { .. } if !full => {}
-            _ => return self.close(conn, CloseReason::Refused, replica),
+            _ => return self.close(conn, CloseCause::Refused, replica),
         }
         if let Some(reason) = close {
             client.part(reason);
@@ -300,15 +294,15 @@ impl Clients {
     }
 
     /// Closes a connection.
-    pub(super) fn close(&mut self, conn: ConnId, reason: CloseReason, replica: &mut Replica) {
+    pub(super) fn close(&mut self, conn: ConnId, reason: CloseCause, replica: &mut Replica) {
         if self.conns.contains_key(&conn) {
             self.end_lease(conn, reason, replica);
             self.gone(conn);
-            replica.out.push(Output::Hangup { conn, reason });
+            replica.out.push(NodeOutput::Hangup { conn, reason });
         }
     }
 
-    pub(super) fn close_all(&mut self, reason: CloseReason, replica: &mut Replica) {
+    pub(super) fn close_all(&mut self, reason: CloseCause, replica: &mut Replica) {
         while let Some(conn) = self.conns.keys().next().copied() {
             self.close(conn, reason, replica);
         }
@@ -353,7 +347,7 @@ impl Clients {
             self.keepalive.forget_sessions();
         }
         if outage.is_some() || replica.machine.is_mirror() {
-            let reason = outage.map_or(CloseReason::Leaderless, Outage::close_reason);
+            let reason = read_only::why_no_writes(outage, replica);
             if serves_readers(replica) {
                 self.keep_read_only(reason, replica);
             } else {
@@ -377,7 +371,7 @@ impl Clients {
         let conns = &self.conns;
         self.watches.fire(change, index, &mut |conn, event| {
             if may_see(conns, conn, change) {
-                replica.out.push(Output::Notify { conn, event });
+                replica.out.push(NodeOutput::Notify { conn, event });
             }
         });
     }

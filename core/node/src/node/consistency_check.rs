@@ -7,11 +7,11 @@ use core::mem;
 
 use litemap::LiteMap;
 
-use super::io::Output;
+use super::io::NodeOutput;
 use super::replica::Replica;
 use crate::base::id::{Index, NodeId};
 use crate::raft::halt::Halt;
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 
 /// Under load there are many marks within so many milliseconds, and only the first of them counts.
 const SPACING_MS: u64 = 100;
@@ -46,8 +46,8 @@ impl ConsistencyCheck {
         let members = replica.raft.configuration().members();
         for to in members.iter().map(|member| member.id) {
             if to != replica.config.id {
-                let message = Message::Digest { index, digest };
-                replica.out.push(Output::Send { to, message });
+                let message = PeerMessage::Digest { index, digest };
+                replica.out.push(NodeOutput::Send { to, message });
             }
         }
         self.compare(index, replica);

@@ -2,126 +2,128 @@
 
 use alloc::vec::Vec;
 
+use super::Node;
 use super::admin::too_large;
-use super::io::notice::{self, Notice};
-use super::io::{Admin, Input, Output};
+use super::io::{Admin, NodeInput, NodeOutput};
 use super::leader::expiry;
-use super::{Node, planted};
 use crate::base::id::NodeId;
+use crate::base::time::Span;
+use crate::config::Flaw;
 use crate::config::{FEATURE_LEVEL, SHORT_REQUEST_BYTES};
 use crate::raft::Effect;
 use crate::raft::message::Message as RaftMessage;
-use crate::request::Extended;
-use crate::service::command::{Command, Origin};
+use crate::service::command::{LogCommand, Origin};
 use crate::wire;
-use crate::wire::message::{Message, Signal};
+use crate::wire::message::PeerMessage;
 
 impl Node {
-    pub(super) fn take(&mut self, input: Input, effects: &mut Vec<Effect>) {
+    pub(super) fn take(&mut self, input: NodeInput, effects: &mut Vec<Effect>) {
         let replica = &mut self.replica;
         match input {
-            Input::Peer { from, message } if from == notice::DRIVER => {
-                if let Some(notice) = message.unsealed() {
-                    self.take_notice(notice);
-                }
-            }
-            Input::Peer { from, message } => self.receive(from, message, effects),
-            Input::PeerLost { peer } => {
+            NodeInput::Peer { from, message } => self.receive(from, message, effects),
+            NodeInput::PeerLost { peer } => {
                 replica.raft.peer_lost(peer, effects);
                 self.snapshots.peer_lost(peer);
                 if replica.raft.leader() == Some(peer) {
                     self.clients.restart_stream();
                 }
             }
-            Input::ClientOpened { conn, address } => self.clients.open(conn, address, replica),
-            Input::Client { conn, tag, request } => {
-                self.clients.request(conn, tag, request, &[], replica);
+            NodeInput::ClientOpened { conn, address } => self.clients.open(conn, address, replica),
+            NodeInput::Client { conn, tag, request } => {
+                self.clients.request(conn, tag, request, replica);
             }
-            Input::ClientIdentified { conn, identity } => {
+            NodeInput::ClientIdentified { conn, identity } => {
                 self.clients.identify(conn, identity, replica);
             }
-            Input::ReadyReply {
+            NodeInput::ReadyReply {
                 conn,
                 tag,
                 reply,
                 close,
             } => self.clients.ready_reply(conn, tag, reply, close, replica),
-            Input::Identified { question, replica } => {
+            NodeInput::Identified { question, replica } => {
                 self.clients.server_identified(question, replica);
             }
-            Input::Room { is_left } => self.clients.set_room(is_left),
-            Input::ClientGone { conn } => self.clients.gone(conn),
-            Input::Touched { conns } => self.clients.touched(&conns, replica),
-            Input::Written(id) => {
-                if let Some(stall) = planted::forgiven_for_write(replica.now, &replica.raft) {
-                    expiry::extend_deadlines(stall, replica);
+            NodeInput::Room { is_left } => self.clients.set_room(is_left),
+            NodeInput::ClientGone { conn } => self.clients.gone(conn),
+            NodeInput::Touched { conns } => self.clients.touched(&conns, replica),
+            NodeInput::Written(id) => {
+                // A slow write extends no session: keepalives arrive while the disk is busy.
+                if replica.config.has(Flaw::SlowDiskForgiven)
+                    && let Some(since) = replica.raft.writing_since()
+                    && replica.now.since(since) > Span::from_ms(500)
+                {
+                    expiry::extend_deadlines(replica.now.since(since), replica);
                 }
                 replica.raft.written(replica.now, id, effects);
             }
-            Input::Saved(id) => self.snapshots.saved(id, replica, effects),
-            Input::Admin { tag, wish } => self.take_admin(tag, wish, effects),
-        }
-    }
-
-    fn take_notice(&mut self, notice: Notice) {
-        let replica = &mut self.replica;
-        match notice {
-            Notice::FoundingLevel(level) => self.levels.founding = level.clamp(1, FEATURE_LEVEL),
-            Notice::RaiseLevel { tag, level } => self.levels.raise(tag, level, replica),
-            Notice::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
-            Notice::ZooKeeperClient(conn) => self.clients.replay_nothing(conn, replica),
-            Notice::Provisional(is) => expiry::set_provisional(is, replica),
-            Notice::ExtendedRequest {
-                conn,
-                tag,
-                extended:
-                    Extended {
-                        request,
-                        extensions,
-                    },
-            } => {
-                self.clients
-                    .request(conn, tag, request, &extensions, replica);
-            }
-            Notice::ProbeLeader => self.clients.probe_leader(replica),
-            Notice::Plant(flaw) => {
+            NodeInput::Saved(id) => self.snapshots.saved(id, replica, effects),
+            NodeInput::Admin { tag, wish } => self.take_admin(tag, wish, effects),
+            NodeInput::FoundingLevel(level) => self.levels.founding = level.clamp(1, FEATURE_LEVEL),
+            NodeInput::RaiseLevel { tag, level } => self.levels.raise(tag, level, replica),
+            NodeInput::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
+            NodeInput::ZooKeeperClient(conn) => self.clients.replay_nothing(conn, replica),
+            NodeInput::Provisional(is) => expiry::set_provisional(is, replica),
+            NodeInput::ProbeLeader => self.clients.probe_leader(replica),
+            NodeInput::Plant(flaw) => {
+                replica.config.planted_later = Some(flaw);
                 replica.raft.plant(flaw);
                 replica.machine.tree.flaw = Some(flaw);
             }
-            Notice::DeferRepliesFrom(bytes) => self.clients.defer_from(bytes),
-            // Members below the feature level of long requests may not know the signal.
-            Notice::LongRequest if replica.request_bytes() <= SHORT_REQUEST_BYTES => {}
-            Notice::LongRequest => {
+            NodeInput::DeferRepliesFrom(bytes) => self.clients.defer_from(bytes),
+            // Members below the feature level of long requests may not know the message.
+            NodeInput::LongRequest if replica.request_bytes() <= SHORT_REQUEST_BYTES => {}
+            NodeInput::LongRequest => {
                 let members = replica.raft.audience().into_iter();
                 for member in members.chain([replica.config.id]) {
-                    self.signal(member, Signal::LongRequest);
+                    self.send(member, PeerMessage::LongRequest, effects);
                 }
             }
         }
     }
 
-    /// Sends a signal to a member, which may be this one.
-    pub(super) fn signal(&mut self, to: NodeId, signal: Signal) {
-        match to == self.replica.config.id {
-            true => self.take_signal(to, signal),
-            false => self.replica.send(to, signal.into()),
+    /// Sends a message to a member, which may be this one.
+    pub(super) fn send(&mut self, to: NodeId, message: PeerMessage, effects: &mut Vec<Effect>) {
+        if to == self.replica.config.id {
+            self.receive(to, message, effects);
+        } else {
+            self.replica.send(to, message);
         }
     }
 
-    fn take_signal(&mut self, from: NodeId, signal: Signal) {
+    fn receive(&mut self, from: NodeId, message: PeerMessage, effects: &mut Vec<Effect>) {
         let replica = &mut self.replica;
-        match signal {
-            Signal::AskLevel { number } => {
-                let level = FEATURE_LEVEL;
-                replica.send(from, Signal::Level { number, level }.into());
+        match message {
+            PeerMessage::Raft(message) => {
+                if let RaftMessage::Append { commit, .. } = message {
+                    replica.lag.committed(commit, replica.now);
+                }
+                replica.raft.receive(replica.now, from, message, effects);
             }
-            Signal::Level { number, level } => self.levels.answered(from, number, level),
-            Signal::LongRequest => replica.raft.expect_long_entry(replica.now),
-            Signal::Gap { stream, taken } => self.clients.fill_gap(stream, taken),
-            Signal::Renew { number, sessions } => {
+            PeerMessage::Forward {
+                stream,
+                at,
+                commands,
+            } => self.forwarded.take(from, stream, at, commands, replica),
+            PeerMessage::Digest { index, digest } => {
+                self.consistency_check.receive(from, index, digest, replica);
+            }
+            PeerMessage::Touch { sessions } => {
+                if replica.raft.is_leader() {
+                    sessions
+                        .into_iter()
+                        .for_each(|session| replica.touch(session));
+                }
+            }
+            PeerMessage::AskLevel { number } => {
+                let level = FEATURE_LEVEL;
+                replica.send(from, PeerMessage::Level { number, level });
+            }
+            PeerMessage::Level { number, level } => self.levels.answered(from, number, level),
+            PeerMessage::Renew { number, sessions } => {
                 self.renewals.take(from, number, sessions, replica);
             }
-            Signal::Renewed {
+            PeerMessage::Renewed {
                 number,
                 refused,
                 commit,
@@ -130,45 +132,9 @@ impl Node {
                 replica.lag.applied(replica.applied.index);
                 self.clients.renewed(number, &refused, replica);
             }
-        }
-    }
-
-    /// Asks the leader to renew the leases of the sessions that were heard.
-    pub(super) fn renew_leases(&mut self) {
-        if let Some((leader, request)) = self.clients.next_renewal(&self.replica) {
-            self.signal(leader, request);
-        }
-    }
-
-    fn receive(&mut self, from: NodeId, message: Message, effects: &mut Vec<Effect>) {
-        let replica = &mut self.replica;
-        match message {
-            Message::Raft(message) => {
-                if let RaftMessage::Append { commit, .. } = message {
-                    replica.lag.committed(commit, replica.now);
-                }
-                replica.raft.receive(replica.now, from, message, effects);
-            }
-            _ if message.is_signal() => {
-                if let Some(signal) = message.signal() {
-                    self.take_signal(from, signal);
-                }
-            }
-            Message::Forward {
-                stream,
-                at,
-                commands,
-            } => self.forwarded.take(from, stream, at, commands, replica),
-            Message::Digest { index, digest } => {
-                self.consistency_check.receive(from, index, digest, replica);
-            }
-            Message::Touch { sessions } => {
-                if replica.raft.is_leader() {
-                    sessions
-                        .into_iter()
-                        .for_each(|session| replica.touch(session));
-                }
-            }
+            PeerMessage::Gap { stream, taken } => self.clients.fill_gap(stream, taken),
+            PeerMessage::LongRequest => replica.raft.expect_long_entry(replica.now),
+            PeerMessage::Unknown(_) => {}
         }
     }
 
@@ -192,28 +158,30 @@ impl Node {
                 Err(why) => Err(why),
             },
             Admin::Reconfigure(request) => {
-                return self.queue_admin(tag, |origin| Command::Reconfigure { origin, request });
+                return self.queue_admin(tag, |origin| LogCommand::Reconfigure { origin, request });
             }
             Admin::Mirror(_) if !replica.machine.is_mirror() => {
                 Err("this cluster is not mirroring a ZooKeeper ensemble".into())
             }
             Admin::Mirror(request) => match too_large(&request, replica.machine.features()) {
                 Some(why) => Err(why),
-                None => return self.queue_admin(tag, |origin| Command::Mirror { origin, request }),
+                None => {
+                    return self.queue_admin(tag, |origin| LogCommand::Mirror { origin, request });
+                }
             },
             Admin::CancelTransfer => match replica.raft.cancel_transfer(effects) {
                 true => Ok(()),
                 false => Err("no transfer is in progress".into()),
             },
         };
-        replica.out.push(Output::Done { tag, result });
+        replica.out.push(NodeOutput::Done { tag, result });
     }
 
     /// Queues the command of an operator's request, which ends when the command is applied.
-    fn queue_admin(&mut self, tag: u64, command: impl FnOnce(Origin) -> Command) {
+    fn queue_admin(&mut self, tag: u64, command: impl FnOnce(Origin) -> LogCommand) {
         let origin = self.clients.next_origin(&self.replica);
         self.admin.changes.insert(origin.ticket, tag);
-        let command = wire::encode_command(&command(origin));
+        let command = wire::encode_log_command(&command(origin));
         self.clients.queue_admin(origin.ticket, command);
     }
 }

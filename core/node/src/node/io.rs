@@ -1,7 +1,5 @@
 //! The inputs and outputs of a node. What a driver must do with them is on the crate's first page.
 
-pub(super) mod notice;
-
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -10,14 +8,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SaveId, SessionId, WriteId};
 use crate::base::time::Time;
+use crate::config::Flaw;
 use crate::members::Configuration;
+use crate::node::cause::{CloseCause, RefusalCause};
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, SnapshotMeta, Vote};
 use crate::raft::storage::Records;
-use crate::request::{CloseReason, Error, Identity, Reply, Request, Stat, WatchEvent};
-use crate::service::command::{Command, Mirror, Reconfigure};
+use crate::request::{Error, Identity, NodeRequest, Reply, Stat, WatchEvent};
+use crate::service::command::{LogCommand, Mirror, Reconfigure};
 use crate::service::machine::{FIRST_LEVEL, Machine};
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 
 /// The content of the disk when a node starts. The server builds it from its log and snapshot, the simulator from its
 /// simulated disk. Everything is empty at the first start.
@@ -46,14 +46,14 @@ impl SnapshotImage {
     /// The snapshot of a cluster with these members whose clients have no znodes.
     #[must_use]
     pub fn of_empty_tree(members: Configuration, max_depth: u32, last: LogId, stamp: Time) -> Self {
-        let init = Command::Init {
+        let init = LogCommand::Init {
             secret: [1; 32],
             features: FIRST_LEVEL,
             max_depth,
             members: members.clone(),
         };
         let mut machine = Machine::new();
-        machine.apply(last.index, stamp, &init, &mut Vec::new());
+        machine.execute(last.index, stamp, &init, &mut Vec::new());
         let parts = machine.parts(u64::MAX).map(|(part, _)| part).collect();
         let meta = SnapshotMeta {
             last,
@@ -69,14 +69,15 @@ impl SnapshotImage {
 pub struct BootError(pub String);
 
 /// An event for a node. Inputs of one step are handled in order.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Input {
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum NodeInput {
     /// A message from a peer. Messages may be lost, repeated, delayed and reordered.
     Peer {
         /// The peer that sent the message.
         from: NodeId,
         /// The decoded message.
-        message: Message,
+        message: PeerMessage,
     },
     /// Messages to a peer may have been lost, because the connection broke or refused one.
     PeerLost {
@@ -104,7 +105,7 @@ pub enum Input {
         /// A number of the driver that comes back with the reply.
         tag: u64,
         /// The request.
-        request: Request,
+        request: NodeRequest,
     },
     /// A client connection is gone. Its session may live on.
     ClientGone {
@@ -122,7 +123,7 @@ pub enum Input {
     Saved(SaveId),
     /// A request of an operator.
     Admin {
-        /// A number of the driver that comes back in `Output::Done`.
+        /// A number of the driver that comes back in `NodeOutput::Done`.
         tag: u64,
         /// The request.
         wish: Admin,
@@ -137,9 +138,9 @@ pub enum Input {
         /// The reply, in a form that only the driver understands.
         reply: Bytes,
         /// If the connection is to be closed after this reply, the reason.
-        close: Option<CloseReason>,
+        close: Option<CloseCause>,
     },
-    /// The answer to `Output::Identify`.
+    /// The answer to `NodeOutput::Identify`.
     Identified {
         /// The number of the question.
         question: u64,
@@ -151,6 +152,44 @@ pub enum Input {
         /// Whether there is room.
         is_left: bool,
     },
+    /// The feature level that all founding members support, in case this node becomes the first
+    /// leader. Without this input a new cluster starts at level 1.
+    FoundingLevel(u32),
+    /// An operator asks the leader to raise the feature level. It ends with `NodeOutput::Done`.
+    RaiseLevel {
+        /// A number of the driver that comes back in `NodeOutput::Done`.
+        tag: u64,
+        /// The new level.
+        level: u32,
+    },
+    /// The members whose clocks are known to be wrong, each with the microseconds by which it is
+    /// ahead of the majority.
+    WrongClocks(Vec<(NodeId, i64)>),
+    /// The client on this connection speaks ZooKeeper's protocol. The last zxid of such a client
+    /// does not cover the events that it has received, so its persistent watches replay nothing.
+    ZooKeeperClient(ConnId),
+    /// Checks that the leader hears this member, even if it has no sessions to renew.
+    /// `View::outage` shows the result.
+    ProbeLeader,
+    /// Plants a flaw. It has no effect without the feature `planted`.
+    Plant(Flaw),
+    /// The driver builds the replies to reads of about this many bytes or more itself: see
+    /// [`Node::take_deferred`](crate::node::Node::take_deferred).
+    DeferRepliesFrom(u32),
+    /// A request of more than `SHORT_REQUEST_BYTES` is arriving. The node warns its peers, so the
+    /// driver must let it send before passing the request on.
+    LongRequest,
+    /// Whether this cluster was made from existing data, and may still turn out to be one of
+    /// several. It then serves no clients, but its members can change.
+    Provisional(bool),
+}
+
+impl NodeInput {
+    /// A request on a client connection.
+    pub fn client(conn: ConnId, tag: u64, request: impl Into<NodeRequest>) -> Self {
+        let request = request.into();
+        Self::Client { conn, tag, request }
+    }
 }
 
 /// A request of an operator to a node.
@@ -177,17 +216,18 @@ pub enum Admin {
 /// A task for the driver. Three kinds of outputs must keep their order: writes, snapshot parts, and everything for one
 /// client connection. All others may be carried out in any order.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Output {
-    /// Make these records durable, then report `Input::Written(id)`. Several writes may share one sync, and be reported by
-    /// the highest number alone.
+#[non_exhaustive]
+pub enum NodeOutput {
+    /// Make these records durable, then report `NodeInput::Written(id)`. Several writes may share
+    /// one sync, and be reported by the highest number alone.
     Write {
         /// The number of the write.
         id: WriteId,
         /// The records to append to the log on disk.
         records: Records,
     },
-    /// Save a part of a snapshot, then report `Input::Saved(id)`. Writes must not wait behind parts, so both need queues of
-    /// their own.
+    /// Save a part of a snapshot, then report `NodeInput::Saved(id)`. Writes must not wait behind
+    /// parts, so both need queues of their own.
     Save {
         /// The number of the part, counted over all snapshots.
         id: SaveId,
@@ -199,7 +239,7 @@ pub enum Output {
         /// The peer.
         to: NodeId,
         /// The message.
-        message: Message,
+        message: PeerMessage,
     },
     /// Send a reply on a client connection.
     Reply {
@@ -209,6 +249,8 @@ pub enum Output {
         tag: u64,
         /// The reply.
         reply: Reply,
+        /// Why the request was refused, if the reply's error has several causes.
+        cause: Option<RefusalCause>,
     },
     /// Send the event of a watch that fired.
     Notify {
@@ -222,7 +264,7 @@ pub enum Output {
         /// The connection.
         conn: ConnId,
         /// The reason.
-        reason: CloseReason,
+        reason: CloseCause,
     },
     /// An operator's request has come to its end.
     Done {
@@ -235,7 +277,8 @@ pub enum Output {
     Note(Note),
     /// Stop this member: acknowledged data is missing, or an invariant is broken.
     Halt(Halt),
-    /// It is the turn of a reply that came with `Input::ReadyReply`: send it on the client connection.
+    /// It is the turn of a reply that came with `NodeInput::ReadyReply`: send it on the client
+    /// connection.
     ReadyReply {
         /// The connection.
         conn: ConnId,
@@ -244,8 +287,8 @@ pub enum Output {
         /// The reply, as the driver made it.
         reply: Bytes,
     },
-    /// Ask the server at this address for its replica id, and report it with `Input::Identified`. A client wants this
-    /// server to become a member.
+    /// Ask the server at this address for its replica id, and report it with
+    /// `NodeInput::Identified`. A client wants this server to become a member.
     Identify {
         /// A number that comes back with the answer.
         question: u64,
@@ -253,6 +296,14 @@ pub enum Output {
         id: NodeId,
         /// Where the server is reached by other members, as the client wrote it.
         address: String,
+    },
+    /// It is the turn of a long reply, which the driver gets from
+    /// [`Node::take_deferred`](super::Node::take_deferred) and builds itself.
+    DeferredReply {
+        /// The connection.
+        conn: ConnId,
+        /// The tag of the request.
+        tag: u64,
     },
 }
 
@@ -335,9 +386,9 @@ pub enum SnapshotStage {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReadNow {
     /// The reply. Send it after everything that was emitted for the connection before, and name the connection in the
-    /// next `Input::Touched`.
+    /// next `NodeInput::Touched`.
     Now(Reply),
-    /// The request must go to `step`.
+    /// The request must go to `handle`.
     Later,
 }
 

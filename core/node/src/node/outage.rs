@@ -2,7 +2,6 @@
 
 use core::fmt;
 
-use super::planted;
 use super::replica::Replica;
 use crate::base::time::Time;
 use crate::config::Flaw;
@@ -14,7 +13,7 @@ use crate::request::CloseReason;
 pub enum Outage {
     /// The member is not, or no longer, in the cluster.
     NotMember,
-    /// The member's disk has not completed a write within `Config::stall_limit_max`.
+    /// The member's disk has not completed a write within `NodeConfig::stall_limit_max`.
     DiskStalled,
     /// The member is receiving a snapshot.
     Snapshot,
@@ -60,7 +59,7 @@ impl fmt::Display for Outage {
 impl Replica {
     /// The outage that this node's own state causes, if any.
     pub(super) fn own_outage(&self) -> Option<Outage> {
-        if self.raft.has_flaw(Flaw::StalledMemberServes) {
+        if self.config.has(Flaw::StalledMemberServes) {
             None
         } else if self.is_provisional {
             Some(Outage::Provisional)
@@ -68,7 +67,7 @@ impl Replica {
             Some(Outage::NotMember)
         } else if self.stalls_at() <= self.now {
             Some(Outage::DiskStalled)
-        } else if self.lag.receives_snapshot && planted::closes_clients_on_install(&self.config) {
+        } else if self.lag.receives_snapshot && !self.config.has(Flaw::ClientsOutliveInstall) {
             Some(Outage::Snapshot)
         } else {
             (self.lags_at() <= self.now).then_some(Outage::Behind)

@@ -11,26 +11,26 @@ use alloc::vec::Vec;
 use self::known_identities::KnownIdentities;
 use self::lag::Lag;
 use self::recent_changes::RecentChanges;
-use super::io::{Note, Output};
-use super::planted;
+use super::cause::{Failure, reply_at};
+use super::io::{NodeOutput, Note};
 use crate::base::id::{ConnId, Index, LogId, NodeId, SessionId, Term};
 use crate::base::time::Time;
-use crate::config::{Config, Flaw, LEASE_LEVEL, SHORT_REQUEST_BYTES};
+use crate::config::{Flaw, LEASE_LEVEL, NodeConfig, SHORT_REQUEST_BYTES};
 use crate::raft::Raft;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Payload, SnapshotMeta};
-use crate::request::{Error, Moment, Reply, Response};
-use crate::service::command::Command;
+use crate::request::{Moment, Response};
+use crate::service::command::LogCommand;
 use crate::service::machine::Machine;
 use crate::service::session::Deadlines;
 use crate::service::watch::history::History;
 use crate::service::znode_write::ZnodeWrite;
 use crate::wire;
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 
 #[derive(Clone)]
 pub(super) struct Replica {
-    pub(super) config: Config,
+    pub(super) config: NodeConfig,
     /// The latest time of a step. It never goes back.
     pub(super) now: Time,
     pub(super) raft: Raft,
@@ -48,11 +48,11 @@ pub(super) struct Replica {
     pub(super) deadlines: Deadlines,
     pub(super) known_identities: KnownIdentities,
     pub(super) lag: Lag,
-    /// See [`Notice::Provisional`](super::Notice::Provisional).
+    /// See [`NodeInput::Provisional`](super::NodeInput::Provisional).
     pub(super) is_provisional: bool,
     pub(super) halted: bool,
     /// The outputs of the step under way.
-    pub(super) out: Vec<Output>,
+    pub(super) out: Vec<NodeOutput>,
 }
 
 impl Replica {
@@ -64,7 +64,11 @@ impl Replica {
     /// The present state, and a description of the entries that it includes.
     pub(super) fn frozen(&self) -> (SnapshotMeta, Machine) {
         let last = self.applied;
-        let configuration = planted::snapshot_configuration(last.index, &self.raft, &self.config);
+        // A later configuration may still be truncated (paper, section 7).
+        let mut configuration = self.raft.configuration_at(last.index);
+        if self.config.has(Flaw::SnapshotOfNewestMembers) {
+            configuration = self.raft.configuration();
+        }
         let meta = SnapshotMeta {
             last,
             stamp: self.stamp,
@@ -80,7 +84,7 @@ impl Replica {
 
     /// Whether this node needs a lease to send anything to a session (docs/design-rules.md#session-leases).
     pub(super) fn has_leases(&self) -> bool {
-        LEASE_LEVEL <= self.machine.features() && !self.raft.has_flaw(Flaw::ServesWithoutLease)
+        LEASE_LEVEL <= self.machine.features() && !self.config.has(Flaw::ServesWithoutLease)
     }
 
     /// The limit on a client's request.
@@ -93,8 +97,8 @@ impl Replica {
         self.config.request_bytes.min(SHORT_REQUEST_BYTES) as usize
     }
 
-    /// Whether `Config::apply_later_from` entries can be applied. The first of a term never waits, because the duties of a
-    /// leader need the state up to there.
+    /// Whether `NodeConfig::apply_later_from` entries can be applied. The first of a term never
+    /// waits, because the duties of a leader need the state up to there.
     pub(super) fn has_much_to_apply(&self) -> bool {
         let much = u64::from(self.config.apply_later_from);
         0 < much
@@ -118,26 +122,30 @@ impl Replica {
     }
 
     /// Proposes a command. Returns false if the leader is too busy for it.
-    pub(super) fn propose(&mut self, command: &Command) -> bool {
-        let payload = Payload::Command(wire::encode_command(command));
+    pub(super) fn propose(&mut self, command: &LogCommand) -> bool {
+        let payload = Payload::Command(wire::encode_log_command(command));
         self.raft.propose(self.now, payload).is_ok()
     }
 
-    pub(super) fn send(&mut self, to: NodeId, message: Message) {
-        self.out.push(Output::Send { to, message });
+    pub(super) fn send(&mut self, to: NodeId, message: PeerMessage) {
+        self.out.push(NodeOutput::Send { to, message });
     }
 
     /// Sends a reply that shows the present state.
-    pub(super) fn reply(&mut self, conn: ConnId, tag: u64, result: Result<Response, Error>) {
-        let zxid = self.zxid();
-        let reply = Reply { zxid, result };
-        self.out.push(Output::Reply { conn, tag, reply });
+    pub(super) fn reply(&mut self, conn: ConnId, tag: u64, result: Result<Response, Failure>) {
+        let (reply, cause) = reply_at(self.zxid(), result);
+        self.out.push(NodeOutput::Reply {
+            conn,
+            tag,
+            reply,
+            cause,
+        });
     }
 
     /// Emits a note, if the settings ask for notes.
     pub(super) fn note(&mut self, note: Note) {
         if self.config.notes {
-            self.out.push(Output::Note(note));
+            self.out.push(NodeOutput::Note(note));
         }
     }
 
@@ -151,7 +159,7 @@ impl Replica {
     /// Stops this node for good.
     pub(super) fn halt(&mut self, why: Halt) {
         self.halted = true;
-        self.out.push(Output::Halt(why));
+        self.out.push(NodeOutput::Halt(why));
     }
 
     /// Gives a session its full timeout again, as far as this leader counts it.

@@ -13,23 +13,23 @@ use bytes::Bytes;
 use litemap::LiteMap;
 
 use self::sending::{Sending, WINDOW};
-use super::io::{Note, Output, SavePart, SnapshotStage};
-use super::planted;
+use super::io::{NodeOutput, Note, SavePart, SnapshotStage};
 use super::replica::Replica;
 use crate::base::id::{Index, LogId, NodeId, SaveId};
 use crate::base::time::{Span, Time};
-use crate::config::{Config, Flaw};
+use crate::config::{Flaw, NodeConfig};
 use crate::raft::Effect;
 use crate::raft::message::{Message as RaftMessage, SnapshotMeta};
 use crate::service::machine::{Machine, Retired};
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 use crate::wire::snapshot::Rebuild;
 
 /// Parts handed to the disk and not yet reported.
 const PARTS_IN_FLIGHT: u64 = 2;
 /// Parts that may wait for the disk before this node stops asking for more.
 const PARTS_UNSAVED: u64 = 64;
-/// How many times `Config::compact_bytes` the log may hold for a peer that catches up from a snapshot.
+/// How many times `NodeConfig::compact_bytes` the log may hold for a peer that catches up from a
+/// snapshot.
 const CATCH_UP_LOGS: u64 = 8;
 /// Pages of an old snapshot that leave memory in one step: some hundred microseconds of work.
 const DROP_PAGES: usize = 32;
@@ -199,7 +199,8 @@ impl Snapshots {
         let (meta, machine) = replica.frozen();
         note(meta.last.index, SnapshotStage::Taken, replica);
         let frozen = Frozen { meta, machine };
-        if !planted::keeps_log_until_saved(&replica.config) {
+        // The log is cut only once the snapshot that replaces it is durable (paper, section 7).
+        if replica.config.has(Flaw::LogCutBeforeSnapshot) {
             self.cut_log(frozen.meta.clone(), replica);
         }
         self.taking = Some(Taking {
@@ -215,7 +216,7 @@ impl Snapshots {
     fn needed_after(&self, replica: &Replica) -> Option<Index> {
         let limit = replica.config.compact_bytes.saturating_mul(CATCH_UP_LOGS);
         let needed = replica.raft.catching_up_after(limit.max(self.bytes));
-        needed.filter(|_| !replica.raft.has_flaw(Flaw::SnapshotPartPerRoundTrip))
+        needed.filter(|_| !replica.config.has(Flaw::SnapshotPartPerRoundTrip))
     }
 
     /// Compacts the log up to a snapshot. Some entries stay, for peers that are a little behind or are catching up.
@@ -227,7 +228,7 @@ impl Snapshots {
         replica.raft.compact(meta, usual.min(needed));
     }
 
-    fn is_due(&self, config: &Config, log_bytes: u64, log_entries: u64) -> bool {
+    fn is_due(&self, config: &NodeConfig, log_bytes: u64, log_entries: u64) -> bool {
         let bytes = config.compact_bytes.max(2 * config.keep_bytes);
         let entries = config.compact_entries.max(2 * config.keep_entries);
         bytes.max(self.bytes) < log_bytes || entries < log_entries
@@ -257,7 +258,7 @@ impl Snapshots {
         };
         taking.number += 1;
         taking.cursor = next;
-        replica.out.push(Output::Save {
+        replica.out.push(NodeOutput::Save {
             id: taking.id,
             part,
         });
@@ -352,7 +353,7 @@ impl Snapshots {
             last: receiving.meta.last,
             cursor: cursor.clone(),
         };
-        replica.send(receiving.from, Message::Raft(pull));
+        replica.send(receiving.from, PeerMessage::Raft(pull));
     }
 
     /// A peer asks for a part of a snapshot that it was offered.
@@ -369,14 +370,14 @@ impl Snapshots {
             let sending = self.sending.entry(from).or_default();
             sending.pulled(last, cursor, replica);
             while let Some(part) = sending.next_part(frozen, replica) {
-                replica.send(from, Message::Raft(part));
+                replica.send(from, PeerMessage::Raft(part));
             }
         } else if let Some(newest) = &self.newest {
             // Two newer snapshots came since the offer. Without a new offer, the peer would ask for this one for ever.
             let meta = newest.meta.clone();
             replica.send(
                 from,
-                Message::Raft(RaftMessage::SnapshotOffer { term, meta }),
+                PeerMessage::Raft(RaftMessage::SnapshotOffer { term, meta }),
             );
         }
     }
@@ -441,7 +442,7 @@ impl Snapshots {
             last: next.is_none(),
         };
         receiving.number += 1;
-        let save = Output::Save {
+        let save = NodeOutput::Save {
             id: receiving.id,
             part,
         };
@@ -474,7 +475,9 @@ impl Snapshots {
         debug_assert!(received == *meta);
         let old = mem::replace(&mut replica.machine, machine.clone());
         self.retired.push(old.retire());
-        planted::alter_installed(&mut replica.machine, &replica.config);
+        if replica.config.has(Flaw::SnapshotForgetsIncarnations) {
+            replica.machine.sessions.forget_incarnations();
+        }
         replica.applied = meta.last;
         replica.stamp = meta.stamp;
         replica.history.jump(meta.last.index);

@@ -46,8 +46,8 @@ impl Alone {
         Self::with(|_| {})
     }
 
-    pub(super) fn with(change: impl FnOnce(&mut Config)) -> Self {
-        let mut config = Config::new(NodeId(1), vec![NodeId(1)]);
+    pub(super) fn with(change: impl FnOnce(&mut NodeConfig)) -> Self {
+        let mut config = NodeConfig::new(NodeId(1), vec![NodeId(1)]);
         change(&mut config);
         let boot = Boot {
             vote: crate::raft::message::Vote::default(),
@@ -56,7 +56,7 @@ impl Alone {
             log: Vec::new(),
         };
         let now = Time(1_000_000_000_000);
-        let node = Node::boot(config, boot, [7; 32], now).unwrap();
+        let node = Node::new(config, boot, [7; 32], now).unwrap();
         let mut alone = Self {
             node,
             now,
@@ -73,8 +73,12 @@ impl Alone {
     }
 
     /// Starts again as one of these members, with an empty disk. The clock goes on.
-    pub(super) fn restart_among(&mut self, members: Vec<NodeId>, change: impl FnOnce(&mut Config)) {
-        let mut config = Config::new(NodeId(1), members);
+    pub(super) fn restart_among(
+        &mut self,
+        members: Vec<NodeId>,
+        change: impl FnOnce(&mut NodeConfig),
+    ) {
+        let mut config = NodeConfig::new(NodeId(1), members);
         change(&mut config);
         let boot = Boot {
             vote: crate::raft::message::Vote::default(),
@@ -82,36 +86,43 @@ impl Alone {
             snapshot: None,
             log: Vec::new(),
         };
-        self.node = Node::boot(config, boot, [8; 32], self.now).unwrap();
+        self.node = Node::new(config, boot, [8; 32], self.now).unwrap();
         self.heard.clear();
     }
 
     /// Steps until the disk has nothing more to report.
-    pub(super) fn step(&mut self, inputs: Vec<Input>) {
+    pub(super) fn step(&mut self, inputs: Vec<NodeInput>) {
         let mut inputs = inputs;
         loop {
             let mut out = Vec::new();
-            self.node.step(self.now, inputs, &mut out);
+            self.node.handle(self.now, inputs, &mut out);
             inputs = Vec::new();
             for output in out {
                 match output {
-                    Output::Write { id, .. } => inputs.push(Input::Written(id)),
-                    Output::Save { id, .. } => inputs.push(Input::Saved(id)),
-                    Output::Reply { conn, tag, reply } => {
+                    NodeOutput::Write { id, .. } => inputs.push(NodeInput::Written(id)),
+                    NodeOutput::Save { id, .. } => inputs.push(NodeInput::Saved(id)),
+                    NodeOutput::Reply {
+                        conn, tag, reply, ..
+                    } => {
                         self.heard.push(Heard::Answer(conn, tag, reply));
                     }
-                    Output::ReadyReply { conn, tag, .. } => {
+                    NodeOutput::ReadyReply { conn, tag, .. }
+                    | NodeOutput::DeferredReply { conn, tag } => {
                         self.heard.push(Heard::Ready(conn, tag))
                     }
-                    Output::Notify { conn, event } => self.heard.push(Heard::Event(conn, event)),
-                    Output::Hangup { conn, reason } => self.heard.push(Heard::Bye(conn, reason)),
-                    Output::Identify {
+                    NodeOutput::Notify { conn, event } => {
+                        self.heard.push(Heard::Event(conn, event))
+                    }
+                    NodeOutput::Hangup { conn, reason } => {
+                        self.heard.push(Heard::Bye(conn, reason.into()))
+                    }
+                    NodeOutput::Identify {
                         question,
                         id,
                         address,
                     } => self.asked.push((question, id, address)),
-                    Output::Halt(sentence) => panic!("{sentence}"),
-                    Output::Send { .. } | Output::Done { .. } | Output::Note(_) => {}
+                    NodeOutput::Halt(sentence) => panic!("{sentence}"),
+                    NodeOutput::Send { .. } | NodeOutput::Done { .. } | NodeOutput::Note(_) => {}
                 }
             }
             if inputs.is_empty() {
@@ -136,7 +147,7 @@ impl Alone {
         self.conns += 1;
         let conn = ConnId(self.conns);
         let address = format!("[::1]:{conn}");
-        self.step(vec![Input::ClientOpened { conn, address }]);
+        self.step(vec![NodeInput::ClientOpened { conn, address }]);
         conn
     }
 
@@ -155,7 +166,7 @@ impl Alone {
     pub(super) fn send(&mut self, conn: ConnId, request: Request) -> u64 {
         self.tag += 1;
         let tag = self.tag;
-        self.step(vec![Input::Client { conn, tag, request }]);
+        self.step(vec![NodeInput::client(conn, tag, request)]);
         tag
     }
 
@@ -171,7 +182,7 @@ impl Alone {
     }
 
     pub(super) fn gone(&mut self, conn: ConnId) {
-        self.step(vec![Input::ClientGone { conn }]);
+        self.step(vec![NodeInput::ClientGone { conn }]);
     }
 
     /// The events since the last look, such as `1 NodeCreated /a`.
@@ -408,13 +419,13 @@ fn timeouts_are_clamped_and_clients_that_are_ahead_are_sent_away() {
 impl Alone {
     /// A member forwards commands of its clients, which begin at `at` in its stream.
     fn forward(&mut self, from: u64, stream: u64, at: u64, commands: Vec<Bytes>) {
-        let message = Message::Forward {
+        let message = PeerMessage::Forward {
             stream,
             at,
             commands,
         };
         let from = NodeId(from);
-        self.step(vec![Input::Peer { from, message }]);
+        self.step(vec![NodeInput::Peer { from, message }]);
     }
 
     fn last(&self) -> u64 {
@@ -424,7 +435,7 @@ impl Alone {
 
 /// A command of a client of member 2.
 fn opening(ticket: u64) -> Bytes {
-    wire::encode_command(&Command::Open {
+    wire::encode_log_command(&LogCommand::Open {
         origin: Origin {
             node: NodeId(2),
             incarnation: 1,
@@ -501,7 +512,7 @@ fn without_room_clients_may_only_delete() {
     };
     let write = |alone: &mut Alone, op: &Op| alone.ask(conn, Request::Write(op.clone()));
     assert!(write(&mut alone, &create("/a")).is_ok());
-    alone.step(vec![Input::Room { is_left: false }]);
+    alone.step(vec![NodeInput::Room { is_left: false }]);
     assert_eq!(write(&mut alone, &create("/b")), Err(Error::QuotaExceeded));
     assert_eq!(write(&mut alone, &delete), Ok(Response::Deleted));
     let both = Request::Multi(vec![create("/b"), delete]);
@@ -509,6 +520,6 @@ fn without_room_clients_may_only_delete() {
     // Sessions come and go as before.
     let (other, ..) = alone.open();
     assert_eq!(alone.ask(other, Request::Close), Ok(Response::Closed));
-    alone.step(vec![Input::Room { is_left: true }]);
+    alone.step(vec![NodeInput::Room { is_left: true }]);
     assert!(alone.ask(conn, Request::Write(create("/b"))).is_ok());
 }

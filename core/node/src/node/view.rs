@@ -7,7 +7,7 @@ use super::access::Identities;
 use super::{ConnView, Node, Outage};
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SessionId, Term};
 use crate::base::time::{Span, Time};
-use crate::config::Config;
+use crate::config::NodeConfig;
 use crate::members::Configuration;
 use crate::raft::message::{Entry, SnapshotMeta};
 use crate::raft::note::Role;
@@ -19,7 +19,7 @@ use crate::service::watch::Watches;
 /// A look at a node between two steps.
 #[derive(Clone, Copy)]
 pub struct View<'a> {
-    pub(super) node: &'a Node,
+    pub(crate) node: &'a Node,
 }
 
 impl Node {
@@ -124,13 +124,6 @@ impl<'a> View<'a> {
         self.node
             .clients
             .new_members(conn, request, &self.node.replica)
-    }
-
-    /// The earlier name of `new_members`.
-    #[deprecated(note = "renamed to `new_members`")]
-    #[must_use]
-    pub fn strangers(&self, conn: ConnId, request: &Reconfig) -> Vec<(NodeId, String)> {
-        self.new_members(conn, request)
     }
 
     /// Whether this replica may use a link to this node under this number, see [`Node::admits`].
@@ -245,7 +238,7 @@ impl<'a> View<'a> {
 
     /// The settings, with all limits.
     #[must_use]
-    pub fn config(&self) -> &'a Config {
+    pub fn settings(&self) -> &'a NodeConfig {
         &self.node.replica.config
     }
 
@@ -273,7 +266,8 @@ impl<'a> View<'a> {
         self.node.clients.pending_bytes()
     }
 
-    /// Requests that were refused because the clients of one identity sent more than `Config::requests_per_second`.
+    /// Requests that were refused because the clients of one identity sent more than
+    /// `NodeConfig::requests_per_second`.
     #[must_use]
     pub fn refused_by_rate(&self) -> u64 {
         self.node.clients.refused_by_rate()
@@ -351,7 +345,7 @@ impl<'a> View<'a> {
         verified: &[Identity],
         proofs: &[(String, String)],
     ) -> Result<Vec<Identity>, Error> {
-        let config = self.config();
+        let config = self.settings();
         let mut ids = Identities::of_address(address);
         for Identity { scheme, id } in verified {
             ids.add(scheme, id.clone(), config)?;

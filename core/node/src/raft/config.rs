@@ -1,4 +1,4 @@
-//! The settings that Raft reads. No other part of Raft sees the node's [`Config`].
+//! The settings that Raft reads. No other part of Raft sees the node's [`NodeConfig`].
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -7,10 +7,11 @@ use super::Raft;
 use super::message::{Entry, SnapshotMeta, Vote};
 use crate::base::id::{Index, NodeId, ReplicaId};
 use crate::base::time::{Span, Time};
-use crate::config::{Bug, Config, transfer_time};
+use crate::config::{Flaw, NodeConfig, transfer_time};
 use crate::members::Configuration;
 
-/// Raft's settings. Each is documented where [`Config`] has the field or method of the same name.
+/// Raft's settings. Each is documented where [`NodeConfig`] has the field or method of the same
+/// name.
 #[derive(Clone)]
 pub(super) struct RaftConfig {
     pub(super) id: NodeId,
@@ -51,11 +52,12 @@ pub(super) struct RaftConfig {
     // Simulation.
     pub(super) notes: bool,
     pub(super) lean: bool,
-    planted: Option<Bug>,
+    planted: Option<Flaw>,
+    pub(super) planted_later: Option<Flaw>,
 }
 
 impl RaftConfig {
-    fn of(config: &Config) -> Self {
+    fn of(config: &NodeConfig) -> Self {
         Self {
             id: config.id,
             replica: config.replica,
@@ -85,7 +87,8 @@ impl RaftConfig {
             farewell: config.farewell,
             notes: config.notes,
             lean: config.lean,
-            planted: config.planted_bug(),
+            planted: config.planted,
+            planted_later: config.planted_later,
         }
     }
 
@@ -95,8 +98,8 @@ impl RaftConfig {
 
     /// Whether this node has this planted bug. Constant false in the server, which is built without them.
     #[inline]
-    pub(super) fn has(&self, bug: Bug) -> bool {
-        cfg!(feature = "planted") && self.planted == Some(bug)
+    pub(super) fn has(&self, bug: Flaw) -> bool {
+        bug.is(self.planted) || bug.is(self.planted_later)
     }
 }
 
@@ -106,8 +109,8 @@ impl Raft {
     /// # Errors
     /// If no run leads to this state: entries are missing, terms fall, or a term is above the vote's. The
     /// text says what to do.
-    pub fn boot(
-        config: &Config,
+    pub fn new(
+        config: &NodeConfig,
         vote: Vote,
         commit_hint: Index,
         snapshot: Option<SnapshotMeta>,

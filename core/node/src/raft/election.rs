@@ -13,7 +13,7 @@ use super::note::{Note, Role, RoleReason, VoteRefusal};
 use super::{Ballot, Effect, Leadership, Raft, State};
 use crate::base::id::{LogId, NodeId, Term};
 use crate::base::time::{Span, Time};
-use crate::config::{Bug, Flaw};
+use crate::config::Flaw;
 use crate::raft::halt::Halt;
 
 /// The pre-vote.
@@ -22,7 +22,7 @@ impl Raft {
     /// that a node which cannot win, such as one behind a broken link, disturbs no leader (Raft
     /// dissertation, section 9.6).
     pub(super) fn become_pre_candidate(&mut self, why: RoleReason, out: &mut Vec<Effect>) {
-        if self.config.has(Bug::NoPreVote) {
+        if self.config.has(Flaw::NoPreVote) {
             return self.become_candidate(false, out);
         }
         self.ballot += 1;
@@ -118,7 +118,7 @@ impl Raft {
         self.randomize_timeout();
         // The count starts from zero, because a pre-vote does not bind its voter.
         self.state = State::Candidate(match &self.state {
-            State::PreCandidate(ballot) if self.config.has(Bug::PreVotesCount) => ballot.clone(),
+            State::PreCandidate(ballot) if self.config.has(Flaw::PreVotesCount) => ballot.clone(),
             _ => Ballot::default(),
         });
         let why = if transfer {
@@ -130,7 +130,7 @@ impl Raft {
         // The candidate's own vote must be durable first. Otherwise it could restart and vote for
         // another candidate in the same term.
         let mut facts = self.disk.vote();
-        if self.config.has(Bug::VoteRequestBeforeSync) {
+        if self.config.has(Flaw::VoteRequestBeforeSync) {
             facts = self.disk.nothing();
         }
         let own = Message::VoteReply {
@@ -157,7 +157,7 @@ impl Raft {
     ) {
         // A learner answers too: the entry that promotes it may be committed before it arrives
         // here, and then this vote may be needed (dissertation, section 4.1).
-        if self.config.has(Bug::LearnersDoNotVote) && !self.is_voter() {
+        if self.config.has(Flaw::LearnersDoNotVote) && !self.is_voter() {
             return;
         }
         if term >= self.vote.term
@@ -179,7 +179,7 @@ impl Raft {
         let refused = match self.vote.voted_for {
             _ if term < own => Some(VoteRefusal::OldTerm { own }),
             // One vote per term. The same candidate gets it again, as the reply may have been lost.
-            Some(other) if other != from || self.config.has(Bug::AskedTwiceRefused) => {
+            Some(other) if other != from || self.config.has(Flaw::AskedTwiceRefused) => {
                 Some(VoteRefusal::VotedFor { other })
             }
             _ => self.refuse_stale_log(last),
@@ -207,7 +207,7 @@ impl Raft {
     fn refuse_stale_log(&self, theirs: LogId) -> Option<VoteRefusal> {
         let own = self.log.last();
         // Log IDs compare by term first, then by index.
-        let is_behind = theirs < own && !self.config.has(Bug::NoLogCheck);
+        let is_behind = theirs < own && !self.config.has(Flaw::NoLogCheck);
         is_behind.then_some(VoteRefusal::LogBehind { own, theirs })
     }
 
@@ -215,7 +215,7 @@ impl Raft {
     /// lease, so that a removed or partitioned member cannot depose it (dissertation, section
     /// 4.2.3). If the candidate is that leader, it has stepped down.
     fn refuse_while_leader_lives(&self, candidate: NodeId) -> Option<VoteRefusal> {
-        if self.config.has(Bug::NoLoyalty) {
+        if self.config.has(Flaw::NoLoyalty) {
             return None;
         }
         let promised = self.refusal_by_promise(candidate);
@@ -369,7 +369,7 @@ impl Raft {
             self.set_vote(Vote { term, voted_for });
         }
         // Within a term the vote stands, or two candidates could each collect a majority.
-        if self.config.has(Bug::VoteForgottenOnStepDown) && was == Role::Candidate {
+        if self.config.has(Flaw::VoteForgottenOnStepDown) && was == Role::Candidate {
             self.vote.voted_for = None;
         }
         if was == Role::Leader {
@@ -390,7 +390,7 @@ impl Raft {
 
     fn note_role(&self, why: RoleReason, out: &mut Vec<Effect>) {
         let (role, term) = (self.role(), self.vote.term);
-        // Servers show their elections, which are rare, even if `Config::notes` is off.
+        // Servers show their elections, which are rare, even if `NodeConfig::notes` is off.
         out.push(Effect::Note(Note::Role { role, term, why }));
     }
 }
@@ -408,7 +408,7 @@ impl Raft {
 
     /// When a member without an election timer, such as a learner, gives up on a silent leader.
     pub(super) fn forget_due(&self) -> Time {
-        let has_leader = self.leader().is_some() && !self.has_flaw(Flaw::LeaderNeverForgotten);
+        let has_leader = self.leader().is_some() && !self.config.has(Flaw::LeaderNeverForgotten);
         if self.timer.due == Time::NEVER && has_leader {
             self.timer.armed + self.config.election_max + self.patience(self.timer.armed)
         } else {
@@ -419,7 +419,7 @@ impl Raft {
     /// Forgets a silent leader without campaigning, so that this node's clients are sent to other
     /// members.
     pub(super) fn forget_leader(&mut self) {
-        if self.leader().is_some() && !self.has_flaw(Flaw::LeaderNeverForgotten) {
+        if self.leader().is_some() && !self.config.has(Flaw::LeaderNeverForgotten) {
             let (leader, heard) = (None, self.now);
             self.state = State::Follower { leader, heard };
         }
@@ -435,7 +435,7 @@ impl Raft {
         // Random timeouts keep members from campaigning together and splitting the vote (paper,
         // section 5.2).
         let mut spread = self.config.election_spread.0;
-        if self.config.has(Bug::EqualTimeouts) {
+        if self.config.has(Flaw::EqualTimeouts) {
             spread = 0;
         }
         self.timer.timeout = self.config.election_min;

@@ -6,7 +6,7 @@ use alloc::string::String;
 
 use super::{Raft, State};
 use crate::base::id::{Index, Term};
-use crate::config::Bug;
+use crate::config::Flaw;
 
 /// Values that must never fall, as they were after the previous step.
 #[derive(Clone, Copy, Default)]
@@ -62,7 +62,7 @@ impl Raft {
                 "the log's running totals are wrong",
             ),
             (
-                named <= last.index || self.config.has(Bug::WithheldAckSurvivesTruncation),
+                named <= last.index || self.config.has(Flaw::WithheldAckSurvivesTruncation),
                 "an ack is waiting for an entry that is gone",
             ),
             (

@@ -57,7 +57,7 @@ impl Leadership {
     }
 
     /// Sets the peers to replicate to. New peers start at `next`. Removed members are kept for
-    /// `Config::farewell`, so that they learn of their removal.
+    /// `NodeConfig::farewell`, so that they learn of their removal.
     pub(super) fn track_peers(
         &mut self,
         audience: &[NodeId],

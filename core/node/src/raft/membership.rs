@@ -15,7 +15,7 @@ use super::note::{Note, RoleReason};
 use super::{Effect, Raft, State};
 use crate::base::id::{Index, LogId, NodeId, ReplicaId};
 use crate::base::time::Span;
-use crate::config::Bug;
+use crate::config::Flaw;
 use crate::members::{Configuration, MemberRole, Step};
 
 /// The configurations that are, or may turn out to be, in force.
@@ -65,7 +65,7 @@ impl Membership {
     ) {
         // Learners receive the log, but count in no majority (paper, section 6).
         let mut voters: Vec<NodeId> = configuration.voters().collect();
-        if config.has(Bug::LearnerCounts) {
+        if config.has(Flaw::LearnerCounts) {
             voters.extend(configuration.learners());
         }
         let old_voters = if configuration.is_joint() {
@@ -81,7 +81,7 @@ impl Membership {
         });
         // A configuration takes effect before it is committed. Its commit then proves that a
         // majority has stopped using the previous one (paper, section 6).
-        if !config.has(Bug::ConfigurationAtCommit) {
+        if !config.has(Flaw::ConfigurationAtCommit) {
             self.in_force = self.list.len() - 1;
         }
     }
@@ -147,10 +147,10 @@ impl Raft {
     /// not count itself (paper, section 6).
     pub(super) fn quorum(&self) -> Quorum<'_> {
         let mut quorum = self.membership.quorum();
-        if self.config.has(Bug::NewSetDecidesAlone) {
+        if self.config.has(Flaw::NewSetDecidesAlone) {
             quorum = quorum.without_old();
         }
-        if self.config.has(Bug::RemovedLeaderCounts) && self.is_leader() {
+        if self.config.has(Flaw::RemovedLeaderCounts) && self.is_leader() {
             quorum = quorum.with(self.config.id);
         }
         quorum
@@ -169,7 +169,7 @@ impl Raft {
         if self.halted || !self.is_leader() {
             return Err(Unready::NotLeader);
         }
-        if !self.serving() && !self.config.has(Bug::NoOwnTermBarrier) {
+        if !self.serving() && !self.config.has(Flaw::NoOwnTermBarrier) {
             return Err(Unready::OwnTerm);
         }
         if self.commit < self.membership.index() || self.configuration().is_joint() {
@@ -187,7 +187,7 @@ impl Raft {
                     .voters()
                     .filter(incoming)
                     .find(|id| !self.has_caught_up(*id))
-                    && !self.config.has(Bug::PromotedUnready)
+                    && !self.config.has(Flaw::PromotedUnready)
                 {
                     return Err(Unready::Behind(learner));
                 }
@@ -210,7 +210,7 @@ impl Raft {
         }
     }
 
-    /// A learner that has not caught up in `Config::catch_up_rounds` rounds.
+    /// A learner that has not caught up in `NodeConfig::catch_up_rounds` rounds.
     #[must_use]
     pub fn too_slow(&self) -> Option<NodeId> {
         self.too_slow_among(|_| true)
@@ -297,7 +297,7 @@ impl Raft {
         }
         // Another data directory under a member's ID has forgotten that member's votes and entries
         // (dissertation, section 3.8).
-        if self.config.has(Bug::ReplicaReused) && own.configuration.member(id).is_some() {
+        if self.config.has(Flaw::ReplicaReused) && own.configuration.member(id).is_some() {
             return Ok(());
         }
         Err(match own.configuration.member(id) {
@@ -335,7 +335,7 @@ impl Raft {
         let next = self.log.last().index.next();
         if let State::Leader(leadership) = &mut self.state
             && !leadership.peers.iter().any(|peer| peer.id == from)
-            && !self.config.has(Bug::LeaversNotTold)
+            && !self.config.has(Flaw::LeaversNotTold)
         {
             leadership.track_peers(&[from], configuration, next, self.now);
         }
@@ -355,7 +355,7 @@ impl Raft {
 
     /// Returns to the configuration before `from`, because the log has lost its entries from there on.
     pub(super) fn roll_back(&mut self, from: Index, out: &mut Vec<Effect>) {
-        if !self.config.has(Bug::ConfigurationNotRolledBack) && self.membership.truncated(from) {
+        if !self.config.has(Flaw::ConfigurationNotRolledBack) && self.membership.truncated(from) {
             self.reconfigured(out);
         }
     }
@@ -369,7 +369,7 @@ impl Raft {
                 // Removed members stay peers for a while. Unless they learn of their removal, they
                 // campaign forever (dissertation, section 4.2.3).
                 leadership.track_peers(&audience, configuration, next, now);
-                if self.config.has(Bug::LeaversNotTold) {
+                if self.config.has(Flaw::LeaversNotTold) {
                     leadership.drop_removed_peers(Span(0), now);
                 }
             }
@@ -390,7 +390,7 @@ impl Raft {
         // Until the joint configuration is committed, the old set may still decide alone (paper,
         // section 6). A new leader also commits an entry of its own first; see `reconfigure`.
         let is_committed = self.membership.index() <= self.commit && self.serving();
-        if is_committed || self.config.has(Bug::JointLeftEarly) {
+        if is_committed || self.config.has(Flaw::JointLeftEarly) {
             let settled = configuration.settled();
             self.append_configuration(settled, out);
         }

@@ -78,13 +78,6 @@ pub enum Payload {
     Membership(Configuration),
 }
 
-impl Payload {
-    /// The earlier name of [`Payload::Noop`].
-    #[deprecated(note = "renamed to `Noop`")]
-    #[allow(non_upper_case_globals)]
-    pub const Blank: Self = Self::Noop;
-}
-
 /// The current term of a node and its vote in it. They are one record on disk, so that neither is there
 /// without the other.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]

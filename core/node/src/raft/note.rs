@@ -1,5 +1,5 @@
 //! Transitions of Raft with their reasons, for people, the page and the checkers. No behaviour depends on a
-//! note. Apart from those of roles and of clocks, notes are made only if `Config::notes` is on.
+//! note. Apart from those of roles and of clocks, notes are made only if `NodeConfig::notes` is on.
 
 use serde::{Deserialize, Serialize};
 
@@ -75,7 +75,8 @@ pub enum Note {
         /// The next entry that the peer will be sent.
         next: Index,
     },
-    /// The timestamps of the log are ahead of the leader's clock by more than `Config::stamp_ahead_limit`.
+    /// The timestamps of the log are ahead of the leader's clock by more than
+    /// `NodeConfig::stamp_ahead_limit`.
     ClockBehind {
         /// The difference.
         by: Span,
@@ -134,13 +135,6 @@ pub enum TransferStage {
     Ended(TransferEnd),
 }
 
-#[allow(non_upper_case_globals)]
-impl TransferStage {
-    /// The earlier name of [`TransferStage::Requested`].
-    #[deprecated(note = "renamed to `Requested`")]
-    pub const Told: Self = Self::Requested;
-}
-
 /// How a leadership transfer ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum TransferEnd {
@@ -188,19 +182,12 @@ pub enum RoleReason {
     Voted,
     /// No quorum has answered the leader for an election timeout.
     NoQuorum,
-    /// The leader's disk has not reported a write for `Config::disk_stall_limit`.
+    /// The leader's disk has not reported a write for `NodeConfig::disk_stall_limit`.
     DiskStalled,
     /// The leader is no voter in the committed configuration.
     Removed,
     /// The leader has transferred its leadership to the candidate of the new term.
     LeadershipTransferred,
-}
-
-#[allow(non_upper_case_globals)]
-impl RoleReason {
-    /// The earlier name of [`RoleReason::LeadershipTransferred`].
-    #[deprecated(note = "renamed to `LeadershipTransferred`")]
-    pub const HandedOver: Self = Self::LeadershipTransferred;
 }
 
 /// Why a vote or pre-vote was refused.

@@ -15,7 +15,7 @@ use super::{Effect, Raft, State};
 use crate::base::id::{Index, NodeId, Term};
 use crate::base::rng::Rng;
 use crate::base::time::Time;
-use crate::config::Bug;
+use crate::config::Flaw;
 
 /// The read index requests of this node, to one leader after another. Numbers begin at a random place at each
 /// start, so that a late answer to a request from before a restart answers nothing (compare
@@ -78,8 +78,8 @@ impl Raft {
         self.read_index_requests.asked + 1
     }
 
-    /// Sends a new read index request, or repeats the last one: after `Config::retry`, and to each new
-    /// leader.
+    /// Sends a new read index request, or repeats the last one: after `NodeConfig::retry`, and to
+    /// each new leader.
     pub(super) fn send_read_index(&mut self, out: &mut Vec<Effect>) {
         let fresh = core::mem::take(&mut self.read_index_requests.wanted);
         self.read_index_requests.asked += u64::from(fresh);
@@ -128,7 +128,7 @@ impl Raft {
         // A new leader does not know yet which earlier entries are committed, but all of them
         // precede its no-op entry (paper, section 8).
         let mut index = self.commit.max(leadership.noop_index());
-        if self.config.has(Bug::ReadBeforeOwnTerm) {
+        if self.config.has(Flaw::ReadBeforeOwnTerm) {
             index = self.commit;
         }
         let waiting = &mut leadership.waiting_reads;
@@ -154,7 +154,7 @@ impl Raft {
         }
         // A deposed leader would return stale data. Only a lease, or a round that a quorum has
         // answered, rules that out (paper, section 8).
-        let confirmed = if self.lease().is_some() || self.config.has(Bug::ReadUnconfirmed) {
+        let confirmed = if self.lease().is_some() || self.config.has(Flaw::ReadUnconfirmed) {
             u64::MAX
         } else {
             self.confirmed_round()

@@ -16,7 +16,7 @@ use super::note::{Note, PeerState, StreamReason};
 use super::{Effect, Raft, State};
 use crate::base::batch::Load;
 use crate::base::id::{Index, LogId, NodeId};
-use crate::config::Bug;
+use crate::config::Flaw;
 
 /// What a leader sends.
 impl Raft {
@@ -87,7 +87,7 @@ impl Raft {
     fn send_heartbeat(&self, peer: &mut Progress, out: &mut Vec<Effect>) {
         // A heartbeat has no consistency check, and beyond `matched` the peer's log may differ.
         let mut commit = self.commit.min(peer.matched);
-        if self.config.has(Bug::CommitBeyondMatch) {
+        if self.config.has(Flaw::CommitBeyondMatch) {
             commit = self.commit;
         }
         peer.sent_commit = peer.sent_commit.max(commit);
@@ -142,7 +142,7 @@ impl Raft {
             _ => return None,
         };
         let mut entries = self.log.entries(prev.next(), upto, limit_bytes);
-        if self.config.has(Bug::HoleInAppend) && entries.len() > 2 {
+        if self.config.has(Flaw::HoleInAppend) && entries.len() > 2 {
             entries.remove(1);
         }
         // The paper's `prevLogIndex` and `prevLogTerm`, for the follower's consistency check.
@@ -179,8 +179,8 @@ impl Raft {
         }
     }
 
-    /// Repeats what this peer has not answered for `Config::retry`. The peer has just answered a
-    /// heartbeat, so the link works and the message or its answer was lost.
+    /// Repeats what this peer has not answered for `NodeConfig::retry`. The peer has just answered
+    /// a heartbeat, so the link works and the message or its answer was lost.
     fn repeat_lost(&mut self, from: NodeId, out: &mut Vec<Effect>) {
         let State::Leader(leadership) = &mut self.state else {
             return;
@@ -190,9 +190,9 @@ impl Raft {
         };
         // Every state needs a retry, because the message that would end it may be lost.
         let never_retries = self.config.has(match peer.stream {
-            Stream::Probe { .. } => Bug::ProbeSentOnce,
-            Stream::Replicate(_) => Bug::WindowNotAsked,
-            Stream::Snapshot { .. } => Bug::SnapshotOfferedOnce,
+            Stream::Probe { .. } => Flaw::ProbeSentOnce,
+            Stream::Replicate(_) => Flaw::WindowNotAsked,
+            Stream::Snapshot { .. } => Flaw::SnapshotOfferedOnce,
         });
         if never_retries || !peer.is_stuck(self.config.retry, self.now) {
             return;
@@ -319,12 +319,12 @@ impl Raft {
         }
         // Each probe is earlier than the last, so the search ends.
         let mut limit = hint.index.min(prev.prev());
-        if self.config.has(Bug::HintBeyondProbe) {
+        if self.config.has(Flaw::HintBeyondProbe) {
             limit = hint.index;
         }
         let last_match = if limit < self.log.base().index {
             limit // The peer needs the snapshot, whatever its terms are.
-        } else if self.config.has(Bug::BackOffByOne) {
+        } else if self.config.has(Flaw::BackOffByOne) {
             prev.prev()
         } else {
             self.log.last_common(limit, hint.term).index
@@ -369,7 +369,7 @@ impl Raft {
         let ahead = self.log.last_stamp().since(self.now);
         let alarm = self.is_leader() && self.config.stamp_ahead_limit < ahead;
         if alarm && !self.alarmed {
-            // An alarm is given even if `Config::notes` is off.
+            // An alarm is given even if `NodeConfig::notes` is off.
             out.push(Effect::Note(Note::ClockBehind { by: ahead }));
         }
         self.alarmed = alarm;
@@ -403,11 +403,11 @@ impl Raft {
         let own = (self.config.id, self.own_match());
         let matched = leadership.reached(own, |peer| peer.matched);
         let mut index = self.quorum().reached(matched);
-        if self.config.has(Bug::CommitsAlone) && self.has_lost_quorum() {
+        if self.config.has(Flaw::CommitsAlone) && self.has_lost_quorum() {
             index = self.own_match();
         }
         if let Some(entry) = self.log.id_at(index)
-            && (entry.term == self.vote.term || self.config.has(Bug::CommitOldTerm))
+            && (entry.term == self.vote.term || self.config.has(Flaw::CommitOldTerm))
         {
             self.commit_to(index, out);
         }
@@ -416,20 +416,20 @@ impl Raft {
     /// This node's own `matchIndex`. A leader writes in parallel with its followers, so it counts
     /// only what is on its disk (dissertation, section 10.2.1).
     pub(super) fn own_match(&self) -> Index {
-        if self.config.has(Bug::LeaderCountsBeforeSync) && self.is_leader() {
+        if self.config.has(Flaw::LeaderCountsBeforeSync) && self.is_leader() {
             return self.log.last().index;
         }
         self.disk.durable()
     }
 
     /// The last entry that is both committed and durable here. A snapshot on disk reaches no
-    /// further, nor does the state machine without `Config::reserve_wait`.
+    /// further, nor does the state machine without `NodeConfig::reserve_wait`.
     #[must_use]
     pub fn ready(&self) -> Index {
-        if self.config.has(Bug::AppliesUnsynced) {
+        if self.config.has(Flaw::AppliesUnsynced) {
             return self.commit;
         }
-        if self.config.has(Bug::AppliesUncommitted) {
+        if self.config.has(Flaw::AppliesUncommitted) {
             return self.own_match();
         }
         self.commit.min(self.own_match())

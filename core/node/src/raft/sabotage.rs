@@ -1,6 +1,7 @@
 //! Code that only planted bugs run. None of it is part of Raft
 //! (docs/design-rules.md#planted-bugs).
 
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::storage::Records;
@@ -9,12 +10,8 @@ use crate::base::id::WriteId;
 use crate::config::Flaw;
 
 impl Raft {
-    pub(crate) const fn plant(&mut self, flaw: Flaw) {
-        self.flaw = Some(flaw);
-    }
-
-    pub(crate) fn has_flaw(&self, flaw: Flaw) -> bool {
-        flaw.is(self.flaw)
+    pub(crate) fn plant(&mut self, flaw: Flaw) {
+        Arc::make_mut(&mut self.config).planted_later = Some(flaw);
     }
 
     /// Whether this node still leads although it should have stepped down.

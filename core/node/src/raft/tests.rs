@@ -13,7 +13,7 @@ use super::view::PeerState;
 use super::{Effect, Raft};
 use crate::base::id::{Index, LogId, NodeId, Term, WriteId};
 use crate::base::time::{Span, Time};
-use crate::config::Config;
+use crate::config::NodeConfig;
 use crate::members::Configuration;
 use crate::raft::halt::Halt;
 
@@ -59,8 +59,8 @@ fn command() -> Payload {
     Payload::Command(vec![7; 100].into())
 }
 
-fn config(node: u64, nodes: u64) -> Config {
-    let mut config = Config::new(NodeId(node), (1..=nodes).map(NodeId).collect());
+fn config(node: u64, nodes: u64) -> NodeConfig {
+    let mut config = NodeConfig::new(NodeId(node), (1..=nodes).map(NodeId).collect());
     config.notes = true;
     config
 }
@@ -95,8 +95,8 @@ impl Disk {
         self.hint = records.commit_hint.unwrap_or(self.hint);
     }
 
-    fn boot(&self, config: &Config, seed: u64, now: Time) -> Result<Raft, String> {
-        Raft::boot(
+    fn boot(&self, config: &NodeConfig, seed: u64, now: Time) -> Result<Raft, String> {
+        Raft::new(
             config,
             self.vote,
             self.hint,
@@ -111,7 +111,7 @@ impl Disk {
 /// Members, their disks and the messages in flight. Time passes only when a test lets it pass.
 struct Net {
     now: Time,
-    configs: BTreeMap<u64, Config>,
+    configs: BTreeMap<u64, NodeConfig>,
     rafts: BTreeMap<u64, Raft>,
     disks: BTreeMap<u64, Disk>,
     wire: VecDeque<(u64, u64, Message)>,
@@ -131,7 +131,7 @@ impl Net {
         Self::of((1..=nodes).map(|node| config(node, nodes)).collect())
     }
 
-    fn of(configs: Vec<Config>) -> Self {
+    fn of(configs: Vec<NodeConfig>) -> Self {
         let mut net = Self {
             now: START,
             configs: BTreeMap::new(),

@@ -181,7 +181,8 @@ impl Raft {
         self.log.bytes_after(self.commit)
     }
 
-    /// Encoded bytes of the committed entries that are not durable here. Without `Config::reserve_wait` they are not applied.
+    /// Encoded bytes of the committed entries that are not durable here. Without
+    /// `NodeConfig::reserve_wait` they are not applied.
     #[must_use]
     pub fn unapplied_bytes(&self) -> u64 {
         // By a planted bug, more than the committed entries may be applied.

@@ -1,10 +1,9 @@
 //! Commands of the service, which the log holds, and their results. A command is encoded once, where it
 //! enters the cluster.
 //!
-//! The log and the messages between members hold these types as they are: their fields never change, and a
-//! new variant comes last. `tests/released/golden` holds their bytes.
+//! The derived encoding of these types is version 1 of commands, which `tests/released/golden`
+//! pins. Later commands are marked `serde(skip)`, and `wire/command.rs` encodes them.
 
-use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -16,9 +15,12 @@ use serde::{Deserialize, Serialize};
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::members::{self, Configuration};
 use crate::request::{
-    self, Acl, Error, EventKind, Extension, Identity, Once, Op, Password, Reconfig, Response,
+    self, Acl, Batch, Error, EventKind, Identity, Once, Op, Operation, Password, Reconfig, Response,
 };
 use crate::service::stored::StoredStat;
+
+#[allow(deprecated)]
+pub use crate::compat::command::{Command, Directive};
 
 /// A client connection, as the whole cluster names it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -37,7 +39,8 @@ pub struct Origin {
 
 /// A command, the payload of a log entry.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Command {
+#[non_exhaustive]
+pub enum LogCommand {
     /// Sets the constants of the cluster. The first leader proposes them before anything else, and only the
     /// first `Init` counts.
     Init {
@@ -120,24 +123,47 @@ pub enum Command {
         /// The changes.
         request: Mirror,
     },
-}
-
-/// The successor of [`Command`], which takes no new variants. Versions before 0.1.2 halt at such an entry.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum Directive {
     /// Raises the cluster's feature level. The leader proposes it once every member has reported that it supports it.
+    #[serde(skip)]
     RaiseLevel {
         /// The new level.
         level: u32,
     },
-    /// A client's write whose operations have extensions.
+    /// Like `Write`, for a request that may contain any operation. It needs feature level 3.
+    #[serde(skip)]
     ExtendedWrite {
-        /// A `Command::Write` of one operation or of a multi.
-        write: Box<Command>,
-        /// One for each operation.
-        extensions: Vec<Extension>,
+        /// The session.
+        session: SessionId,
+        /// The index of the entry that attached the connection.
+        epoch: Index,
+        /// The number of the request, counted together with those in `Write`.
+        number: u64,
+        /// The identities of the connection when the request arrived.
+        ids: Vec<Identity>,
+        /// The operations.
+        operations: Batch<Operation>,
     },
+}
+
+impl LogCommand {
+    /// The session, epoch and number of a client's write.
+    pub(crate) const fn write_id(&self) -> Option<(SessionId, Index, u64)> {
+        match *self {
+            Self::Write {
+                session,
+                epoch,
+                number,
+                ..
+            }
+            | Self::ExtendedWrite {
+                session,
+                epoch,
+                number,
+                ..
+            } => Some((session, epoch, number)),
+            _ => None,
+        }
+    }
 }
 
 /// Changes of a mirrored ZooKeeper. A mirror that starts again sends all differences, so the changes hold whole znodes.

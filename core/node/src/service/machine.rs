@@ -15,11 +15,12 @@ use crate::base::map;
 use crate::base::time::Time;
 use crate::members::Configuration;
 use crate::request::{
-    self, Acl, Error, Extension, Identity, List, Listed, Once, Password, Read, ReadKind, Response,
+    self, Acl, Batch, Error, Identity, List, Listed, Once, Operation, Password, Read, ReadKind,
+    Response,
 };
 use crate::service::acl;
 use crate::service::command::{
-    Applied, Asker, Change, Command, Directive, IdleSession, Origin, WriteRequest,
+    Applied, Asker, Change, IdleSession, LogCommand, Origin, WriteRequest,
 };
 use crate::service::path;
 use crate::service::session::{Recall, Session, Sessions};
@@ -28,7 +29,7 @@ use crate::service::tree::{Facts, Record, Tree, Znode};
 use crate::service::znode_write::{ZnodeOp, ZnodeWrite};
 
 mod cleaning;
-mod extended;
+mod filter;
 pub(crate) mod imported;
 mod members;
 mod mirror;
@@ -67,7 +68,7 @@ impl Retired {
     }
 }
 
-/// The constants of the cluster, set by `Command::Init`.
+/// The constants of the cluster, set by `LogCommand::Init`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Constants {
     /// The key of the session passwords.
@@ -81,7 +82,7 @@ pub(crate) struct Constants {
 /// A client's write, in each form that a log entry can give it.
 enum Write<'a> {
     Plain(&'a WriteRequest),
-    Extended(&'a WriteRequest, &'a [Extension]),
+    Extended(&'a Batch<Operation>),
     /// An operation borrowed from the log, and memory for the path of its first change.
     Borrowed(&'a ZnodeOp<'a>, String),
 }
@@ -126,11 +127,11 @@ impl Machine {
 
     /// Applies the command of the log entry at `index`, with the entry's timestamp. Every command gives a
     /// result, also an invalid one. Changes of the tree are appended to `changes`.
-    pub fn apply(
+    pub fn execute(
         &mut self,
         index: Index,
         stamp: Time,
-        command: &Command,
+        command: &LogCommand,
         changes: &mut Vec<Change>,
     ) -> Applied {
         let applied = self.run(index, stamp, command, changes);
@@ -157,12 +158,12 @@ impl Machine {
         &mut self,
         index: Index,
         stamp: Time,
-        command: &Command,
+        command: &LogCommand,
         changes: &mut Vec<Change>,
     ) -> Applied {
         let moment = (index, stamp.as_ms());
         match command {
-            &Command::Init {
+            &LogCommand::Init {
                 secret,
                 features,
                 max_depth,
@@ -176,18 +177,18 @@ impl Machine {
                 self.initialise(moment, constants, members, changes);
                 Applied::Nothing
             }
-            &Command::Open {
+            &LogCommand::Open {
                 origin,
                 timeout_ms,
                 ref replaces,
             } => self.open(moment, origin, timeout_ms, replaces, changes),
-            &Command::Attach {
+            &LogCommand::Attach {
                 origin,
                 session,
                 password,
                 timeout_ms,
             } => self.attach(index, origin, session, &password, timeout_ms),
-            &Command::Write {
+            &LogCommand::Write {
                 session,
                 epoch,
                 number,
@@ -197,29 +198,41 @@ impl Machine {
                 let attachment = (session, epoch, number);
                 self.write(moment, attachment, ids, Write::Plain(request), changes)
             }
-            Command::Reconfigure { origin, request } => {
+            &LogCommand::ExtendedWrite {
+                session,
+                epoch,
+                number,
+                ref ids,
+                ref operations,
+            } => {
+                let write = Write::Extended(operations);
+                self.write(moment, (session, epoch, number), ids, write, changes)
+            }
+            &LogCommand::RaiseLevel { level } => {
+                self.raise_level(level);
+                Applied::Nothing
+            }
+            LogCommand::Reconfigure { origin, request } => {
                 if !self.initialised() || !self.sessions.take_ticket(*origin) {
                     return Applied::Nothing;
                 }
                 let asker = Asker::Operator(*origin);
                 self.reconfigure(index, asker, request.version, Some(&request.change), true)
             }
-            &Command::Abandon { change } => self.abandon(change),
-            Command::Clean { znodes } => {
+            &LogCommand::Abandon { change } => self.abandon(change),
+            LogCommand::Clean { znodes } => {
                 self.transaction(moment, SessionId(0), &[], changes)
                     .clean(znodes);
                 Applied::Nothing
             }
-            Command::Expire { sessions, .. } => self.expire(moment, sessions, changes),
-            Command::Mirror { origin, request } => self.mirror(*origin, request, changes),
+            LogCommand::Expire { sessions, .. } => self.expire(moment, sessions, changes),
+            LogCommand::Mirror { origin, request } => self.mirror(*origin, request, changes),
         }
     }
 
-    /// Applies the directive of a log entry.
-    pub fn direct(&mut self, directive: Directive) {
-        if let Directive::RaiseLevel { level } = directive
-            && let Some(constants) = &mut self.constants
-        {
+    /// Raises the feature level. It never falls.
+    pub(crate) fn raise_level(&mut self, level: u32) {
+        if let Some(constants) = &mut self.constants {
             constants.features = constants.features.max(level);
         }
     }
@@ -232,13 +245,13 @@ impl Machine {
         self.revoke_imported_passwords();
     }
 
-    /// Whether `Command::Init` has been applied. Sessions can only be opened after it.
+    /// Whether `LogCommand::Init` has been applied. Sessions can only be opened after it.
     #[must_use]
     pub const fn initialised(&self) -> bool {
         self.constants.is_some()
     }
 
-    /// The feature level of the replicated state; 0 before `Command::Init`.
+    /// The feature level of the replicated state; 0 before `LogCommand::Init`.
     #[must_use]
     pub fn features(&self) -> u32 {
         self.constants.map_or(0, |constants| constants.features)
@@ -530,9 +543,9 @@ impl Machine {
                 transaction.spare = spare;
                 transaction.znode_op(op)
             }
-            Write::Extended(request, extensions) => {
+            Write::Extended(operations) => {
                 let transaction = self.transaction(moment, session, ids, changes);
-                extended::run(transaction, request, extensions)
+                transaction.operations(operations)
             }
             Write::Plain(WriteRequest::Op(op)) => {
                 self.transaction(moment, session, ids, changes).op(op)
@@ -629,7 +642,7 @@ impl Machine {
     }
 
     /// The session's password: a keyed hash of its id, which every member can check and no client can make.
-    /// `None` before `Command::Init`.
+    /// `None` before `LogCommand::Init`.
     fn password(&self, session: SessionId) -> Option<Password> {
         self.keyed(session)?
             .finalize()

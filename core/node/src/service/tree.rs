@@ -432,12 +432,6 @@ impl Tree {
         self.expirables.len() as u64
     }
 
-    /// The earlier name of `expirable_count`.
-    #[deprecated(note = "renamed to `expirable_count`")]
-    pub const fn mortal_count(&self) -> u64 {
-        self.expirable_count()
-    }
-
     /// Containers and znodes with a time to live, from an owner and a path on.
     pub(crate) fn expirables(&self, from: Key<'_>) -> impl Iterator<Item = &Owned> {
         self.expirables.range(from)

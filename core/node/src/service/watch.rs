@@ -96,12 +96,6 @@ impl Watches {
         }
     }
 
-    /// The earlier name of `add_persistent`.
-    #[deprecated(note = "renamed to `add_persistent`")]
-    pub fn add_lasting(&mut self, conn: ConnId, mode: WatchMode, path: &str) {
-        self.add_persistent(conn, mode, path);
-    }
-
     /// Whether a connection has a watch of this kind on exactly this path.
     #[must_use]
     pub fn has(&self, conn: ConnId, kind: WatchKind, path: &str) -> bool {

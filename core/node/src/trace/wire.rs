@@ -3,6 +3,8 @@
 //! Version 2 has more inputs than version 1, and after the steps a list with the later settings of each boot.
 //! Version 3 adds a list that says which boots were lean.
 
+#![allow(deprecated, reason = "`Trace` defines versions 1 to 3")]
+
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
@@ -10,14 +12,13 @@ use serde::{Deserialize, Serialize};
 use crate::base::time::Span;
 use crate::config::Config;
 use crate::node::Input;
-use crate::trace::{Step, Trace};
+use crate::trace::{CallTrace, Step, Trace};
 use crate::wire::WireError;
 use crate::wire::codec::{decoded, encode};
 use crate::wire::format::{self, Format};
 
-mod v1;
-
-use v1::V1;
+#[allow(deprecated)]
+pub use crate::compat::trace::{decode_trace, encode_trace};
 
 /// Traces without the inputs of version 2. They are still written so, for earlier programs.
 const EARLIER: Format = Format {
@@ -33,16 +34,17 @@ const SECOND: Format = Format {
 
 /// A trace as a file, in the oldest version that can hold it.
 #[must_use]
-pub fn encode_trace(trace: &Trace) -> Vec<u8> {
+pub fn encode_calls(trace: &CallTrace) -> Vec<u8> {
+    let trace = &Trace::from(trace.clone());
     let mut out = Vec::new();
     let later: Vec<Later> = boots(trace).map(Later::of).collect();
     let lean: Vec<bool> = boots(trace).map(|config| config.lean).collect();
     if lean.contains(&true) {
-        encode(format::TRACE, &(V1(trace), later, lean), &mut out);
+        encode(format::TRACE, &(trace, later, lean), &mut out);
     } else if trace.steps.iter().any(needs_version_2) {
-        encode(SECOND, &(V1(trace), later), &mut out);
+        encode(SECOND, &(trace, later), &mut out);
     } else {
-        encode(EARLIER, &V1(trace), &mut out);
+        encode(EARLIER, trace, &mut out);
     }
     out
 }
@@ -98,11 +100,11 @@ fn boots(trace: &Trace) -> impl Iterator<Item = &Config> {
 ///
 /// # Errors
 /// If the file has an unknown version, is damaged, or goes on after the end of the trace.
-pub fn decode_trace(bytes: &[u8]) -> Result<Trace, WireError> {
+pub fn decode_calls(bytes: &[u8]) -> Result<CallTrace, WireError> {
     if bytes.first() == Some(&EARLIER.version) {
-        return decoded(EARLIER, bytes).map(|V1(trace)| trace);
+        return decoded::<Trace>(EARLIER, bytes).map(CallTrace::from);
     }
-    let (V1(mut trace), later, lean): (V1<Trace>, Vec<Later>, Vec<bool>) =
+    let (mut trace, later, lean): (Trace, Vec<Later>, Vec<bool>) =
         if bytes.first() == Some(&SECOND.version) {
             let (trace, later): (_, Vec<Later>) = decoded(SECOND, bytes)?;
             let lean = later.iter().map(|_| false).collect();
@@ -121,7 +123,7 @@ pub fn decode_trace(bytes: &[u8]) -> Result<Trace, WireError> {
             config.lean = lean;
         }
     }
-    Ok(trace)
+    Ok(trace.into())
 }
 
 /// Whether a step has an input or a setting that version 1 lacks.

@@ -14,9 +14,9 @@ use crate::base::id::{Index, LogId, Term};
 use crate::base::time::Time;
 use crate::members::Configuration;
 use crate::raft::message::{self as raft, Entry};
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 
-/// The variant indexes of `Message::Raft`, `Message::Forward` and `raft::Message::Append`.
+/// The variant indexes of `PeerMessage::Raft`, `PeerMessage::Forward` and `raft::Message::Append`.
 const RAFT: u8 = 0;
 const FORWARD: u8 = 1;
 const APPEND: u8 = 4;
@@ -34,7 +34,7 @@ enum Payload<'a> {
 
 /// Reads a message with commands, which `keep` gives their memory. `None` for all others, and for bytes that are no
 /// message.
-pub(super) fn read(bytes: &[u8], keep: impl Fn(&[u8]) -> Bytes) -> Option<Message> {
+pub(super) fn read(bytes: &[u8], keep: impl Fn(&[u8]) -> Bytes) -> Option<PeerMessage> {
     let rest = body(format::MESSAGE, bytes).ok()?;
     match rest {
         [RAFT, APPEND, rest @ ..] => append(&keep(rest)),
@@ -43,7 +43,7 @@ pub(super) fn read(bytes: &[u8], keep: impl Fn(&[u8]) -> Bytes) -> Option<Messag
     }
 }
 
-fn append(message: &Bytes) -> Option<Message> {
+fn append(message: &Bytes) -> Option<PeerMessage> {
     let ((term, prev, count), mut rest) = take::<(Term, LogId, usize)>(message)?;
     let mut entries = Vec::with_capacity(count.min(rest.len() / SPARSE + 1));
     for _ in 0..count {
@@ -59,7 +59,7 @@ fn append(message: &Bytes) -> Option<Message> {
     let (commit, []) = take::<Index>(rest)? else {
         return None;
     };
-    Some(Message::Raft(raft::Message::Append {
+    Some(PeerMessage::Raft(raft::Message::Append {
         term,
         prev,
         entries,
@@ -67,7 +67,7 @@ fn append(message: &Bytes) -> Option<Message> {
     }))
 }
 
-fn forward(message: &Bytes) -> Option<Message> {
+fn forward(message: &Bytes) -> Option<PeerMessage> {
     let ((stream, at, count), mut rest) = take::<(u64, u64, usize)>(message)?;
     let mut commands = Vec::with_capacity(count.min(rest.len() / SPARSE + 1));
     for _ in 0..count {
@@ -75,7 +75,7 @@ fn forward(message: &Bytes) -> Option<Message> {
         commands.push(message.slice_ref(command));
         rest = after;
     }
-    rest.is_empty().then_some(Message::Forward {
+    rest.is_empty().then_some(PeerMessage::Forward {
         stream,
         at,
         commands,
@@ -95,9 +95,9 @@ mod tests {
     use super::*;
     use crate::base::id::NodeId;
     use crate::wire::codec::decoded;
-    use crate::wire::encode_message;
+    use crate::wire::encode_peer_message;
 
-    fn read(bytes: &[u8]) -> Option<Message> {
+    fn read(bytes: &[u8]) -> Option<PeerMessage> {
         super::read(bytes, Bytes::copy_from_slice)
     }
 
@@ -112,7 +112,7 @@ mod tests {
         ]
     }
 
-    fn messages() -> impl Strategy<Value = Message> {
+    fn messages() -> impl Strategy<Value = PeerMessage> {
         let number = || prop_oneof![0..200_u64, any::<u64>()];
         let id = move || {
             (number(), number()).prop_map(|(term, index)| LogId {
@@ -130,17 +130,19 @@ mod tests {
             proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..200), 0..5);
         prop_oneof![
             (number(), id(), entries, number()).prop_map(|(term, prev, entries, commit)| {
-                Message::Raft(raft::Message::Append {
+                PeerMessage::Raft(raft::Message::Append {
                     term: Term(term),
                     prev,
                     entries,
                     commit: Index(commit),
                 })
             }),
-            (number(), number(), commands).prop_map(|(stream, at, commands)| Message::Forward {
-                stream,
-                at,
-                commands: commands.into_iter().map(Bytes::from).collect(),
+            (number(), number(), commands).prop_map(|(stream, at, commands)| {
+                PeerMessage::Forward {
+                    stream,
+                    at,
+                    commands: commands.into_iter().map(Bytes::from).collect(),
+                }
             }),
         ]
     }
@@ -154,7 +156,7 @@ mod tests {
             cut in any::<prop::sample::Index>(),
             wrong in any::<(prop::sample::Index, u8)>(),
         ) {
-            let bytes = encode_message(&message);
+            let bytes = encode_peer_message(&message);
             prop_assert_eq!(read(&bytes), Some(message));
             let part = &bytes[..cut.index(bytes.len())];
             prop_assert_eq!(read(part), None);

@@ -1,5 +1,4 @@
-//! Bytes of what a node sends to its peers and writes to its log: messages, commands, entries, votes and
-//! configurations.
+//! Bytes of what a node writes to its log: entries, votes and configurations.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -7,72 +6,11 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::codec::{decoded, encode, encoded};
-use super::{WireError, bulk, format};
-use crate::config::FEATURE_LEVEL;
+use super::command::decode_log_command;
+use super::{WireError, format};
 use crate::members::Configuration;
 use crate::raft::message::{Entry, Payload, SnapshotMeta, Vote};
-use crate::service::command::{Command, Directive};
 use crate::service::machine::Machine;
-use crate::wire::message::Message;
-
-/// A message to another member, as bytes.
-#[must_use]
-pub fn encode_message(message: &Message) -> Bytes {
-    encoded(format::MESSAGE, message)
-}
-
-/// The opposite of `encode_message`.
-///
-/// # Errors
-/// If the bytes hold no message.
-pub fn decode_message(bytes: &[u8]) -> Result<Message, WireError> {
-    bulk::read(bytes, Bytes::copy_from_slice).map_or_else(|| decoded(format::MESSAGE, bytes), Ok)
-}
-
-/// As [`decode_message`], but commands share the memory of `bytes`, and keep all of it alive.
-///
-/// # Errors
-/// If the bytes are no message of a known version.
-pub fn decode_message_shared(bytes: &Bytes) -> Result<Message, WireError> {
-    let shared = bulk::read(bytes, |rest| bytes.slice_ref(rest));
-    shared.map_or_else(|| decoded(format::MESSAGE, bytes), Ok)
-}
-
-/// A command, as the payload of a log entry.
-#[must_use]
-pub fn encode_command(command: &Command) -> Bytes {
-    encoded(format::COMMAND, command)
-}
-
-/// The opposite of `encode_command`.
-///
-/// # Errors
-/// If the bytes hold no command.
-pub fn decode_command(bytes: &[u8]) -> Result<Command, WireError> {
-    decoded(format::COMMAND, bytes)
-}
-
-/// A directive, as the payload of a log entry.
-#[must_use]
-pub fn encode_directive(directive: Directive) -> Bytes {
-    encoded(format::DIRECTIVE, &directive)
-}
-
-/// The directive in the payload of a log entry. `None` for a command, and for a directive of a later version.
-#[must_use]
-pub fn decode_directive(bytes: &[u8]) -> Option<Directive> {
-    let directive = decoded(format::DIRECTIVE, bytes).ok()?;
-    let is_later = matches!(directive, Directive::RaiseLevel { level } if FEATURE_LEVEL < level);
-    (!is_later).then_some(directive)
-}
-
-/// As [`decode_command`], but it also reads a write with extensions, and leaves those out.
-pub(crate) fn decode_plain_command(bytes: &[u8]) -> Result<Command, WireError> {
-    match decode_directive(bytes) {
-        Some(Directive::ExtendedWrite { write, .. }) => Ok(*write),
-        _ => decode_command(bytes),
-    }
-}
 
 /// Applies a log entry to a state that has no clients or watches.
 #[doc(hidden)]
@@ -80,13 +18,9 @@ pub fn apply_entry(machine: &mut Machine, entry: &Entry) -> Result<(), WireError
     let (index, changes) = (entry.id.index, &mut Vec::new());
     match &entry.payload {
         Payload::Noop => {}
-        Payload::Command(bytes) => match decode_directive(bytes) {
-            Some(Directive::ExtendedWrite { write, extensions }) => {
-                machine.apply_extended(index, entry.stamp, &write, &extensions, changes);
-            }
-            Some(directive) => machine.direct(directive),
-            None => drop(machine.apply(index, entry.stamp, &decode_command(bytes)?, changes)),
-        },
+        Payload::Command(bytes) => {
+            machine.execute(index, entry.stamp, &decode_log_command(bytes)?, changes);
+        }
         Payload::Membership(members) => {
             machine.configured((index, entry.stamp.as_ms()), members, changes);
         }

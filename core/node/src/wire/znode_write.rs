@@ -1,5 +1,6 @@
-//! The most frequent command: a write that creates, changes or deletes one znode. Each member reads each of them, so it
-//! is read without a copy, and written from borrowed parts. The bytes are those of `Command::Write`.
+//! The most frequent command: a write that creates, changes or deletes one znode. Each member reads
+//! each of them, so it is read without a copy, and written from borrowed parts. The bytes are those
+//! of `LogCommand::Write`.
 //!
 //! Reading it this way saves 33 % of the instructions of `core/benches/step.rs`, and writing it this way 5 %.
 
@@ -15,7 +16,8 @@ use crate::request::Identity;
 use crate::service::command::WriteRequest;
 use crate::service::znode_write::ZnodeWrite;
 
-/// The places of `Command::Write` and `WriteRequest::Op` among their siblings, which postcard writes first.
+/// The places of `LogCommand::Write` and `WriteRequest::Op` among their siblings, which postcard
+/// writes first.
 const WRITE: u8 = 3;
 const OP: u8 = 0;
 
@@ -64,8 +66,9 @@ pub(crate) fn encode_identities(ids: &[Identity]) -> Vec<u8> {
     postcard::to_allocvec(ids).unwrap_or_default()
 }
 
-/// Encodes a `Command::Write` at the end of `room`, and takes it from there. Commands that follow each other share their
-/// memory: they also leave the log one after another. `ids` are the encoded identities of the client.
+/// Encodes a `LogCommand::Write` at the end of `room`, and takes it from there. Commands that
+/// follow each other share their memory: they also leave the log one after another. `ids` are the
+/// encoded identities of the client.
 pub(crate) fn encode_write(
     (session, epoch, number): (SessionId, Index, u64),
     ids: &[u8],
@@ -90,9 +93,9 @@ mod tests {
 
     use super::*;
     use crate::request::{Acl, CreateMode, Op};
-    use crate::service::command::Command;
+    use crate::service::command::LogCommand;
     use crate::service::znode_write::ZnodeOp;
-    use crate::wire::{decode_command, encode_command};
+    use crate::wire::{decode_log_command, encode_log_command};
 
     fn ops() -> impl Strategy<Value = Op> {
         let data = || proptest::option::of(proptest::collection::vec(any::<u8>(), 0..200));
@@ -164,8 +167,8 @@ mod tests {
             let (session, epoch) = (SessionId(number / 3), Index(number / 2));
             let request = WriteRequest::Op(op.clone());
             let bytes = encode_write((session, epoch, number), &encode_identities(&ids), &request, &mut BytesMut::new());
-            let command = Command::Write { session, epoch, number, ids: ids.clone(), request };
-            prop_assert_eq!(&bytes, &encode_command(&command));
+            let command = LogCommand::Write { session, epoch, number, ids: ids.clone(), request };
+            prop_assert_eq!(&bytes, &encode_log_command(&command));
 
             match read_znode_write(&bytes) {
                 Some(write) => {
@@ -180,7 +183,7 @@ mod tests {
             }
             // What is no command for the one reader is none for the other.
             let part = &bytes[..cut.index(bytes.len())];
-            prop_assert!(decode_command(part).is_err() && read_znode_write(part).is_none());
+            prop_assert!(decode_log_command(part).is_err() && read_znode_write(part).is_none());
         }
     }
 }

@@ -13,7 +13,7 @@ pub enum Error {
     SystemError = -1,
     /// In the results of a failed multi: this operation followed the failed one and was not attempted.
     RuntimeInconsistency = -2,
-    /// The request is malformed, or larger than `Config::request_bytes`.
+    /// The request is malformed, or larger than `NodeConfig::request_bytes`.
     MarshallingError = -5,
     /// The server does not support the operation.
     Unimplemented = -6,

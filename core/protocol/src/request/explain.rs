@@ -19,8 +19,8 @@ pub enum Subject {
 
 /// What a server knows about a znode or a session.
 ///
-/// Each server keeps up to `Config::explain_bytes` of history, covering changes that it has applied since it started or
-/// last installed a snapshot.
+/// Each server keeps up to `NodeConfig::explain_bytes` of history, covering changes that it has
+/// applied since it started or last installed a snapshot.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Explained {
     /// The history of a znode.

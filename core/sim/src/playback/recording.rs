@@ -17,7 +17,7 @@ use crate::flight::wire::{Pieces, Records};
 use crate::flight::{Header, Kind, Piece, Progress, Record, Recorder, Standing, What, empty};
 use crate::raft::message::Entry;
 use crate::raft::note::Role;
-use crate::sim::{Cargo, End, Event, Flight, FlightId, LossReason, SimEventKind};
+use crate::sim::{End, EventDetail, FlightId, LossReason, Packet, PacketBody, SimEvent};
 use crate::wire::WireError;
 
 /// Entries at the end of each log that the recording can show without data.
@@ -51,7 +51,7 @@ struct Standpoint {
     passed: usize,
     now: Time,
     members: LiteMap<NodeId, State>,
-    under_way: LiteMap<FlightId, Flight>,
+    under_way: LiteMap<FlightId, Packet>,
 }
 
 /// A member at one moment.
@@ -157,7 +157,7 @@ impl Recording {
 
     /// A message with this number, whenever it was under way.
     #[must_use]
-    pub fn message(&self, id: FlightId) -> Option<Flight> {
+    pub fn find_packet(&self, id: FlightId) -> Option<Packet> {
         let way = usize::try_from(id.0).ok()?.checked_sub(1)?;
         (way < self.ways.len()).then(|| self.flight_of(way))
     }
@@ -180,7 +180,7 @@ impl Recording {
     }
 
     /// Goes to the next moment, and says what happens there if it is something to tell. False at the end.
-    pub fn step(&mut self, events: &mut Vec<Event>) -> bool {
+    pub fn advance(&mut self, events: &mut Vec<SimEvent>) -> bool {
         let moments = Arc::clone(&self.moments);
         let Some(moment) = moments.get(self.at.passed) else {
             return false;
@@ -191,7 +191,7 @@ impl Recording {
         if self.at.passed == (self.marks.len() + 1) * GAP {
             self.marks.push(self.at.clone());
         }
-        events.extend(what.map(|what| Event {
+        events.extend(what.map(|what| SimEvent {
             number: self.at.passed as u64,
             time: moment.time,
             what,
@@ -206,7 +206,7 @@ impl Recording {
         }
         let mut events = Vec::new();
         while self.next_event().is_some_and(|next| next <= time) {
-            self.step(&mut events);
+            self.advance(&mut events);
             events.clear();
         }
         self.at.now = self.at.now.max(time.min(self.end()));
@@ -218,12 +218,12 @@ impl Recording {
             self.go_to_mark(|mark| mark.passed as u64 <= number);
         }
         let mut events = Vec::new();
-        while self.events() < number && self.step(&mut events) {
+        while self.events() < number && self.advance(&mut events) {
             events.clear();
         }
     }
 
-    fn happen(&mut self, moment: &Moment) -> Option<SimEventKind> {
+    fn happen(&mut self, moment: &Moment) -> Option<EventDetail> {
         let node = moment.node;
         match &moment.what {
             Happening::Booted => {
@@ -232,11 +232,11 @@ impl Recording {
                     ..State::default()
                 };
                 self.at.members.insert(node, state);
-                return Some(SimEventKind::Booted { node });
+                return Some(EventDetail::Booted { node });
             }
             Happening::Died => {
                 self.at.members.remove(&node);
-                return Some(SimEventKind::Died { node, lost: 0 });
+                return Some(EventDetail::Died { node, lost: 0 });
             }
             Happening::Standing(standing) => {
                 let state = self.at.members.entry(node).or_default();
@@ -248,7 +248,7 @@ impl Recording {
             }
             Happening::Note(note) => {
                 let note = note.clone();
-                return Some(SimEventKind::Note { node, note });
+                return Some(EventDetail::Note { node, note });
             }
             Happening::Sent(way) => {
                 let flight = self.flight_of(*way);
@@ -256,18 +256,18 @@ impl Recording {
             }
             Happening::Arrived(way) => return Some(self.arrive(*way)),
             Happening::PeerLost(peer) => {
-                return Some(SimEventKind::Delivered {
+                return Some(EventDetail::Delivered {
                     flight: FlightId((self.ways.len() + self.at.passed) as u64),
                     from: End::Node(*peer),
                     to: End::Node(node),
                     sent: moment.time,
-                    cargo: Cargo::PeerLost,
+                    cargo: PacketBody::PeerLost,
                 });
             }
             Happening::Lost(way) => {
                 let flight = self.flight_of(*way);
                 self.at.under_way.remove(&flight.id);
-                return Some(SimEventKind::Lost {
+                return Some(EventDetail::Lost {
                     flight: flight.id,
                     from: flight.from,
                     to: flight.to,
@@ -281,7 +281,7 @@ impl Recording {
         None
     }
 
-    fn arrive(&mut self, way: usize) -> SimEventKind {
+    fn arrive(&mut self, way: usize) -> EventDetail {
         let Way {
             from, to, header, ..
         } = self.ways[way];
@@ -295,7 +295,7 @@ impl Recording {
             let receiver = self.at.members.entry(to).or_default();
             receiver.heard = Some(flight.arrives);
         }
-        SimEventKind::Delivered {
+        EventDetail::Delivered {
             flight: flight.id,
             from: flight.from,
             to: flight.to,
@@ -304,16 +304,16 @@ impl Recording {
         }
     }
 
-    fn flight_of(&self, way: usize) -> Flight {
+    fn flight_of(&self, way: usize) -> Packet {
         let one = self.ways[way];
-        Flight {
-            id: FlightId(way as u64 + 1),
-            from: End::Node(one.from),
-            to: End::Node(one.to),
-            sent: one.sent,
-            arrives: one.ended,
-            cargo: Cargo::Peer(Arc::new(one.header.message(SHOWN))),
-        }
+        Packet::new(
+            FlightId(way as u64 + 1),
+            End::Node(one.from),
+            End::Node(one.to),
+            one.sent,
+            one.ended,
+            PacketBody::Peer(Arc::new(one.header.to_message(SHOWN))),
+        )
     }
 }
 
@@ -485,11 +485,11 @@ impl ClusterView for Recording {
         known.filter(is_same).or(own)
     }
 
-    fn flights(&self) -> Items<'_, &Flight> {
+    fn packets(&self) -> Items<'_, &Packet> {
         alloc::boxed::Box::new(self.at.under_way.values())
     }
 
-    fn flight(&self, id: FlightId) -> Option<&Flight> {
+    fn packet(&self, id: FlightId) -> Option<&Packet> {
         self.at.under_way.get(&id)
     }
 }

@@ -8,42 +8,43 @@ use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use super::goal::{Goal, Judge};
-use super::record::Record;
+use super::record::RunRecord;
 use super::shrink::Shrink;
 use super::trial::Trial;
 use super::write;
 use crate::base::time::Time;
-use crate::sim::swarm::{Failure, Options, plan, run_seed};
-use crate::sim::{Intervention, SimConfig, TimedIntervention};
+use crate::sim::swarm::{Failure, SeedOptions, plan_seed, simulate_seed};
+use crate::sim::{SimAction, SimSettings, TimedAction};
 
 /// Events between two reports of the progress.
 const SLICE: u64 = 10_000;
 
 /// A failing run whose faults are a list of interventions.
 #[derive(Clone, Debug)]
-pub struct Case {
+#[non_exhaustive]
+pub struct FailingRun {
     /// The configuration of the cluster. It draws no faults.
-    pub config: SimConfig,
+    pub config: SimSettings,
     /// The seed of all other chance: links, disks and clients.
     pub seed: u64,
     /// The interventions with their moments, in order.
-    pub deeds: Vec<(Time, Intervention)>,
+    pub deeds: Vec<(Time, SimAction)>,
     /// When the safety phase ends.
     pub until: Time,
     /// How the run fails.
     pub failure: Failure,
 }
 
-impl Case {
+impl FailingRun {
     /// The usual limit of `shrink`.
     pub const RUNS: u32 = 600;
 
     /// The run of a seed. `None` if the seed does not fail, or if it does not fail in the same way when its
     /// faults come from a list.
     #[must_use]
-    pub fn of_seed(seed: u64, options: &Options) -> Option<Self> {
-        let outcome = run_seed(seed, options);
-        let mut config = plan(seed, options).0;
+    pub fn of_seed(seed: u64, options: &SeedOptions) -> Option<Self> {
+        let outcome = simulate_seed(seed, options);
+        let mut config = plan_seed(seed, options).0;
         config.faults = None;
         let case = Self {
             config,
@@ -60,7 +61,7 @@ impl Case {
     /// of runs so far and of the interventions that are left.
     #[must_use]
     pub fn shrink(self, runs: u32, mut progress: impl FnMut(u32, usize)) -> Self {
-        let Ok(shrink) = Shrink::new(&self.record(), &Goal::Failure(self.failure.name)) else {
+        let Ok(shrink) = Shrink::of(&self.record(), &Goal::Failure(self.failure.name)) else {
             return self;
         };
         let mut shrink = shrink.with_fewer_members().with_runs(runs);
@@ -99,7 +100,7 @@ impl Case {
             self.failure.after.as_ms(),
             self.failure.text
         );
-        text += &write::settings(&self.config, self.seed);
+        text += &write::settings_line(&self.config, self.seed);
         text += "\n\n";
         let start = self.config.start;
         let mut at = start;
@@ -108,7 +109,7 @@ impl Case {
                 at = *time;
                 let _ = writeln!(text, "at {}us", time.since(start).0);
             }
-            let line = write::intervention(intervention);
+            let line = write::action_line(intervention);
             text += &line.unwrap_or_else(|| format!("# {intervention:?}"));
             text += "\n";
         }
@@ -120,13 +121,13 @@ impl Case {
     }
 
     /// The interventions in a record, which ends with the safety phase.
-    fn record(&self) -> Record {
-        let deeds = self.deeds.iter().map(|(time, one)| TimedIntervention {
+    fn record(&self) -> RunRecord {
+        let deeds = self.deeds.iter().map(|(time, one)| TimedAction {
             event: 0,
             time: *time,
             intervention: one.clone(),
         });
-        Record {
+        RunRecord {
             config: self.config.clone(),
             seed: self.seed,
             deeds: deeds.collect(),

@@ -11,10 +11,13 @@ use alloc::string::String;
 use alloc::vec::IntoIter;
 use core::iter::Peekable;
 
-use super::record::Record;
+use super::record::RunRecord;
 use super::write;
 use crate::base::time::Time;
-use crate::sim::{Event, Flight, FlightId, Intervention, Sim, SimEventKind, TimedIntervention};
+use crate::sim::{EventDetail, FlightId, Packet, Sim, SimAction, SimEvent, TimedAction};
+
+#[allow(deprecated)]
+pub use crate::compat::scripts::rust_test;
 
 /// The format of an exported run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,9 +33,9 @@ pub enum Kind {
 /// Makes the text while a run is executed again.
 trait Writer {
     /// A message was sent.
-    fn sent(&mut self, sim: &Sim, flight: &Flight);
+    fn sent(&mut self, sim: &Sim, flight: &Packet);
     /// An event has happened.
-    fn event(&mut self, sim: &Sim, event: &Event);
+    fn event(&mut self, sim: &Sim, event: &SimEvent);
     /// The end of the run. Returns the whole text.
     fn finish(&mut self, sim: &Sim) -> String;
 }
@@ -40,7 +43,7 @@ trait Writer {
 /// An export under way.
 pub struct Export {
     sim: Sim,
-    interventions: Peekable<IntoIter<TimedIntervention>>,
+    interventions: Peekable<IntoIter<TimedAction>>,
     event: u64,
     time: Time,
     /// The message that was sent last.
@@ -51,9 +54,9 @@ pub struct Export {
 impl Export {
     /// Begins the export of a run.
     #[must_use]
-    pub fn new(kind: Kind, record: Record) -> Self {
-        let mut sim = Sim::new(record.config, record.seed);
-        sim.take_log();
+    pub fn of(kind: Kind, record: RunRecord) -> Self {
+        let mut sim = Sim::launch(record.config, record.seed);
+        sim.take_events();
         let writer: Box<dyn Writer> = match kind {
             Kind::Perfetto => Box::new(perfetto::Perfetto::new(&sim)),
             Kind::ShiViz => Box::<shiviz::ShiViz>::default(),
@@ -82,7 +85,7 @@ impl Export {
                 }
             } else if let Some(next) = self.interventions.next() {
                 self.sim.run_to(next.event, next.time);
-                self.sim.apply(&next.intervention);
+                self.sim.intervene(&next.intervention);
             } else {
                 self.sim.run_to(self.event, self.time);
                 return true;
@@ -112,13 +115,13 @@ impl Export {
 
     fn tell(&mut self) {
         let last = self.last;
-        for event in self.sim.take_log() {
+        for event in self.sim.take_events() {
             self.writer.event(&self.sim, &event);
-            if let SimEventKind::Lost { flight, .. } = event.what {
+            if let EventDetail::Lost { flight, .. } = event.what {
                 self.last = self.last.max(flight);
             }
         }
-        for flight in self.sim.flights().filter(|flight| last < flight.id) {
+        for flight in self.sim.packets().filter(|flight| last < flight.id) {
             self.writer.sent(&self.sim, flight);
             self.last = self.last.max(flight.id);
         }
@@ -126,13 +129,13 @@ impl Export {
 }
 
 /// An intervention in the words of scripts, if they have some for it.
-fn described(intervention: &Intervention) -> String {
-    write::intervention(intervention).unwrap_or_else(|| format!("{intervention:?}"))
+fn described(intervention: &SimAction) -> String {
+    write::action_line(intervention).unwrap_or_else(|| format!("{intervention:?}"))
 }
 
 /// Writes a run as a Rust test, which plays the run and compares its digest.
 #[must_use]
-pub fn rust_test(record: &Record) -> String {
+pub fn as_rust_test(record: &RunRecord) -> String {
     let script = record.script();
     let lines = script.lines().map(|line| format!("{line}\n"));
     let script: String = lines.collect();
@@ -143,7 +146,7 @@ pub fn rust_test(record: &Record) -> String {
          #[test]\n\
          fn the_run_comes_to_its_digest() {{\n    \
              let sim = play(RUN).unwrap_or_else(|wrong| panic!(\"{{wrong}}\"));\n    \
-             println!(\"{{}} events, {{:?}}\", sim.events(), sim.violations());\n\
+             println!(\"{{}} events, {{:?}}\", sim.events(), sim.counterexamples());\n\
          }}\n"
     )
 }

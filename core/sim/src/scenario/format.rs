@@ -17,28 +17,31 @@ use crate::recipe::RecipeEvent;
 use crate::recipe::group::GroupEvent;
 use crate::recipe::queue::{ConsumerEvent, ProducerEvent};
 use crate::request::{Change, Once, Op, Read, Reply, Request, Response};
-use crate::service::command::{Command, Directive, WriteRequest};
-use crate::sim::{Cargo, ClientEvent, ClientId, End, LossReason, SimEventKind};
+use crate::service::command::{LogCommand, WriteRequest};
+use crate::sim::{ClientEvent, ClientId, End, EventDetail, LossReason, PacketBody};
 use crate::wire;
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
+
+#[allow(deprecated)]
+pub use crate::compat::scripts::{cargo, sentence};
 
 /// An event as a line. `None` for events that scripts leave out.
 #[must_use]
-pub fn sentence(what: &SimEventKind, messages: bool) -> Option<String> {
+pub fn describe(what: &EventDetail, messages: bool) -> Option<String> {
     Some(match what {
-        SimEventKind::Note { node, note } => format!("{node} {}", note_text(note)?),
-        SimEventKind::Delivered {
+        EventDetail::Note { node, note } => format!("{node} {}", note_text(note)?),
+        EventDetail::Delivered {
             from,
             to,
             cargo: carried,
             ..
         } => {
-            if !messages || matches!(carried, Cargo::Peer(message) if is_heartbeat(message)) {
+            if !messages || matches!(carried, PacketBody::Peer(message) if is_heartbeat(message)) {
                 return None;
             }
-            format!("{} {}", ends(*from, *to), cargo(carried))
+            format!("{} {}", ends(*from, *to), packet_body(carried))
         }
-        SimEventKind::Lost {
+        EventDetail::Lost {
             from,
             to,
             cargo: carried,
@@ -48,18 +51,22 @@ pub fn sentence(what: &SimEventKind, messages: bool) -> Option<String> {
             if *why != LossReason::Dropped && !messages {
                 return None;
             }
-            format!("{} lost ({why:?}): {}", ends(*from, *to), cargo(carried))
+            format!(
+                "{} lost ({why:?}): {}",
+                ends(*from, *to),
+                packet_body(carried)
+            )
         }
-        SimEventKind::Synced { .. } | SimEventKind::Intervened(_) => return None,
-        SimEventKind::Booted { node } => format!("{node} boots"),
-        SimEventKind::Died { node, lost } => format!("{node} dies, {lost} records lost"),
-        SimEventKind::Halted { node, why } => format!("{node} halts: {why}"),
-        SimEventKind::Client { client, event } => {
+        EventDetail::Synced { .. } | EventDetail::Intervened(_) => return None,
+        EventDetail::Booted { node } => format!("{node} boots"),
+        EventDetail::Died { node, lost } => format!("{node} dies, {lost} records lost"),
+        EventDetail::Halted { node, why } => format!("{node} halts: {why}"),
+        EventDetail::Client { client, event } => {
             let name = client_name(*client);
             format!("{name} {}", client_text(event)?)
         }
-        SimEventKind::Violated(violation) => {
-            format!("BROKEN {}: {}", violation.invariant.name(), violation.seen)
+        EventDetail::Violated(violation) => {
+            format!("BROKEN {}: {}", violation.property.name(), violation.seen)
         }
     })
 }
@@ -243,14 +250,11 @@ pub fn payload(entry: &Entry) -> String {
         Payload::Membership(configuration) => return members(configuration),
         Payload::Command(bytes) => bytes,
     };
-    if let Some(Directive::RaiseLevel { level }) = wire::decode_directive(bytes) {
-        return format!("raise-level {level}");
-    }
-    match wire::decode_command(bytes) {
-        Ok(Command::Init { .. }) => "init".into(),
-        Ok(Command::Open { .. }) => "open".into(),
-        Ok(Command::Attach { session, .. }) => format!("attach {session}"),
-        Ok(Command::Write { request, .. }) => match request {
+    match wire::decode_log_command(bytes) {
+        Ok(LogCommand::Init { .. }) => "init".into(),
+        Ok(LogCommand::Open { .. }) => "open".into(),
+        Ok(LogCommand::Attach { session, .. }) => format!("attach {session}"),
+        Ok(LogCommand::Write { request, .. }) => match request {
             WriteRequest::Op(op) => op_text(&op),
             WriteRequest::Once(Once {
                 change: Change::One(op),
@@ -259,10 +263,10 @@ pub fn payload(entry: &Entry) -> String {
             WriteRequest::Close => "close".into(),
             other => format!("{other:?}"),
         },
-        Ok(Command::Expire { .. }) => "expire".into(),
-        Ok(Command::Reconfigure { .. }) => "reconfigure".into(),
-        Ok(Command::Abandon { change }) => format!("abandon {change}"),
-        #[allow(unreachable_patterns)]
+        Ok(LogCommand::Expire { .. }) => "expire".into(),
+        Ok(LogCommand::Reconfigure { .. }) => "reconfigure".into(),
+        Ok(LogCommand::Abandon { change }) => format!("abandon {change}"),
+        Ok(LogCommand::RaiseLevel { level }) => format!("raise-level {level}"),
         Ok(other) => format!("{other:?}"),
         Err(_) => "?".into(),
     }
@@ -284,28 +288,28 @@ fn members(configuration: &Configuration) -> String {
     text
 }
 
-fn is_heartbeat(message: &Message) -> bool {
+fn is_heartbeat(message: &PeerMessage) -> bool {
     matches!(
         message,
-        Message::Raft(Raft::Heartbeat { .. } | Raft::HeartbeatReply { .. })
+        PeerMessage::Raft(Raft::Heartbeat { .. } | Raft::HeartbeatReply { .. })
     )
 }
 
 /// A message as a line. The first word is the kind of the message.
 #[must_use]
-pub fn cargo(cargo: &Cargo) -> String {
+pub fn packet_body(cargo: &PacketBody) -> String {
     let message = match cargo {
-        Cargo::Peer(message) => message,
-        Cargo::PeerLost => return "peer-lost".into(),
-        Cargo::Open { .. } => return "open".into(),
-        Cargo::Request { request, .. } => return format!("request {}", request_text(request)),
-        Cargo::Reply { reply, .. } => return format!("reply {}", reply_text(reply)),
-        Cargo::Watch { event, .. } => return format!("watch {}", event.path),
-        Cargo::End { reason, .. } => return format!("end {reason:?}"),
+        PacketBody::Peer(message) => message,
+        PacketBody::PeerLost => return "peer-lost".into(),
+        PacketBody::Open { .. } => return "open".into(),
+        PacketBody::Request { request, .. } => return format!("request {}", request_text(request)),
+        PacketBody::Reply { reply, .. } => return format!("reply {}", reply_text(reply)),
+        PacketBody::Watch { event, .. } => return format!("watch {}", event.path),
+        PacketBody::End { reason, .. } => return format!("end {reason:?}"),
     };
     let granted = |granted: bool| if granted { "granted" } else { "refused" };
     match &**message {
-        Message::Raft(message) => match message {
+        PeerMessage::Raft(message) => match message {
             Raft::PreVote { term, last, .. } => format!("pre-vote term {term} last {last}"),
             Raft::PreVoteReply {
                 term, granted: yes, ..
@@ -352,13 +356,17 @@ pub fn cargo(cargo: &Cargo) -> String {
             }
             Raft::TimeoutNow { term, last } => format!("timeout-now term {term} last {last}"),
         },
-        _ if message.is_signal() => match message.signal() {
-            Some(signal) => format!("{signal}"),
-            None => "signal".into(),
-        },
-        Message::Forward { commands, .. } => format!("forward {} commands", commands.len()),
-        Message::Digest { index, .. } => format!("digest at {index}"),
-        Message::Touch { sessions } => format!("touch {} sessions", sessions.len()),
+        PeerMessage::Forward { commands, .. } => format!("forward {} commands", commands.len()),
+        PeerMessage::Digest { index, .. } => format!("digest at {index}"),
+        PeerMessage::Renew { sessions, .. } | PeerMessage::Touch { sessions } => {
+            format!("touch {} sessions", sessions.len())
+        }
+        PeerMessage::Renewed { .. } => "touch-reply".into(),
+        PeerMessage::AskLevel { .. } => "ask-level".into(),
+        PeerMessage::Level { level, .. } => format!("level {level}"),
+        PeerMessage::LongRequest => "long-request".into(),
+        PeerMessage::Gap { taken, .. } => format!("gap after {taken} commands"),
+        _ => "signal".into(),
     }
 }
 

@@ -9,7 +9,7 @@ use crate::base::time::{Span, Time};
 use crate::node::Note;
 use crate::raft::note::{Note as RaftNote, Role};
 use crate::sim::swarm::{Failure, first_violation, recover};
-use crate::sim::{Event, Sim, SimEventKind};
+use crate::sim::{EventDetail, Sim, SimEvent};
 
 /// The goal of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -80,16 +80,16 @@ impl Judge {
         }
     }
 
-    pub(super) fn observe(&mut self, event: &Event) {
+    pub(super) fn observe(&mut self, event: &SimEvent) {
         let role = match &event.what {
-            SimEventKind::Note {
+            EventDetail::Note {
                 node,
                 note: Note::Raft(RaftNote::Role { role, term, .. }),
             } => Some((*node, *role, *term)),
             _ => None,
         };
         match self {
-            Self::Conditions(progress) => progress.observe(event),
+            Self::Conditions(progress) => progress.count(event),
             Self::SplitVotes {
                 row,
                 term,
@@ -113,7 +113,7 @@ impl Judge {
                 *won |= role == Role::Leader;
             }
             Self::Outage { began, ended } => match (&event.what, role) {
-                (SimEventKind::Died { .. }, _) if began.is_none() => *began = Some(event.time),
+                (EventDetail::Died { .. }, _) if began.is_none() => *began = Some(event.time),
                 (_, Some((_, Role::Leader, _))) if began.is_some() && ended.is_none() => {
                     *ended = Some(event.time);
                 }

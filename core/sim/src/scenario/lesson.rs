@@ -24,11 +24,11 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::format::sentence;
+use super::format::describe;
 use super::parse::condition::holds;
 use super::parse::{number, span};
 use crate::base::time::Span;
-use crate::sim::{Event, Sim};
+use crate::sim::{Sim, SimEvent};
 
 /// A lesson.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -76,7 +76,7 @@ pub enum Order {
     Run(Span),
     /// Lets time pass until a condition holds.
     Until(String),
-    /// Intervenes, as [`interventions`](super::interventions) reads the line.
+    /// Intervenes, as [`parse_actions`](super::parse_actions) reads the line.
     Do(String),
 }
 
@@ -161,7 +161,7 @@ impl Lesson {
     }
 
     /// The names of the invariants that steps break on purpose, as
-    /// [`Invariant::named`](crate::sim::Invariant::named) reads them.
+    /// [`Property::named`](crate::sim::Property::named) reads them.
     pub fn breaks(&self) -> impl Iterator<Item = &str> {
         let checks = self.steps.iter().flat_map(|step| &step.checks);
         let deeds = self.steps.iter().flat_map(|step| &step.deeds);
@@ -257,8 +257,8 @@ impl Progress {
     }
 
     /// Counts an event.
-    pub fn observe(&mut self, event: &Event) {
-        let Some(text) = sentence(&event.what, true) else {
+    pub fn count(&mut self, event: &SimEvent) {
+        let Some(text) = describe(&event.what, true) else {
             return;
         };
         for condition in &mut self.conditions {

@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::parse::condition::{PATIENCE, holds};
-use super::parse::intervention::{interventions, set_up};
+use super::parse::intervention::{parse_actions, parse_settings};
 use super::parse::span;
 use super::record::{hex, moment};
 use crate::sim::Sim;
@@ -46,7 +46,7 @@ impl ScriptError {
 }
 
 /// Plays one line after the first: `run 2s`, `at 1500us`, `event 120 at 1500us`, `until leader`, `expect
-/// same`, `recover`, `digest 0123456789abcdef`, or a line that [`interventions`] reads.
+/// same`, `recover`, `digest 0123456789abcdef`, or a line that [`parse_actions`] reads.
 ///
 /// # Errors
 /// The reason why the line fails.
@@ -57,12 +57,12 @@ pub fn play_line(sim: &mut Sim, words: &[&str]) -> Result<(), ScriptError> {
             sim.run_until(until, u64::MAX);
         }
         ["at", time] => {
-            let until = sim.config().start + span(time)?;
+            let until = sim.settings().start + span(time)?;
             sim.run_until(until, u64::MAX);
         }
         ["event", event, "at", time] => {
             let (event, since) = moment(event, time)?;
-            sim.run_to(event, sim.config().start + since);
+            sim.run_to(event, sim.settings().start + since);
         }
         ["recover"] => {
             if let Some(failure) = recover(sim) {
@@ -93,8 +93,8 @@ pub fn play_line(sim: &mut Sim, words: &[&str]) -> Result<(), ScriptError> {
             }
         }
         _ => {
-            for intervention in interventions(sim, words)? {
-                sim.apply(&intervention);
+            for intervention in parse_actions(sim, words)? {
+                sim.intervene(&intervention);
             }
         }
     }
@@ -117,8 +117,8 @@ pub fn play(text: &str) -> Result<Sim, String> {
             continue;
         }
         let done = match (&mut sim, words[0]) {
-            (sim, "nodes") => set_up(&words).map(|(config, seed)| {
-                *sim = Some(Sim::new(config, seed));
+            (sim, "nodes") => parse_settings(&words).map(|(config, seed)| {
+                *sim = Some(Sim::launch(config, seed));
             }),
             // The head of a story.
             (None, _) => continue,

@@ -15,21 +15,22 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
-use super::parse::intervention::{interventions, line, set_up};
+use super::parse::intervention::{line, parse_actions, parse_settings};
 use super::parse::{number, span};
 use super::write;
 use crate::base::time::{Span, Time};
-use crate::sim::{Sim, SimConfig, TimedIntervention};
+use crate::sim::{Sim, SimSettings, TimedAction};
 
 /// A run up to a moment.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Record {
+#[non_exhaustive]
+pub struct RunRecord {
     /// The configuration of the cluster.
-    pub config: SimConfig,
+    pub config: SimSettings,
     /// The seed of the run.
     pub seed: u64,
     /// The interventions, in order.
-    pub deeds: Vec<TimedIntervention>,
+    pub deeds: Vec<TimedAction>,
     /// The number of events up to the moment.
     pub event: u64,
     /// The moment, in virtual time.
@@ -38,15 +39,15 @@ pub struct Record {
     pub digest: Option<u64>,
 }
 
-impl Record {
+impl RunRecord {
     /// Records the run of a cluster up to this moment. Drawn faults are left out, because the seed draws them
     /// again.
     #[must_use]
     pub fn of(sim: &Sim) -> Self {
         Self {
-            config: sim.config().clone(),
+            config: sim.settings().clone(),
             seed: sim.seed(),
-            deeds: sim.interventions().cloned().collect(),
+            deeds: sim.actions().cloned().collect(),
             event: sim.events(),
             time: sim.now(),
             digest: Some(sim.digest()),
@@ -56,9 +57,9 @@ impl Record {
     /// Writes the record as a script.
     #[must_use]
     pub fn script(&self) -> String {
-        let sim = Sim::new(self.config.clone(), self.seed);
+        let sim = Sim::launch(self.config.clone(), self.seed);
         let start = self.config.start;
-        let mut text = write::settings(&self.config, self.seed);
+        let mut text = write::settings_line(&self.config, self.seed);
         text += "\n";
         let mut here = (sim.events(), sim.now());
         let mut go = |text: &mut String, event: u64, time: Time| {
@@ -89,8 +90,8 @@ impl Record {
         let mut lines = lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
         let (_, first) = lines.next().ok_or("it is empty")?;
         let words: Vec<&str> = first.split_whitespace().collect();
-        let (config, seed) = set_up(&words)?;
-        let sim = Sim::new(config.clone(), seed);
+        let (config, seed) = parse_settings(&words)?;
+        let sim = Sim::launch(config.clone(), seed);
         let mut record = Self {
             event: sim.events(),
             time: config.start,
@@ -123,8 +124,8 @@ impl Record {
             }
             ["digest", digest] => self.digest = Some(hex(digest)?),
             _ => {
-                for intervention in interventions(sim, &words)? {
-                    self.deeds.push(TimedIntervention {
+                for intervention in parse_actions(sim, &words)? {
+                    self.deeds.push(TimedAction {
                         event: self.event,
                         time: self.time,
                         intervention,

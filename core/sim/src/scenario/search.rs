@@ -6,13 +6,14 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::goal::{Goal, Judge};
-use super::parse::intervention::interventions;
-use super::record::Record;
+use super::parse::intervention::parse_actions;
+use super::record::RunRecord;
 use super::shrink::Shrink;
 use super::trial::{Intervene, Trial};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::sim::{Sim, SimConfig, Workload};
+use crate::compat::RecordMemo;
+use crate::sim::{Sim, SimSettings, Workload};
 
 /// What a search looks for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -98,8 +99,8 @@ struct Line(&'static str);
 impl Intervene for Line {
     fn apply(&self, sim: &mut Sim) {
         let words: Vec<&str> = self.0.split(' ').collect();
-        for intervention in interventions(sim, &words).unwrap_or_default() {
-            sim.apply(&intervention);
+        for intervention in parse_actions(sim, &words).unwrap_or_default() {
+            sim.intervene(&intervention);
         }
     }
 }
@@ -120,8 +121,9 @@ pub struct Search {
     tried: u64,
     trial: Option<Trial<Line>>,
     /// The run with the longest outage so far.
-    longest: Option<(Span, Record)>,
+    longest: Option<(Span, RunRecord)>,
     shrink: Option<Shrink>,
+    pub(crate) compat: RecordMemo,
 }
 
 impl Search {
@@ -136,12 +138,14 @@ impl Search {
             trial: None,
             longest: None,
             shrink: None,
+            compat: RecordMemo::default(),
         }
     }
 
     /// Executes at most this many events. Returns true when the search is over.
     pub fn advance(&mut self, mut events: u64) -> bool {
-        while 0 < events {
+        self.compat.clear();
+        while events > 0 {
             if let Some(shrink) = &mut self.shrink {
                 return shrink.advance(events);
             }
@@ -160,7 +164,7 @@ impl Search {
             };
             self.tried += 1;
             if reached {
-                let record = Record::of(&trial.sim);
+                let record = RunRecord::of(&trial.sim);
                 if self.wanted == Wanted::Outage {
                     let outage = trial.judge.outage();
                     if self
@@ -171,7 +175,7 @@ impl Search {
                         self.longest = Some((outage, record));
                     }
                 } else {
-                    self.shrink = Shrink::new(&record, &self.wanted.goal()).ok();
+                    self.shrink = Shrink::of(&record, &self.wanted.goal()).ok();
                 }
             }
             self.trial = None;
@@ -208,15 +212,15 @@ impl Search {
 
     /// The shortest run so far that reaches the goal.
     #[must_use]
-    pub fn found(&self) -> Option<&Record> {
-        let shortened = self.shrink.as_ref().and_then(Shrink::best);
+    pub fn result(&self) -> Option<&RunRecord> {
+        let shortened = self.shrink.as_ref().and_then(Shrink::shortest);
         shortened.or(self.longest.as_ref().map(|(_, record)| record))
     }
 
     /// Draws the damage for the next seed.
     fn draw(&mut self) -> Option<Trial<Line>> {
         let seed = self.seed.wrapping_add(self.tried);
-        let mut config = SimConfig::new(self.nodes);
+        let mut config = SimSettings::new(self.nodes);
         // The page can let such a cluster go on, and give its clients work.
         config.workload = Some(Workload {
             ops_per_second: 0,

@@ -6,7 +6,7 @@ use alloc::string::{String, ToString};
 
 use super::parse::{number, span};
 use crate::base::time::Span;
-use crate::config::Config;
+use crate::config::NodeConfig;
 
 /// A setting's field.
 pub(super) enum Field<'a> {
@@ -38,7 +38,7 @@ impl Field<'_> {
 }
 
 /// The settings by their names in scripts.
-pub(super) fn fields(node: &mut Config) -> impl Iterator<Item = (&'static str, Field<'_>)> {
+pub(super) fn fields(node: &mut NodeConfig) -> impl Iterator<Item = (&'static str, Field<'_>)> {
     use Field::{Count, Number, Switch, Time};
     [
         ("inflight", Count(&mut node.inflight_messages)),

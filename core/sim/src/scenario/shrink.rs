@@ -10,12 +10,13 @@ use alloc::vec::Vec;
 
 use super::goal::{Goal, Judge};
 use super::pieces::Pieces;
-use super::record::Record;
+use super::record::RunRecord;
 use super::trial::Trial;
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
+use crate::compat::RecordMemo;
 use crate::sim::swarm::Failure;
-use crate::sim::{Intervention, SimConfig};
+use crate::sim::{SimAction, SimSettings};
 
 /// The usual limit of runs.
 const RUNS: u32 = 400;
@@ -54,8 +55,8 @@ impl Stage {
 
 /// The shortest run that still fails.
 pub(super) struct FailingRun {
-    pub(super) config: SimConfig,
-    pub(super) interventions: Vec<(Time, Intervention)>,
+    pub(super) config: SimSettings,
+    pub(super) interventions: Vec<(Time, SimAction)>,
     /// The end of its time.
     pub(super) until: Time,
     pub(super) failure: Failure,
@@ -64,9 +65,9 @@ pub(super) struct FailingRun {
 /// A run that is being made short.
 pub struct Shrink {
     seed: u64,
-    config: SimConfig,
+    config: SimSettings,
     /// The interventions that are left.
-    interventions: Vec<(Time, Intervention)>,
+    interventions: Vec<(Time, SimAction)>,
     /// When a run ends that has not reached the goal.
     until: Time,
     judge: Judge,
@@ -74,14 +75,15 @@ pub struct Shrink {
     /// Whether the cluster may have fewer members.
     may_be_smaller: bool,
     /// The configuration of the run under way, if it is a new one.
-    tried: Option<SimConfig>,
-    trial: Option<Trial<Intervention>>,
+    tried: Option<SimSettings>,
+    trial: Option<Trial<SimAction>>,
     runs: u32,
     most_runs: u32,
     /// The number of interventions, and the length of the run, at the beginning.
     before: usize,
     length: Span,
-    best: Option<Record>,
+    best: Option<RunRecord>,
+    pub(crate) compat: RecordMemo,
     failure: Option<Failure>,
 }
 
@@ -90,10 +92,10 @@ impl Shrink {
     ///
     /// # Errors
     /// The part of the goal that cannot be read.
-    pub fn new(record: &Record, goal: &Goal) -> Result<Self, String> {
+    pub fn of(record: &RunRecord, goal: &Goal) -> Result<Self, String> {
         let interventions = record.deeds.iter();
         let interventions = interventions.map(|one| (one.time, one.intervention.clone()));
-        let interventions: Vec<(Time, Intervention)> = interventions.collect();
+        let interventions: Vec<(Time, SimAction)> = interventions.collect();
         Ok(Self {
             seed: record.seed,
             config: record.config.clone(),
@@ -108,6 +110,7 @@ impl Shrink {
             before: interventions.len(),
             length: record.time.since(record.config.start),
             best: None,
+            compat: RecordMemo::default(),
             failure: None,
             interventions,
         })
@@ -173,7 +176,7 @@ impl Shrink {
 
     /// The shortest run so far, up to the moment at which it reaches the goal.
     #[must_use]
-    pub fn best(&self) -> Option<&Record> {
+    pub fn shortest(&self) -> Option<&RunRecord> {
         self.best.as_ref()
     }
 
@@ -188,9 +191,10 @@ impl Shrink {
     }
 
     /// Keeps a shorter run, without what came after the goal.
-    fn accept(&mut self, trial: &Trial<Intervention>) {
+    fn accept(&mut self, trial: &Trial<SimAction>) {
         self.interventions = trial.made().to_vec();
-        self.best = Some(Record::of(&trial.sim));
+        self.best = Some(RunRecord::of(&trial.sim));
+        self.compat.clear();
         if let Some(config) = self.tried.take() {
             self.config = config;
         }
@@ -250,7 +254,7 @@ impl Shrink {
     }
 
     /// The interventions of the next run. `tried` gets its configuration, if that is a new one.
-    fn propose(&mut self) -> Option<Vec<(Time, Intervention)>> {
+    fn propose(&mut self) -> Option<Vec<(Time, SimAction)>> {
         loop {
             let length = self.interventions.len();
             match &mut self.stage {
@@ -307,7 +311,7 @@ impl Shrink {
 
     /// All interventions, in a cluster of at least this size. Members that an intervention happens to come
     /// first.
-    fn in_smaller_cluster(&mut self, nodes: u8, slow: bool) -> Option<Vec<(Time, Intervention)>> {
+    fn in_smaller_cluster(&mut self, nodes: u8, slow: bool) -> Option<Vec<(Time, SimAction)>> {
         let mut copy = self.interventions.clone();
         let named = copy.iter_mut().flat_map(|(_, one)| one.about());
         let mut named: Vec<NodeId> = named.map(|id| *id).collect();
@@ -318,19 +322,19 @@ impl Shrink {
             return None;
         }
         self.stage = Stage::Smaller { nodes, slow };
-        let fewer = SimConfig::new(nodes);
+        let fewer = SimSettings::new(nodes);
         let mut config = self.config.clone();
         (config.nodes, config.node.members) = (fewer.nodes, fewer.node.members);
         let start = config.start;
         self.tried = Some(config);
         let stretched = |time: Time| start + Span(time.since(start).0 << u32::from(slow));
         let renumbered =
-            |(time, one): &(Time, Intervention)| (stretched(*time), one.renumbered(&named));
+            |(time, one): &(Time, SimAction)| (stretched(*time), one.renumbered(&named));
         Some(self.interventions.iter().map(renumbered).collect())
     }
 
     /// All interventions, but from one place on sooner by a part of the wait before it.
-    fn sooner(&mut self, mut place: usize, mut part: u32) -> Option<Vec<(Time, Intervention)>> {
+    fn sooner(&mut self, mut place: usize, mut part: u32) -> Option<Vec<(Time, SimAction)>> {
         loop {
             let at = self.interventions.get(place)?.0;
             let before = place
@@ -362,15 +366,15 @@ const fn longer(goal: &Goal) -> Span {
 }
 
 /// Changes that make the world of a run calmer.
-const CALMER: [fn(&mut SimConfig); 9] = [
+const CALMER: [fn(&mut SimSettings); 9] = [
     |config| config.voters = None,
     |config| config.link.loss_per_mille = 0,
     |config| config.link.duplicate_per_mille = 0,
     |config| config.link.reorder_per_mille = 0,
-    |config| config.link = SimConfig::new(config.nodes).link,
-    |config| config.disk = SimConfig::new(config.nodes).disk,
+    |config| config.link = SimSettings::new(config.nodes).link,
+    |config| config.disk = SimSettings::new(config.nodes).disk,
     |config| {
-        let usual = SimConfig::new(config.nodes).node;
+        let usual = SimSettings::new(config.nodes).node;
         config.node.compact_entries = usual.compact_entries;
         config.node.keep_entries = usual.keep_entries;
         config.node.keep_bytes = usual.keep_bytes;

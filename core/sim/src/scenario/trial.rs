@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::goal::Judge;
 use crate::base::time::Time;
-use crate::sim::{Intervention, Sim, SimConfig};
+use crate::sim::{Sim, SimAction, SimSettings};
 
 /// The most events of a trial.
 const EVENTS: u64 = 200_000;
@@ -20,26 +20,26 @@ pub(super) struct Trial<I> {
     until: Time,
 }
 
-/// A kind of intervention: an `Intervention`, or a line that depends on the state of the cluster.
+/// A kind of intervention: an `SimAction`, or a line that depends on the state of the cluster.
 pub(super) trait Intervene {
     fn apply(&self, sim: &mut Sim);
 }
 
-impl Intervene for Intervention {
+impl Intervene for SimAction {
     fn apply(&self, sim: &mut Sim) {
-        sim.apply(self);
+        sim.intervene(self);
     }
 }
 
 impl<I: Intervene> Trial<I> {
     pub(super) fn new(
-        (config, seed): (SimConfig, u64),
+        (config, seed): (SimSettings, u64),
         interventions: Vec<(Time, I)>,
         until: Time,
         judge: Judge,
     ) -> Self {
         Self {
-            sim: Sim::new(config, seed),
+            sim: Sim::launch(config, seed),
             judge,
             interventions,
             made: 0,
@@ -51,7 +51,7 @@ impl<I: Intervene> Trial<I> {
     /// once that is known.
     pub(super) fn advance(&mut self, events: &mut u64) -> Option<bool> {
         loop {
-            for event in self.sim.take_log() {
+            for event in self.sim.take_events() {
                 self.judge.observe(&event);
             }
             if let Some(reached) = self.judge.verdict(&self.sim) {

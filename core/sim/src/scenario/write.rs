@@ -12,14 +12,17 @@ use crate::base::time::Span;
 use crate::recipe::RecipeCommand;
 use crate::recipe::lock::Kind;
 use crate::request::{Acl, CreateMode, Op, Read, ReadKind, Request};
-use crate::sim::{ClientId, Intervention, SimConfig, Workload};
+use crate::sim::{ClientId, SimAction, SimSettings, Workload};
+
+#[allow(deprecated)]
+pub use crate::compat::scripts::{intervention, settings};
 
 /// The first line of a script, `nodes 3 seed 7 ...`, with all settings that differ from the usual ones.
 #[must_use]
-pub fn settings(config: &SimConfig, seed: u64) -> String {
-    let usual = SimConfig::new(config.nodes);
+pub fn settings_line(config: &SimSettings, seed: u64) -> String {
+    let usual = SimSettings::new(config.nodes);
     let mut text = format!("nodes {} seed {seed}", config.nodes);
-    let election = |config: &SimConfig| (config.node.election_min, config.node.election_spread);
+    let election = |config: &SimSettings| (config.node.election_min, config.node.election_spread);
     let (min, spread) = election(config);
     if (min, spread) != election(&usual) {
         let _ = write!(text, " election {}us+{}us", min.0, spread.0);
@@ -49,7 +52,7 @@ pub fn settings(config: &SimConfig, seed: u64) -> String {
     text
 }
 
-fn numbers(config: &SimConfig) -> [(&'static str, u64); 5] {
+fn numbers(config: &SimSettings) -> [(&'static str, u64); 5] {
     let link = &config.link;
     [
         ("voters", config.voters.unwrap_or(config.nodes).into()),
@@ -60,7 +63,7 @@ fn numbers(config: &SimConfig) -> [(&'static str, u64); 5] {
     ]
 }
 
-const fn ranges(config: &SimConfig) -> [(&'static str, (Span, Span)); 3] {
+const fn ranges(config: &SimSettings) -> [(&'static str, (Span, Span)); 3] {
     let node = &config.node;
     [
         ("sessions", (node.session_min, node.session_max)),
@@ -87,46 +90,46 @@ fn workload_text(workload: &Workload) -> String {
 
 /// An intervention as a line of a script. `None` if scripts have no words for it.
 #[must_use]
-pub fn intervention(intervention: &Intervention) -> Option<String> {
+pub fn action_line(intervention: &SimAction) -> Option<String> {
     Some(match intervention {
-        Intervention::Kill(id) => format!("kill {id}"),
-        Intervention::Crash { node, keep } => format!("crash {node} keep {keep}"),
-        Intervention::Restart(id) => format!("restart {id}"),
-        Intervention::Pause(id) => format!("pause {id}"),
-        Intervention::Resume(id) => format!("resume {id}"),
-        Intervention::Isolate(id) => format!("isolate {id}"),
-        Intervention::Rejoin(id) => format!("rejoin {id}"),
-        Intervention::Cut { from, to } => format!("cut {from}->{to}"),
-        Intervention::Heal { from, to } => format!("heal {from}->{to}"),
-        Intervention::HealAll => "heal".into(),
-        Intervention::Clog { from, to } => format!("clog {from}->{to}"),
-        Intervention::Unclog { from, to } => format!("unclog {from}->{to}"),
-        Intervention::ClockRate { node, per_mille } => format!("clock-rate {node} {per_mille}"),
-        Intervention::ClockJump { node, by } => format!("clock-jump {node} {}us", by.0),
-        Intervention::Delay { link, min, max } => {
+        SimAction::Kill(id) => format!("kill {id}"),
+        SimAction::Crash { node, keep } => format!("crash {node} keep {keep}"),
+        SimAction::Restart(id) => format!("restart {id}"),
+        SimAction::Pause(id) => format!("pause {id}"),
+        SimAction::Resume(id) => format!("resume {id}"),
+        SimAction::Isolate(id) => format!("isolate {id}"),
+        SimAction::Rejoin(id) => format!("rejoin {id}"),
+        SimAction::Cut { from, to } => format!("cut {from}->{to}"),
+        SimAction::Heal { from, to } => format!("heal {from}->{to}"),
+        SimAction::HealAll => "heal".into(),
+        SimAction::Clog { from, to } => format!("clog {from}->{to}"),
+        SimAction::Unclog { from, to } => format!("unclog {from}->{to}"),
+        SimAction::ClockRate { node, per_mille } => format!("clock-rate {node} {per_mille}"),
+        SimAction::ClockJump { node, by } => format!("clock-jump {node} {}us", by.0),
+        SimAction::Delay { link, min, max } => {
             format!("delay {} {}", on(*link), range(*min, *max))
         }
-        Intervention::Loss { link, per_mille } => format!("loss {} {per_mille}", on(*link)),
-        Intervention::Duplicate { link, per_mille } => {
+        SimAction::Loss { link, per_mille } => format!("loss {} {per_mille}", on(*link)),
+        SimAction::Duplicate { link, per_mille } => {
             format!("duplicates {} {per_mille}", on(*link))
         }
-        Intervention::Reorder { link, per_mille } => format!("reorder {} {per_mille}", on(*link)),
-        Intervention::DropFlight(flight) => format!("drop {}", flight.0),
-        Intervention::DeliverFlight(flight) => format!("deliver {}", flight.0),
-        Intervention::DuplicateFlight(flight) => format!("duplicate {}", flight.0),
-        Intervention::DelayFlight { flight, by } => format!("hold {} {}us", flight.0, by.0),
-        Intervention::FreezeDisk(id) => format!("freeze-disk {id}"),
-        Intervention::ThawDisk(id) => format!("thaw-disk {id}"),
-        Intervention::SlowDisk { node, min, max } => {
+        SimAction::Reorder { link, per_mille } => format!("reorder {} {per_mille}", on(*link)),
+        SimAction::DropFlight(flight) => format!("drop {}", flight.0),
+        SimAction::DeliverFlight(flight) => format!("deliver {}", flight.0),
+        SimAction::DuplicateFlight(flight) => format!("duplicate {}", flight.0),
+        SimAction::DelayFlight { flight, by } => format!("hold {} {}us", flight.0, by.0),
+        SimAction::FreezeDisk(id) => format!("freeze-disk {id}"),
+        SimAction::ThawDisk(id) => format!("thaw-disk {id}"),
+        SimAction::SlowDisk { node, min, max } => {
             format!("slow-disk {node} {}", range(*min, *max))
         }
-        Intervention::Campaign(id) => format!("campaign {id}"),
-        Intervention::Transfer { from, to: None } => format!("transfer {from}"),
-        Intervention::Transfer { from, to: Some(to) } => format!("transfer {from} to {to}"),
-        Intervention::Wipe(id) => format!("wipe {id}"),
-        Intervention::CopyDisk(id) => format!("copy-disk {id}"),
-        Intervention::PutBackDisk(id) => format!("put-back-disk {id}"),
-        Intervention::Members {
+        SimAction::Campaign(id) => format!("campaign {id}"),
+        SimAction::Transfer { from, to: None } => format!("transfer {from}"),
+        SimAction::Transfer { from, to: Some(to) } => format!("transfer {from} to {to}"),
+        SimAction::Wipe(id) => format!("wipe {id}"),
+        SimAction::CopyDisk(id) => format!("copy-disk {id}"),
+        SimAction::PutBackDisk(id) => format!("put-back-disk {id}"),
+        SimAction::Members {
             node,
             voters,
             learners,
@@ -137,19 +140,19 @@ pub fn intervention(intervention: &Intervention) -> Option<String> {
             }
             words
         }
-        Intervention::CancelTransfer(id) => format!("cancel-transfer {id}"),
-        Intervention::TakeSnapshot(id) => format!("snapshot {id}"),
-        Intervention::DropClient(client) => format!("drop-client {}", client.0),
-        Intervention::Workload { ops_per_second } => format!("workload {ops_per_second}"),
+        SimAction::CancelTransfer(id) => format!("cancel-transfer {id}"),
+        SimAction::TakeSnapshot(id) => format!("snapshot {id}"),
+        SimAction::DropClient(client) => format!("drop-client {}", client.0),
+        SimAction::Workload { ops_per_second } => format!("workload {ops_per_second}"),
         other => return of_client(other),
     })
 }
 
 /// What a client does, or what is done to a client.
-fn of_client(intervention: &Intervention) -> Option<String> {
+fn of_client(intervention: &SimAction) -> Option<String> {
     let (client, words) = match intervention {
-        Intervention::OpenClient { client, node } => (client, format!("at {node}")),
-        Intervention::OpenClientWith {
+        SimAction::OpenClient { client, node } => (client, format!("at {node}")),
+        SimAction::OpenClientWith {
             client,
             servers,
             timeout_ms,
@@ -162,13 +165,13 @@ fn of_client(intervention: &Intervention) -> Option<String> {
             let words = format!("at {servers} only{look}{again} timeout {timeout_ms}ms");
             (client, words)
         }
-        Intervention::CloseClient(client) => (client, "close".into()),
-        Intervention::KillClient(client) => (client, "kill".into()),
-        Intervention::PauseClient(client) => (client, "pause".into()),
-        Intervention::ResumeClient(client) => (client, "resume".into()),
-        Intervention::Client { client, request } => (client, request_text(request)?),
-        Intervention::Recipe { client, wish } => (client, command_text(wish)?),
-        Intervention::Store {
+        SimAction::CloseClient(client) => (client, "close".into()),
+        SimAction::KillClient(client) => (client, "kill".into()),
+        SimAction::PauseClient(client) => (client, "pause".into()),
+        SimAction::ResumeClient(client) => (client, "resume".into()),
+        SimAction::Client { client, request } => (client, request_text(request)?),
+        SimAction::Recipe { client, wish } => (client, command_text(wish)?),
+        SimAction::Store {
             client,
             path,
             value,

@@ -1,12 +1,12 @@
 //! Carries out interventions, whether a person, a script or a fault makes them.
 
 use super::{
-    Cargo, Client, ClientId, End, FIRST_WORKER, Flight, FlightId, Intervention, LossReason, Sim,
-    SimEventKind, Start, TimedIntervention, place_of,
+    Client, ClientId, End, EventDetail, FIRST_WORKER, FlightId, LossReason, Packet, PacketBody,
+    Sim, SimAction, Start, TimedAction, place_of,
 };
 use crate::base::id::{ConnId, NodeId};
 use crate::members::{Change, MemberRole};
-use crate::node::{Admin, Input, Reconfigure};
+use crate::node::{Admin, NodeInput, Reconfigure};
 use crate::request::Request;
 
 /// Session timeout of a client that was opened without one.
@@ -15,51 +15,52 @@ const VISITOR_TIMEOUT_MS: u32 = 10_000;
 impl Sim {
     /// Makes an intervention at `now()`. One that makes no sense, such as killing a node that is down, does
     /// nothing.
-    pub fn apply(&mut self, intervention: &Intervention) {
-        let timed = TimedIntervention {
+    pub fn intervene(&mut self, intervention: &SimAction) {
+        let timed = TimedAction {
             event: self.events,
             time: self.now,
             intervention: intervention.clone(),
         };
         self.interventions.push(timed);
+        self.compat.clear();
         self.events += 1;
         self.carry_out(intervention);
         self.settle();
     }
 
-    pub(crate) fn carry_out(&mut self, intervention: &Intervention) {
+    pub(crate) fn carry_out(&mut self, intervention: &SimAction) {
         let now = self.now;
         self.monitor.calm_since = now;
-        self.note(|| SimEventKind::Intervened(intervention.clone()));
+        self.note(|| EventDetail::Intervened(intervention.clone()));
         match *intervention {
-            Intervention::Kill(id) => {
+            SimAction::Kill(id) => {
                 let keep = self.draw_kept(id);
                 self.kill(id, keep);
             }
-            Intervention::Crash { node, keep } => self.kill(node, keep),
-            Intervention::Restart(id) => self.boot(id),
-            Intervention::Pause(id) => self.pause(id),
-            Intervention::Resume(id) => self.resume(id),
-            Intervention::Isolate(id) => {
+            SimAction::Crash { node, keep } => self.kill(node, keep),
+            SimAction::Restart(id) => self.boot(id),
+            SimAction::Pause(id) => self.pause(id),
+            SimAction::Resume(id) => self.resume(id),
+            SimAction::Isolate(id) => {
                 self.net.isolate(id, true);
                 self.cut_off_member(id);
             }
-            Intervention::Rejoin(id) => self.net.isolate(id, false),
-            Intervention::Cut { from, to } => {
+            SimAction::Rejoin(id) => self.net.isolate(id, false),
+            SimAction::Cut { from, to } => {
                 self.net.cut(from, to, true);
                 self.cut_off(from, to);
             }
-            Intervention::Heal { from, to } => self.net.cut(from, to, false),
-            Intervention::HealAll => self.net.heal_all(now),
-            Intervention::Clog { from, to } => self.net.clog(now, from, to, true),
-            Intervention::Unclog { from, to } => self.net.clog(now, from, to, false),
-            Intervention::ClockRate { node, per_mille } => {
+            SimAction::Heal { from, to } => self.net.cut(from, to, false),
+            SimAction::HealAll => self.net.heal_all(now),
+            SimAction::Clog { from, to } => self.net.clog(now, from, to, true),
+            SimAction::Unclog { from, to } => self.net.clog(now, from, to, false),
+            SimAction::ClockRate { node, per_mille } => {
                 if let Some(member) = self.member_mut(node) {
                     member.change_clock(|clock| clock.go(now, per_mille));
                     self.clocks.went(per_mille);
                 }
             }
-            Intervention::ClockJump { node, by } => {
+            SimAction::ClockJump { node, by } => {
                 if let Some(member) = self.member_mut(node) {
                     member.change_clock(|clock| clock.jump(by));
                     member.observed.slow_at = Some(now);
@@ -68,48 +69,48 @@ impl Sim {
                     self.compare_clocks();
                 }
             }
-            Intervention::Loss { link, per_mille } => {
+            SimAction::Loss { link, per_mille } => {
                 self.net
                     .tune(link, |profile| profile.loss_per_mille = per_mille);
             }
-            Intervention::Delay { link, min, max } => self.net.tune(link, |profile| {
+            SimAction::Delay { link, min, max } => self.net.tune(link, |profile| {
                 (profile.delay_min, profile.delay_max) = (min.min(max), max);
             }),
-            Intervention::Duplicate { link, per_mille } => {
+            SimAction::Duplicate { link, per_mille } => {
                 self.net
                     .tune(link, |profile| profile.duplicate_per_mille = per_mille);
             }
-            Intervention::Reorder { link, per_mille } => {
+            SimAction::Reorder { link, per_mille } => {
                 self.net
                     .tune(link, |profile| profile.reorder_per_mille = per_mille);
             }
-            Intervention::DropFlight(id) => self.drop_flight(id),
-            Intervention::DelayFlight { flight, by } => {
+            SimAction::DropFlight(id) => self.drop_flight(id),
+            SimAction::DelayFlight { flight, by } => {
                 if let Some(arrives) = self.net.flight(flight).map(|flight| flight.arrives) {
                     self.net.reschedule(flight, arrives + by);
                 }
             }
-            Intervention::DuplicateFlight(id) => self.net.duplicate(now, id),
-            Intervention::DeliverFlight(id) => self.deliver_flight(id),
-            Intervention::FreezeDisk(id) => {
+            SimAction::DuplicateFlight(id) => self.net.duplicate(now, id),
+            SimAction::DeliverFlight(id) => self.deliver_flight(id),
+            SimAction::FreezeDisk(id) => {
                 if let Some(member) = self.member_mut(id) {
                     member.disk.freeze();
                 }
             }
-            Intervention::ThawDisk(id) => {
+            SimAction::ThawDisk(id) => {
                 if let Some(member) = self.members.get_mut(place_of(id)) {
                     member.disk.thaw(now, &mut self.disk_rng);
                 }
             }
-            Intervention::SlowDisk { node, min, max } => {
+            SimAction::SlowDisk { node, min, max } => {
                 if let Some(member) = self.member_mut(node) {
                     (member.disk.profile.min, member.disk.profile.max) = (min.min(max), max);
                 }
             }
-            Intervention::Campaign(id) => self.admin(id, Admin::Campaign),
-            Intervention::TakeSnapshot(id) => self.admin(id, Admin::TakeSnapshot),
-            Intervention::Transfer { from, to } => self.admin(from, Admin::Transfer { to }),
-            Intervention::Members {
+            SimAction::Campaign(id) => self.admin(id, Admin::Campaign),
+            SimAction::TakeSnapshot(id) => self.admin(id, Admin::TakeSnapshot),
+            SimAction::Transfer { from, to } => self.admin(from, Admin::Transfer { to }),
+            SimAction::Members {
                 node,
                 ref voters,
                 ref learners,
@@ -126,21 +127,21 @@ impl Sim {
                 };
                 self.admin(node, Admin::Reconfigure(request));
             }
-            Intervention::Wipe(id) => self.wipe(id),
-            Intervention::CopyDisk(id) => {
+            SimAction::Wipe(id) => self.wipe(id),
+            SimAction::CopyDisk(id) => {
                 if let Some(member) = self.member_mut(id) {
                     member.disk.copy();
                 }
             }
-            Intervention::PutBackDisk(id) => self.put_back_disk(id),
-            Intervention::CancelTransfer(id) => self.admin(id, Admin::CancelTransfer),
-            Intervention::OpenClient { client, node } => {
+            SimAction::PutBackDisk(id) => self.put_back_disk(id),
+            SimAction::CancelTransfer(id) => self.admin(id, Admin::CancelTransfer),
+            SimAction::OpenClient { client, node } => {
                 if self.member(node).is_some() {
                     let servers = self.all_from(node);
                     self.open_client(self.start(client, servers, VISITOR_TIMEOUT_MS));
                 }
             }
-            Intervention::OpenClientWith {
+            SimAction::OpenClientWith {
                 client,
                 ref servers,
                 timeout_ms,
@@ -157,27 +158,27 @@ impl Sim {
                     });
                 }
             }
-            Intervention::Client {
+            SimAction::Client {
                 client,
                 ref request,
             } => {
                 let request = request.clone();
                 self.with_client(client, |client, context| client.call(context, request));
             }
-            Intervention::CloseClient(id) => {
+            SimAction::CloseClient(id) => {
                 self.with_client(id, |client, context| client.call(context, Request::Close))
             }
-            Intervention::KillClient(id) => self.with_client(id, Client::kill),
-            Intervention::DropClient(id) => self.with_client(id, Client::disconnect),
-            Intervention::PauseClient(id) => self.with_client(id, |client, _| {
+            SimAction::KillClient(id) => self.with_client(id, Client::kill),
+            SimAction::DropClient(id) => self.with_client(id, Client::disconnect),
+            SimAction::PauseClient(id) => self.with_client(id, |client, _| {
                 client.pause();
                 Ok(())
             }),
-            Intervention::ResumeClient(id) => self.with_client(id, Client::resume),
-            Intervention::Recipe { client, ref wish } => {
+            SimAction::ResumeClient(id) => self.with_client(id, Client::resume),
+            SimAction::Recipe { client, ref wish } => {
                 self.with_client(client, |client, context| client.command(context, wish));
             }
-            Intervention::Store {
+            SimAction::Store {
                 client,
                 ref path,
                 ref value,
@@ -186,8 +187,8 @@ impl Sim {
                 client.store(context, path, value, fenced);
                 Ok(())
             }),
-            Intervention::Workload { ops_per_second } => self.pace(ops_per_second),
-            Intervention::Faults(on) => {
+            SimAction::Workload { ops_per_second } => self.pace(ops_per_second),
+            SimAction::Faults(on) => {
                 if let Some(nemesis) = &mut self.nemesis {
                     nemesis.switch(on, now);
                 }
@@ -242,7 +243,7 @@ impl Sim {
 
     /// Breaks a client connection. Both ends notice at once.
     fn break_connection(&mut self, conn: ConnId, node: NodeId, client: ClientId) {
-        let on_it = |flight: &&Flight| flight.cargo.conn() == Some(conn);
+        let on_it = |flight: &&Packet| flight.cargo.conn() == Some(conn);
         let ids: alloc::vec::Vec<FlightId> =
             self.net.flights().filter(on_it).map(|f| f.id).collect();
         for id in ids {
@@ -255,9 +256,9 @@ impl Sim {
             .member_mut(node)
             .is_some_and(|member| member.close_connection(conn))
         {
-            self.input(node, alloc::vec![Input::ClientGone { conn }]);
+            self.input(node, alloc::vec![NodeInput::ClientGone { conn }]);
         }
-        let end = Cargo::End { conn, reason: None };
+        let end = PacketBody::End { conn, reason: None };
         self.with_client(client, |client, context| client.arrive(context, end));
     }
 
@@ -273,6 +274,6 @@ impl Sim {
     }
 
     pub(crate) fn admin(&mut self, id: NodeId, wish: Admin) {
-        self.input(id, alloc::vec![Input::Admin { tag: 0, wish }]);
+        self.input(id, alloc::vec![NodeInput::Admin { tag: 0, wish }]);
     }
 }

@@ -2,7 +2,7 @@
 
 use alloc::string::String;
 
-use super::{Cargo, ClientId, End, FlightId, Intervention, Violation};
+use super::{ClientId, Counterexample, End, FlightId, PacketBody, SimAction};
 use crate::base::id::{Index, NodeId, SessionId, WriteId};
 use crate::base::time::Time;
 use crate::node::Note;
@@ -12,18 +12,28 @@ use crate::request::{CloseReason, Reply, Request, WatchEvent};
 
 /// An event of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Event {
+#[non_exhaustive]
+pub struct SimEvent {
     /// The event's number in the run: the value of `Sim::events` after it.
     pub number: u64,
     /// Virtual time of the event.
     pub time: Time,
     /// What happened.
-    pub what: SimEventKind,
+    pub what: EventDetail,
+}
+
+impl SimEvent {
+    /// An event with this number and time.
+    #[must_use]
+    pub const fn new(number: u64, time: Time, what: EventDetail) -> Self {
+        Self { number, time, what }
+    }
 }
 
 /// What happened at an event.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum SimEventKind {
+#[non_exhaustive]
+pub enum EventDetail {
     /// A node's note about itself.
     Note {
         /// The member.
@@ -42,7 +52,7 @@ pub enum SimEventKind {
         /// When the message was sent.
         sent: Time,
         /// The content of the message.
-        cargo: Cargo,
+        cargo: PacketBody,
     },
     /// A message was lost.
     Lost {
@@ -55,7 +65,7 @@ pub enum SimEventKind {
         /// When the message was sent.
         sent: Time,
         /// The content of the message.
-        cargo: Cargo,
+        cargo: PacketBody,
         /// How far the message had come, in thousandths of its way.
         at_per_mille: u32,
         /// Why the message was lost.
@@ -95,9 +105,9 @@ pub enum SimEventKind {
         event: ClientEvent,
     },
     /// An intervention was made, or a fault began or was repaired.
-    Intervened(Intervention),
-    /// An invariant broke.
-    Violated(Violation),
+    Intervened(SimAction),
+    /// A property was violated.
+    Violated(Counterexample),
 }
 
 /// Why a message was lost.
@@ -109,7 +119,7 @@ pub enum LossReason {
     Cut,
     /// The receiver is down, or the connection is gone.
     Down,
-    /// `Intervention::DropFlight` dropped the message.
+    /// `SimAction::DropFlight` dropped the message.
     Dropped,
     /// One end does not admit the other, which is no member or has lost its disk.
     NotAdmitted,

@@ -1,4 +1,4 @@
-//! The interventions that a person, a script or a fault can make. Links and traces store a variant by its
+//! The interventions that a person, a script or a fault can make. Links store a variant by its
 //! position, so new variants are only added at the end.
 
 use alloc::string::String;
@@ -16,7 +16,8 @@ use crate::request::Request;
 
 /// A change to a running cluster. Variants that can be undone name their opposite.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Intervention {
+#[non_exhaustive]
+pub enum SimAction {
     /// Ends a member's process, with chance deciding which records survive that were not synced. `Restart`
     /// starts it again.
     Kill(NodeId),
@@ -234,7 +235,7 @@ pub enum Intervention {
     PutBackDisk(NodeId),
 }
 
-impl Intervention {
+impl SimAction {
     /// The members that the intervention names.
     pub fn members(&self) -> impl Iterator<Item = NodeId> + use<> {
         let mut copy = self.clone();
@@ -343,11 +344,24 @@ impl Intervention {
 
 /// An intervention with its moment in the run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct TimedIntervention {
+#[non_exhaustive]
+pub struct TimedAction {
     /// The value of `Sim::events` before the intervention.
     pub event: u64,
     /// The value of `Sim::now` at the intervention.
     pub time: Time,
     /// The intervention.
-    pub intervention: Intervention,
+    pub intervention: SimAction,
+}
+
+impl TimedAction {
+    /// An intervention after this many events, at this time.
+    #[must_use]
+    pub const fn new(event: u64, time: Time, intervention: SimAction) -> Self {
+        Self {
+            event,
+            time,
+            intervention,
+        }
+    }
 }

@@ -6,13 +6,13 @@ use alloc::vec::Vec;
 use super::verify::check::Checker;
 use super::verify::oracle::Oracle;
 use super::world::disk::Disk;
-use super::{Guarantee, Sim, SimConfig};
+use super::{Property, Sim, SimSettings};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::config::{FEATURE_LEVEL, Flaw};
 use crate::members::MemberRole;
-use crate::node::{Inheritance, Notice, SnapshotImage};
-use crate::wire::message::{Message, Signal};
+use crate::node::{Inheritance, NodeInput, SnapshotImage};
+use crate::wire::message::PeerMessage;
 
 /// The feature level that version 0.1.1 supports.
 pub(crate) const OLD_LEVEL: u32 = 2;
@@ -24,22 +24,23 @@ impl Sim {
     pub fn plant(&mut self, flaw: Flaw) {
         self.flaw = Some(flaw);
         for member in &mut self.members {
-            member.tell(Notice::Plant(flaw));
+            member.tell(NodeInput::Plant(flaw));
         }
     }
 
     /// What a node is told before its first step.
-    pub(crate) fn first_notices(&self) -> Vec<Notice> {
+    pub(crate) fn first_notices(&self) -> Vec<NodeInput> {
         let clocks = Some(self.wrong_clocks.clone()).filter(|wrong| !wrong.is_empty());
-        let notices = self.flaw.map(Notice::Plant).into_iter();
-        let notices = notices.chain(clocks.map(Notice::WrongClocks));
+        let later = self.flaw.filter(|_| self.flaw != self.config.planted);
+        let notices = later.map(NodeInput::Plant).into_iter();
+        let notices = notices.chain(clocks.map(NodeInput::WrongClocks));
         notices
-            .chain([Notice::FoundingLevel(FEATURE_LEVEL)])
+            .chain([NodeInput::FoundingLevel(FEATURE_LEVEL)])
             .collect()
     }
 
-    pub(crate) fn notify(&mut self, id: NodeId, notice: Notice) {
-        self.input(id, Vec::from([notice.into()]));
+    pub(crate) fn notify(&mut self, id: NodeId, notice: NodeInput) {
+        self.input(id, Vec::from([notice]));
     }
 
     /// Tells all members which clocks are far off, as long as a majority is right.
@@ -54,7 +55,7 @@ impl Sim {
         let wrong: Vec<_> = self.nodes().map(offset).filter(is_wrong).collect();
         if wrong != self.wrong_clocks && 2 * wrong.len() < self.members.len() {
             for member in &mut self.members {
-                member.tell(Notice::WrongClocks(wrong.clone()));
+                member.tell(NodeInput::WrongClocks(wrong.clone()));
             }
             self.wrong_clocks = wrong;
         }
@@ -74,7 +75,7 @@ impl Sim {
     pub(crate) fn raise_level(&mut self) {
         let (tag, level) = (0, FEATURE_LEVEL);
         if let Some(leader) = self.leader().filter(|id| !self.is_old(*id)) {
-            self.notify(leader, Notice::RaiseLevel { tag, level });
+            self.notify(leader, NodeInput::RaiseLevel { tag, level });
         }
     }
 
@@ -84,11 +85,11 @@ impl Sim {
     }
 
     /// Whether a member ignores this message because it runs an earlier version. It may only be asked for its level.
-    pub(crate) fn is_too_new(&mut self, id: NodeId, message: &Message) -> bool {
-        let ignores = message.is_signal() && self.is_old(id);
-        if ignores && !matches!(message.signal(), Some(Signal::AskLevel { .. })) {
-            let text = format!("member {id} was sent {:?}", message.signal());
-            self.breach(Guarantee::FeatureLevelSupported, text);
+    pub(crate) fn is_too_new(&mut self, id: NodeId, message: &PeerMessage) -> bool {
+        let ignores = self.member(id).is_some_and(|it| message.level() > it.level);
+        if ignores && !matches!(message, PeerMessage::AskLevel { .. }) {
+            let text = format!("member {id} was sent {message:?}");
+            self.breach(Property::FeatureLevelSupported, text);
         }
         ignores
     }
@@ -107,7 +108,7 @@ impl Sim {
                 "the level was raised although member {} is not upgraded",
                 old.id
             );
-            self.breach(Guarantee::FeatureLevelSupported, text);
+            self.breach(Property::FeatureLevelSupported, text);
         }
     }
 
@@ -127,11 +128,11 @@ impl Sim {
             let text = format!(
                 "the new cluster starts at {begins_after}, and the lost one reached {reached}"
             );
-            self.breach(Guarantee::NoSessionOutlivesHistory, text);
+            self.breach(Property::NoSessionOutlivesHistory, text);
         }
         let parts = state.parts(u64::MAX).map(|(part, _)| part).collect();
         let disk = Disk::restored(self.config.disk, SnapshotImage { meta, parts });
-        self.checker = Checker::new(&SimConfig {
+        self.checker = Checker::new(&SimSettings {
             begins_after,
             ..self.config.clone()
         });

@@ -4,18 +4,19 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};
-use crate::config::{Bug, Config};
+use crate::config::{Flaw, NodeConfig};
 
 /// All that a run starts from, beside its seed.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct SimConfig {
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct SimSettings {
     /// The number of members, 1 to 9. Members are numbered from 1.
     pub nodes: u8,
     /// The first configuration of the cluster has the members from 1 up to this one; `None` means all. The
     /// others boot empty and wait until they are added.
     pub voters: Option<u8>,
     /// The settings of every node. The simulator fills in `id`, `members` and `planted`.
-    pub node: Config,
+    pub node: NodeConfig,
     /// The state of every link at the start.
     pub link: LinkProfile,
     /// The state of the links between clients and members.
@@ -27,27 +28,26 @@ pub struct SimConfig {
     /// The faults that come by themselves. `None` for no such faults.
     pub faults: Option<Faults>,
     /// A planted bug of every member. It has no effect without the feature `planted`.
-    pub planted: Option<Bug>,
+    pub planted: Option<Flaw>,
     /// The cluster begins after this entry, as one that was restored from a backup: all that comes before is in a
     /// snapshot. With 0, the disks are empty.
-    #[serde(skip)]
     pub begins_after: Index,
     /// Virtual time at the start.
     pub start: Time,
     /// Whether invariants are checked after every event.
     pub checks: bool,
-    /// Whether events are kept for `Sim::take_log`.
+    /// Whether events are kept for `Sim::take_events`.
     pub log: bool,
-    /// Whether the calls of nodes are recorded for `Sim::trace`.
+    /// Whether the calls of nodes are recorded for `Sim::call_trace`.
     pub record: bool,
 }
 
-impl SimConfig {
+impl SimSettings {
     /// A calm cluster with the usual settings: checks and log are on, and there are no clients.
     #[must_use]
     pub fn new(nodes: u8) -> Self {
         let nodes = nodes.clamp(1, 9);
-        let mut node = Config::new(NodeId(1), (1..=u64::from(nodes)).map(NodeId).collect());
+        let mut node = NodeConfig::new(NodeId(1), (1..=u64::from(nodes)).map(NodeId).collect());
         node.notes = true;
         Self {
             nodes,
@@ -117,7 +117,7 @@ pub struct Workload {
     /// The number of clients.
     pub clients: u32,
     /// Operations per virtual second of all clients together, as long as the cluster keeps up. With 0, the
-    /// clients are added by the first `Intervention::Workload` with a higher rate.
+    /// clients are added by the first `SimAction::Workload` with a higher rate.
     pub ops_per_second: u32,
     /// Writes among a thousand operations.
     pub write_per_mille: u32,

@@ -15,20 +15,23 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 pub use self::heal::{LIVENESS, recover};
-pub use self::plan::{Profile, plan};
+pub use self::plan::{Profile, plan_seed};
 pub use self::reached::Reached;
+
+#[allow(deprecated)]
+pub use crate::compat::runs::{Options, Outcome, plan, run_seed, run_seed_with};
 
 use self::heal::heal;
 use self::ordeal::Ordeal;
 use self::reached::count;
 use super::hash::mix;
 use super::operator::OLD_LEVEL;
-use super::{ClientId, Event, Intervention, Sim};
+use super::{ClientId, Sim, SimAction, SimEvent};
 use crate::base::id::Index;
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::config::{Bug, Flaw};
-use crate::trace::Trace;
+use crate::config::Flaw;
+use crate::trace::CallTrace;
 
 /// The fewest events of a safety phase.
 pub const EVENTS: u64 = 10_000;
@@ -41,13 +44,14 @@ const SLICE: u64 = 512;
 
 /// How to run a seed.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Options {
+#[non_exhaustive]
+pub struct SeedOptions {
     /// The first members of the cluster. `None` draws 1 to 7, most often 3 or 5.
     pub nodes: Option<u8>,
     /// The families of faults. `Mixed` draws them.
     pub profile: Profile,
     /// A planted bug of every member.
-    pub planted: Option<Bug>,
+    pub planted: Option<Flaw>,
     /// The fewest events of the safety phase.
     pub events: u64,
     /// The shortest virtual time of the safety phase.
@@ -60,7 +64,7 @@ pub struct Options {
     pub last: usize,
 }
 
-impl Default for Options {
+impl Default for SeedOptions {
     fn default() -> Self {
         Self {
             nodes: None,
@@ -90,7 +94,8 @@ pub struct Failure {
 
 /// The result of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Outcome {
+#[non_exhaustive]
+pub struct SeedOutcome {
     /// The seed.
     pub seed: u64,
     /// The cluster and its families of faults, for people.
@@ -106,15 +111,15 @@ pub struct Outcome {
     /// The situations that came up.
     pub reached: Reached,
     /// The last events of a run that failed.
-    pub last: Vec<Event>,
+    pub last: Vec<SimEvent>,
     /// The faults of the safety phase, with their moments.
-    pub deeds: Vec<(Time, Intervention)>,
+    pub deeds: Vec<(Time, SimAction)>,
     /// When the safety phase ended.
     pub until: Time,
     /// Facts about clients that the oracle dropped. A contradiction to one of them went unnoticed.
     pub forgotten: u64,
     /// The calls of all nodes, if they were recorded.
-    pub trace: Option<Trace>,
+    pub trace: Option<CallTrace>,
 }
 
 /// A guarantee is broken, or a phase cannot go on for another reason.
@@ -127,34 +132,29 @@ type Flow = Result<(), Over>;
 struct Gathered {
     reached: Reached,
     /// The latest events, at least `keep` of them.
-    last: Vec<Event>,
+    last: Vec<SimEvent>,
     keep: usize,
     /// Calls without a reply that register a watch again, and calls that read several znodes.
     resuming: BTreeSet<(ClientId, u64)>,
     reading: BTreeSet<(ClientId, u64)>,
-    faults: Vec<(Time, Intervention)>,
+    faults: Vec<(Time, SimAction)>,
 }
 
 /// Runs a seed.
 #[must_use]
-pub fn run_seed(seed: u64, options: &Options) -> Outcome {
+pub fn simulate_seed(seed: u64, options: &SeedOptions) -> SeedOutcome {
     run(seed, options, None)
 }
 
-/// Runs a seed with a flaw in every member. The flaw has no effect without the feature `planted`.
-#[must_use]
-pub fn run_seed_with(flaw: Flaw, seed: u64, options: &Options) -> Outcome {
-    run(seed, options, Some(flaw))
-}
-
-fn run(seed: u64, options: &Options, flaw: Option<Flaw>) -> Outcome {
-    let (config, mut plan) = plan(seed, options);
-    let mut sim = Sim::new(config, seed);
+/// Runs a seed, and plants `flaw` once the cluster has started.
+pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedOutcome {
+    let (config, mut plan) = plan_seed(seed, options);
+    let mut sim = Sim::launch(config, seed);
     if let Some(flaw) = flaw {
         sim.plant(flaw);
     }
     let mut rng = Rng::stream(seed, 16);
-    let upgrades = sim.config().begins_after != Index(0) && rng.chance(500);
+    let upgrades = sim.settings().begins_after != Index(0) && rng.chance(500);
     if upgrades && mix_versions(&mut sim, &mut rng) {
         plan += ", mixed versions";
     }
@@ -182,13 +182,13 @@ fn run(seed: u64, options: &Options, flaw: Option<Flaw>) -> Outcome {
     if failure.is_none() && options.profile != Profile::Calm && rng.chance(500) {
         failure = Ordeal::run(&mut sim, &mut gathered, rng, &mut plan);
     }
-    let is_usual = options.profile == Profile::Mixed && options.planted.is_none();
+    let is_usual = options.profile == Profile::Mixed && options.planted.is_none_or(needs_load);
     if failure.is_none() && is_usual && options.checks && Rng::stream(seed, 17).chance(250) {
         // The events so far are of another cluster.
         gathered.last.clear();
-        failure = load::run(seed, flaw, &mut plan);
+        failure = load::run(seed, sim.flaw, &mut plan);
     }
-    Outcome {
+    SeedOutcome {
         seed,
         plan,
         events: sim.events(),
@@ -204,14 +204,19 @@ fn run(seed: u64, options: &Options, flaw: Option<Flaw>) -> Outcome {
         deeds: faults,
         until,
         forgotten,
-        trace: options.record.then(|| sim.trace()),
+        trace: options.record.then(|| sim.call_trace()),
     }
+}
+
+/// Whether a flaw shows only when a cluster is overloaded.
+fn needs_load(flaw: Flaw) -> bool {
+    (Flaw::ParentCopiedPerChild..=Flaw::SentBytesKept).contains(&flaw)
 }
 
 /// Gives some members the version before the newest feature level, unless the members change in this run: an old member
 /// that is added later is refused at the handshake. Returns whether any member is old.
 fn mix_versions(sim: &mut Sim, rng: &mut Rng) -> bool {
-    let is_fixed = sim.config().voters.is_none() && rng.chance(700);
+    let is_fixed = sim.settings().voters.is_none() && rng.chance(700);
     let old: Vec<_> = sim
         .nodes()
         .filter(|_| is_fixed && rng.chance(500))
@@ -226,13 +231,13 @@ fn mix_versions(sim: &mut Sim, rng: &mut Rng) -> bool {
 /// natively and in wasm.
 #[must_use]
 pub fn digest_of_seed(seed: u64, events: u64) -> u64 {
-    let (config, _) = plan(seed, &Options::default());
-    let mut sim = Sim::new(config, seed);
+    let (config, _) = plan_seed(seed, &SeedOptions::default());
+    let mut sim = Sim::launch(config, seed);
     let mut hash = 0;
     while sim.events() < events && sim.step_event() {
         if sim.events().is_multiple_of(100) {
             hash = mix(hash, sim.digest());
-            sim.take_log();
+            sim.take_events();
         }
     }
     mix(hash, sim.digest())
@@ -241,7 +246,7 @@ pub fn digest_of_seed(seed: u64, events: u64) -> u64 {
 /// A run with too many events counts as a failure to recover.
 fn stuck(sim: &Sim) -> Option<Failure> {
     (MOST_EVENTS <= sim.events()).then(|| {
-        let ms = sim.now().since(sim.config().start).as_ms();
+        let ms = sim.now().since(sim.settings().start).as_ms();
         not_live(sim, format!("{} events took {ms} ms", sim.events()))
     })
 }
@@ -251,26 +256,18 @@ fn not_live(sim: &Sim, text: String) -> Failure {
     Failure {
         name: LIVENESS,
         event: sim.events(),
-        after: sim.now().since(sim.config().start),
+        after: sim.now().since(sim.settings().start),
         text,
     }
 }
 
 /// The first violation of a guarantee, as a failure.
 pub(crate) fn first_violation(sim: &Sim) -> Option<Failure> {
-    let failure = |name, event, time: Time, text| Failure {
-        name,
-        event,
-        after: time.since(sim.config().start),
-        text,
-    };
-    let violation = sim.violations().first();
-    let violation =
-        violation.map(|it| failure(it.invariant.name(), it.event, it.time, it.seen.to_string()));
-    let breach = sim.breaches().first();
-    let breach = breach.map(|it| failure(it.guarantee.name(), it.event, it.time, it.text.clone()));
-    violation
-        .into_iter()
-        .chain(breach)
-        .min_by_key(|it| it.event)
+    let first = sim.counterexamples().first()?;
+    Some(Failure {
+        name: first.property.name(),
+        event: first.event,
+        after: first.time.since(sim.settings().start),
+        text: first.seen.to_string(),
+    })
 }

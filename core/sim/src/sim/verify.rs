@@ -7,12 +7,11 @@
 //! | `judge`, `linearizability` | the same, as a history | that one order explains all replies |
 //! | `monitor` | the cluster over time | the guarantees that span time |
 //!
-//! `invariant` and `guarantee` name what is checked.
+//! `property` names what is checked.
 
 pub(super) mod check;
-pub(super) mod guarantee;
-pub(super) mod invariant;
 pub mod judge;
 pub mod linearizability;
 pub(super) mod monitor;
 pub(super) mod oracle;
+pub(super) mod property;

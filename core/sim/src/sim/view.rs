@@ -7,9 +7,10 @@ use serde::{Deserialize, Serialize};
 use super::{DiskProfile, LinkProfile};
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::time::{Span, Time};
+use crate::compat::FlightMemo;
 use crate::raft::message::Vote;
 use crate::request::{CloseReason, Reply, Request, WatchEvent};
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 
 /// The number of a simulated client. Clients of interventions have numbers below 1,000; those of the workload
 /// count up from 1,000.
@@ -33,7 +34,8 @@ pub enum End {
 
 /// A message under way.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Flight {
+#[non_exhaustive]
+pub struct Packet {
     /// The message's number.
     pub id: FlightId,
     /// The sender.
@@ -45,15 +47,41 @@ pub struct Flight {
     /// When the message will arrive, or `Time::NEVER` while its link is clogged.
     pub arrives: Time,
     /// The content of the message.
-    pub cargo: Cargo,
+    pub cargo: PacketBody,
+    pub(crate) compat: FlightMemo,
+}
+
+impl Packet {
+    /// A message that travels between these ends and times.
+    #[must_use]
+    pub fn new(
+        id: FlightId,
+        from: End,
+        to: End,
+        sent: Time,
+        arrives: Time,
+        cargo: PacketBody,
+    ) -> Self {
+        let compat = FlightMemo::default();
+        Self {
+            id,
+            from,
+            to,
+            sent,
+            arrives,
+            cargo,
+            compat,
+        }
+    }
 }
 
 /// The content of a message. Messages between members can be lost, repeated and reordered. Those of a client
 /// connection keep their order, and the loss of one breaks the connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Cargo {
+#[non_exhaustive]
+pub enum PacketBody {
     /// A message from member to member.
-    Peer(Arc<Message>),
+    Peer(Arc<PeerMessage>),
     /// The sender's process has ended, which its peers notice when their connections break.
     PeerLost,
     /// A client opens a connection.
@@ -109,7 +137,7 @@ pub struct LinkState {
 /// The state of a simulated disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DiskView {
-    /// Whether `Intervention::FreezeDisk` has stopped the disk.
+    /// Whether `SimAction::FreezeDisk` has stopped the disk.
     pub frozen: bool,
     /// The number of writes that the disk has not reported yet.
     pub waiting: usize,
@@ -146,7 +174,7 @@ pub struct ClientView {
     pub last_zxid: Index,
     /// The number of calls without a reply.
     pub pending: usize,
-    /// Whether `Intervention::PauseClient` holds the client's process.
+    /// Whether `SimAction::PauseClient` holds the client's process.
     pub paused: bool,
     /// Whether the client is attached to a member without a leader, which answers only reads.
     pub read_only: bool,

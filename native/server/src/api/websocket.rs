@@ -40,7 +40,7 @@ use tokio_tungstenite::tungstenite;
 
 use self::decoded::Decoded;
 use self::outbox::{Encoding, Outbox, Sink, length_of};
-use super::refusal_cause::{Asked, TOO_MANY_CLIENTS};
+use super::refusal_cause::TOO_MANY_CLIENTS;
 use crate::driver::NodeHandle;
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 use crate::security::Security;
@@ -75,7 +75,7 @@ pub(crate) async fn serve_known(
     wants_causes: bool,
 ) {
     let _served = hub.serving();
-    let request_bytes = hub.with_view(|view| view.config().request_bytes);
+    let request_bytes = hub.with_view(|view| view.settings().request_bytes);
     if hub.is_crowded(&address) {
         let why = "the client's address has reached the --connections-per-address limit";
         note(Incident::CrowdedAddress, || {
@@ -402,7 +402,6 @@ impl Client {
         }
         let reply_bytes = self.hub.reply_bytes(&request);
         out.window.ask(length, reply_bytes);
-        out.asked.push_back(Asked::new(&self.hub, &request));
         let large = out.window.limits().large;
         if large <= length || out.too_long.is_empty() {
             out.too_long = self.hub.too_long();

@@ -5,7 +5,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 
 use otterkeeper_node::base::id::{ConnId, Index};
-use otterkeeper_node::node::Deferred;
+use otterkeeper_node::node::{Deferred, RefusalCause};
 use otterkeeper_node::request::Reply;
 
 use super::disk_status::DiskStatus;
@@ -14,7 +14,7 @@ use super::traits::Encoder;
 type Job = (ConnId, Deferred, Option<Encoder>);
 
 pub(super) enum Built {
-    Plain(Reply),
+    Plain(Reply, Option<RefusalCause>),
     /// The reply's zxid and bytes.
     Encoded(Index, Vec<u8>),
 }
@@ -31,10 +31,10 @@ impl Builder {
         let ((jobs, queue), (done, built)) = (channel::<Job>(), channel());
         let work = move || {
             for (conn, deferred, encoder) in queue {
-                let reply = deferred.reply();
+                let (reply, cause) = deferred.reply_with_cause();
                 let built = match encoder {
                     Some(encode) => Built::Encoded(reply.zxid, encode(reply)),
-                    None => Built::Plain(reply),
+                    None => Built::Plain(reply, cause),
                 };
                 if done.send((conn, built)).is_err() {
                     return;

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
-use otterkeeper_node::node::{Node, Output};
+use otterkeeper_node::node::{Node, NodeOutput};
 use otterkeeper_node::request::{Error, Reply};
 
 use super::builder::{Builder, Built};
@@ -28,12 +28,12 @@ pub(super) struct Delivery<'a> {
 
 impl Delivery<'_> {
     /// Delivers an output for a connection, or queues it behind a reply that is being built.
-    pub(super) fn take(&mut self, conn: ConnId, output: Output) -> Result<(), String> {
+    pub(super) fn take(&mut self, conn: ConnId, output: NodeOutput) -> Result<(), String> {
         let Some(client) = self.clients.get_mut(&conn) else {
             return Ok(());
         };
         match &output {
-            Output::ReadyReply { tag, .. } if is_deferred(&output) => {
+            NodeOutput::DeferredReply { tag, .. } => {
                 let deferred = self.shared.node.borrow_mut().take_deferred(conn);
                 if let (Some(deferred), Some(builder)) = (deferred, self.builder) {
                     if !builder.build((conn, deferred, client.sink.encoder(*tag))) {
@@ -46,7 +46,7 @@ impl Delivery<'_> {
                     return Ok(());
                 }
             }
-            Output::Hangup { reason, .. } if closes_at_once(*reason) => {}
+            NodeOutput::Hangup { reason, .. } if closes_at_once((*reason).into()) => {}
             _ if !client.behind.is_empty() => {
                 client.behind.push_back(output);
                 return Ok(());
@@ -68,10 +68,11 @@ impl Delivery<'_> {
             let Some(client) = self.clients.get_mut(&conn) else {
                 continue;
             };
-            if let Some(Output::ReadyReply { tag, .. }) = client.behind.pop_front() {
+            if let Some(NodeOutput::DeferredReply { tag, .. }) = client.behind.pop_front() {
                 answered(client, &self.now);
                 match built {
-                    Built::Plain(reply) => client.sink.reply(tag, reply),
+                    Built::Plain(reply, None) => client.sink.reply(tag, reply),
+                    Built::Plain(reply, Some(cause)) => client.sink.refuse(tag, reply, cause),
                     Built::Encoded(zxid, bytes) => client.sink.encoded_reply(tag, zxid, bytes),
                 }
             }
@@ -96,14 +97,24 @@ impl Delivery<'_> {
     }
 }
 
-fn is_deferred(output: &Output) -> bool {
-    matches!(output, Output::ReadyReply { reply, .. } if reply.is_empty())
+fn is_deferred(output: &NodeOutput) -> bool {
+    matches!(output, NodeOutput::DeferredReply { .. })
 }
 
 /// Gives an output to a connection's sink. Returns false if it closes the connection.
-fn deliver(output: Output, client: &mut Client, shared: &Shared, now: &OnceCell<Instant>) -> bool {
+fn deliver(
+    output: NodeOutput,
+    client: &mut Client,
+    shared: &Shared,
+    now: &OnceCell<Instant>,
+) -> bool {
     match output {
-        Output::Reply { conn, tag, reply } => {
+        NodeOutput::Reply {
+            conn,
+            tag,
+            reply,
+            cause,
+        } => {
             if reply.result == Err(Error::MarshallingError) {
                 note(Incident::LongWrite, || {
                     format!(
@@ -116,12 +127,15 @@ fn deliver(output: Output, client: &mut Client, shared: &Shared, now: &OnceCell<
                 record(audited, conn, &reply, &shared.node.borrow());
             }
             let reply = config_znode::shown(reply, client.sink.reader(tag), &shared.node);
-            client.sink.reply(tag, reply);
+            match cause {
+                Some(cause) => client.sink.refuse(tag, reply, cause),
+                None => client.sink.reply(tag, reply),
+            }
         }
-        Output::ReadyReply { tag, reply, .. } => client.sink.ready_reply(tag, reply),
-        Output::Notify { event, .. } => client.sink.event(event),
-        Output::Hangup { reason, .. } => {
-            client.sink.hangup(reason);
+        NodeOutput::ReadyReply { tag, reply, .. } => client.sink.ready_reply(tag, reply),
+        NodeOutput::Notify { event, .. } => client.sink.event(event),
+        NodeOutput::Hangup { reason, .. } => {
+            client.sink.hangup_because(reason);
             return false;
         }
         _ => {}
@@ -139,7 +153,7 @@ fn answered(client: &mut Client, now: &OnceCell<Instant>) -> Option<Audited> {
 
 /// The limit that a refused write has exceeded.
 pub(super) fn too_long(node: &Node) -> String {
-    let (config, level) = (node.view().config(), node.view().machine().features());
+    let (config, level) = (node.view().settings(), node.view().machine().features());
     let limit = config.request_bytes_at(level);
     if limit < config.request_bytes {
         format!(

@@ -7,8 +7,8 @@ use otterkeeper_node::base::id::ConnId;
 use otterkeeper_node::base::time::{Span, Time};
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 use otterkeeper_node::flow::{self, Limits, Room, Turn};
-use otterkeeper_node::node::Notice;
-use otterkeeper_node::request::Request;
+use otterkeeper_node::node::NodeInput;
+use otterkeeper_node::request::{NodeRequest, Request};
 
 use super::delivery::too_long;
 use super::handle::{NodeHandle, Queues};
@@ -35,7 +35,7 @@ impl NodeHandle {
         let now = self.now();
         if self.0.next_warning.get() <= now {
             self.0.next_warning.set(now + WARN_EVERY);
-            self.notify(Notice::LongRequest);
+            self.notify(NodeInput::LongRequest);
         }
     }
 
@@ -47,6 +47,18 @@ impl NodeHandle {
     /// About how many bytes the reply to a read would have now; `None` for other requests.
     pub(crate) fn reply_bytes(&self, request: &Request) -> Option<usize> {
         self.with_view(|view| flow::reply_bytes(request, view.machine().tree(), &self.flow()))
+    }
+
+    /// Like [`Self::reply_bytes`], for any request that a node takes.
+    pub(crate) fn any_reply_bytes(&self, request: &NodeRequest) -> Option<usize> {
+        match request {
+            NodeRequest::Standard(request) => self.reply_bytes(request),
+            NodeRequest::Read(queries) => {
+                let reads = queries.parts().iter().map(|query| query.unfiltered());
+                self.reply_bytes(&Request::MultiRead(reads.collect()))
+            }
+            _ => None,
+        }
     }
 
     /// The turns that connections take for large pieces of work, weighed in bytes.
@@ -80,7 +92,7 @@ impl NodeHandle {
     fn room(&self, queues: &Queues) -> Room {
         self.with_view(|view| Room {
             used: view.pending_bytes() + queues.write_bytes,
-            limit: view.config().pending_bytes,
+            limit: view.settings().pending_bytes,
         })
     }
 

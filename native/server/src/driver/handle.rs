@@ -13,11 +13,11 @@ use otterkeeper_node::base::time::{Span, Time};
 use otterkeeper_node::flow::{Limits, Turn, WriteLine};
 use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{
-    Admin, CloseReason, DataNow, Input, Node, Notice, Output, ReadNow, View,
+    Admin, CloseReason, DataNow, Node, NodeInput, NodeOutput, ReadNow, View,
 };
 use otterkeeper_node::raft::message::Entry;
-use otterkeeper_node::request::{Extended, Extension, Identity, Read, Reply, Request};
-use otterkeeper_node::wire::message::Message;
+use otterkeeper_node::request::{Identity, NodeRequest, Read, Reply, Request};
+use otterkeeper_node::wire::message::PeerMessage;
 use tokio::sync::oneshot;
 use tokio::task::spawn_local;
 
@@ -32,7 +32,7 @@ use crate::telemetry::audit::Audited;
 use crate::telemetry::durations::Operation;
 use crate::telemetry::flight_recorder::FlightRecorder;
 
-/// There are `Config::connections` client connections already.
+/// There are `NodeConfig::connections` client connections already.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TooMany;
 
@@ -45,11 +45,11 @@ const READS_PER_LOOK: u64 = 64;
 /// Counters since the start of the process, for `/metrics` and `mntr`.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Counters {
-    /// Calls of `step`.
+    /// Calls of `handle`.
     pub steps: u64,
-    /// Requests that were passed to `step`.
+    /// Requests that were passed to `handle`.
     pub requests: u64,
-    /// Requests that were answered beside `step`.
+    /// Requests that were answered beside a step.
     pub reads: u64,
     /// Messages from peers.
     pub received: u64,
@@ -99,18 +99,16 @@ pub(super) struct Shared {
     /// Whether this server stops.
     pub(super) is_leaving: Cell<bool>,
     pub(super) flight: FlightRecorder,
-    /// What the node was last told about room on the disks.
-    has_room: Cell<bool>,
 }
 
 /// Inputs for the next steps.
 #[derive(Default)]
 pub(super) struct Queues {
-    pub(super) peers: Vec<Input>,
-    pub(super) clients: Vec<Input>,
+    pub(super) peers: Vec<NodeInput>,
+    pub(super) clients: Vec<NodeInput>,
     /// How many inputs have left `clients` for a step since the start.
     pub(super) stepped: u64,
-    /// Connections with a read that was answered beside `step`, for the next `Touched`.
+    /// Connections with a read that was answered beside a step, for the next `Touched`.
     pub(super) touched: Vec<ConnId>,
     /// When the first request in `clients` came. The others come at the same moment: a step takes what all connections
     /// have read.
@@ -131,7 +129,7 @@ pub(super) struct Client {
     _place: Place,
     pub(super) turn: Turn,
     /// The last input of this connection, counted as `Queues::stepped` counts. Until it has been stepped, the node does
-    /// not know of all earlier requests, so nothing may be read beside `step`.
+    /// not know of all earlier requests, so nothing may be read beside a step.
     last_input: u64,
     /// The connection is in `Queues::touched`.
     pub(super) touched: bool,
@@ -140,7 +138,7 @@ pub(super) struct Client {
     /// The requests that wait for a step, in order.
     pub(super) waiting: VecDeque<Waiting>,
     /// A reply that is being built, and the outputs after it.
-    pub(super) behind: VecDeque<Output>,
+    pub(super) behind: VecDeque<NodeOutput>,
 }
 
 /// A request that waits for its reply.
@@ -152,7 +150,7 @@ pub(super) struct Waiting {
 }
 
 impl Client {
-    /// Whether a reply may be sent beside `step`, if so many inputs have been stepped.
+    /// Whether a reply may be sent beside a step, if so many inputs have been stepped.
     fn is_in_step(&self, stepped: u64) -> bool {
         self.last_input <= stepped && self.behind.is_empty()
     }
@@ -176,7 +174,7 @@ impl Shared {
 
 impl Queues {
     /// Takes inputs of clients for a step, `most` at most.
-    pub(super) fn take_clients(&mut self, most: usize, inputs: &mut Vec<Input>) -> usize {
+    pub(super) fn take_clients(&mut self, most: usize, inputs: &mut Vec<NodeInput>) -> usize {
         let count = self.clients.len().min(most);
         inputs.extend(self.clients.drain(..count));
         self.stepped += count as u64;
@@ -194,7 +192,7 @@ impl Queues {
     }
 
     /// Queues an input of a client connection.
-    fn push(&mut self, client: &mut Client, input: Input) {
+    fn push(&mut self, client: &mut Client, input: NodeInput) {
         self.clients.push(input);
         client.last_input = self.stepped + self.clients.len() as u64;
     }
@@ -202,7 +200,7 @@ impl Queues {
 
 impl NodeHandle {
     pub(super) fn new(node: Node, clock: Clock, limit: usize, disk: Arc<DiskStatus>) -> Self {
-        let flow = Limits::new(node.view().config(), ClientLimits::default().unsent_bytes);
+        let flow = Limits::new(node.view().settings(), ClientLimits::default().unsent_bytes);
         let queues = Queues {
             line: WriteLine::new(flow),
             ..Queues::default()
@@ -226,7 +224,6 @@ impl NodeHandle {
             next_warning: Cell::new(Time(0)),
             is_leaving: Cell::new(false),
             flight: FlightRecorder::default(),
-            has_room: Cell::new(true),
         }))
     }
 
@@ -262,7 +259,7 @@ impl NodeHandle {
             waiting: VecDeque::new(),
             behind: VecDeque::new(),
         };
-        queues.push(&mut client, Input::ClientOpened { conn, address });
+        queues.push(&mut client, NodeInput::ClientOpened { conn, address });
         clients.insert(conn, client);
         self.0.disk.bell.notify_one();
         Ok(conn)
@@ -275,7 +272,7 @@ impl NodeHandle {
 
     pub(crate) fn set_limits(&self, limits: ClientLimits) {
         self.0.limits.set(limits);
-        let flow = self.with_view(|view| Limits::new(view.config(), limits.unsent_bytes));
+        let flow = self.with_view(|view| Limits::new(view.settings(), limits.unsent_bytes));
         self.0.flow.set(flow);
     }
 
@@ -286,24 +283,18 @@ impl NodeHandle {
 
     /// Adds an identity to a connection. It counts for the requests that come after this call.
     pub fn identify(&self, conn: ConnId, identity: Identity) {
-        self.queue(conn, Input::ClientIdentified { conn, identity });
+        self.queue(conn, NodeInput::ClientIdentified { conn, identity });
     }
 
     /// Passes a request on. Its reply comes to the sink with the same tag: before this call returns if the node can
     /// answer at once, else after a later step. Requests of a connection that is gone are dropped, and all while the server
     /// stops.
     pub fn request(&self, conn: ConnId, tag: u64, request: Request) {
-        self.extended_request(conn, tag, request, Vec::new());
+        self.submit(conn, tag, request.into());
     }
 
-    /// As [`Self::request`], with an extension for each operation, or with none.
-    pub(crate) fn extended_request(
-        &self,
-        conn: ConnId,
-        tag: u64,
-        request: Request,
-        extensions: Vec<Extension>,
-    ) {
+    /// Like [`Self::request`], for any request that a node takes.
+    pub(crate) fn submit(&self, conn: ConnId, tag: u64, request: NodeRequest) {
         let mut clients = self.0.clients.borrow_mut();
         let Some(client) = clients.get_mut(&conn).filter(|_| !self.is_leaving()) else {
             return;
@@ -313,9 +304,9 @@ impl NodeHandle {
         let may_be_now = operation == Operation::Read || operation == Operation::Other;
         let since = may_be_now.then(|| self.begin_read()).flatten();
         if may_be_now
-            && extensions.is_empty()
+            && let NodeRequest::Standard(request) = &request
             && client.is_in_step(queues.stepped)
-            && let ReadNow::Now(reply) = self.0.node.borrow().read_at(self.now(), conn, &request)
+            && let ReadNow::Now(reply) = self.0.node.borrow().read_at(self.now(), conn, request)
         {
             let reader = client.sink.reader(tag);
             let reply = config_znode::shown(reply, reader, &self.0.node);
@@ -326,23 +317,9 @@ impl NodeHandle {
         client.waiting.push_back(Waiting {
             operation,
             since: *queues.since.get_or_insert_with(Instant::now),
-            audited: Audited::of(&request, &extensions),
+            audited: Audited::of(&request),
         });
-        let input = if extensions.is_empty() {
-            Input::Client { conn, tag, request }
-        } else {
-            let extended = Extended {
-                request,
-                extensions,
-            };
-            Notice::ExtendedRequest {
-                conn,
-                tag,
-                extended,
-            }
-            .into()
-        };
-        queues.push(client, input);
+        queues.push(client, NodeInput::Client { conn, tag, request });
         self.0.disk.bell.notify_one();
     }
 
@@ -372,13 +349,14 @@ impl NodeHandle {
         true
     }
 
-    /// The present time, for one read in `READS_PER_LOOK`: a read beside `step` takes about as long as a look at the clock.
+    /// The present time, for one read in `READS_PER_LOOK`: a read beside a step takes about as long
+    /// as a look at the clock.
     fn begin_read(&self) -> Option<Instant> {
         let is_timed = self.counters().reads.is_multiple_of(READS_PER_LOOK);
         is_timed.then(Instant::now)
     }
 
-    /// Takes note of a read that was answered beside `step`.
+    /// Takes note of a read that was answered beside a step.
     fn end_read(
         &self,
         conn: ConnId,
@@ -415,35 +393,27 @@ impl NodeHandle {
     /// Queues a reply that the connection has made itself, after those to its earlier requests. The sink gets it
     /// back when it is due. With a reason in `close`, the connection is closed after this reply.
     pub fn ready_reply(&self, conn: ConnId, tag: u64, reply: Bytes, close: Option<CloseReason>) {
-        let input = Input::ReadyReply {
+        let input = NodeInput::ReadyReply {
             conn,
             tag,
             reply,
-            close,
+            close: close.map(Into::into),
         };
         self.queue(conn, input);
     }
 
-    /// Whether the members' disks have room for more data of clients.
-    pub(crate) fn has_room(&self) -> bool {
-        self.0.has_room.get()
-    }
-
     /// Says whether the members' disks have room for more data of clients.
     pub(crate) fn set_room(&self, is_left: bool) {
-        self.0.has_room.set(is_left);
-        let room = Input::Room { is_left };
-        self.0.queues.borrow_mut().clients.push(room);
-        self.0.disk.bell.notify_one();
+        self.notify(NodeInput::Room { is_left });
     }
 
     /// Tells the node something in its next step, in order with the inputs of clients.
-    pub(crate) fn notify(&self, notice: Notice) {
-        self.0.queues.borrow_mut().clients.push(notice.into());
+    pub(crate) fn notify(&self, notice: NodeInput) {
+        self.0.queues.borrow_mut().clients.push(notice);
         self.0.disk.bell.notify_one();
     }
 
-    fn queue(&self, conn: ConnId, input: Input) {
+    fn queue(&self, conn: ConnId, input: NodeInput) {
         if let Some(client) = self.0.clients.borrow_mut().get_mut(&conn) {
             self.0.queues.borrow_mut().push(client, input);
             self.0.disk.bell.notify_one();
@@ -458,7 +428,7 @@ impl NodeHandle {
     /// Forgets a connection.
     pub(super) fn take_out(&self, conn: ConnId) -> Option<Client> {
         let client = self.0.clients.borrow_mut().remove(&conn)?;
-        let gone = Input::ClientGone { conn };
+        let gone = NodeInput::ClientGone { conn };
         self.0.queues.borrow_mut().clients.push(gone);
         self.0.disk.bell.notify_one();
         Some(client)
@@ -474,16 +444,16 @@ impl NodeHandle {
     /// # Errors
     /// The reason why the node refused or gave up.
     pub async fn admin(&self, wish: Admin) -> Result<(), String> {
-        self.operate(|tag| Input::Admin { tag, wish }).await
+        self.operate(|tag| NodeInput::Admin { tag, wish }).await
     }
 
     /// Asks the node, which must lead, to raise the cluster's feature level, and waits for the outcome.
     pub(crate) async fn raise_level(&self, level: u32) -> Result<(), String> {
-        let request = |tag| Notice::RaiseLevel { tag, level }.into();
+        let request = |tag| NodeInput::RaiseLevel { tag, level };
         self.operate(request).await
     }
 
-    async fn operate(&self, request: impl FnOnce(u64) -> Input) -> Result<(), String> {
+    async fn operate(&self, request: impl FnOnce(u64) -> NodeInput) -> Result<(), String> {
         let answer = {
             let mut queues = self.0.queues.borrow_mut();
             queues.last_admin += 1;
@@ -505,12 +475,6 @@ impl NodeHandle {
         let _ = self.0.peer_probe.set(probe);
     }
 
-    /// The earlier name of `set_peer_probe`.
-    #[deprecated(note = "renamed to `set_peer_probe`")]
-    pub fn send_out(&self, probe: Box<dyn PeerProbe>) {
-        self.set_peer_probe(probe);
-    }
-
     /// Has the probe identify a server, and passes the answer to the node.
     pub(super) fn identify_server(&self, question: u64, id: NodeId, address: String) {
         let handle = self.clone();
@@ -519,7 +483,7 @@ impl NodeHandle {
                 Some(probe) => probe.meet(id, address).await,
                 None => None,
             };
-            let answer = Input::Identified { question, replica };
+            let answer = NodeInput::Identified { question, replica };
             handle.0.queues.borrow_mut().clients.push(answer);
             handle.0.disk.bell.notify_one();
         });
@@ -557,16 +521,16 @@ impl NodeHandle {
     }
 
     /// Passes a message from a peer on.
-    pub fn received(&self, from: NodeId, message: Message) {
-        self.hear(Input::Peer { from, message });
+    pub fn receive(&self, from: NodeId, message: PeerMessage) {
+        self.hear(NodeInput::Peer { from, message });
     }
 
     /// Reports that messages to this peer may have been lost.
     pub fn peer_lost(&self, peer: NodeId) {
-        self.hear(Input::PeerLost { peer });
+        self.hear(NodeInput::PeerLost { peer });
     }
 
-    fn hear(&self, input: Input) {
+    fn hear(&self, input: NodeInput) {
         self.0.queues.borrow_mut().peers.push(input);
         self.0.disk.bell.notify_one();
     }

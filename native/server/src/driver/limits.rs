@@ -8,7 +8,8 @@ use std::rc::Rc;
 
 use otterkeeper_node::flow::UNSENT_BYTES;
 
-/// What one client may take. [`Config`](otterkeeper_node::config::Config) has what the node itself limits.
+/// What one client may take. [`NodeConfig`](otterkeeper_node::config::NodeConfig) has what the node
+/// itself limits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClientLimits {
     /// Connections of one IP address.

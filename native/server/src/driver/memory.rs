@@ -54,7 +54,7 @@ impl Sizes {
             recent: view.log_bytes_after(before),
             log: view.log_bytes_after(covered),
             znodes: view.machine().tree().data_bytes(),
-            compact: view.config().compact_bytes,
+            compact: view.settings().compact_bytes,
         }
     }
 

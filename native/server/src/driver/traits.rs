@@ -7,9 +7,9 @@ use core::pin::Pin;
 use bytes::Bytes;
 use otterkeeper_node::base::id::{Index, NodeId, ReplicaId, SaveId, WriteId};
 use otterkeeper_node::members::{Configuration, Reader};
-use otterkeeper_node::node::{CloseReason, Records, SavePart};
+use otterkeeper_node::node::{CloseCause, CloseReason, Records, RefusalCause, SavePart};
 use otterkeeper_node::request::{Reply, WatchEvent};
-use otterkeeper_node::wire::message::Message;
+use otterkeeper_node::wire::message::PeerMessage;
 
 /// Turns a reply into the bytes of a protocol.
 pub(crate) type Encoder = Box<dyn FnOnce(Reply) -> Vec<u8> + Send>;
@@ -23,6 +23,11 @@ pub trait ClientSink {
     }
     /// Sends the reply to the request with this tag.
     fn reply(&mut self, tag: u64, reply: Reply);
+
+    /// Sends a reply whose error has this cause. Override it if the protocol can explain that.
+    fn refuse(&mut self, tag: u64, reply: Reply, _cause: RefusalCause) {
+        self.reply(tag, reply);
+    }
     /// Sends a reply that the connection gave to [`NodeHandle::ready_reply`](super::NodeHandle::ready_reply): it is
     /// its turn.
     fn ready_reply(&mut self, _tag: u64, _reply: Bytes) {}
@@ -39,6 +44,11 @@ pub trait ClientSink {
     /// Closes the connection after everything that was sent before. This is the last call: the driver has
     /// forgotten the connection.
     fn hangup(&mut self, reason: CloseReason);
+
+    /// Closes the connection as `hangup` does. Override it if the protocol can explain the cause.
+    fn hangup_because(&mut self, cause: CloseCause) {
+        self.hangup(cause.into());
+    }
     /// Closes the connection as `hangup` does, because this server stops.
     fn send_away(&mut self) {
         self.hangup(CloseReason::Leaderless);
@@ -60,14 +70,14 @@ pub trait Storage {
 }
 
 /// Where the node's messages to other members go.
-pub trait Network {
+pub trait Transport {
     /// Queues a message. Returns false if the message was dropped, because the peer's queue is full or there is
     /// no link.
-    fn send(&mut self, to: NodeId, message: &Message) -> bool;
+    fn enqueue(&mut self, to: NodeId, message: &PeerMessage) -> bool;
     /// Marks the end of the messages of one step: the links can write.
-    fn flush(&mut self);
+    fn transmit(&mut self);
     /// Sets the members to keep links to.
-    fn configured(&mut self, configuration: &Configuration);
+    fn set_members(&mut self, configuration: &Configuration);
 }
 
 /// Identifies servers that are to become members.
@@ -77,6 +87,3 @@ pub trait PeerProbe {
     fn meet(&self, id: NodeId, address: String)
     -> Pin<Box<dyn Future<Output = Option<ReplicaId>>>>;
 }
-
-#[doc(hidden)]
-pub use PeerProbe as Scout;

@@ -9,7 +9,7 @@ use crate::api::mirror_state;
 use crate::migration::fence::{Declared, Fence};
 use crate::migration::follower::{Follower, say};
 use crate::net::tls::QuorumConnector;
-use crate::settings::{ClientPorts, QuorumTls, Server, ZooServer};
+use crate::settings::{ClientPorts, QuorumTls, Setup, ZooServer};
 use crate::storage::identity::{self, Identity};
 use crate::storage::new_cluster::{self, is_inherited};
 use crate::storage::store::Store;
@@ -29,7 +29,7 @@ pub struct Source {
 
 impl Source {
     /// Prepares to follow the ensemble. A new member first copies its data, unless this is only a check of the settings.
-    pub fn prepare(self, server: &Server, is_check: bool) -> anyhow::Result<Follower> {
+    pub fn prepare(self, server: &Setup, is_check: bool) -> anyhow::Result<Follower> {
         let tls = QuorumTls::read(&self.zoo_cfg)?;
         let tls =
             tls.map(|it| QuorumConnector::load(&it.key_store, &it.trust_store, it.verifies_host));
@@ -73,7 +73,7 @@ impl Source {
 ///
 /// # Errors
 /// If it belongs to a cluster that cannot have begun as a mirror.
-fn needs_copy(server: &Server) -> anyhow::Result<bool> {
+fn needs_copy(server: &Setup) -> anyhow::Result<bool> {
     if identity::is_unfinished(&server.data) {
         return Ok(true);
     }
@@ -94,7 +94,7 @@ fn needs_copy(server: &Server) -> anyhow::Result<bool> {
 }
 
 /// Whether this member was added to a cluster that began empty, which only its log can tell.
-fn has_joined_formed_cluster(server: &Server, identity: &Identity) -> anyhow::Result<bool> {
+fn has_joined_formed_cluster(server: &Setup, identity: &Identity) -> anyhow::Result<bool> {
     if identity.contacts.is_empty() || Identity::of_stopped(&server.data).is_err() {
         return Ok(false);
     }

@@ -16,7 +16,7 @@ use crate::api::http::SidePorts;
 use crate::api::warnings;
 use crate::api::zookeeper::four_letter_words::Conf;
 use crate::net::transport::Gate;
-use crate::settings::{Server, Setup};
+use crate::settings::Setup;
 use crate::telemetry::audit;
 
 /// The open ports of a server.
@@ -79,7 +79,7 @@ impl Ports {
     }
 
     /// What the configuration says of this member's address for ZooKeeper's clients; empty without a port for them.
-    pub(super) fn client_address(&self, server: &Server) -> io::Result<String> {
+    pub(super) fn client_address(&self, server: &Setup) -> io::Result<String> {
         if let Some(address) = &server.zk_advertise {
             return Ok(configuration::named(address));
         }
@@ -105,7 +105,7 @@ fn shared_port(server: &Setup) -> Option<(IpAddr, &str)> {
 }
 
 /// The settings that the four-letter word `conf` lists.
-pub(super) fn listed_settings(server: &Server, listener: Option<&TcpListener>) -> Conf {
+pub(super) fn listed_settings(server: &Setup, listener: Option<&TcpListener>) -> Conf {
     let address = listener.and_then(|listener| listener.local_addr().ok());
     let named = server.zk_listen.as_ref();
     let named = named.and_then(|address| address.rsplit_once(':')?.1.parse().ok());

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use anyhow::bail;
 use otterkeeper_node::base::id::{Index, LogId, Term};
 use otterkeeper_node::base::time::{Span, Time};
-use otterkeeper_node::config::{Config, MAX_REQUEST_BYTES};
+use otterkeeper_node::config::{MAX_REQUEST_BYTES, NodeConfig};
 use otterkeeper_node::request::Acl;
 use otterkeeper_node::service::acl;
 use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
@@ -270,7 +270,7 @@ impl Tree {
         all.iter().try_for_each(check_size)?;
         // The new tree has them in this order, and is made faster so.
         all.sort_by_key(|znode| depth(znode.path));
-        let max_depth = Config::new(Default::default(), Vec::new()).max_depth;
+        let max_depth = NodeConfig::new(Default::default(), Vec::new()).max_depth;
         let last = LogId {
             term: Term(1),
             index: Index(self.zxid),

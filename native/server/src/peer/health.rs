@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use otterkeeper_node::base::id::{Index, NodeId};
 use otterkeeper_node::members::{Configuration, MemberRole};
-use otterkeeper_node::node::{Notice, Outage, View};
+use otterkeeper_node::node::{NodeInput, Outage, View};
 use otterkeeper_node::raft::note::Role;
 use tokio::time::sleep;
 
@@ -39,9 +39,9 @@ impl Peers {
             let leads = hub.with_view(|view| view.leader() == Some(view.id()));
             self.report_lost_peers(leads);
             if let Some(unfit) = self.check_clocks(&mut wrong) {
-                hub.notify(Notice::WrongClocks(unfit));
+                hub.notify(NodeInput::WrongClocks(unfit));
             }
-            hub.notify(Notice::ProbeLeader);
+            hub.notify(NodeInput::ProbeLeader);
             let present = hub.with_view(|view| view.outage());
             if let Some(new) = present.filter(|it| present != outage && *it != Outage::NoLeader) {
                 tracing::warn!("this member is not serving clients: {new}");

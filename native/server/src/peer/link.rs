@@ -10,7 +10,7 @@ use futures_util::StreamExt;
 use futures_util::stream::SplitStream;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::flow::MAX_MESSAGE_BYTES;
-use otterkeeper_node::wire::message::Message;
+use otterkeeper_node::wire::message::PeerMessage;
 use otterkeeper_node::wire::{self, WireError};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
@@ -346,7 +346,7 @@ impl Peers {
                 Frame::Binary(bytes) => match decode(&bytes) {
                     Ok(message) => {
                         if let Some(hub) = &*self.0.hub.borrow() {
-                            hub.received(from, message);
+                            hub.receive(from, message);
                         }
                     }
                     Err(error) => {
@@ -366,10 +366,10 @@ impl Peers {
     }
 }
 
-fn decode(bytes: &Bytes) -> Result<Message, WireError> {
+fn decode(bytes: &Bytes) -> Result<PeerMessage, WireError> {
     match bytes.len() {
-        ..SHARED_BYTES => wire::decode_message(bytes),
-        _ => wire::decode_message_shared(bytes),
+        ..SHARED_BYTES => wire::decode_peer_message(bytes),
+        _ => wire::decode_peer_message_shared(bytes),
     }
 }
 

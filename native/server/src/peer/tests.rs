@@ -221,7 +221,7 @@ fn a_member_alone_forms_its_cluster_at_once() {
 }
 
 /// An append of one entry with a megabyte of data.
-fn append(index: u64) -> Message {
+fn append(index: u64) -> PeerMessage {
     let term = Term(1);
     let id = |index| LogId {
         term,
@@ -232,7 +232,7 @@ fn append(index: u64) -> Message {
         stamp: Time(index),
         payload: Payload::Command(vec![7; 1 << 20].into()),
     };
-    Message::Raft(RaftMessage::Append {
+    PeerMessage::Raft(RaftMessage::Append {
         term,
         prev: id(index - 1),
         entries: vec![entry],
@@ -240,8 +240,8 @@ fn append(index: u64) -> Message {
     })
 }
 
-fn heartbeat(round: u64) -> Message {
-    Message::Raft(RaftMessage::Heartbeat {
+fn heartbeat(round: u64) -> PeerMessage {
+    PeerMessage::Raft(RaftMessage::Heartbeat {
         term: Term(1),
         commit: Index(0),
         round,
@@ -249,7 +249,7 @@ fn heartbeat(round: u64) -> Message {
 }
 
 /// The next message on a connection. Pings are skipped.
-async fn next(socket: &mut WebSocketStream<Stream>) -> Message {
+async fn next(socket: &mut WebSocketStream<Stream>) -> PeerMessage {
     let message = async {
         loop {
             match socket
@@ -258,7 +258,7 @@ async fn next(socket: &mut WebSocketStream<Stream>) -> Message {
                 .expect("the connection is open")
                 .unwrap()
             {
-                Frame::Binary(bytes) => return wire::decode_message(&bytes).unwrap(),
+                Frame::Binary(bytes) => return wire::decode_peer_message(&bytes).unwrap(),
                 Frame::Ping(_) => {}
                 frame => panic!("{frame:?}"),
             }
@@ -276,7 +276,7 @@ fn heartbeats_pass_the_data_that_a_slow_peer_does_not_take() {
     let scratch = tempfile::tempdir().unwrap();
     LocalRuntime::new().unwrap().block_on(async {
         let (mut bound, members) = listeners(2).await;
-        let mut leader = member(&scratch.path().join("1"), 1, bound.remove(0), &members);
+        let leader = member(&scratch.path().join("1"), 1, bound.remove(0), &members);
         // The test dials for the other member.
         let data = DataDir::lock(&scratch.path().join("2")).unwrap();
         let identity = data.identity(NodeId(2)).unwrap();
@@ -293,19 +293,22 @@ fn heartbeats_pass_the_data_that_a_slow_peer_does_not_take() {
 
         let (mut sent, mut refused) = (0, 0);
         while refused < 5 {
-            if leader.send(NodeId(2), &append(sent + 1)) {
+            if leader.transport().enqueue(NodeId(2), &append(sent + 1)) {
                 (sent, refused) = (sent + 1, 0);
             } else {
                 refused += 1;
             }
-            leader.flush();
+            leader.transport().transmit();
             sleep(Duration::from_millis(if refused == 0 { 1 } else { 20 })).await;
         }
         let queued = Limits::default().bulk_queue as u64 >> 20;
         assert!(queued <= sent, "{sent} MB filled it");
         for round in 1..=50 {
-            assert!(leader.send(NodeId(2), &heartbeat(round)), "round {round}");
-            leader.flush();
+            assert!(
+                leader.transport().enqueue(NodeId(2), &heartbeat(round)),
+                "round {round}"
+            );
+            leader.transport().transmit();
             assert_eq!(next(&mut control).await, heartbeat(round));
         }
         for index in 1..=sent {

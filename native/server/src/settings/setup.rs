@@ -1,12 +1,11 @@
 //! The checked settings of a server.
 
-use core::ops::{Deref, DerefMut};
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::config::Config;
+use otterkeeper_node::config::NodeConfig;
 use tracing::Level;
 
 use crate::api::zookeeper::{Users, four_letter_words};
@@ -16,9 +15,10 @@ use crate::security::Security;
 
 /// The checked settings of a server.
 #[derive(Clone, Debug)]
-pub struct Server {
+#[non_exhaustive]
+pub struct Setup {
     /// Settings of the node.
-    pub node: Config,
+    pub node: NodeConfig,
     /// The data directory.
     pub data: PathBuf,
     /// HOST:PORT of the HTTP port.
@@ -53,12 +53,6 @@ pub struct Server {
     pub disk_reserve: u64,
     /// Bytes of the flight recorder, or 0 for none.
     pub flight_bytes: u64,
-}
-
-/// The successor of [`Server`], which takes no new fields.
-#[derive(Clone, Debug)]
-pub(crate) struct Setup {
-    pub(crate) server: Server,
     /// HOST:PORT at which the other members reach this server, if `--advertise` names it.
     pub(crate) advertise: Option<String>,
     /// This server's address for clients as the configuration holds it, if `--zk-config-entry` applies.
@@ -81,9 +75,26 @@ pub(crate) struct Setup {
 }
 
 impl Setup {
-    pub(super) fn new(server: Server) -> Self {
+    pub(super) fn new() -> Self {
         Self {
-            server,
+            node: NodeConfig::new(NodeId(0), Vec::new()).for_server(),
+            data: PathBuf::new(),
+            listen: String::new(),
+            zk_listen: None,
+            zk_advertise: None,
+            members: BTreeMap::new(),
+            is_alone: false,
+            joins: false,
+            host_names: Vec::new(),
+            words: four_letter_words::Allowed::default(),
+            users: Users::new(),
+            security: Security::default(),
+            log_level: Level::INFO,
+            log_json: false,
+            limits: ClientLimits::default(),
+            audit_log: None,
+            disk_reserve: 0,
+            flight_bytes: 0,
             advertise: None,
             zk_config_entry: None,
             is_learner: false,
@@ -95,19 +106,5 @@ impl Setup {
             clickhouse_extensions: false,
             backups: Schedule::default(),
         }
-    }
-}
-
-impl Deref for Setup {
-    type Target = Server;
-
-    fn deref(&self) -> &Server {
-        &self.server
-    }
-}
-
-impl DerefMut for Setup {
-    fn deref_mut(&mut self) -> &mut Server {
-        &mut self.server
     }
 }

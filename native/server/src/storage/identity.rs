@@ -38,9 +38,7 @@ impl RandomId {
     /// If the operating system supplies no random bytes.
     pub fn draw() -> io::Result<Self> {
         let bytes: [u8; 16] = random()?;
-        Ok(Self(
-            bytes.iter().map(|byte| format!("{byte:02x}")).collect(),
-        ))
+        Ok(Self(hex::encode(bytes)))
     }
 
     /// The id as the core represents it.

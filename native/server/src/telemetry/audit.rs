@@ -12,7 +12,7 @@ use std::time::SystemTime;
 
 use otterkeeper_node::base::id::SessionId;
 use otterkeeper_node::request::{
-    Change, CreateMode, Extension, Identity, Op, Reply, Request, Response,
+    Change, CreateMode, Identity, NodeRequest, Op, Operation, Reply, Request, Response,
 };
 use otterkeeper_node::service::acl;
 
@@ -58,7 +58,7 @@ struct Changed {
 }
 
 impl Changed {
-    fn of(op: &Op, extension: Option<&Extension>) -> Option<Self> {
+    fn of(op: &Op) -> Option<Self> {
         let (operation, detail) = match op {
             Op::Create { mode, .. } => ("create", Some(("znode_type", type_of(*mode).into()))),
             Op::Delete { .. } => ("delete", None),
@@ -66,14 +66,26 @@ impl Changed {
             Op::SetAcl { acl, .. } => ("setAcl", Some(("acl", acl::text(&acl::masked(acl))))),
             Op::Check { .. } => return None,
         };
-        let operation = match extension {
-            Some(Extension::CreateIfNotExists) => "createIfNotExists",
-            Some(Extension::RemoveRecursive { .. }) => "removeRecursive",
-            _ => operation,
-        };
         Some(Self {
             operation,
             path: op.path().to_owned(),
+            detail,
+        })
+    }
+
+    fn of_operation(operation: &Operation) -> Option<Self> {
+        let (operation, path, detail) = match operation {
+            Operation::Standard(op) => return Self::of(op),
+            Operation::CreateIfNotExists { path, mode, .. } => {
+                let detail = ("znode_type", type_of(*mode).into());
+                ("createIfNotExists", path, Some(detail))
+            }
+            Operation::RemoveRecursive { path, .. } => ("removeRecursive", path, None),
+            _ => return None,
+        };
+        Some(Self {
+            operation,
+            path: path.clone(),
             detail,
         })
     }
@@ -81,15 +93,22 @@ impl Changed {
 
 impl Audited {
     /// The changes of a request; `None` if it has none, or nothing is audited.
-    pub(crate) fn of(request: &Request, extensions: &[Extension]) -> Option<Self> {
+    pub(crate) fn of(request: &NodeRequest) -> Option<Self> {
         LOG.get()?;
-        let changed = |(at, op): (usize, &Op)| Changed::of(op, extensions.get(at));
-        let all = |ops: &[Op]| ops.iter().enumerate().map(changed).collect();
+        let request = match request {
+            NodeRequest::Standard(request) => request,
+            NodeRequest::Write(operations) => {
+                let changes = operations.parts().iter().map(Changed::of_operation);
+                return Some(Self(changes.collect()));
+            }
+            _ => return None,
+        };
+        let all = |ops: &[Op]| ops.iter().map(Changed::of).collect();
         Some(Self(match request {
-            Request::Write(op) => vec![changed((0, op))],
+            Request::Write(op) => vec![Changed::of(op)],
             Request::Multi(ops) => all(ops),
             Request::Once(once) => match &once.change {
-                Change::One(op) => vec![changed((0, op))],
+                Change::One(op) => vec![Changed::of(op)],
                 Change::All(ops) => all(ops),
             },
             Request::Reconfig(_) => vec![Some(Changed {

@@ -3,7 +3,7 @@
 use core::sync::atomic::{AtomicU64, Ordering};
 use core::time::Duration;
 
-use otterkeeper_node::request::{Change, Op, Request};
+use otterkeeper_node::request::{self, Batch, Change, NodeRequest, Op, Request};
 
 /// Upper bounds of the buckets in microseconds, with the texts that `/metrics` has for them.
 pub(crate) const BOUNDS: [(u64, &str); 13] = [
@@ -62,12 +62,26 @@ impl Operation {
         Self::Other,
     ];
 
-    pub(crate) fn of(request: &Request) -> Self {
+    pub(crate) fn of(request: &NodeRequest) -> Self {
         let of_op = |op: &Op| match op {
             Op::Create { .. } => Self::Create,
             Op::SetData { .. } => Self::Set,
             Op::Delete { .. } => Self::Delete,
             Op::SetAcl { .. } | Op::Check { .. } => Self::Other,
+        };
+        let request = match request {
+            NodeRequest::Standard(request) => request,
+            NodeRequest::Read(_) => return Self::Read,
+            NodeRequest::Write(Batch::Multi(_)) => return Self::Multi,
+            NodeRequest::Write(Batch::One(operation)) => {
+                return match operation {
+                    request::Operation::Standard(op) => of_op(op),
+                    request::Operation::CreateIfNotExists { .. } => Self::Create,
+                    request::Operation::RemoveRecursive { .. } => Self::Delete,
+                    _ => Self::Other,
+                };
+            }
+            _ => return Self::Other,
         };
         match request {
             Request::Read(_) | Request::MultiRead(_) | Request::List(_) => Self::Read,
@@ -239,6 +253,6 @@ mod tests {
         }
         let create = "{\"id\": 1, \"op\": \"create\", \"path\": \"/a\"}";
         let (_, create) = otterkeeper_node::wire::json::decode_request(create).unwrap();
-        assert_eq!(Operation::of(&create), Operation::Create);
+        assert_eq!(Operation::of(&create.into()), Operation::Create);
     }
 }

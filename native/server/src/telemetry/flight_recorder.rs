@@ -14,8 +14,8 @@ use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::base::time::Time;
 use otterkeeper_node::flight::wire::{LONGEST_RECORD, put_record};
 use otterkeeper_node::flight::{Header, Piece, Progress, Recorder, Standing, What};
-use otterkeeper_node::node::{Input, Note, View};
-use otterkeeper_node::wire::message::Message;
+use otterkeeper_node::node::{NodeInput, Note, View};
+use otterkeeper_node::wire::message::PeerMessage;
 
 /// Bytes of a block. Each can be read alone.
 const BLOCK: usize = 64 << 10;
@@ -69,7 +69,7 @@ impl FlightRecorder {
     }
 
     /// Records the messages that a step gets. They stand before the inputs of clients.
-    pub(crate) fn receive(&self, now: Time, inputs: &[Input]) {
+    pub(crate) fn receive(&self, now: Time, inputs: &[NodeInput]) {
         let Some(recording) = &mut *self.0.borrow_mut() else {
             return;
         };
@@ -79,22 +79,21 @@ impl FlightRecorder {
         recording.now = now;
         for input in inputs {
             match input {
-                _ if input.is_notice() => break,
-                Input::Peer { from, message } => recording.put(&What::Received {
+                NodeInput::Peer { from, message } => recording.put(&What::Received {
                     from: *from,
-                    header: Header::of(message),
+                    header: Header::of_message(message),
                 }),
-                Input::PeerLost { peer } => recording.put(&What::PeerLost { peer: *peer }),
-                Input::Written(_) | Input::Saved(_) => {}
+                NodeInput::PeerLost { peer } => recording.put(&What::PeerLost { peer: *peer }),
+                NodeInput::Written(_) | NodeInput::Saved(_) => {}
                 _ => break,
             }
         }
     }
 
     /// Records a message to another member, and whether it has found room on its way.
-    pub(crate) fn send(&self, to: NodeId, message: &Message, is_queued: bool) {
+    pub(crate) fn send(&self, to: NodeId, message: &PeerMessage, is_queued: bool) {
         if let Some(recording) = &mut *self.0.borrow_mut() {
-            let header = Header::of(message);
+            let header = Header::of_message(message);
             recording.put(&match is_queued {
                 true => What::Sent { to, header },
                 false => What::Dropped { to, header },
@@ -134,7 +133,7 @@ impl FlightRecorder {
     pub(crate) fn pieces(&self, node: View<'_>) -> Option<(Vec<Piece>, PathBuf)> {
         let recording = self.0.borrow();
         let recording = recording.as_ref()?;
-        let config = node.config();
+        let config = node.settings();
         let members = node.configuration().members().iter();
         let recorder = Recorder {
             id: node.id(),
@@ -213,8 +212,8 @@ mod tests {
 
     use super::*;
 
-    fn peer(message: Message) -> Input {
-        Input::Peer {
+    fn peer(message: PeerMessage) -> NodeInput {
+        NodeInput::Peer {
             from: NodeId(2),
             message,
         }
@@ -232,13 +231,13 @@ mod tests {
     fn an_election_outlives_the_appends_of_hours_within_the_limit() {
         let recorder = FlightRecorder::default();
         recorder.begin(1 << 20, PathBuf::new());
-        let vote = Message::Raft(Raft::VoteReply {
+        let vote = PeerMessage::Raft(Raft::VoteReply {
             term: Term(7),
             granted: true,
         });
         recorder.receive(Time(5), &[peer(vote)]);
         for at in 0..500_000 {
-            let appended = Message::Raft(Raft::Appended {
+            let appended = PeerMessage::Raft(Raft::Appended {
                 term: Term(7),
                 matched: Index(at),
             });
@@ -258,7 +257,7 @@ mod tests {
     fn without_room_nothing_is_recorded() {
         let recorder = FlightRecorder::default();
         recorder.begin(0, PathBuf::new());
-        recorder.receive(Time(5), &[Input::PeerLost { peer: NodeId(2) }]);
+        recorder.receive(Time(5), &[NodeInput::PeerLost { peer: NodeId(2) }]);
         assert!(recorder.0.borrow().is_none());
     }
 }

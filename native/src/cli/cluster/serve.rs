@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use clap::CommandFactory;
 use otterkeeper_server::member::Launch;
 use otterkeeper_server::migration::follower::Follower;
-use otterkeeper_server::settings::{Server, Settings};
+use otterkeeper_server::settings::{Settings, Setup};
 
 use self::variables::unknown_variables;
 use crate::cli::Cli;
@@ -55,8 +55,8 @@ pub(crate) fn run(args: Args, follower: Option<Follower>) -> anyhow::Result<Exit
 }
 
 /// The checked settings.
-pub(crate) fn server_of(args: Args) -> anyhow::Result<Server> {
-    args.files.below(args.settings)?.0.validate()
+pub(crate) fn server_of(args: Args) -> anyhow::Result<Setup> {
+    args.files.below(args.settings)?.0.into_setup()
 }
 
 /// Warnings about environment variables that are probably misspelt settings.

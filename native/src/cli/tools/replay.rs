@@ -7,11 +7,11 @@ use std::process::ExitCode;
 use anyhow::{Context, anyhow};
 use clap::ValueEnum;
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::scenario::export::{Export, Kind, rust_test};
-use otterkeeper_sim::scenario::{Record, play};
+use otterkeeper_sim::scenario::export::{Export, Kind, as_rust_test};
+use otterkeeper_sim::scenario::{RunRecord, play};
 use otterkeeper_sim::sim::Sim;
-use otterkeeper_sim::trace::wire::{decode_trace, encode_trace};
-use otterkeeper_sim::trace::{Divergence, replay};
+use otterkeeper_sim::trace::wire::{decode_calls, encode_calls};
+use otterkeeper_sim::trace::{Divergence, replay_calls};
 use otterkeeper_sim::wire::format::TRACE;
 use serde_json::{Map, Value, json};
 
@@ -63,13 +63,13 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             "{file} is a trace, but only a script can be exported"
         ));
     }
-    let trace = decode_trace(&bytes).map_err(|error| {
+    let trace = decode_calls(&bytes).map_err(|error| {
         anyhow!(
             "{file} is neither a script nor a readable trace: {}",
             TRACE.describe(error)
         )
     })?;
-    match replay(&trace, args.node.map(NodeId::of_server)) {
+    match replay_calls(&trace, args.node.map(NodeId::of_server)) {
         Ok(replayed) => {
             let digest = |(id, digest): (&NodeId, &u64)| (id.to_string(), hex(*digest));
             let nodes: Map<String, Value> = replayed.nodes.iter().map(digest).collect();
@@ -122,9 +122,8 @@ fn again(args: &Args, file: &str, script: &str) -> anyhow::Result<ExitCode> {
         }
     };
     let Some(form) = args.export else {
-        let violated = sim.violations().iter().map(|one| one.invariant.name());
-        let breached = sim.breaches().iter().map(|one| one.guarantee.name());
-        let broken: Vec<Value> = violated.chain(breached).map(Value::from).collect();
+        let violated = sim.counterexamples().iter().map(|one| one.property.name());
+        let broken: Vec<Value> = violated.map(Value::from).collect();
         let (events, digest) = (sim.events(), hex(sim.digest()));
         println!(
             "{}",
@@ -146,10 +145,10 @@ fn again(args: &Args, file: &str, script: &str) -> anyhow::Result<ExitCode> {
 }
 
 fn written(form: Form, sim: &Sim) -> anyhow::Result<Vec<u8>> {
-    let mut record = Record::of(sim);
+    let mut record = RunRecord::of(sim);
     let kind = match form {
         Form::Scenario => return Ok(record.script().into_bytes()),
-        Form::Rust => return Ok(rust_test(&record).into_bytes()),
+        Form::Rust => return Ok(as_rust_test(&record).into_bytes()),
         Form::Trace => {
             record.config.record = true;
             Kind::ShiViz
@@ -158,7 +157,7 @@ fn written(form: Form, sim: &Sim) -> anyhow::Result<Vec<u8>> {
         Form::Shiviz => Kind::ShiViz,
         Form::Svg => Kind::Lanes,
     };
-    let mut export = Export::new(kind, record);
+    let mut export = Export::of(kind, record);
     while !export.advance(SLICE) {}
     if export.sim().digest() != sim.digest() {
         return Err(anyhow!(
@@ -166,7 +165,7 @@ fn written(form: Form, sim: &Sim) -> anyhow::Result<Vec<u8>> {
         ));
     }
     Ok(match form {
-        Form::Trace => encode_trace(&export.sim().trace()),
+        Form::Trace => encode_calls(&export.sim().call_trace()),
         _ => export.finish().into_bytes(),
     })
 }

@@ -15,9 +15,9 @@ use std::time::Instant;
 
 use anyhow::Context;
 use clap::builder::PossibleValuesParser;
-use otterkeeper_sim::scenario::Case;
-use otterkeeper_sim::sim::swarm::{Options, Outcome, Profile, Reached, run_seed};
-use otterkeeper_sim::trace::wire::encode_trace;
+use otterkeeper_sim::scenario::FailingRun;
+use otterkeeper_sim::sim::swarm::{Profile, Reached, SeedOptions, SeedOutcome, simulate_seed};
+use otterkeeper_sim::trace::wire::encode_calls;
 use serde_json::{Map, Value, json};
 
 use crate::cli::console::progress::styled_progress;
@@ -93,11 +93,9 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         .find(named)
         .copied()
         .unwrap_or(Profile::Mixed);
-    let options = Options {
-        nodes: args.nodes,
-        profile,
-        ..Options::default()
-    };
+    let mut options = SeedOptions::default();
+    options.nodes = args.nodes;
+    options.profile = profile;
     let started = Instant::now();
     let mut tally = Tally::default();
     let bar = styled_progress(
@@ -152,7 +150,7 @@ fn again(args: &Args, seed: u64) -> String {
 }
 
 /// Runs all seeds on all threads. `done` receives the outcomes in the order in which the seeds end.
-fn swarm(args: &Args, options: &Options, mut done: impl FnMut(Outcome)) {
+fn swarm(args: &Args, options: &SeedOptions, mut done: impl FnMut(SeedOutcome)) {
     let one = NonZero::<usize>::MIN;
     let threads = args
         .threads
@@ -169,7 +167,7 @@ fn swarm(args: &Args, options: &Options, mut done: impl FnMut(Outcome)) {
                     if args.seeds <= number {
                         return;
                     }
-                    let outcome = run_seed(args.from.wrapping_add(number), options);
+                    let outcome = simulate_seed(args.from.wrapping_add(number), options);
                     if sender.send(outcome).is_err() {
                         return;
                     }
@@ -182,16 +180,12 @@ fn swarm(args: &Args, options: &Options, mut done: impl FnMut(Outcome)) {
 }
 
 /// Runs a seed again and records the inputs of its nodes.
-fn record(seed: u64, options: &Options, path: &PathBuf) -> anyhow::Result<()> {
-    let outcome = run_seed(
-        seed,
-        &Options {
-            record: true,
-            ..options.clone()
-        },
-    );
+fn record(seed: u64, options: &SeedOptions, path: &PathBuf) -> anyhow::Result<()> {
+    let mut options = options.clone();
+    options.record = true;
+    let outcome = simulate_seed(seed, &options);
     let trace = outcome.trace.unwrap_or_default();
-    std::fs::write(path, encode_trace(&trace))
+    std::fs::write(path, encode_calls(&trace))
         .with_context(|| format!("cannot write the trace to {}", path.display()))?;
     eprintln!(
         "wrote seed {seed} to {}; replay it with: otterkeeper replay {}",
@@ -202,14 +196,14 @@ fn record(seed: u64, options: &Options, path: &PathBuf) -> anyhow::Result<()> {
 }
 
 /// Reduces a failing seed to the faults that it needs to fail.
-fn shrink(seed: u64, options: &Options, path: &PathBuf) -> anyhow::Result<()> {
-    let case = Case::of_seed(seed, options)
+fn shrink(seed: u64, options: &SeedOptions, path: &PathBuf) -> anyhow::Result<()> {
+    let case = FailingRun::of_seed(seed, options)
         .context("the run fails only with its original random faults; use --trace instead")?;
     let bar = styled_progress(
-        Some(Case::RUNS.into()),
+        Some(FailingRun::RUNS.into()),
         "{bar:40} {pos}/{len} runs, {msg} faults left",
     );
-    let small = case.shrink(Case::RUNS, |runs, faults| {
+    let small = case.shrink(FailingRun::RUNS, |runs, faults| {
         bar.set_position(runs.into());
         bar.set_message(faults.to_string());
     });
@@ -235,7 +229,7 @@ struct Tally {
 }
 
 impl Tally {
-    fn add(&mut self, outcome: &Outcome) {
+    fn add(&mut self, outcome: &SeedOutcome) {
         self.events += outcome.events;
         self.virtual_ms += outcome.time.as_ms();
         self.digest = self.digest.wrapping_add(outcome.digest);

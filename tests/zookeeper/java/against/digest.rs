@@ -13,11 +13,11 @@ pub(super) fn answer(user: &str, password: &str, nonce: &str) -> (String, String
     let session = Md5::new()
         .chain_update(secret)
         .chain_update(format!(":{nonce}:{CNONCE}"));
-    let session = hex(&session.finalize());
+    let session = hex::encode(session.finalize());
     let hash = |method: &str| {
-        let what = hex(&Md5::digest(format!("{method}:{URI}")));
+        let what = hex::encode(Md5::digest(format!("{method}:{URI}")));
         let all = format!("{session}:{nonce}:00000001:{CNONCE}:auth:{what}");
-        hex(&Md5::digest(all))
+        hex::encode(Md5::digest(all))
     };
     let response = hash("AUTHENTICATE");
     let token = format!(
@@ -25,8 +25,4 @@ pub(super) fn answer(user: &str, password: &str, nonce: &str) -> (String, String
          digest-uri=\"{URI}\",maxbuf=65536,response={response},qop=auth"
     );
     (token, hash(""))
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

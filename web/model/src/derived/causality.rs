@@ -3,7 +3,7 @@
 //! "happened before").
 
 use otterkeeper_sim::base::time::Time;
-use otterkeeper_sim::sim::{End, Event, FlightId, SimEventKind};
+use otterkeeper_sim::sim::{End, EventDetail, FlightId, SimEvent};
 
 use crate::sentence::{self, Actor};
 use crate::state::{MessageTrace, Model};
@@ -42,7 +42,7 @@ impl Lens {
                         *lens.end(trace.to).1 = trace.ended;
                     }
                 } else {
-                    let flight = model.cluster().flight(id)?;
+                    let flight = model.cluster().packet(id)?;
                     *lens.end(flight.from).0 = flight.sent;
                 }
             }
@@ -79,14 +79,14 @@ impl Lens {
     }
 
     /// Whether an event is a cause or a possible effect. Broken invariants always are.
-    pub fn tells(&self, event: &Event) -> bool {
+    pub fn tells(&self, event: &SimEvent) -> bool {
         let touches = |end| {
             let (before, after) = self.at(end);
             event.time <= before || after <= event.time
         };
         match &event.what {
-            SimEventKind::Lost { flight, .. } => self.flight == Some(*flight),
-            SimEventKind::Intervened(one) => one.members().any(|id| touches(End::Node(id))),
+            EventDetail::Lost { flight, .. } => self.flight == Some(*flight),
+            EventDetail::Intervened(one) => one.members().any(|id| touches(End::Node(id))),
             what => match sentence::actor(what) {
                 Actor::Node(id) => touches(End::Node(id)),
                 Actor::Client(id) => touches(End::Client(id)),

@@ -4,7 +4,7 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::node::Note;
 use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
-use otterkeeper_sim::sim::{ClientId, End, Intervention, SimEventKind};
+use otterkeeper_sim::sim::{ClientId, End, EventDetail, SimAction};
 
 use crate::clusters::WORKLOAD;
 use crate::derived::causality::Lens;
@@ -115,7 +115,7 @@ impl Diagram {
     fn take_traces(&mut self, model: &Model) {
         let left = self.start.0 + self.from as u64;
         let right = left + self.span as u64;
-        let under_way = model.cluster().flights().map(|flight| {
+        let under_way = model.cluster().packets().map(|flight| {
             let ends = (flight.from, flight.to);
             MessageTrace::under_way(
                 flight.id,
@@ -150,28 +150,28 @@ impl Diagram {
         for event in model.run.journal() {
             let at = model.run.since_start(event.time).0 as f64;
             let (mark, bad) = match &event.what {
-                SimEventKind::Note {
+                EventDetail::Note {
                     node,
                     note: Note::Raft(RaftNote::Role { role, term, .. }),
                 } => {
                     change(self, *node, at, State::Up(*role), Some(term.0));
                     continue;
                 }
-                SimEventKind::Died { node, .. } => {
+                EventDetail::Died { node, .. } => {
                     change(self, *node, at, State::Down, None);
                     continue;
                 }
-                SimEventKind::Halted { node, .. } => {
+                EventDetail::Halted { node, .. } => {
                     change(self, *node, at, State::Down, None);
                     (Some(*node), true)
                 }
-                SimEventKind::Violated(_) => (None, true),
-                SimEventKind::Intervened(intervention) => {
+                EventDetail::Violated(_) => (None, true),
+                EventDetail::Intervened(intervention) => {
                     match intervention {
-                        Intervention::Restart(node) | Intervention::Resume(node) => {
+                        SimAction::Restart(node) | SimAction::Resume(node) => {
                             change(self, *node, at, State::Up(Role::Follower), None);
                         }
-                        Intervention::Pause(node) => change(self, *node, at, State::Paused, None),
+                        SimAction::Pause(node) => change(self, *node, at, State::Paused, None),
                         _ => {}
                     }
                     (intervention.members().next(), false)
@@ -374,7 +374,7 @@ mod tests {
                 .expect("some");
             (trace.flight, Span(diagram.middle(trace)))
         };
-        assert!(model.cluster().flight(id).is_none(), "it has arrived");
+        assert!(model.cluster().packet(id).is_none(), "it has arrived");
         model.update(Travel::ToFlight(id, at));
         assert_eq!(model.message().map(|flight| flight.id), Some(id));
         assert_eq!(model.run.now(), at);

@@ -1,8 +1,8 @@
 //! The kinds of messages, as the keys of their names.
 
 use otterkeeper_sim::raft::message::Message as Raft;
-use otterkeeper_sim::sim::Cargo;
-use otterkeeper_sim::wire::message::Message;
+use otterkeeper_sim::sim::PacketBody;
+use otterkeeper_sim::wire::message::PeerMessage;
 
 /// All kinds.
 pub(crate) const KINDS: [&str; 24] = [
@@ -33,10 +33,10 @@ pub(crate) const KINDS: [&str; 24] = [
 ];
 
 /// The kind of a message.
-pub(crate) fn kind_key(cargo: &Cargo) -> &'static str {
+pub(crate) fn kind_key(cargo: &PacketBody) -> &'static str {
     match cargo {
-        Cargo::Peer(message) => match &**message {
-            Message::Raft(message) => match message {
+        PacketBody::Peer(message) => match &**message {
+            PeerMessage::Raft(message) => match message {
                 Raft::PreVote { .. } => "kind-pre-vote",
                 Raft::PreVoteReply { .. } => "kind-pre-vote-reply",
                 Raft::Vote { .. } => "kind-vote",
@@ -53,17 +53,17 @@ pub(crate) fn kind_key(cargo: &Cargo) -> &'static str {
                 Raft::ReadIndex { .. } => "kind-read-index",
                 Raft::ReadIndexReply { .. } => "kind-read-index-reply",
             },
-            // Between simulated members, all signals renew sessions.
-            message if message.is_signal() => "kind-touch",
-            Message::Forward { .. } => "kind-forward",
-            Message::Digest { .. } => "kind-digest",
-            Message::Touch { .. } => "kind-touch",
+            PeerMessage::Forward { .. } => "kind-forward",
+            PeerMessage::Digest { .. } => "kind-digest",
+            // Between simulated members, nearly all others keep sessions alive.
+            _ => "kind-touch",
         },
-        Cargo::PeerLost => "kind-peer-lost",
-        Cargo::Open { .. } => "kind-open",
-        Cargo::Request { .. } => "kind-request",
-        Cargo::Reply { .. } => "kind-reply",
-        Cargo::Watch { .. } => "kind-watch",
-        Cargo::End { .. } => "kind-end",
+        PacketBody::PeerLost => "kind-peer-lost",
+        PacketBody::Open { .. } => "kind-open",
+        PacketBody::Request { .. } => "kind-request",
+        PacketBody::Reply { .. } => "kind-reply",
+        PacketBody::Watch { .. } => "kind-watch",
+        PacketBody::End { .. } => "kind-end",
+        _ => "kind-request",
     }
 }

@@ -1,8 +1,8 @@
 //! The shapes of messages. One table serves moving messages, those that wait at a node, and the legend.
 
 use otterkeeper_sim::raft::message::Message as Raft;
-use otterkeeper_sim::sim::Cargo;
-use otterkeeper_sim::wire::message::Message;
+use otterkeeper_sim::sim::PacketBody;
+use otterkeeper_sim::wire::message::PeerMessage;
 
 use crate::layout::geometry::{Point, at};
 
@@ -24,22 +24,22 @@ pub const BELL: &str =
 pub(crate) const BROKEN: &str = "M-5-5 5 5M5-5-5 5";
 
 /// The shape of a message by what it carries.
-pub fn of(cargo: &Cargo) -> Shape {
+pub fn of(cargo: &PacketBody) -> Shape {
     let shape = |class, path| Shape { class, path };
     match cargo {
-        Cargo::Peer(message) => match &**message {
-            Message::Raft(message) => of_raft(message),
-            message if message.is_signal() => shape("client small", DOT),
-            Message::Forward { .. } => shape("client", SQUARE),
-            Message::Digest { .. } | Message::Touch { .. } => shape("client small", DOT),
+        PacketBody::Peer(message) => match &**message {
+            PeerMessage::Raft(message) => of_raft(message),
+            PeerMessage::Forward { .. } => shape("client", SQUARE),
+            _ => shape("client small", DOT),
         },
-        Cargo::PeerLost | Cargo::End { .. } => shape("broken", BROKEN),
-        Cargo::Open { .. } | Cargo::Request { .. } => shape("client", DIAMOND),
-        Cargo::Reply { reply, .. } => match reply.result {
+        PacketBody::PeerLost | PacketBody::End { .. } => shape("broken", BROKEN),
+        PacketBody::Open { .. } | PacketBody::Request { .. } => shape("client", DIAMOND),
+        PacketBody::Reply { reply, .. } => match reply.result {
             Ok(_) => shape("client reply", DIAMOND),
             Err(_) => shape("client reply no", DIAMOND),
         },
-        Cargo::Watch { .. } => shape("bell", BELL),
+        PacketBody::Watch { .. } => shape("bell", BELL),
+        _ => shape("client small", DOT),
     }
 }
 

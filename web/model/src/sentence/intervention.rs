@@ -2,14 +2,15 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::recipe::RecipeCommand;
-use otterkeeper_sim::sim::{ClientId, Intervention};
+use otterkeeper_sim::scenario::write::action_line;
+use otterkeeper_sim::sim::{ClientId, SimAction};
 
 use super::{client_name, percent};
 use crate::command;
 use crate::i18n::Words;
 
 /// What an intervention does, as a sentence.
-pub fn intervention_text(words: &Words, intervention: &Intervention) -> String {
+pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
     let node = |key: &str, id: &NodeId| words.with(key, &[("node", id.0.into())]);
     let link = |key: &str, from: &NodeId, to: &NodeId| {
         words.with(key, &[("from", from.0.into()), ("to", to.0.into())])
@@ -22,58 +23,56 @@ pub fn intervention_text(words: &Words, intervention: &Intervention) -> String {
         None => said,
     };
     match intervention {
-        Intervention::Kill(id) | Intervention::Crash { node: id, .. } => node("did-kill", id),
-        Intervention::Restart(id) => node("did-restart", id),
-        Intervention::Pause(id) => node("did-pause", id),
-        Intervention::Resume(id) => node("did-resume", id),
-        Intervention::Isolate(id) => node("did-isolate", id),
-        Intervention::Rejoin(id) => node("did-rejoin", id),
-        Intervention::Cut { from, to } => link("did-cut", from, to),
-        Intervention::Heal { from, to } => link("did-heal", from, to),
-        Intervention::HealAll => words.get("did-heal-all"),
-        Intervention::Clog { from, to } => link("did-clog", from, to),
-        Intervention::Unclog { from, to } => link("did-unclog", from, to),
-        Intervention::ClockRate {
+        SimAction::Kill(id) | SimAction::Crash { node: id, .. } => node("did-kill", id),
+        SimAction::Restart(id) => node("did-restart", id),
+        SimAction::Pause(id) => node("did-pause", id),
+        SimAction::Resume(id) => node("did-resume", id),
+        SimAction::Isolate(id) => node("did-isolate", id),
+        SimAction::Rejoin(id) => node("did-rejoin", id),
+        SimAction::Cut { from, to } => link("did-cut", from, to),
+        SimAction::Heal { from, to } => link("did-heal", from, to),
+        SimAction::HealAll => words.get("did-heal-all"),
+        SimAction::Clog { from, to } => link("did-clog", from, to),
+        SimAction::Unclog { from, to } => link("did-unclog", from, to),
+        SimAction::ClockRate {
             node: id,
             per_mille,
         } => {
             let (node, rate) = (id.0.into(), percent(*per_mille).into());
             words.with("did-clock-rate", &[("node", node), ("percent", rate)])
         }
-        Intervention::ClockJump { node: id, by } => words.with(
+        SimAction::ClockJump { node: id, by } => words.with(
             "did-clock-jump",
             &[("node", id.0.into()), ("ms", by.as_ms().into())],
         ),
-        Intervention::Loss { link, per_mille } => on(link, chance("did-loss", *per_mille)),
-        Intervention::Delay { link, min, max } => {
+        SimAction::Loss { link, per_mille } => on(link, chance("did-loss", *per_mille)),
+        SimAction::Delay { link, min, max } => {
             let range = [("min", min.as_ms().into()), ("max", max.as_ms().into())];
             on(link, words.with("did-delay", &range))
         }
-        Intervention::Duplicate { link, per_mille } => {
-            on(link, chance("did-duplicate", *per_mille))
-        }
-        Intervention::Reorder { link, per_mille } => on(link, chance("did-reorder", *per_mille)),
-        Intervention::DropFlight(_) => words.get("did-drop"),
-        Intervention::DelayFlight { by, .. } => number("did-delay-message", by.as_ms()),
-        Intervention::DuplicateFlight(_) => words.get("did-duplicate-message"),
-        Intervention::DeliverFlight(_) => words.get("did-deliver"),
-        Intervention::FreezeDisk(id) => node("did-freeze", id),
-        Intervention::ThawDisk(id) => node("did-thaw", id),
-        Intervention::SlowDisk { node: id, .. } => node("did-slow", id),
-        Intervention::Campaign(id) => node("did-campaign", id),
-        Intervention::TakeSnapshot(id) => node("did-snapshot", id),
-        Intervention::Transfer { from, to: None } => node("did-transfer", from),
-        Intervention::Transfer { from, to: Some(to) } => link("did-transfer-to", from, to),
-        Intervention::Members { node: id, .. } => node("did-members", id),
-        Intervention::Wipe(id) => node("did-wipe", id),
-        Intervention::CopyDisk(id) => node("did-copy-disk", id),
-        Intervention::PutBackDisk(id) => node("did-put-back-disk", id),
-        Intervention::CancelTransfer(id) => node("did-cancel-transfer", id),
-        Intervention::OpenClient { client: id, node } => words.with(
+        SimAction::Duplicate { link, per_mille } => on(link, chance("did-duplicate", *per_mille)),
+        SimAction::Reorder { link, per_mille } => on(link, chance("did-reorder", *per_mille)),
+        SimAction::DropFlight(_) => words.get("did-drop"),
+        SimAction::DelayFlight { by, .. } => number("did-delay-message", by.as_ms()),
+        SimAction::DuplicateFlight(_) => words.get("did-duplicate-message"),
+        SimAction::DeliverFlight(_) => words.get("did-deliver"),
+        SimAction::FreezeDisk(id) => node("did-freeze", id),
+        SimAction::ThawDisk(id) => node("did-thaw", id),
+        SimAction::SlowDisk { node: id, .. } => node("did-slow", id),
+        SimAction::Campaign(id) => node("did-campaign", id),
+        SimAction::TakeSnapshot(id) => node("did-snapshot", id),
+        SimAction::Transfer { from, to: None } => node("did-transfer", from),
+        SimAction::Transfer { from, to: Some(to) } => link("did-transfer-to", from, to),
+        SimAction::Members { node: id, .. } => node("did-members", id),
+        SimAction::Wipe(id) => node("did-wipe", id),
+        SimAction::CopyDisk(id) => node("did-copy-disk", id),
+        SimAction::PutBackDisk(id) => node("did-put-back-disk", id),
+        SimAction::CancelTransfer(id) => node("did-cancel-transfer", id),
+        SimAction::OpenClient { client: id, node } => words.with(
             "did-open",
             &[("client", client_name(*id).into()), ("node", node.0.into())],
         ),
-        Intervention::OpenClientWith {
+        SimAction::OpenClientWith {
             client: id,
             servers,
             read_only,
@@ -94,7 +93,7 @@ pub fn intervention_text(words: &Words, intervention: &Intervention) -> String {
             ];
             words.with(key, &arguments)
         }
-        Intervention::Store {
+        SimAction::Store {
             client: id,
             path,
             value,
@@ -107,7 +106,7 @@ pub fn intervention_text(words: &Words, intervention: &Intervention) -> String {
                 ("value", value.as_str().into()),
             ],
         ),
-        Intervention::Client {
+        SimAction::Client {
             client: id,
             request,
         } => words.with(
@@ -117,22 +116,24 @@ pub fn intervention_text(words: &Words, intervention: &Intervention) -> String {
                 ("what", command::typed(request).into()),
             ],
         ),
-        Intervention::CloseClient(id) => client("did-close", id),
-        Intervention::KillClient(id) => client("did-kill-client", id),
-        Intervention::DropClient(id) => client("did-drop-client", id),
-        Intervention::PauseClient(id) => client("did-pause-client", id),
-        Intervention::ResumeClient(id) => client("did-resume-client", id),
-        Intervention::Recipe { client: id, wish } => words.with(
+        SimAction::CloseClient(id) => client("did-close", id),
+        SimAction::KillClient(id) => client("did-kill-client", id),
+        SimAction::DropClient(id) => client("did-drop-client", id),
+        SimAction::PauseClient(id) => client("did-pause-client", id),
+        SimAction::ResumeClient(id) => client("did-resume-client", id),
+        SimAction::Recipe { client: id, wish } => words.with(
             recipe_key(wish),
             &[
                 ("client", client_name(*id).into()),
                 ("path", wish.path().into()),
             ],
         ),
-        Intervention::Workload { ops_per_second } => {
+        SimAction::Workload { ops_per_second } => {
             number("did-workload", u64::from(*ops_per_second))
         }
-        Intervention::Faults(_) => words.get("did-faults"),
+        SimAction::Faults(_) => words.get("did-faults"),
+        // Its line in a script stands in until it has a sentence.
+        other => action_line(other).unwrap_or_default(),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Messages as sentences: their kind, their ends, and what messages between nodes say.
 
 use otterkeeper_sim::raft::message::Message as Raft;
-use otterkeeper_sim::sim::{Cargo, End, Flight};
+use otterkeeper_sim::sim::{End, Packet, PacketBody};
 
 use super::client_name;
 use crate::i18n::Words;
@@ -16,7 +16,7 @@ pub fn end(words: &Words, end: End) -> String {
 }
 
 /// The kind of a message and its ends.
-pub fn flight(words: &Words, flight: &Flight) -> String {
+pub fn flight(words: &Words, flight: &Packet) -> String {
     words.with(
         "stage-message",
         &[
@@ -28,7 +28,7 @@ pub fn flight(words: &Words, flight: &Flight) -> String {
 }
 
 /// The name of a message's kind.
-pub fn kind(words: &Words, cargo: &Cargo) -> String {
+pub fn kind(words: &Words, cargo: &PacketBody) -> String {
     words.get(kind_key(cargo))
 }
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use otterkeeper_sim::scenario::Record;
+use otterkeeper_sim::scenario::RunRecord;
 
 use super::{OpenError, SharedRun};
 use crate::clusters;
@@ -28,14 +28,14 @@ impl SharedRun {
                     Some((_, rest)) => rest.split("\"##").next().unwrap_or_default(),
                     None => &script,
                 };
-                let record = Record::parse(script).map_err(|_| OpenError::Script)?;
+                let record = RunRecord::parse(script).map_err(|_| OpenError::Script)?;
                 Self::of_record(&record).checked()
             }
             None => Self::from_bytes(bytes),
         }
     }
 
-    pub(crate) fn of_record(record: &Record) -> Self {
+    pub(crate) fn of_record(record: &RunRecord) -> Self {
         let (config, seed) = (&record.config, record.seed);
         let plain = clusters::plain(config.nodes) == *config;
         let lesson = (!plain).then(|| clusters::name_of(config, seed));
@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn a_script_is_read_however_it_was_saved() {
-        let record = Record::parse("nodes 3 seed 1\nevent 5 at 900us\n");
+        let record = RunRecord::parse("nodes 3 seed 1\nevent 5 at 900us\n");
         let script = record.expect("a script").script();
         let windows = script.replace('\n', "\r\n");
         let wide = |order: fn(u16) -> [u8; 2]| {

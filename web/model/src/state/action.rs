@@ -4,7 +4,7 @@
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::scenario::Wanted;
-use otterkeeper_sim::sim::{ClientId, FlightId, Guarantee};
+use otterkeeper_sim::sim::{ClientId, FlightId, Property};
 
 use super::Until;
 use crate::export_format::Format;
@@ -79,7 +79,7 @@ pub enum Ui {
     /// Shows or hides the small steps of the story.
     ToggleDetails,
     /// Shows what an invariant promises.
-    Explain(Guarantee),
+    Explain(Property),
     CloseNotice,
     /// Sets the note that goes with the next link, or closes the one that came with this one.
     Note(Option<String>),

@@ -8,7 +8,7 @@ mod tests;
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::recipe::RecipeCommand;
 use otterkeeper_sim::request::Request;
-use otterkeeper_sim::sim::{ClientId, Intervention};
+use otterkeeper_sim::sim::{ClientId, SimAction};
 
 use super::{Game, Model, Run};
 use crate::boards::{self, Board, Button};
@@ -153,39 +153,39 @@ impl Model {
         self.meant(line)
             .iter()
             .any(|intervention| match *intervention {
-                Intervention::Kill(id) => sim.node(id).is_some(),
-                Intervention::Restart(id) => sim.node(id).is_none(),
-                Intervention::Pause(id) | Intervention::Campaign(id) => {
+                SimAction::Kill(id) => sim.node(id).is_some(),
+                SimAction::Restart(id) => sim.node(id).is_none(),
+                SimAction::Pause(id) | SimAction::Campaign(id) => {
                     sim.node(id).is_some() && !sim.is_paused(id)
                 }
-                Intervention::Isolate(id) => !sim.is_isolated(id),
-                Intervention::Rejoin(id) => sim.is_isolated(id),
-                Intervention::Cut { from, to } => sim.link(from, to).up,
-                Intervention::HealAll => self.repairs() == [Intervention::HealAll],
-                Intervention::PauseClient(client) => is_frozen(client) == Some(false),
-                Intervention::ResumeClient(client) => is_frozen(client) == Some(true),
+                SimAction::Isolate(id) => !sim.is_isolated(id),
+                SimAction::Rejoin(id) => sim.is_isolated(id),
+                SimAction::Cut { from, to } => sim.link(from, to).up,
+                SimAction::HealAll => self.repairs() == [SimAction::HealAll],
+                SimAction::PauseClient(client) => is_frozen(client) == Some(false),
+                SimAction::ResumeClient(client) => is_frozen(client) == Some(true),
                 // A client that has lost its connection knows better than to use its lock.
-                Intervention::Store { client, .. } => {
+                SimAction::Store { client, .. } => {
                     sim.tokens(client).next().is_some()
                         && sim.clients().any(|it| it.id == client && it.attached)
                 }
-                Intervention::KillClient(client)
-                | Intervention::Client { client, .. }
-                | Intervention::Recipe { client, .. } => is_frozen(client).is_some(),
+                SimAction::KillClient(client)
+                | SimAction::Client { client, .. }
+                | SimAction::Recipe { client, .. } => is_frozen(client).is_some(),
                 _ => true,
             })
     }
 }
 
-const fn carries_value(intervention: &Intervention) -> bool {
+const fn carries_value(intervention: &SimAction) -> bool {
     matches!(
         intervention,
-        Intervention::Store { .. }
-            | Intervention::Client {
+        SimAction::Store { .. }
+            | SimAction::Client {
                 request: Request::Write(_),
                 ..
             }
-            | Intervention::Recipe {
+            | SimAction::Recipe {
                 wish: RecipeCommand::Put { .. },
                 ..
             }

@@ -6,7 +6,7 @@ mod script_lines;
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::scenario;
-use otterkeeper_sim::sim::{FlightId, Intervention};
+use otterkeeper_sim::sim::{FlightId, SimAction};
 
 use self::rehearsal::rehearse;
 use super::{Intervene, Model, votes};
@@ -44,14 +44,14 @@ impl Model {
         let interventions = self.interventions(action);
         self.act(interventions);
         if let Some(Selection::Message(id)) = self.focus.selection
-            && self.sim().flight(id).is_none()
+            && self.sim().packet(id).is_none()
         {
             self.focus.selection = None;
         }
     }
 
     /// Carries out interventions at this moment. What was undone before cannot be redone after that.
-    pub(super) fn act(&mut self, interventions: Vec<Intervention>) {
+    pub(super) fn act(&mut self, interventions: Vec<SimAction>) {
         if !interventions.is_empty() {
             self.undo.undone.clear();
         }
@@ -61,46 +61,46 @@ impl Model {
     }
 
     /// What an action means for the cluster as it is now.
-    pub(super) fn interventions(&mut self, action: Intervene) -> Vec<Intervention> {
+    pub(super) fn interventions(&mut self, action: Intervene) -> Vec<SimAction> {
         let (target, leader) = (self.focus.target(), self.leader());
-        let one = |one: Option<Intervention>| one.into_iter().collect();
+        let one = |one: Option<SimAction>| one.into_iter().collect();
         let up = |id: &NodeId| self.sim().node(*id).is_some();
         match action {
-            Intervene::Kill => one(target.filter(up).map(Intervention::Kill)),
-            Intervene::Restart => one(target.filter(|id| !up(id)).map(Intervention::Restart)),
+            Intervene::Kill => one(target.filter(up).map(SimAction::Kill)),
+            Intervene::Restart => one(target.filter(|id| !up(id)).map(SimAction::Restart)),
             Intervene::KillOrRestart => one(target.map(|id| match up(&id) {
-                true => Intervention::Kill(id),
-                false => Intervention::Restart(id),
+                true => SimAction::Kill(id),
+                false => SimAction::Restart(id),
             })),
             Intervene::PauseOrResume => one(target.map(|id| match self.sim().is_paused(id) {
-                true => Intervention::Resume(id),
-                false => Intervention::Pause(id),
+                true => SimAction::Resume(id),
+                false => SimAction::Pause(id),
             })),
             Intervene::IsolateOrRejoin => one(target.map(|id| match self.sim().is_isolated(id) {
-                true => Intervention::Rejoin(id),
-                false => Intervention::Isolate(id),
+                true => SimAction::Rejoin(id),
+                false => SimAction::Isolate(id),
             })),
-            Intervene::Campaign => one(target.map(Intervention::Campaign)),
+            Intervene::Campaign => one(target.map(SimAction::Campaign)),
             Intervene::FreezeOrThawDisk => one(target.map(|id| match self.is_frozen(id) {
-                true => Intervention::ThawDisk(id),
-                false => Intervention::FreezeDisk(id),
+                true => SimAction::ThawDisk(id),
+                false => SimAction::FreezeDisk(id),
             })),
-            Intervene::TakeSnapshot => one(target.map(Intervention::TakeSnapshot)),
-            Intervene::Wipe => one(target.map(Intervention::Wipe)),
-            Intervene::AddAgain => one(leader.map(|node| Intervention::Members {
+            Intervene::TakeSnapshot => one(target.map(SimAction::TakeSnapshot)),
+            Intervene::Wipe => one(target.map(SimAction::Wipe)),
+            Intervene::AddAgain => one(leader.map(|node| SimAction::Members {
                 node,
                 voters: self.sim().nodes().collect(),
                 learners: Vec::new(),
             })),
             Intervene::TransferLeadership => one(leader
                 .filter(|from| target.is_some_and(|to| to != *from))
-                .map(|from| Intervention::Transfer { from, to: target })),
+                .map(|from| SimAction::Transfer { from, to: target })),
             Intervene::CutOrHeal(from, to) => match self.sim().link(from, to).up {
-                true => vec![Intervention::Cut { from, to }],
+                true => vec![SimAction::Cut { from, to }],
                 false => self.heal(from, to),
             },
             Intervene::Cut(links) => self.cut(links),
-            Intervene::HealAll => vec![Intervention::HealAll],
+            Intervene::HealAll => vec![SimAction::HealAll],
             Intervene::Split => self.cut(between(&self.sides(leader))),
             Intervene::SplitNetwork => {
                 let sides = self.sides(leader);
@@ -118,29 +118,29 @@ impl Model {
                 }
                 split
             }
-            Intervene::KillLeader => one(leader.map(Intervention::Kill)),
+            Intervene::KillLeader => one(leader.map(SimAction::Kill)),
             Intervene::Recover => [self.giving_up(), self.repairs()].concat(),
-            Intervene::IsolateLeader => one(leader.map(Intervention::Isolate)),
+            Intervene::IsolateLeader => one(leader.map(SimAction::Isolate)),
             Intervene::Loss(per_mille) => {
                 self.sliders.0 = per_mille;
                 let link = None;
-                vec![Intervention::Loss { link, per_mille }]
+                vec![SimAction::Loss { link, per_mille }]
             }
             Intervene::Delay(ms) => {
                 self.sliders.1 = ms;
                 let (link, (min, max)) = (None, delays(ms));
-                vec![Intervention::Delay { link, min, max }]
+                vec![SimAction::Delay { link, min, max }]
             }
             Intervene::Load(ops_per_second) => {
                 self.sliders.2 = ops_per_second;
-                vec![Intervention::Workload { ops_per_second }]
+                vec![SimAction::Workload { ops_per_second }]
             }
-            Intervene::DropMessage => self.to_message(Intervention::DropFlight),
+            Intervene::DropMessage => self.to_message(SimAction::DropFlight),
             Intervene::DelayMessage => {
-                self.to_message(|flight| Intervention::DelayFlight { flight, by: DELAY })
+                self.to_message(|flight| SimAction::DelayFlight { flight, by: DELAY })
             }
-            Intervene::DuplicateMessage => self.to_message(Intervention::DuplicateFlight),
-            Intervene::DeliverMessage => self.to_message(Intervention::DeliverFlight),
+            Intervene::DuplicateMessage => self.to_message(SimAction::DuplicateFlight),
+            Intervene::DeliverMessage => self.to_message(SimAction::DeliverFlight),
             Intervene::Script(lines) => {
                 // Each line is understood in the state that the lines before it leave.
                 self.undo.undone.clear();
@@ -158,26 +158,25 @@ impl Model {
     }
 
     /// What a script line would do at this moment.
-    pub(super) fn meant(&self, line: &str) -> Vec<Intervention> {
+    pub(super) fn meant(&self, line: &str) -> Vec<SimAction> {
         let words: Vec<&str> = line.split_whitespace().collect();
-        scenario::interventions(self.sim(), &words).unwrap_or_default()
+        scenario::parse_actions(self.sim(), &words).unwrap_or_default()
     }
 
     fn is_frozen(&self, id: NodeId) -> bool {
         self.sim().disk(id).is_some_and(|disk| disk.frozen)
     }
 
-    fn to_message(&self, intervention: fn(FlightId) -> Intervention) -> Vec<Intervention> {
+    fn to_message(&self, intervention: fn(FlightId) -> SimAction) -> Vec<SimAction> {
         let message = self.message().map(|flight| intervention(flight.id));
         message.into_iter().collect()
     }
 
     /// Cuts those of the directions that are up.
-    fn cut(&self, links: Vec<(NodeId, NodeId)>) -> Vec<Intervention> {
+    fn cut(&self, links: Vec<(NodeId, NodeId)>) -> Vec<SimAction> {
         let links = links.into_iter();
         let up = links.filter(|(from, to)| self.sim().link(*from, *to).up);
-        up.map(|(from, to)| Intervention::Cut { from, to })
-            .collect()
+        up.map(|(from, to)| SimAction::Cut { from, to }).collect()
     }
 
     /// A majority and a minority. The leader is in the minority, where it has to step down, and so are nodes that are down.
@@ -203,7 +202,7 @@ impl Model {
     }
 
     /// What `Intervene::Recover` does now. Links come first, so that a lesson can heal them and leave a node dead.
-    pub fn repairs(&self) -> Vec<Intervention> {
+    pub fn repairs(&self) -> Vec<SimAction> {
         let cluster = self.cluster();
         let ids = cluster.members();
         let is_broken = |(from, to): (NodeId, NodeId)| {
@@ -212,22 +211,22 @@ impl Model {
         };
         let mut links = ids.iter().flat_map(|a| ids.iter().map(|b| (*a, *b)));
         if links.any(is_broken) {
-            return vec![Intervention::HealAll];
+            return vec![SimAction::HealAll];
         }
         let repair = |id: &NodeId| match cluster.member(*id) {
-            None => Some(Intervention::Restart(*id)),
-            Some(_) => cluster.is_paused(*id).then_some(Intervention::Resume(*id)),
+            None => Some(SimAction::Restart(*id)),
+            Some(_) => cluster.is_paused(*id).then_some(SimAction::Resume(*id)),
         };
         ids.iter().filter_map(repair).collect()
     }
 
     /// What brings one direction back: the end of its own cut, and of the isolation of its ends.
-    fn heal(&self, from: NodeId, to: NodeId) -> Vec<Intervention> {
+    fn heal(&self, from: NodeId, to: NodeId) -> Vec<SimAction> {
         let isolated = [from, to]
             .into_iter()
             .filter(|id| self.sim().is_isolated(*id));
-        let heal = [Intervention::Heal { from, to }].into_iter();
-        heal.chain(isolated.map(Intervention::Rejoin)).collect()
+        let heal = [SimAction::Heal { from, to }].into_iter();
+        heal.chain(isolated.map(SimAction::Rejoin)).collect()
     }
 }
 

@@ -3,8 +3,8 @@
 //! copy the run.
 
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::scenario::export::{Export, rust_test};
-use otterkeeper_sim::scenario::{Goal, Record, Search, Shrink, Wanted};
+use otterkeeper_sim::scenario::export::{Export, as_rust_test};
+use otterkeeper_sim::scenario::{Goal, RunRecord, Search, Shrink, Wanted};
 
 use super::{Model, Notice, Run, Work};
 use crate::clusters;
@@ -46,7 +46,7 @@ pub struct Shortest {
     pub after: usize,
     /// How long the run was, and is.
     pub spans: (Span, Span),
-    pub record: Record,
+    pub record: RunRecord,
 }
 
 /// The result of a search.
@@ -122,7 +122,7 @@ impl Model {
         match format {
             Format::Trace => Some(self.shared_run().to_bytes()),
             Format::Scenario => Some(self.record().script().into_bytes()),
-            Format::Rust => Some(rust_test(&self.record()).into_bytes()),
+            Format::Rust => Some(as_rust_test(&self.record()).into_bytes()),
             Format::Perfetto | Format::ShiViz | Format::Lanes | Format::Svg => None,
         }
     }
@@ -134,7 +134,7 @@ impl Model {
             let download = self.download(format, bytes);
             self.jobs.downloads.push(download);
         } else if let Some(kind) = format.kind() {
-            let export = Export::new(kind, self.record());
+            let export = Export::of(kind, self.record());
             self.begin(Job::Export(format, Box::new(export)));
         }
     }
@@ -153,7 +153,7 @@ impl Model {
             checks.filter(|check| !check.starts_with("most ") && !check.starts_with("never "));
         let checks = checks.cloned().collect();
         let record = self.record();
-        if let Ok(shrink) = Shrink::new(&record, &Goal::Conditions(checks)) {
+        if let Ok(shrink) = Shrink::of(&record, &Goal::Conditions(checks)) {
             self.begin(Job::Shrink(Box::new(shrink.with_fewer_members())));
         }
     }
@@ -185,7 +185,7 @@ impl Model {
             Job::Shrink(shrink) => {
                 let (before, after) = shrink.lengths();
                 let spans = shrink.spans();
-                self.jobs.shortest = shrink.best().cloned().map(|record| Shortest {
+                self.jobs.shortest = shrink.shortest().cloned().map(|record| Shortest {
                     before,
                     after,
                     spans,
@@ -198,7 +198,7 @@ impl Model {
                     lengths: search.lengths(),
                     outage_ms: search.outage().map(|outage| outage.as_ms()),
                 };
-                if let Some(record) = search.found().cloned() {
+                if let Some(record) = search.result().cloned() {
                     self.open_run(SharedRun::of_record(&record));
                 }
                 self.jobs.found = Some(found);

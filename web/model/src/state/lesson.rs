@@ -169,7 +169,7 @@ impl LessonProgress {
     fn observe(&mut self, run: &Run) {
         for event in run.journal_after(self.observed) {
             let before = self.checks.clone();
-            self.checks.observe(event);
+            self.checks.count(event);
             if self.checks != before {
                 self.counted = event.number;
             }

@@ -1,8 +1,8 @@
 //! The ways into the sandbox, and what may come along from a lesson.
 
-use otterkeeper_sim::config::Bug;
+use otterkeeper_sim::config::Flaw;
+use otterkeeper_sim::sim::Property;
 use otterkeeper_sim::sim::judge::Judgement;
-use otterkeeper_sim::sim::{Guarantee, Invariant};
 
 use super::{Model, Run};
 use crate::boards;
@@ -59,23 +59,20 @@ impl Model {
     }
 
     /// The first guarantee that has broken in this run.
-    pub fn broken_guarantee(&self) -> Option<Guarantee> {
+    pub fn broken_guarantee(&self) -> Option<Property> {
         let sim = Some(self.sim()).filter(|_| self.is_simulated())?;
         // The judgement lags behind, so it may be about a moment that has since been rewound.
         let has_no_order =
             matches!(self.judged.order, Judgement::Broken { at, .. } if at <= sim.now());
-        let invariant = sim.violations().first().map(|it| it.invariant);
-        let invariant = invariant.or(has_no_order.then_some(Invariant::Linearizable));
-        invariant
-            .map(Guarantee::Invariant)
-            .or_else(|| Some(sim.breaches().first()?.guarantee))
+        let first = sim.counterexamples().first().map(|it| it.property);
+        first.or(has_no_order.then_some(Property::Linearizable))
     }
 
     /// The bug that the nodes have, which the stage warns of.
-    pub fn planted(&self) -> Option<Bug> {
+    pub fn planted(&self) -> Option<Flaw> {
         let bug = self
             .sim()
-            .config()
+            .settings()
             .planted
             .filter(|_| self.is_simulated())?;
         // The first lesson teaches Raft as its paper has it, which is without PreVote.
@@ -84,6 +81,6 @@ impl Model {
             .lesson
             .as_ref()
             .is_some_and(|it| !it.lesson.rule);
-        (bug != Bug::NoPreVote || !is_taught).then_some(bug)
+        (bug != Flaw::NoPreVote || !is_taught).then_some(bug)
     }
 }

@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::sim::judge::Judgement;
-use otterkeeper_sim::sim::{CallEnd, ClientEvent, ClientId, Event, SimEventKind};
+use otterkeeper_sim::sim::{CallEnd, ClientEvent, ClientId, EventDetail, SimEvent};
 
 use super::*;
 use crate::command::{self, Line};
@@ -30,7 +30,7 @@ fn killing_the_leader_gives_another_in_a_higher_term() {
     let new = model.leader().expect("elected again");
     assert_ne!(old, new);
     assert!(model.sim().node(new).expect("up").term() > term);
-    assert!(model.sim().violations().is_empty());
+    assert!(model.sim().counterexamples().is_empty());
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn a_shared_run_shows_what_was_shown() {
     model.update(Client::At(NodeId(4)));
     model.update(Client::Command("create /app 1".to_owned()));
     model.seek(Span::from_ms(1_500));
-    while model.sim().flights().next().is_none() {
+    while model.sim().packets().next().is_none() {
         model.update(Travel::StepForward);
     }
     model.update(Ui::SelectMessage { forward: true });
@@ -272,9 +272,9 @@ fn a_client_that_asks_again_is_told_the_end_and_the_change_is_made_once() {
     };
     assert!(matches!(end(&model, 1), CallEnd::Unknown { .. }));
     assert!(matches!(end(&model, 2), CallEnd::Returned { reply, .. } if reply.result.is_ok()));
-    let again = |event: &&std::rc::Rc<Event>| {
+    let again = |event: &&std::rc::Rc<SimEvent>| {
         let asked = ClientId(2);
-        matches!(&event.what, SimEventKind::Client { client, event: ClientEvent::CalledAgain { .. } } if *client == asked)
+        matches!(&event.what, EventDetail::Client { client, event: ClientEvent::CalledAgain { .. } } if *client == asked)
     };
     assert!(model.run.journal().iter().any(|event| again(&event)));
     model.update(Intervene::HealAll);
@@ -285,7 +285,7 @@ fn a_client_that_asks_again_is_told_the_end_and_the_change_is_made_once() {
         assert_eq!(tree.children("/again").count(), 1, "on node {id}");
         assert_eq!(tree.children("/plain").count(), 0, "on node {id}");
     }
-    assert!(model.sim().violations().is_empty());
+    assert!(model.sim().counterexamples().is_empty());
     // A link keeps the kind of the clients.
     let shared = model.shared_run();
     let read = SharedRun::read(&shared.fragment());
@@ -315,7 +315,7 @@ fn what_a_client_tells_again_and_again_is_one_line() {
         .journal()
         .iter()
         .filter(|event| match &event.what {
-            SimEventKind::Client { client, event } => {
+            EventDetail::Client { client, event } => {
                 let lines = command::lines(*client, 0, event, |_| None);
                 client.0 < 1_000 && lines.iter().any(reported)
             }

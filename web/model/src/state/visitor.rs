@@ -211,7 +211,7 @@ fn go_elsewhere(model: &mut Model, rng: &mut Rng, findings: &mut Findings) {
             model.update(Learn::Sandbox {
                 tree: rng.chance(300),
             });
-            if was_taught && (model.sim().config().planted.is_some() || !model.playback.playing) {
+            if was_taught && (model.sim().settings().planted.is_some() || !model.playback.playing) {
                 findings.add(model, "a lesson leaks into the sandbox", "");
             }
             if model.shows_tree() && model.tree_layout().0.boxes.is_empty() {

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use otterkeeper_sim::scenario::Record;
+use otterkeeper_sim::scenario::RunRecord;
 use otterkeeper_web_model::i18n::Lang;
 use otterkeeper_web_model::shared_run::{CORE, SharedRun};
 use otterkeeper_web_model::state::Model;
@@ -60,12 +60,12 @@ fn unpacked(link: &str) -> String {
 /// Holds the run of a page against a script. Digests and times depend on the core, so they agree under that
 /// of the links only.
 fn assert_run(model: &Model, script: &str, same_core: bool, link: &str) {
-    let expected = Record::parse(script).expect("a script that names each event");
+    let expected = RunRecord::parse(script).expect("a script that names each event");
     // As a script too, because scripts leave out settings that do not change a run.
-    let found = Record::parse(&model.record().script()).expect("a script");
+    let found = RunRecord::parse(&model.record().script()).expect("a script");
     assert_eq!(found.config, expected.config, "{link}");
     assert_eq!(found.seed, expected.seed, "{link}");
-    let made = |record: &Record| {
+    let made = |record: &RunRecord| {
         let made = record.deeds.iter();
         let made = made.map(|one| (one.event, one.intervention.clone()));
         made.collect::<Vec<_>>()

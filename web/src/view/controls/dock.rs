@@ -1,6 +1,6 @@
 //! The four actions, which are always in sight. The filled one is the best next move, and a disabled one says why.
 
-use otterkeeper_sim::sim::Intervention;
+use otterkeeper_sim::sim::SimAction;
 use otterkeeper_web_model::state::{Client, Intervene, Model, Move, Travel, Ui};
 use yew::prelude::*;
 
@@ -99,9 +99,9 @@ fn sides(model: &Model) -> Result<String, &'static str> {
 fn repair(model: &Model) -> Result<String, &'static str> {
     let (key, node) = match model.repairs()[..] {
         [] => return Err("dock-is-whole"),
-        [Intervention::HealAll] => ("dock-rejoin", 0),
-        [Intervention::Restart(id)] => ("dock-restart", id.0),
-        [Intervention::Resume(id)] => ("dock-wake", id.0),
+        [SimAction::HealAll] => ("dock-rejoin", 0),
+        [SimAction::Restart(id)] => ("dock-restart", id.0),
+        [SimAction::Resume(id)] => ("dock-wake", id.0),
         _ => ("dock-revive", 0),
     };
     Ok(model.words.with(key, &[("node", node.into())]))

@@ -2,7 +2,7 @@
 //! on the time line and sets the clock.
 
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::sim::SimEventKind;
+use otterkeeper_sim::sim::EventDetail;
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::state::{Lanes, Model, SPEEDS, Travel, weight};
 use yew::prelude::*;
@@ -126,8 +126,8 @@ fn marks(model: &Model, end: u64) -> Html {
         .take(MARKS);
     for event in turns {
         let kind = match event.what {
-            SimEventKind::Violated(_) | SimEventKind::Halted { .. } => 2,
-            SimEventKind::Intervened(_) | SimEventKind::Died { .. } => 1,
+            EventDetail::Violated(_) | EventDetail::Halted { .. } => 2,
+            EventDetail::Intervened(_) | EventDetail::Died { .. } => 1,
             _ => 0,
         };
         let x = 2.0 + WIDTH * model.run.since_start(event.time).0 as f64 / end as f64;

@@ -12,7 +12,7 @@ use otterkeeper_sim::node::Note;
 use otterkeeper_sim::raft::note::{Note as RaftNote, Role};
 use otterkeeper_sim::request::{Request, Response};
 use otterkeeper_sim::sim::judge::{Behind, Judgement};
-use otterkeeper_sim::sim::{Call, CallEnd, ClientEvent, ClientId, SimEventKind};
+use otterkeeper_sim::sim::{Call, CallEnd, ClientEvent, ClientId, EventDetail};
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::{Words, seconds};
 use otterkeeper_web_model::sentence;
@@ -206,7 +206,7 @@ fn verdicts(props: &PanelProps, model: &Model, bars: &[Bar<'_>]) -> Html {
 fn commits(model: &Model) -> Vec<(u64, Span)> {
     let mut commits: Vec<(u64, Span)> = Vec::new();
     for event in model.run.journal() {
-        if let SimEventKind::Note {
+        if let EventDetail::Note {
             note: Note::Raft(RaftNote::Committed { index }),
             ..
         } = &event.what
@@ -302,7 +302,7 @@ fn fate(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
             break;
         }
         match &event.what {
-            SimEventKind::Note {
+            EventDetail::Note {
                 node,
                 note: Note::Raft(RaftNote::Role { role, .. }),
             } if *node == bar.call.node => {
@@ -312,7 +312,7 @@ fn fate(model: &Model, bar: &Bar<'_>) -> Vec<Html> {
                 }
                 led = *role == Role::Leader;
             }
-            SimEventKind::Client {
+            EventDetail::Client {
                 client,
                 event: ClientEvent::Disconnected { reason },
             } if *client == bar.client && event.time == until && bar.end.is_some() => {

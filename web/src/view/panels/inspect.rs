@@ -6,8 +6,8 @@ use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::cluster_view::MemberView;
 use otterkeeper_sim::node::PeerState;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{Cargo, DiskView, End, Flight};
-use otterkeeper_sim::wire::message::Message;
+use otterkeeper_sim::sim::{DiskView, End, Packet, PacketBody};
+use otterkeeper_sim::wire::message::PeerMessage;
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::i18n::{Word, Words, seconds};
 use otterkeeper_web_model::sentence;
@@ -254,7 +254,7 @@ fn sessions(model: &Model, id: NodeId) -> Html {
 
 /// A message. One under way can be dropped, delayed, duplicated or delivered; from one that has ended, a
 /// button leads back to a moment at which it was under way.
-fn message(props: &PanelProps, model: &Model, flight: &Flight) -> Html {
+fn message(props: &PanelProps, model: &Model, flight: &Packet) -> Html {
     let words = &model.words;
     let at = |time| seconds(model.run.since_start(time).0);
     let under_way = model.message().is_some();
@@ -275,8 +275,8 @@ fn message(props: &PanelProps, model: &Model, flight: &Flight) -> Html {
     let mut quote = String::new();
     let mut entries = Vec::new();
     match &flight.cargo {
-        Cargo::Peer(message) => {
-            if let Message::Raft(raft) = &**message {
+        PacketBody::Peer(message) => {
+            if let PeerMessage::Raft(raft) = &**message {
                 quote = sentence::says(words, raft);
                 list.push((words.get("message-term"), raft.term().to_string()));
                 if let otterkeeper_sim::raft::message::Message::Append {
@@ -291,18 +291,18 @@ fn message(props: &PanelProps, model: &Model, flight: &Flight) -> Html {
                 }
             }
         }
-        Cargo::Request { request, .. } => quote = command::typed(request),
-        Cargo::Reply { reply, .. } => {
+        PacketBody::Request { request, .. } => quote = command::typed(request),
+        PacketBody::Reply { reply, .. } => {
             quote = match &reply.result {
                 Ok(_) => format!("zxid {}", reply.zxid),
                 Err(error) => command::error_name(*error).to_owned(),
             }
         }
-        Cargo::Watch { event, .. } => {
+        PacketBody::Watch { event, .. } => {
             quote = format!("{} {}", command::event_name(event.kind), event.path)
         }
-        Cargo::End { reason, .. } => quote = sentence::close_reason(words, *reason),
-        Cargo::PeerLost | Cargo::Open { .. } => {}
+        PacketBody::End { reason, .. } => quote = sentence::close_reason(words, *reason),
+        _ => {}
     }
     let deal = |id: &'static str, key: &'static str, name: &'static str, action: Intervene| {
         html! { <button key={id} class="btn" data-testid={id} onclick={props.handle.on(action)}>{ words.get(name) }<kbd aria-hidden="true">{ key }</kbd></button> }
@@ -365,7 +365,7 @@ fn link(props: &PanelProps, model: &Model, from: NodeId, to: NodeId) -> Html {
     }
     let ends = (End::Node(from), End::Node(to));
     let flights = cluster
-        .flights()
+        .packets()
         .filter(|flight| (flight.from, flight.to) == ends);
     list.push((words.get("link-under-way"), flights.count().to_string()));
     html! {

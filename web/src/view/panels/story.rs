@@ -3,9 +3,7 @@
 use std::rc::Rc;
 
 use otterkeeper_sim::sim::judge::{Judgement, Misfit};
-use otterkeeper_sim::sim::{
-    ClientEvent, ClientId, Event, Guarantee, Intervention, Invariant, SimEventKind,
-};
+use otterkeeper_sim::sim::{ClientEvent, ClientId, EventDetail, Property, SimAction, SimEvent};
 use otterkeeper_web_model::command;
 use otterkeeper_web_model::derived::causality::Lens;
 use otterkeeper_web_model::i18n::{Lang, Word, seconds};
@@ -86,7 +84,7 @@ pub(crate) fn Story(props: &PanelProps) -> Html {
 struct LineProps {
     handle: ModelHandle,
     place: usize,
-    event: Rc<Event>,
+    event: Rc<SimEvent>,
     /// How many events the line stands for.
     times: u64,
     lang: Lang,
@@ -107,7 +105,7 @@ fn Line(line: &LineProps) -> Html {
     let weight = weight(&event.what);
     let bad = matches!(
         event.what,
-        SimEventKind::Violated(_) | SimEventKind::Halted { .. }
+        EventDetail::Violated(_) | EventDetail::Halted { .. }
     );
     let (sign, visitor) = match sentence::actor(&event.what) {
         Actor::Node(id) => (id.to_string(), false),
@@ -132,7 +130,7 @@ fn Line(line: &LineProps) -> Html {
     };
     let (handle, number) = (line.handle.clone(), event.number);
     let lost = match event.what {
-        SimEventKind::Lost { flight, .. } => Some(Selection::Message(flight)),
+        EventDetail::Lost { flight, .. } => Some(Selection::Message(flight)),
         _ => None,
     };
     let onclick = Callback::from(move |_| {
@@ -152,26 +150,26 @@ fn Line(line: &LineProps) -> Html {
 }
 
 /// The key of the text for several such interventions, if there is one.
-fn many(event: &Event) -> Option<&'static str> {
+fn many(event: &SimEvent) -> Option<&'static str> {
     match event.what {
-        SimEventKind::Intervened(Intervention::Cut { .. }) => Some("did-cuts"),
-        SimEventKind::Intervened(Intervention::Clog { .. }) => Some("did-clogs"),
+        EventDetail::Intervened(SimAction::Cut { .. }) => Some("did-cuts"),
+        EventDetail::Intervened(SimAction::Clog { .. }) => Some("did-clogs"),
         _ => None,
     }
 }
 
 /// The client of an event.
-fn speaker(event: &Event) -> Option<ClientId> {
+fn speaker(event: &SimEvent) -> Option<ClientId> {
     match event.what {
-        SimEventKind::Client { client, .. } => Some(client),
+        EventDetail::Client { client, .. } => Some(client),
         _ => None,
     }
 }
 
 /// The client that an event reports to be disconnected.
-fn attempt(event: &Event) -> Option<ClientId> {
+fn attempt(event: &SimEvent) -> Option<ClientId> {
     match event.what {
-        SimEventKind::Client {
+        EventDetail::Client {
             client,
             event: ClientEvent::Disconnected { .. },
         } => Some(client),
@@ -180,11 +178,11 @@ fn attempt(event: &Event) -> Option<ClientId> {
 }
 
 /// The CSS class of the term that an event is about.
-fn term(event: &Event) -> Option<String> {
+fn term(event: &SimEvent) -> Option<String> {
     use otterkeeper_sim::node::Note;
     use otterkeeper_sim::raft::note::Note as Raft;
     match &event.what {
-        SimEventKind::Note {
+        EventDetail::Note {
             note: Note::Raft(Raft::Role { term, .. } | Raft::Voted { term, .. }),
             ..
         } => Some(term_class(term.0)),
@@ -215,23 +213,18 @@ pub(crate) fn misfit(model: &Model, why: &Misfit) -> String {
 }
 
 /// How a guarantee has broken: the way to the event, and what the checker saw. `None` while it holds.
-pub(crate) fn broken(model: &Model, guarantee: Guarantee) -> Option<(Travel, String)> {
-    let Guarantee::Invariant(invariant) = guarantee else {
-        let mut breaches = model.breaches().iter();
-        let breach = breaches.find(|breach| breach.guarantee == guarantee)?;
-        return Some((Travel::ToEvent(breach.event), breach.text.clone()));
-    };
-    let violations = model.cluster().violations();
+pub(crate) fn broken(model: &Model, guarantee: Property) -> Option<(Travel, String)> {
+    let violations = model.cluster().counterexamples();
     let found = violations
         .iter()
-        .find(|violation| violation.invariant == invariant);
+        .find(|violation| violation.property == guarantee);
     if let Some(found) = found {
         let finding = sentence::finding(&model.words, &found.seen);
         return Some((Travel::ToEvent(found.event), finding));
     }
     // This invariant is judged from all calls together, not after each event.
     match &model.judged.order {
-        Judgement::Broken { at, why } if invariant == Invariant::Linearizable => {
+        Judgement::Broken { at, why } if guarantee == Property::Linearizable => {
             Some((Travel::To(model.run.since_start(*at)), misfit(model, why)))
         }
         _ => None,

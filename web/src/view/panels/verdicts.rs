@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::cluster_view::ClusterView;
-use otterkeeper_sim::sim::Guarantee;
+use otterkeeper_sim::sim::Property;
 use otterkeeper_web_model::i18n::{Lang, Words};
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::{Action, Travel, Ui, together};
@@ -15,7 +15,9 @@ use crate::view::widgets::icon::{self, icon};
 #[component]
 pub(crate) fn Verdicts(props: &PanelProps) -> Html {
     let model = props.handle.read();
-    let broken: Vec<_> = Guarantee::all()
+    let broken: Vec<_> = Property::ALL
+        .iter()
+        .copied()
         .filter_map(|invariant| Some((invariant, broken(&model, invariant)?)))
         .collect();
     let strip = Promises {
@@ -45,27 +47,34 @@ struct Promises {
     /// Whether those that hold are listed too.
     all: bool,
     /// The broken invariants, each with the way to the event and what the checker saw.
-    broken: Vec<(Guarantee, (Travel, String))>,
+    broken: Vec<(Property, (Travel, String))>,
 }
 
 #[component]
 fn Strip(promises: &Promises) -> Html {
     let model = promises.handle.read();
     let words = &model.words;
-    let found = |invariant: Guarantee| {
+    let found = |invariant: Property| {
         let mut broken = promises.broken.iter();
         broken
             .find(|(one, _)| *one == invariant)
             .map(|(_, how)| how)
     };
-    let holding = Guarantee::all().filter(|one| !one.needs_swarm()).count() - promises.broken.len();
+    let holding = Property::ALL
+        .iter()
+        .copied()
+        .filter(|one| !one.needs_swarm())
+        .count()
+        - promises.broken.len();
     let summary = html! {
         <button class={classes!("verdict", "summary", promises.broken.is_empty().then_some("all-hold"))} data-testid="promises" aria-expanded={promises.all.to_string()} onclick={promises.handle.on(Ui::TogglePromises)}>
             { icon(icon::TICK) }{ words.with(if promises.broken.is_empty() { "verdicts-all" } else { "verdicts-others" }, &[("n", (holding as u64).into())]) }
         </button>
     };
     // Broken invariants come first, because a narrow page shows only the first ones.
-    let mut all: Vec<_> = Guarantee::all()
+    let mut all: Vec<_> = Property::ALL
+        .iter()
+        .copied()
         .map(|invariant| (invariant, found(invariant)))
         .collect();
     all.sort_by_key(|(_, broken)| broken.is_none());

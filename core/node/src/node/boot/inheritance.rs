@@ -6,11 +6,10 @@ use alloc::vec::Vec;
 
 use crate::base::id::{Index, LogId, NodeId, Term};
 use crate::base::time::Time;
-use crate::config::{Config, FEATURE_LEVEL, Flaw};
+use crate::config::{FEATURE_LEVEL, Flaw, NodeConfig};
 use crate::members::{Configuration, Member};
 use crate::node::{Boot, BootError, Node};
 use crate::raft::message::SnapshotMeta;
-use crate::service::command::Directive;
 use crate::service::machine::{ImportedSession, Machine};
 use crate::wire;
 
@@ -46,8 +45,8 @@ impl Inheritance {
     /// # Errors
     /// If the snapshot or an entry is damaged, or of a later version.
     pub fn of_disk(boot: Boot) -> Result<Self, BootError> {
-        let config = Config::new(NodeId(1), Vec::new());
-        let replica = Node::boot(config, boot, [0; 32], Time(0))?.replica;
+        let config = NodeConfig::new(NodeId(1), Vec::new());
+        let replica = Node::new(config, boot, [0; 32], Time(0))?.replica;
         let mut own = Self::new(replica.machine, replica.applied, replica.stamp);
         while let Some(entry) = replica.raft.entry(own.last.index.next()) {
             wire::apply_entry(&mut own.state, entry).map_err(|error| {
@@ -80,7 +79,7 @@ impl Inheritance {
             self.state.replace_secret(secret);
         }
         let level = FEATURE_LEVEL;
-        self.state.direct(Directive::RaiseLevel { level });
+        self.state.raise_level(level);
         for session in self.sessions {
             self.state.import_session(session);
         }

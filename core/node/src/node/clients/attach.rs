@@ -4,13 +4,13 @@
 use super::Clients;
 use super::commands::CommandOrigin;
 use super::conn::ConnState;
-use super::read_only::serves_readers;
+use super::read_only::{serves_readers, why_no_writes};
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::Span;
-use crate::node::outage::Outage;
+use crate::node::cause::CloseCause;
 use crate::node::replica::Replica;
-use crate::request::{CloseReason, Connect, Response};
-use crate::service::command::{Command, Origin};
+use crate::request::{Connect, Response};
+use crate::service::command::{LogCommand, Origin};
 use crate::wire;
 
 impl Clients {
@@ -24,11 +24,10 @@ impl Clients {
     ) {
         let only_reads = self.takes_no_writes(replica);
         if only_reads && !may_read_only(connect, replica) {
-            let outage = self.outage(replica).unwrap_or(Outage::NoLeader);
-            return self.close(conn, outage.close_reason(), replica);
+            return self.close(conn, why_no_writes(self.outage(replica), replica), replica);
         }
         if connect.last_zxid > replica.zxid() {
-            return self.close(conn, CloseReason::Behind, replica);
+            return self.close(conn, CloseCause::Behind, replica);
         }
         let (shortest, longest) = (replica.config.session_min, replica.config.session_max);
         let timeout_ms = u64::from(connect.timeout_ms).clamp(shortest.as_ms(), longest.as_ms());
@@ -39,7 +38,7 @@ impl Clients {
         let origin = self.next_origin(replica);
         let ticket = origin.ticket;
         let command = if connect.session == SessionId(0) {
-            Command::Open {
+            LogCommand::Open {
                 origin,
                 timeout_ms,
                 replaces: connect.replaces,
@@ -52,7 +51,7 @@ impl Clients {
             {
                 self.keepalive.touch(connect.session, replica);
             }
-            Command::Attach {
+            LogCommand::Attach {
                 origin,
                 session: connect.session,
                 password: connect.password,
@@ -64,7 +63,7 @@ impl Clients {
             client.asked_at = replica.now;
         }
         self.attaching.insert(ticket, conn);
-        let command = wire::encode_command(&command);
+        let command = wire::encode_log_command(&command);
         self.commands
             .push(CommandOrigin::Attach { ticket, conn }, command);
     }
@@ -80,7 +79,7 @@ impl Clients {
     ) {
         let here = self.take_attaching(origin, replica);
         if let Some(old) = self.serving.remove(&session) {
-            self.close(old, CloseReason::Moved, replica);
+            self.close(old, CloseCause::Moved, replica);
         }
         if let Some(conn) = here
             && let Some(client) = self.conns.get_mut(&conn)
@@ -114,7 +113,7 @@ impl Clients {
         if let ConnState::Attaching { tag } = client.state {
             replica.reply(conn, tag, Ok(Response::Expired));
         }
-        self.close(conn, CloseReason::Expired, replica);
+        self.close(conn, CloseCause::Expired, replica);
     }
 
     /// The connection that waits for this command, if it is one of this node.
@@ -132,7 +131,7 @@ impl Clients {
     /// A session has ended without a request of its client.
     pub(in crate::node) fn expired(&mut self, session: SessionId, replica: &mut Replica) {
         if let Some(&conn) = self.serving.get(&session) {
-            self.close(conn, CloseReason::Expired, replica);
+            self.close(conn, CloseCause::Expired, replica);
         }
     }
 }

@@ -3,8 +3,9 @@
 use super::Clients;
 use super::reply_queue::PendingReply;
 use crate::base::id::ConnId;
+use crate::node::cause::CloseCause;
 use crate::node::replica::Replica;
-use crate::request::{CloseReason, Error, Response};
+use crate::request::{Error, Response};
 
 impl Clients {
     /// Takes an auth request. The reply keeps its turn, but the identity counts for later requests at once.
@@ -21,17 +22,22 @@ impl Clients {
         };
         let result = client.ids.prove(scheme, proof, &replica.config);
         if result.is_err() {
-            client.part(CloseReason::AuthFailed);
+            client.part(CloseCause::AuthFailed);
         }
         let result = result.map(|()| Response::Authenticated);
-        self.wait(conn, tag, PendingReply::Known(result), replica);
+        self.wait(
+            conn,
+            tag,
+            PendingReply::Known(result.map_err(Into::into)),
+            replica,
+        );
     }
 
     /// Refuses a request of a client that must prove an identity first, and closes the connection after the reply.
     pub(super) fn refuse_unproved(&mut self, conn: ConnId, tag: u64, replica: &mut Replica) {
         if let Some(client) = self.conns.get_mut(&conn) {
-            client.part(CloseReason::AuthFailed);
-            let refused = Err(Error::SessionClosedRequireSaslAuth);
+            client.part(CloseCause::AuthFailed);
+            let refused = Err(Error::SessionClosedRequireSaslAuth.into());
             self.wait(conn, tag, PendingReply::Known(refused), replica);
         }
     }

@@ -18,7 +18,7 @@ use crate::base::time::{Span, Time};
 use crate::config::{Flaw, GAP_LEVEL};
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 
 /// Longest pause between two attempts to have the same commands applied.
 const RESEND_MAX: Span = Span::from_ms(4_000);
@@ -265,7 +265,7 @@ impl Commands {
     fn send(&mut self, leader: NodeId, commands: Vec<Bytes>, replica: &mut Replica) {
         let (stream, at) = (self.stream, self.carried);
         self.carried += commands.len() as u64;
-        let message = Message::Forward {
+        let message = PeerMessage::Forward {
             stream,
             at,
             commands,
@@ -287,7 +287,7 @@ impl Commands {
 fn window(replica: &Replica) -> u64 {
     let members = replica.raft.configuration().members().len().max(1) as u64;
     let share = replica.config.uncommitted_bytes / members;
-    match replica.raft.has_flaw(Flaw::NoWriteWindow) {
+    match replica.config.has(Flaw::NoWriteWindow) {
         false => share.min(replica.config.inflight_bytes),
         true => u64::MAX,
     }

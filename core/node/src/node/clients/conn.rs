@@ -7,7 +7,7 @@ use super::session_lease::Lease;
 use crate::base::id::{Index, SessionId};
 use crate::base::time::Time;
 use crate::node::access::Identities;
-use crate::request::CloseReason;
+use crate::node::cause::CloseCause;
 
 #[derive(Clone)]
 pub(super) struct Conn {
@@ -41,7 +41,7 @@ pub(super) enum ConnState {
     Parting {
         session: SessionId,
         epoch: Index,
-        reason: CloseReason,
+        reason: CloseCause,
     },
     /// While there is no leader, the connection is served reads. Only this node knows the session.
     ReadOnly {
@@ -64,7 +64,7 @@ impl Conn {
     }
 
     /// Takes no more requests. The connection is closed once the earlier ones are answered.
-    pub(super) fn part(&mut self, reason: CloseReason) {
+    pub(super) fn part(&mut self, reason: CloseCause) {
         let (session, epoch) = match self.state {
             ConnState::Attached { session, epoch } => (session, epoch),
             ConnState::ReadOnly { session } => (session, Index(0)),

@@ -4,17 +4,16 @@
 use alloc::vec::Vec;
 use core::slice;
 
-use bytes::Bytes;
-
 use super::Clients;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::flow;
 use crate::node::access::Identities;
-use crate::node::io::Output;
+use crate::node::cause::{Failure, RefusalCause, reply_at};
+use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
 use crate::node::replica::reads::multi_read;
-use crate::request::{Extension, Read, Reply, Request};
+use crate::request::{Batch, Query, Read, Reply, Request, Response};
 use crate::service::machine::Machine;
 use crate::service::path;
 
@@ -26,7 +25,8 @@ pub struct Deferred {
     session: SessionId,
     ids: Identities,
     reads: Vec<Read>,
-    extensions: Vec<Extension>,
+    /// The queries that narrow down the results of `reads`, if any.
+    queries: Vec<Query>,
     is_multi: bool,
 }
 
@@ -34,15 +34,23 @@ impl Deferred {
     /// Builds the reply. This can take long, and may run on any thread.
     #[must_use]
     pub fn reply(self) -> Reply {
-        let read = |read: &Read| self.machine.read(self.session, read, self.ids.all());
-        let mut result = match &*self.reads {
-            [only] if !self.is_multi => read(only),
-            reads => multi_read(reads, read),
+        self.reply_with_cause().0
+    }
+
+    /// Like [`Self::reply`], with the cause of a refusal.
+    #[must_use]
+    pub fn reply_with_cause(self) -> (Reply, Option<RefusalCause>) {
+        reply_at(self.zxid, self.result())
+    }
+
+    fn result(&self) -> Result<Response, Failure> {
+        let ids = self.ids.all();
+        let read = |read: &Read| self.machine.read(self.session, read, ids);
+        let response = match &*self.reads {
+            [only] if !self.is_multi => read(only)?,
+            reads => multi_read(reads, read)?,
         };
-        self.machine
-            .filter(&self.reads, &self.extensions, self.ids.all(), &mut result);
-        let zxid = self.zxid;
-        Reply { zxid, result }
+        Ok(self.machine.filter(&self.queries, ids, response)?)
     }
 }
 
@@ -67,16 +75,21 @@ impl Clients {
         pending: &PendingReply,
         replica: &mut Replica,
     ) -> bool {
-        let (ids, reads, extensions, is_multi) = match pending {
+        let unfiltered: Vec<Read>;
+        let (ids, reads, queries, is_multi) = match pending {
             PendingReply::Read(ids, read) | PendingReply::Latest(_, ids, read) => {
                 (ids, slice::from_ref(read), &[][..], false)
             }
             PendingReply::Local(ids, Request::MultiRead(reads)) => (ids, &**reads, &[][..], true),
-            PendingReply::Filtered(ids, it) => match &it.request {
-                Request::Read(read) => (ids, slice::from_ref(read), &*it.extensions, false),
-                Request::MultiRead(reads) => (ids, &**reads, &*it.extensions, true),
-                _ => return false,
-            },
+            PendingReply::Queries(ids, queries) => {
+                unfiltered = queries.parts().iter().map(Query::unfiltered).collect();
+                (
+                    ids,
+                    &*unfiltered,
+                    queries.parts(),
+                    matches!(queries, Batch::Multi(_)),
+                )
+            }
             _ => return false,
         };
         if !self.is_long(reads, replica)
@@ -90,12 +103,11 @@ impl Clients {
             session,
             ids: ids.clone(),
             reads: reads.to_vec(),
-            extensions: extensions.to_vec(),
+            queries: queries.to_vec(),
             is_multi,
         };
         self.deferred.push((conn, deferred));
-        let reply = Bytes::new();
-        replica.out.push(Output::ReadyReply { conn, tag, reply });
+        replica.out.push(NodeOutput::DeferredReply { conn, tag });
         true
     }
 

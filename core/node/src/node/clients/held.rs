@@ -11,7 +11,7 @@ use bytes::Bytes;
 
 use crate::base::id::{ConnId, NodeId, ReplicaId};
 use crate::base::time::{Span, Time};
-use crate::service::command::{Command, WriteRequest};
+use crate::service::command::{LogCommand, WriteRequest};
 use crate::wire;
 
 /// A server that has not been identified after this time counts as unknown.
@@ -149,14 +149,14 @@ impl HeldWrites {
 
 /// The same command, with the replica ids of the new members.
 fn with_identities(command: Bytes, identified: Vec<(NodeId, ReplicaId)>) -> Bytes {
-    let Ok(mut write) = wire::decode_command(&command) else {
+    let Ok(mut write) = wire::decode_log_command(&command) else {
         return command;
     };
-    if let Command::Write { request, .. } = &mut write
+    if let LogCommand::Write { request, .. } = &mut write
         && let WriteRequest::Reconfig(request) = request
     {
         request.met.extend(identified);
-        return wire::encode_command(&write);
+        return wire::encode_log_command(&write);
     }
     command
 }
@@ -168,7 +168,7 @@ mod tests {
 
     use super::*;
     use crate::base::id::Index;
-    use crate::node::Input;
+    use crate::node::NodeInput;
     use crate::node::tests::{Alone, Heard, write};
     use crate::request::{Error, Reconfig, Request, Response};
 
@@ -200,7 +200,7 @@ mod tests {
 
     fn identified(alone: &mut Alone, question: u64, replica: Option<u128>) {
         let replica = replica.map(ReplicaId);
-        alone.step(vec![Input::Identified { question, replica }]);
+        alone.step(vec![NodeInput::Identified { question, replica }]);
     }
 
     fn has(alone: &Alone, path: &str) -> bool {

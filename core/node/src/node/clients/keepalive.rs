@@ -8,7 +8,7 @@ use crate::base::id::{NodeId, SessionId, Term};
 use crate::base::time::{Span, Time};
 use crate::node::outage::Outage;
 use crate::node::replica::Replica;
-use crate::wire::message::{Message, Signal};
+use crate::wire::message::PeerMessage;
 
 #[derive(Clone)]
 pub(super) struct Keepalive {
@@ -71,12 +71,12 @@ impl Keepalive {
                 replica.touch(session);
             }
         } else {
-            replica.send(leader, Message::Touch { sessions });
+            replica.send(leader, PeerMessage::Touch { sessions });
         }
     }
 
     /// The request for leases that is due: a new one, or the open one again.
-    pub(super) fn next_renewal(&mut self, replica: &Replica) -> Option<Signal> {
+    pub(super) fn next_renewal(&mut self, replica: &Replica) -> Option<PeerMessage> {
         let sent = (replica.raft.term(), replica.now);
         if self.open.is_none() {
             self.open = Some(Report {
@@ -90,7 +90,7 @@ impl Keepalive {
         }
         let report = self.open.as_mut()?;
         report.sent = sent;
-        Some(Signal::Renew {
+        Some(PeerMessage::Renew {
             number: self.number,
             sessions: report.sessions.clone(),
         })

@@ -5,8 +5,9 @@ use alloc::collections::BTreeMap;
 use super::Clients;
 use crate::base::id::ConnId;
 use crate::base::time::{Span, Time};
+use crate::node::cause::RefusalCause;
 use crate::node::replica::Replica;
-use crate::request::{Error, Identity, Request};
+use crate::request::{Identity, NodeRequest, Request};
 
 const SECOND: Span = Span::from_ms(1_000);
 
@@ -44,14 +45,16 @@ impl Clients {
         &mut self,
         conn: ConnId,
         tag: u64,
-        request: &Request,
+        request: &NodeRequest,
         replica: &mut Replica,
     ) -> bool {
         let limit = replica.config.requests_per_second;
         // What keeps, proves or ends a session is no load.
         let is_free = matches!(
             request,
-            Request::Ping | Request::Auth { .. } | Request::SetWatches(_) | Request::Close
+            NodeRequest::Standard(
+                Request::Ping | Request::Auth { .. } | Request::SetWatches(_) | Request::Close
+            )
         );
         if limit == 0 || is_free {
             return false;
@@ -64,10 +67,10 @@ impl Clients {
             return false;
         }
         let once = match request {
-            Request::Once(once) => Some(once.number),
+            NodeRequest::Standard(Request::Once(once)) => Some(once.number),
             _ => None,
         };
-        self.refuse(conn, tag, once, Error::ThrottledOp, replica);
+        self.refuse(conn, tag, once, RefusalCause::RateLimit.into(), replica);
         true
     }
 

@@ -8,8 +8,10 @@ use super::Clients;
 use super::conn::ConnState;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, SessionId};
+use crate::node::cause::{CloseCause, RefusalCause, reply_at};
+use crate::node::outage::Outage;
 use crate::node::replica::Replica;
-use crate::request::{CloseReason, Error, Extension, Reply, Request, Response};
+use crate::request::{Error, NodeRequest, Request, Response};
 
 /// Session ids of read-only mode begin here. Indexes of the log never get so high, but imported sessions may.
 const FIRST: u64 = 1 << 62;
@@ -50,8 +52,7 @@ impl Clients {
         &mut self,
         conn: ConnId,
         tag: u64,
-        request: Request,
-        extensions: &[Extension],
+        request: NodeRequest,
         replica: &mut Replica,
     ) {
         let Some(client) = self.conns.get(&conn) else {
@@ -60,30 +61,42 @@ impl Clients {
         let enough = client.ids.suffice(&replica.config);
         let ids = client.ids.clone();
         let zxid = replica.zxid();
-        let answered = |result| PendingReply::Answered(Reply { zxid, result });
-        let pending = match request {
-            Request::Auth { scheme, proof } => {
+        let answered = |result| {
+            let (reply, cause) = reply_at(zxid, result);
+            PendingReply::Answered(reply, cause)
+        };
+        let refusal = if replica.machine.is_mirror() {
+            RefusalCause::Mirror.into()
+        } else {
+            Error::NotReadOnly.into()
+        };
+        let request = match request {
+            NodeRequest::Standard(Request::Auth { scheme, proof }) => {
                 return self.prove(conn, tag, &scheme, &proof, replica);
             }
             _ if !enough => return self.refuse_unproved(conn, tag, replica),
-            Request::WhoAmI => PendingReply::Known(Ok(ids.named())),
-            reads @ (Request::Read(_) | Request::MultiRead(_)) if !extensions.is_empty() => {
-                PendingReply::filtered(ids, reads, extensions)
+            NodeRequest::Standard(request) => request,
+            NodeRequest::Read(queries) => {
+                return self.wait(conn, tag, PendingReply::Queries(ids, queries), replica);
             }
+            _ => return self.wait(conn, tag, answered(Err(refusal)), replica),
+        };
+        let pending = match request {
+            Request::WhoAmI => PendingReply::Known(Ok(ids.named())),
             Request::Read(read) => PendingReply::Read(ids, read),
             Request::Ping => PendingReply::Ping,
             Request::Close => {
                 self.wait(conn, tag, answered(Ok(Response::Closed)), replica);
-                return self.close(conn, CloseReason::Closed, replica);
+                return self.close(conn, CloseCause::Closed, replica);
             }
-            Request::Connect(_) => return self.close(conn, CloseReason::Refused, replica),
+            Request::Connect(_) => return self.close(conn, CloseCause::Refused, replica),
             Request::Write(_)
             | Request::Multi(_)
             | Request::Once(_)
             | Request::Reconfig(_)
             | Request::Sync { .. }
-            | Request::Latest(_) => answered(Err(Error::NotReadOnly)),
-            Request::List(list) if list.latest => answered(Err(Error::NotReadOnly)),
+            | Request::Latest(_) => answered(Err(refusal)),
+            Request::List(list) if list.latest => answered(Err(refusal)),
             local => PendingReply::Local(ids, local),
         };
         self.wait(conn, tag, pending, replica);
@@ -91,7 +104,7 @@ impl Clients {
 
     /// Closes the connections that need a leader. Those that are served reads only stay, and so do those that have not
     /// asked for a session yet.
-    pub(super) fn keep_read_only(&mut self, reason: CloseReason, replica: &mut Replica) {
+    pub(super) fn keep_read_only(&mut self, reason: CloseCause, replica: &mut Replica) {
         let needs_leader = |state| {
             matches!(
                 state,
@@ -109,7 +122,7 @@ impl Clients {
     /// Closes the connections that are served reads only, because with a leader their clients can get full sessions.
     pub(super) fn end_read_only(&mut self, replica: &mut Replica) {
         while let Some(conn) = self.read_only.first().copied() {
-            self.close(conn, CloseReason::ReadOnlyOver, replica);
+            self.close(conn, CloseCause::ReadOnlyOver, replica);
         }
     }
 
@@ -121,6 +134,20 @@ impl Clients {
     /// Whether this node serves only reads, to clients that are content with that.
     pub(in crate::node) fn is_read_only(&self, replica: &Replica) -> bool {
         serves_readers(replica) && self.takes_no_writes(replica)
+    }
+}
+
+/// Why a node that takes no writes closes a connection.
+pub(super) fn why_no_writes(outage: Option<Outage>, replica: &Replica) -> CloseCause {
+    match outage {
+        None => CloseCause::Mirror,
+        // A mirror would refuse the client even with a leader.
+        Some(Outage::NoLeader | Outage::Unconfirmed | Outage::NotMember)
+            if replica.machine.is_mirror() =>
+        {
+            CloseCause::Mirror
+        }
+        Some(outage) => CloseCause::Outage(outage),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Methods of [`Clients`] that answer requests, each in its turn or beside the steps.
 
+use alloc::vec::Vec;
 use core::slice;
 
 use super::Clients;
@@ -7,17 +8,17 @@ use super::conn::{Conn, ConnState};
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::Time;
-use crate::node::io::{DataNow, Note, Output, ReadNow};
+use crate::node::cause::{CloseCause, Failure};
+use crate::node::io::{DataNow, NodeOutput, Note, ReadNow};
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
-use crate::request::{Acl, CloseReason, Error, Extended, Identity, Reply, Request, Response};
-use crate::service::command::Command;
+use crate::request::{Acl, Batch, Identity, Query, Reply, Request, Response};
 use crate::wire;
 
 /// The next thing to do on a connection.
 enum Due {
     Reply(SessionId, u64, PendingReply),
-    Close(CloseReason),
+    Close(CloseCause),
 }
 
 impl Clients {
@@ -45,7 +46,11 @@ impl Clients {
         };
         let result = match request {
             Request::Read(read) => replica.read(session, read, ids),
-            Request::MultiRead(reads) => replica.multi_read(session, reads, ids),
+            Request::MultiRead(reads) => match replica.multi_read(session, reads, ids) {
+                Ok(response) => Ok(response),
+                // Only a step can report the cause.
+                Err(_) => return ReadNow::Later,
+            },
             Request::List(list) => replica.list(list, ids),
             Request::Explain(subject) => replica.explain(subject, ids),
             _ => Ok(Response::Pong),
@@ -138,12 +143,8 @@ impl Clients {
         if !self.confirmations.is_idle()
             && 0 < self.pending_bytes()
             && let Payload::Command(bytes) = entry
-            && let Ok(Command::Write {
-                session,
-                epoch,
-                number,
-                ..
-            }) = wire::decode_plain_command(bytes)
+            && let Ok(command) = wire::decode_log_command(bytes)
+            && let Some((session, epoch, number)) = command.write_id()
             && let Some(&conn) = self.serving.get(&session)
             && let Some(client) = self.conns.get_mut(&conn)
             && client.state.attachment() == Some((session, epoch))
@@ -164,12 +165,19 @@ impl Clients {
                 continue;
             }
             let result = match pending {
-                PendingReply::Answered(reply) => {
-                    replica.out.push(Output::Reply { conn, tag, reply });
+                PendingReply::Answered(reply, cause) => {
+                    replica.out.push(NodeOutput::Reply {
+                        conn,
+                        tag,
+                        reply,
+                        cause,
+                    });
                     continue;
                 }
                 PendingReply::Ready(reply) => {
-                    replica.out.push(Output::ReadyReply { conn, tag, reply });
+                    replica
+                        .out
+                        .push(NodeOutput::ReadyReply { conn, tag, reply });
                     continue;
                 }
                 PendingReply::Known(result) => result,
@@ -180,12 +188,14 @@ impl Clients {
                     replica.usual_note(Note::ReadServed { conn, zxid });
                     result
                 }
-                PendingReply::LatestList(_, ids, list) => replica.list(&list, ids.all()),
+                PendingReply::LatestList(_, ids, list) => {
+                    replica.list(&list, ids.all()).map_err(Failure::from)
+                }
                 PendingReply::Local(ids, request) => {
                     self.answer_local(conn, session, request, ids.all(), replica)
                 }
-                PendingReply::Filtered(ids, reads) => {
-                    self.read_filtered(conn, session, &reads, ids.all(), replica)
+                PendingReply::Queries(ids, queries) => {
+                    self.query(conn, session, &queries, ids.all(), replica)
                 }
                 PendingReply::Ping | PendingReply::Write(_) => Ok(Response::Pong),
             };
@@ -193,26 +203,24 @@ impl Clients {
         }
     }
 
-    fn read_filtered(
+    fn query(
         &mut self,
         conn: ConnId,
         session: SessionId,
-        extended: &Extended,
+        queries: &Batch<Query>,
         ids: &[Identity],
         replica: &Replica,
-    ) -> Result<Response, Error> {
-        let (reads, mut result) = match &extended.request {
-            Request::Read(read) => {
-                let result = self.read_and_watch(conn, session, read, ids, replica);
-                (slice::from_ref(read), result)
+    ) -> Result<Response, Failure> {
+        let response = match queries {
+            Batch::One(query) => {
+                self.read_and_watch(conn, session, &query.unfiltered(), ids, replica)?
             }
-            Request::MultiRead(reads) => (&**reads, replica.multi_read(session, reads, ids)),
-            _ => return Err(Error::BadArguments),
+            Batch::Multi(queries) => {
+                let reads: Vec<_> = queries.iter().map(Query::unfiltered).collect();
+                replica.multi_read(session, &reads, ids)?
+            }
         };
-        replica
-            .machine
-            .filter(reads, &extended.extensions, ids, &mut result);
-        result
+        Ok(replica.machine.filter(queries.parts(), ids, response)?)
     }
 
     /// Takes the first request of a connection, if it can be answered. A closing connection ends after its last

@@ -1,14 +1,14 @@
 //! The order of replies on a connection. Each request waits in line until all earlier ones are answered: a write until it
 //! is applied, a linearizable read until its read index is confirmed, and all others until they are first.
 
-use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 
 use bytes::Bytes;
 
 use crate::node::access::Identities;
-use crate::request::{Error, Extended, Extension, List, Read, Reply, Request, Response};
+use crate::node::cause::{Failure, RefusalCause};
+use crate::request::{Batch, List, Query, Read, Reply, Request, Response};
 
 /// The requests of a connection that have no reply yet, oldest first.
 #[derive(Clone)]
@@ -29,39 +29,28 @@ pub(super) enum PendingReply {
     /// A request that this node answers from its state and its watches.
     Local(Identities, Request),
     /// One or several reads with filters.
-    Filtered(Identities, Box<Extended>),
+    Queries(Identities, Batch<Query>),
     Ping,
     /// The result is known, and the reply shows the state at the time when it is sent.
-    Known(Result<Response, Error>),
+    Known(Result<Response, Failure>),
     /// The reply is complete. This is also how a write waits that was applied while a change of the members before it
     /// was pending.
-    Answered(Reply),
+    Answered(Reply, Option<RefusalCause>),
     /// The driver has made the reply.
     Ready(Bytes),
 }
 
 impl PendingReply {
-    pub(super) fn filtered(ids: Identities, request: Request, extensions: &[Extension]) -> Self {
-        let extensions = extensions.to_vec();
-        Self::Filtered(
-            ids,
-            Box::new(Extended {
-                request,
-                extensions,
-            }),
-        )
-    }
-
     /// Whether the request can be answered once it is first. Confirmations up to `passed` have come.
     const fn is_ready(&self, passed: u64) -> bool {
         match self {
             Self::Write(_) => false,
             Self::Read(..)
             | Self::Local(..)
-            | Self::Filtered(..)
+            | Self::Queries(..)
             | Self::Ping
             | Self::Known(_)
-            | Self::Answered(_)
+            | Self::Answered(..)
             | Self::Ready(_) => true,
             Self::Latest(number, ..) | Self::LatestList(number, ..) | Self::Sync(number, _) => {
                 *number <= passed
@@ -120,10 +109,10 @@ impl ReplyQueue {
 
     /// The write with this number has been applied. Writes are applied in order and reads wait behind writes, so the
     /// write is first, unless a change of the members is before it, which is answered late.
-    pub(super) fn answer_write(&mut self, number: u64, reply: Reply) {
+    pub(super) fn answer_write(&mut self, number: u64, reply: Reply, cause: Option<RefusalCause>) {
         let is_it = |(_, pending): &&mut (u64, PendingReply)| matches!(pending, PendingReply::Write(n) if *n == number);
         if let Some((_, pending)) = self.0.iter_mut().find(is_it) {
-            *pending = PendingReply::Answered(reply);
+            *pending = PendingReply::Answered(reply, cause);
         }
     }
 }
@@ -137,20 +126,20 @@ mod tests {
 
     use crate::base::id::ConnId;
     use crate::node::tests::{Alone, Heard, read, write};
-    use crate::node::{CloseReason, Input};
+    use crate::node::{CloseReason, NodeInput};
     use crate::request::{ReadKind, Request};
 
-    fn client(conn: ConnId, tag: u64, request: Request) -> Input {
-        Input::Client { conn, tag, request }
+    fn client(conn: ConnId, tag: u64, request: Request) -> NodeInput {
+        NodeInput::client(conn, tag, request)
     }
 
-    fn ready(conn: ConnId, tag: u64, close: Option<CloseReason>) -> Input {
+    fn ready(conn: ConnId, tag: u64, close: Option<CloseReason>) -> NodeInput {
         let reply = Bytes::from_static(b"made by the driver");
-        Input::ReadyReply {
+        NodeInput::ReadyReply {
             conn,
             tag,
             reply,
-            close,
+            close: close.map(Into::into),
         }
     }
 

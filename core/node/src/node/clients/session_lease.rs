@@ -7,10 +7,10 @@ use core::mem;
 use super::Clients;
 use crate::base::id::{ConnId, NodeId, SessionId};
 use crate::base::time::{Span, Time};
-use crate::node::io::Output;
+use crate::node::cause::CloseCause;
+use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
-use crate::request::CloseReason;
-use crate::wire::message::Signal;
+use crate::wire::message::PeerMessage;
 
 /// Replies and events that one connection may hold back. Beyond this limit it is closed.
 const HELD_OUTPUTS: usize = 100_000;
@@ -20,7 +20,7 @@ const HELD_OUTPUTS: usize = 100_000;
 pub(super) struct Lease {
     /// `Time::NEVER` for a connection that needs no lease.
     until: Time,
-    held: Vec<Output>,
+    held: Vec<NodeOutput>,
 }
 
 impl Lease {
@@ -46,11 +46,12 @@ impl Lease {
 }
 
 /// The connection that an output says something to.
-const fn receiver(output: &Output) -> Option<ConnId> {
+const fn receiver(output: &NodeOutput) -> Option<ConnId> {
     match output {
-        Output::Reply { conn, .. }
-        | Output::Notify { conn, .. }
-        | Output::ReadyReply { conn, .. } => Some(*conn),
+        NodeOutput::Reply { conn, .. }
+        | NodeOutput::Notify { conn, .. }
+        | NodeOutput::ReadyReply { conn, .. }
+        | NodeOutput::DeferredReply { conn, .. } => Some(*conn),
         _ => None,
     }
 }
@@ -90,13 +91,13 @@ impl Clients {
         }
         self.checked = replica.out.len();
         for conn in overflowed {
-            self.close(conn, CloseReason::Refused, replica);
+            self.close(conn, CloseCause::Refused, replica);
         }
     }
 
     /// Decides about the held outputs of a connection that is being closed. A client gets them only if it caused the
     /// close itself, because they then include the reason.
-    pub(super) fn end_lease(&mut self, conn: ConnId, reason: CloseReason, replica: &mut Replica) {
+    pub(super) fn end_lease(&mut self, conn: ConnId, reason: CloseCause, replica: &mut Replica) {
         let Some(client) = self.conns.get_mut(&conn) else {
             return;
         };
@@ -104,11 +105,11 @@ impl Clients {
             return;
         }
         let mut held = mem::take(&mut client.lease.held);
-        let is_its = |output: &mut Output| receiver(output) == Some(conn);
+        let is_its = |output: &mut NodeOutput| receiver(output) == Some(conn);
         held.extend(replica.out.extract_if(self.checked.., is_its));
         if matches!(
             reason,
-            CloseReason::Closed | CloseReason::AuthFailed | CloseReason::Refused
+            CloseCause::Closed | CloseCause::AuthFailed | CloseCause::Refused
         ) && held.len() < HELD_OUTPUTS
         {
             replica.out.append(&mut held);
@@ -121,7 +122,10 @@ impl Clients {
     }
 
     /// The request for leases that is due, and the leader to send it to.
-    pub(in crate::node) fn next_renewal(&mut self, replica: &Replica) -> Option<(NodeId, Signal)> {
+    pub(in crate::node) fn next_renewal(
+        &mut self,
+        replica: &Replica,
+    ) -> Option<(NodeId, PeerMessage)> {
         let leader = replica.raft.leader().filter(|_| replica.has_leases())?;
         Some((leader, self.keepalive.next_renewal(replica)?))
     }

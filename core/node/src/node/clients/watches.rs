@@ -6,8 +6,8 @@ use alloc::string::String;
 use super::{Clients, may_see};
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::config::Flaw;
-use crate::node::io::Output;
-use crate::node::planted;
+use crate::node::cause::{Failure, RefusalCause};
+use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
 use crate::node::replica::reads::check_path;
 use crate::request::{
@@ -33,7 +33,7 @@ impl Clients {
         read: &Read,
         ids: &[Identity],
         replica: &Replica,
-    ) -> Result<Response, Error> {
+    ) -> Result<Response, Failure> {
         if read.watch {
             self.check_watches(conn, watch_kind(read), &read.path, replica)?;
         }
@@ -43,7 +43,7 @@ impl Clients {
         if read.watch && found {
             self.watches.add(conn, read.kind, &read.path);
         }
-        result
+        Ok(result?)
     }
 
     /// Registers the watch of a read without doing the read. Returns false if the read would be refused.
@@ -69,7 +69,7 @@ impl Clients {
     /// Turns off the replay of missed events for a connection that cannot say which events it has received.
     pub(in crate::node) fn replay_nothing(&mut self, conn: ConnId, replica: &Replica) {
         if let Some(client) = self.conns.get_mut(&conn) {
-            client.replays = replica.raft.has_flaw(Flaw::ReplaysFromClientZxid);
+            client.replays = replica.config.has(Flaw::ReplaysFromClientZxid);
         }
     }
 
@@ -80,13 +80,13 @@ impl Clients {
         kind: WatchKind,
         path: &str,
         replica: &Replica,
-    ) -> Result<(), Error> {
+    ) -> Result<(), Failure> {
         let limit = replica.config.watches_per_connection as usize;
         let is_full = limit != 0 && limit <= self.watches.count_of(conn);
-        match is_full && !self.watches.has(conn, kind, path) {
-            true => Err(Error::QuotaExceeded),
-            false => Ok(()),
+        if is_full && !self.watches.has(conn, kind, path) {
+            return Err(RefusalCause::WatchLimit.into());
         }
+        Ok(())
     }
 
     /// Refuses to restore any of these watches if all of them would exceed the connection's limit.
@@ -95,7 +95,7 @@ impl Clients {
         conn: ConnId,
         had: &SetWatches,
         replica: &Replica,
-    ) -> Result<(), Error> {
+    ) -> Result<(), Failure> {
         let count_new = |kind, lists: &[&[String]]| {
             let paths = lists.iter().copied().flatten();
             let new = paths.filter(|path| !self.watches.has(conn, kind, path));
@@ -106,10 +106,10 @@ impl Clients {
             + count_new(WatchKind::Persistent, &[&had.persistent])
             + count_new(WatchKind::Recursive, &[&had.recursive]);
         let limit = replica.config.watches_per_connection as usize;
-        match limit != 0 && limit < self.watches.count_of(conn) + new {
-            true => Err(Error::QuotaExceeded),
-            false => Ok(()),
+        if limit != 0 && self.watches.count_of(conn) + new > limit {
+            return Err(RefusalCause::WatchLimit.into());
         }
+        Ok(())
     }
 
     /// Answers a request from the state and the watches of this node.
@@ -120,11 +120,11 @@ impl Clients {
         request: Request,
         ids: &[Identity],
         replica: &mut Replica,
-    ) -> Result<Response, Error> {
+    ) -> Result<Response, Failure> {
         match request {
             Request::MultiRead(reads) => replica.multi_read(session, &reads, ids),
-            Request::List(list) => replica.list(&list, ids),
-            Request::Explain(subject) => replica.explain(&subject, ids),
+            Request::List(list) => Ok(replica.list(&list, ids)?),
+            Request::Explain(subject) => Ok(replica.explain(&subject, ids)?),
             Request::AddWatch { path, mode, since } => {
                 check_path(&path)?;
                 let kind = match mode {
@@ -133,7 +133,7 @@ impl Clients {
                 };
                 self.check_watches(conn, kind, &path, replica)?;
                 if since.is_some_and(|zxid| replica.zxid() < zxid) {
-                    return Err(Error::BadArguments);
+                    return Err(Error::BadArguments.into());
                 }
                 let hears = |change: &Change| hears(&path, mode, change);
                 let complete = since.is_none_or(|zxid| self.replay(conn, zxid, hears, replica));
@@ -150,16 +150,16 @@ impl Clients {
                 check_path(&path)?;
                 let has = self.watches.has(conn, kind, &path);
                 has.then_some(Response::WatchesFound)
-                    .ok_or(Error::NoWatcher)
+                    .ok_or(Error::NoWatcher.into())
             }
             Request::RemoveWatches { path, kind } => {
                 check_path(&path)?;
                 let had = self.watches.remove(conn, kind, &path);
                 had.then_some(Response::WatchesRemoved)
-                    .ok_or(Error::NoWatcher)
+                    .ok_or(Error::NoWatcher.into())
             }
             // All other requests are answered elsewhere.
-            _ => Err(Error::Unimplemented),
+            _ => Err(Error::Unimplemented.into()),
         }
     }
 
@@ -176,7 +176,7 @@ impl Clients {
             if hears(change) && may_see(&self.conns, conn, change) {
                 let (kind, path) = (change.kind, change.path.clone());
                 let event = WatchEvent { kind, path, zxid };
-                replica.out.push(Output::Notify { conn, event });
+                replica.out.push(NodeOutput::Notify { conn, event });
             }
         })
     }
@@ -225,7 +225,7 @@ impl Clients {
         let persistent = had.persistent.iter().map(|path| (Persistent, path));
         let recursive = had.recursive.iter().map(|path| (Recursive, path));
         if persistent.len() + recursive.len() == 0
-            || !planted::restores_persistent_watches(&replica.config)
+            || replica.config.has(Flaw::PersistentWatchesLost)
         {
             return true;
         }
@@ -263,13 +263,13 @@ impl Clients {
 }
 
 /// An event for a change whose zxid is unknown.
-fn fired(conn: ConnId, kind: EventKind, path: &str) -> Output {
+fn fired(conn: ConnId, kind: EventKind, path: &str) -> NodeOutput {
     let event = WatchEvent {
         kind,
         path: path.into(),
         zxid: Index(0),
     };
-    Output::Notify { conn, event }
+    NodeOutput::Notify { conn, event }
 }
 
 /// Whether a persistent watch hears of a change.

@@ -1,7 +1,6 @@
 //! Methods of [`Clients`] for writes. Each write gets the next number of its attachment, becomes a command, and is
 //! answered once that has been applied.
 
-use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -10,33 +9,25 @@ use bytes::Bytes;
 use super::Clients;
 use super::commands::CommandOrigin;
 use super::conn::ConnState;
+use super::proposal::Proposal;
 use super::reply_queue::PendingReply;
 use crate::base::id::{ConnId, Index, NodeId, ReplicaId, SessionId};
-use crate::config::{EXTENSIONS_LEVEL, SHORT_REQUEST_BYTES};
-use crate::node::io::Output;
+use crate::config::SHORT_REQUEST_BYTES;
+use crate::node::cause::{CloseCause, Failure, RefusalCause};
+use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
-use crate::request::{CloseReason, Error, Extension, Op, Reconfig, Reply, Response};
-use crate::service::command::{Command, Directive, WriteRequest};
-use crate::wire;
+use crate::request::{Error, Reconfig, Reply, Response};
+use crate::service::command::WriteRequest;
 
 /// Bytes that a command has beside the request and the identities.
 const BESIDE_REQUEST: usize = 256;
 /// Servers that one request can have identified.
 const NEW_MEMBERS: usize = 8;
 
-/// Whether an operation leaves more data behind than there was before.
-fn stores_data(op: &Op) -> bool {
-    !matches!(op, Op::Delete { .. } | Op::Check { .. })
-}
-
-fn creates_ephemeral(op: &Op) -> bool {
-    matches!(op, Op::Create { mode, .. } if mode.is_ephemeral())
-}
-
 /// Whether a request of this length exceeds a limit. Only data may make it long: a million operations would hold up every
 /// member for a second, and snapshot parts repeat paths.
-fn is_too_long(request: &WriteRequest, length: usize, replica: &Replica) -> bool {
-    let beside_data = || length.saturating_sub(request.operations().iter().map(Op::data_len).sum());
+fn is_too_long(request: &impl Proposal, length: usize, replica: &Replica) -> bool {
+    let beside_data = || length.saturating_sub(request.data_len());
     let short = SHORT_REQUEST_BYTES as usize;
     (replica.request_bytes() as usize) < length || short < length && short < beside_data()
 }
@@ -47,15 +38,10 @@ impl Clients {
         conn: ConnId,
         attachment: (SessionId, Index),
         tag: u64,
-        request: WriteRequest,
-        extensions: &[Extension],
+        request: &impl Proposal,
         replica: &mut Replica,
     ) {
-        let once = match &request {
-            WriteRequest::Once(once) => Some(once.number),
-            _ => None,
-        };
-        match self.accept_write(conn, attachment, tag, request, extensions, replica) {
+        match self.accept_write(conn, attachment, tag, request, replica) {
             Ok((number, command)) if self.held.holds(conn) => {
                 self.held.hold(conn, number, command, 0);
             }
@@ -63,7 +49,7 @@ impl Clients {
                 let origin = CommandOrigin::Write { conn, number };
                 self.commands.push(origin, command);
             }
-            Err(error) => self.refuse(conn, tag, once, error, replica),
+            Err(error) => self.refuse(conn, tag, request.once(), error, replica),
         }
     }
 
@@ -78,7 +64,7 @@ impl Clients {
         replica: &mut Replica,
     ) {
         if self.is_forbidden(conn, &request, replica) {
-            return self.refuse(conn, tag, None, Error::NoAuth, replica);
+            return self.refuse(conn, tag, None, Error::NoAuth.into(), replica);
         }
         let members = replica.machine.members();
         let request = members.with_named_clients(request);
@@ -88,18 +74,17 @@ impl Clients {
         unknown.truncate(NEW_MEMBERS);
         let request = WriteRequest::Reconfig(request);
         if unknown.is_empty() {
-            return self.write(conn, attachment, tag, request, &[], replica);
+            return self.write(conn, attachment, tag, &request, replica);
         }
-        let (number, command) =
-            match self.accept_write(conn, attachment, tag, request, &[], replica) {
-                Ok(write) => write,
-                Err(error) => return self.refuse(conn, tag, None, error, replica),
-            };
+        let (number, command) = match self.accept_write(conn, attachment, tag, &request, replica) {
+            Ok(write) => write,
+            Err(error) => return self.refuse(conn, tag, None, error, replica),
+        };
         self.held.hold(conn, number, command, unknown.len());
         for (id, address) in unknown {
             let absent = learners.contains(&id).then_some(ReplicaId::NOT_STARTED);
             let question = self.held.ask(conn, number, (id, absent), replica.now);
-            replica.out.push(Output::Identify {
+            replica.out.push(NodeOutput::Identify {
                 question,
                 id,
                 address,
@@ -156,51 +141,35 @@ impl Clients {
         conn: ConnId,
         (session, epoch): (SessionId, Index),
         tag: u64,
-        request: WriteRequest,
-        extensions: &[Extension],
+        request: &impl Proposal,
         replica: &Replica,
-    ) -> Result<(u64, Bytes), Error> {
-        if !extensions.is_empty() && replica.machine.features() < EXTENSIONS_LEVEL {
-            return Err(Error::Unimplemented);
+    ) -> Result<(u64, Bytes), Failure> {
+        if !request.is_supported_at(replica.machine.features()) {
+            return Err(Error::Unimplemented.into());
         }
-        if self.only_deletes && request.operations().iter().any(stores_data) {
-            return Err(Error::QuotaExceeded);
+        if self.only_deletes && request.stores_data() {
+            return Err(RefusalCause::DiskFull.into());
         }
         let limit = replica.config.ephemerals_per_session as usize;
         if limit != 0
-            && request.operations().iter().any(creates_ephemeral)
+            && request.creates_ephemeral()
             && limit <= replica.machine.tree().ephemeral_count_of(session)
         {
-            return Err(Error::QuotaExceeded);
+            return Err(RefusalCause::EphemeralLimit.into());
         }
         let pending = self.pending_bytes();
         let client = self.conns.get_mut(&conn).ok_or(Error::SessionMoved)?;
         let number = client.numbered + 1;
-        let closes = matches!(request, WriteRequest::Close);
-        let ids = client.ids.encoded();
-        let beside = ids.len() + BESIDE_REQUEST;
-        let attachment = (session, epoch, number);
-        let command = match extensions {
-            [] => wire::encode_write(attachment, ids, &request, &mut self.room),
-            _ => wire::encode_directive(Directive::ExtendedWrite {
-                write: Box::new(Command::Write {
-                    session,
-                    epoch,
-                    number,
-                    ids: client.ids.all().to_vec(),
-                    request: request.clone(),
-                }),
-                extensions: extensions.to_vec(),
-            }),
-        };
+        let beside = client.ids.encoded().len() + BESIDE_REQUEST;
+        let command = request.encode((session, epoch, number), &client.ids, &mut self.room);
         // ZooKeeper's clients could not read what they cannot write.
-        if is_too_long(&request, command.len().saturating_sub(beside), replica) {
-            return Err(Error::MarshallingError);
+        if is_too_long(request, command.len().saturating_sub(beside), replica) {
+            return Err(Error::MarshallingError.into());
         }
         // The end of a session frees memory, so it is always taken.
         let bytes = pending + command.len() as u64;
-        if replica.config.pending_bytes < bytes && 0 < pending && !closes {
-            return Err(Error::ThrottledOp);
+        if bytes > replica.config.pending_bytes && pending > 0 && !request.closes_session() {
+            return Err(RefusalCause::Busy.into());
         }
         client.numbered = number;
         client.replies.push(tag, PendingReply::Write(number));
@@ -214,12 +183,13 @@ impl Clients {
         conn: ConnId,
         tag: u64,
         once: Option<u64>,
-        error: Error,
+        error: Failure,
         replica: &mut Replica,
     ) {
         let session = self.conns.get(&conn).and_then(|it| it.state.session());
         let earlier = |(session, number)| replica.machine.sessions.earlier_result(session, number);
-        let result = session.zip(once).and_then(earlier).unwrap_or(Err(error));
+        let result = session.zip(once).and_then(earlier);
+        let result = result.map_or(Err(error), |earlier| Ok(earlier?));
         self.wait(conn, tag, PendingReply::Known(result), replica);
     }
 
@@ -242,10 +212,20 @@ impl Clients {
         }
         let closed = matches!(result, Ok(Response::Closed));
         let zxid = replica.zxid();
+        let cause = result
+            .as_ref()
+            .err()
+            .copied()
+            .and_then(RefusalCause::of_machine);
         let reply = Reply { zxid, result };
         match client.replies.take_write(number) {
-            Some(tag) => replica.out.push(Output::Reply { conn, tag, reply }),
-            None => client.replies.answer_write(number, reply),
+            Some(tag) => replica.out.push(NodeOutput::Reply {
+                conn,
+                tag,
+                reply,
+                cause,
+            }),
+            None => client.replies.answer_write(number, reply, cause),
         }
         if !client.replies.waits_for_write() {
             self.serve(conn, replica);
@@ -253,7 +233,7 @@ impl Clients {
         let origin = CommandOrigin::Write { conn, number };
         self.commands.settle(origin, replica);
         if closed {
-            self.close(conn, CloseReason::Closed, replica);
+            self.close(conn, CloseCause::Closed, replica);
         }
     }
 

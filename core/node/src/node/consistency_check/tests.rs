@@ -6,8 +6,8 @@ use alloc::vec;
 use super::*;
 use crate::base::id::{ConnId, SessionId};
 use crate::base::time::{Span, Time};
-use crate::config::Config;
-use crate::node::{Boot, Input, Node, Output};
+use crate::config::NodeConfig;
+use crate::node::{Boot, Node, NodeInput, NodeOutput};
 use crate::request::{Acl, Connect, CreateMode, Op, Request};
 use alloc::vec::Vec;
 
@@ -38,10 +38,10 @@ impl Cluster {
     fn of(size: u64, spares_messages: bool) -> Self {
         let now = Time(1_767_225_600_000_000);
         let boot = |id| {
-            let mut config = Config::new(NodeId(id), (1..=size).map(NodeId).collect());
+            let mut config = NodeConfig::new(NodeId(id), (1..=size).map(NodeId).collect());
             config.digest_every = 8;
             config.spares_messages = spares_messages;
-            Node::boot(config, Boot::default(), [id as u8; 32], now).unwrap()
+            Node::new(config, Boot::default(), [id as u8; 32], now).unwrap()
         };
         let mut cluster = Self {
             nodes: (1..=size).map(boot).collect(),
@@ -53,7 +53,7 @@ impl Cluster {
         let address = String::new();
         cluster.step(
             leader,
-            vec![Input::ClientOpened {
+            vec![NodeInput::ClientOpened {
                 conn: CONN,
                 address,
             }],
@@ -83,11 +83,7 @@ impl Cluster {
     /// Sends requests to the leader at the same time.
     fn ask_all(&mut self, requests: Vec<Request>) {
         let leader = self.leader();
-        let input = |request| Input::Client {
-            conn: CONN,
-            tag: 0,
-            request,
-        };
+        let input = |request| NodeInput::client(CONN, 0, request);
         self.step(leader, requests.into_iter().map(input).collect());
         self.run(Span::from_ms(200));
     }
@@ -126,20 +122,22 @@ impl Cluster {
     }
 
     /// Steps a node, and delivers everything that follows from that.
-    fn step(&mut self, place: usize, inputs: Vec<Input>) {
+    fn step(&mut self, place: usize, inputs: Vec<NodeInput>) {
         let mut queue = VecDeque::from([(place, inputs)]);
         while let Some((place, inputs)) = queue.pop_front() {
             let mut out = Vec::new();
-            self.nodes[place].step(self.now, inputs, &mut out);
+            self.nodes[place].handle(self.now, inputs, &mut out);
             let from = NodeId(place as u64 + 1);
             for output in out {
                 match output {
-                    Output::Write { id, .. } => queue.push_back((place, vec![Input::Written(id)])),
-                    Output::Send { to, message } => {
-                        let input = Input::Peer { from, message };
+                    NodeOutput::Write { id, .. } => {
+                        queue.push_back((place, vec![NodeInput::Written(id)]))
+                    }
+                    NodeOutput::Send { to, message } => {
+                        let input = NodeInput::Peer { from, message };
                         queue.push_back((to.0 as usize - 1, vec![input]));
                     }
-                    Output::Halt(why) => {
+                    NodeOutput::Halt(why) => {
                         self.halted.insert(place, why);
                     }
                     _ => {}
@@ -157,12 +155,12 @@ impl Cluster {
             incarnation: 1,
             ticket: 1,
         };
-        let open = crate::service::command::Command::Open {
+        let open = crate::service::command::LogCommand::Open {
             replaces: None,
             origin,
             timeout_ms: 4_000,
         };
-        machine.apply(Index(number + 1_000_000), Time(0), &open, &mut Vec::new());
+        machine.execute(Index(number + 1_000_000), Time(0), &open, &mut Vec::new());
     }
 }
 
@@ -255,12 +253,12 @@ fn digests_of_servers_that_are_no_members_are_ignored() {
     let mut cluster = Cluster::new(3);
     for other in 7..20 {
         let index = Index(8);
-        let message = Message::Digest {
+        let message = PeerMessage::Digest {
             index,
             digest: other,
         };
         let from = NodeId(other);
-        cluster.step(0, vec![Input::Peer { from, message }]);
+        cluster.step(0, vec![NodeInput::Peer { from, message }]);
     }
     cluster.write(20);
     assert!(cluster.halted.is_empty());
@@ -273,10 +271,10 @@ fn digests_of_servers_that_are_no_members_are_ignored() {
 
 #[test]
 fn a_new_member_that_has_no_configuration_yet_goes_on() {
-    let mut config = Config::new(NodeId(4), Vec::new());
+    let mut config = NodeConfig::new(NodeId(4), Vec::new());
     config.digest_every = 8;
     let now = Time(1_767_225_600_000_000);
-    let mut node = Node::boot(config, Boot::default(), [4; 32], now).unwrap();
+    let mut node = Node::new(config, Boot::default(), [4; 32], now).unwrap();
     ConsistencyCheck::default().applied(Index(8), &mut node.replica);
     assert!(!node.replica.halted);
 }

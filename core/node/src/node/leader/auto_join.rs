@@ -61,7 +61,7 @@ impl View<'_> {
             Some(old) if old.replica == applicant.replica => return Err(Objection::Member),
             Some(old) => {
                 let is_silent = raft.silence_of(old.id).is_some_and(|span| silence <= span);
-                if !is_silent && !raft.has_flaw(Flaw::ReplacesLiveMember) {
+                if !is_silent && !self.settings().has(Flaw::ReplacesLiveMember) {
                     return Err(Objection::NotSilent);
                 }
                 old.standing
@@ -69,7 +69,9 @@ impl View<'_> {
             None if replica.machine.features() < REMOVALS_LEVEL => {
                 return Err(Objection::FeatureLevel);
             }
-            None if members.was_removed(applicant.id) && !raft.has_flaw(Flaw::RemovalForgotten) => {
+            None if members.was_removed(applicant.id)
+                && !self.settings().has(Flaw::RemovalForgotten) =>
+            {
                 return Err(Objection::Removed);
             }
             None => applicant.standing,

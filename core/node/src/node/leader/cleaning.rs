@@ -2,9 +2,9 @@
 //! looks through all of them now and then, a slice at a time, and proposes to remove the expired ones.
 
 use crate::base::time::{Span, Time};
-use crate::node::planted;
+use crate::config::Flaw;
 use crate::node::replica::Replica;
-use crate::service::command::Command;
+use crate::service::command::LogCommand;
 use crate::service::machine::Cursor;
 
 /// Znodes looked at in one step, and so the most that one entry removes.
@@ -43,12 +43,16 @@ impl Cleaning {
         if replica.now < self.deadline(replica) {
             return;
         }
-        let now = planted::cleaning_time(replica.raft.date(), &replica.config);
+        // The leader's clock decides, because the log's timestamps may run ahead of it.
+        let mut now = replica.raft.date();
+        if replica.config.has(Flaw::EndsByAnotherClock) {
+            now += Span::from_ms(1_000);
+        }
         let from = self.from.take();
-        let limits = (
-            SLICE,
-            planted::cleaning_bytes(replica.own_bytes(), &replica.raft),
-        );
+        let mut limits = (SLICE, replica.own_bytes());
+        if replica.config.has(Flaw::CleanUpUnbounded) {
+            limits.1 = usize::MAX;
+        }
         let (znodes, next) = replica.machine.expired_within(from, limits, now.as_ms());
         let pause = match next {
             None => replica.config.container_check,
@@ -57,11 +61,11 @@ impl Cleaning {
         let found = !znodes.is_empty();
         if found {
             // A leader that is too busy finds them again in the next round.
-            replica.propose(&Command::Clean { znodes });
+            replica.propose(&LogCommand::Clean { znodes });
         }
         self.due = replica.now + pause;
-        if found {
-            self.due = planted::next_cleaning(self.due, &replica.config);
+        if replica.config.has(Flaw::CleansOnce) && found {
+            self.due = Time::NEVER;
         }
         self.from = next;
     }

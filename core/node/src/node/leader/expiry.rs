@@ -6,10 +6,10 @@ use alloc::vec::Vec;
 
 use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
+use crate::config::Flaw;
 use crate::node::io::Note;
-use crate::node::planted;
 use crate::node::replica::Replica;
-use crate::service::command::Command;
+use crate::service::command::LogCommand;
 
 /// A step this much later than its deadline means that the process stood still.
 pub(in crate::node) const LATE: Span = Span::from_ms(100);
@@ -31,7 +31,7 @@ impl Expiry {
 
     /// Lets overdue sessions expire, one stage a step: the leadership is confirmed, then the end is proposed. Returns
     /// the end as a command if it is to be applied beside the log, which only a planted bug does.
-    pub(in crate::node) fn step(&mut self, replica: &mut Replica) -> Option<Command> {
+    pub(in crate::node) fn step(&mut self, replica: &mut Replica) -> Option<LogCommand> {
         if let Some((round, sessions)) = &self.confirming {
             if replica.raft.confirmed_round() < *round {
                 return None;
@@ -62,7 +62,8 @@ impl Expiry {
         for (session, _) in &sessions {
             replica.note(Note::SessionExpiring { session: *session });
         }
-        if !planted::expires_through_the_log(&replica.config) {
+        // Like every change of the state, an expiry goes through the log.
+        if replica.config.has(Flaw::ExpiresBesideTheLog) {
             return Some(replica.expire(&sessions));
         }
         self.confirming = Some((replica.raft.begin_round(replica.now), due));

@@ -10,9 +10,9 @@ use crate::base::time::Time;
 use crate::config::GAP_LEVEL;
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
-use crate::service::command::Command;
+use crate::service::command::LogCommand;
 use crate::wire;
-use crate::wire::message::Signal;
+use crate::wire::message::PeerMessage;
 
 /// How much of each follower's stream this leader has taken.
 #[derive(Clone, Default)]
@@ -56,7 +56,7 @@ impl ForwardedStreams {
                     0
                 };
                 let stream = number;
-                replica.send(from, Signal::Gap { stream, taken }.into());
+                replica.send(from, PeerMessage::Gap { stream, taken });
             }
             return;
         }
@@ -64,10 +64,12 @@ impl ForwardedStreams {
             // An unreadable command in the log would halt every member.
             let attachment = match replica.read_znode_write(&command) {
                 Some(write) => Some((write.session, write.epoch)),
-                None => match wire::decode_plain_command(&command) {
-                    Ok(Command::Write { session, epoch, .. }) => Some((session, epoch)),
-                    Ok(_) => None,
-                    Err(_) => return,
+                None => match wire::decode_log_command(&command) {
+                    // Only the leader raises the level, after it has asked every member.
+                    Ok(LogCommand::RaiseLevel { .. }) | Err(_) => return,
+                    Ok(command) => command
+                        .write_id()
+                        .map(|(session, epoch, _)| (session, epoch)),
                 },
             };
             let payload = Payload::Command(command);

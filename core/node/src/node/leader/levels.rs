@@ -8,13 +8,13 @@ use alloc::vec::Vec;
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
 use crate::config::{FEATURE_LEVEL, Flaw};
-use crate::node::io::Output;
+use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
 use crate::raft::message::Payload;
-use crate::service::command::Directive;
+use crate::service::command::LogCommand;
 use crate::service::machine::FIRST_LEVEL;
 use crate::wire;
-use crate::wire::message::Signal;
+use crate::wire::message::PeerMessage;
 
 /// How long members have to answer.
 const ASK_LIMIT: Span = Span::from_ms(3_000);
@@ -67,7 +67,7 @@ impl Levels {
             return;
         };
         let result = Err(refusal);
-        replica.out.push(Output::Done { tag, result });
+        replica.out.push(NodeOutput::Done { tag, result });
     }
 
     /// A member has said which level it supports.
@@ -86,7 +86,7 @@ impl Levels {
             && let Some(result) = raising.advance(self.asked, replica)
         {
             let tag = raising.tag;
-            replica.out.push(Output::Done { tag, result });
+            replica.out.push(NodeOutput::Done { tag, result });
             self.raising = None;
         }
     }
@@ -116,7 +116,7 @@ impl Raising {
             return Some(Err("a membership change is in progress".into()));
         }
         let missing = self.missing(replica);
-        let entry = Payload::Command(wire::encode_directive(Directive::RaiseLevel { level }));
+        let entry = Payload::Command(wire::encode_log_command(&LogCommand::RaiseLevel { level }));
         if missing.is_empty()
             && replica.serves_as_leader()
             && replica.raft.propose(replica.now, entry).is_ok()
@@ -127,7 +127,7 @@ impl Raising {
         } else if self.ask_at <= replica.now {
             self.ask_at = replica.now + replica.config.retry;
             for to in missing {
-                replica.send(to, Signal::AskLevel { number }.into());
+                replica.send(to, PeerMessage::AskLevel { number });
             }
         }
         None
@@ -135,7 +135,7 @@ impl Raising {
 
     /// The members, learners included, that have not confirmed the level.
     fn missing(&self, replica: &Replica) -> Vec<NodeId> {
-        if replica.raft.has_flaw(Flaw::RaisesLevelUnasked) {
+        if replica.config.has(Flaw::RaisesLevelUnasked) {
             return Vec::new();
         }
         let members = replica.raft.configuration().members().iter();

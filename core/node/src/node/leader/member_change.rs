@@ -9,7 +9,7 @@ use crate::members::Step;
 use crate::node::replica::Replica;
 use crate::raft::Effect;
 use crate::raft::halt::Halt;
-use crate::service::command::Command;
+use crate::service::command::LogCommand;
 
 /// The change that this leader carries out.
 #[derive(Clone, Default)]
@@ -70,7 +70,7 @@ impl Members {
 
     /// Gives up a change at once. One proposal is enough, as in `give_up`.
     fn refuse(&mut self, change: Index, replica: &mut Replica) {
-        if self.refused != Some(change) && replica.propose(&Command::Abandon { change }) {
+        if self.refused != Some(change) && replica.propose(&LogCommand::Abandon { change }) {
             self.refused = Some(change);
         }
     }
@@ -84,7 +84,7 @@ impl Members {
         let is_to_vote = |id| pending.is_some_and(|it| it.target.voters().any(|voter| voter == id));
         let is_over = due <= replica.now || replica.raft.too_slow_among(is_to_vote).is_some();
         // One proposal is enough: it stays in this leader's log, and another leader starts its own clock.
-        if is_over && replica.propose(&Command::Abandon { change }) {
+        if is_over && replica.propose(&LogCommand::Abandon { change }) {
             self.begun = Some((change, replica.now));
             due = replica.now + limit;
         }
@@ -108,22 +108,22 @@ mod tests {
 
     use super::*;
     use crate::base::id::{LogId, NodeId, Term};
-    use crate::config::Config;
+    use crate::config::NodeConfig;
     use crate::members::Configuration;
-    use crate::node::{Boot, Input, Node, Output, SnapshotImage};
+    use crate::node::{Boot, Node, NodeInput, NodeOutput, SnapshotImage};
     use crate::raft::message::{SnapshotMeta, Vote};
     use crate::service::machine::Machine;
 
     /// The reason why a node halts whose snapshot holds these members.
     fn halts_with(members: Configuration) -> Option<Halt> {
         let mut machine = Machine::new();
-        let init = Command::Init {
+        let init = LogCommand::Init {
             members,
             secret: [7; 32],
             features: 1,
             max_depth: 10,
         };
-        machine.apply(Index(1), Time(0), &init, &mut Vec::new());
+        machine.execute(Index(1), Time(0), &init, &mut Vec::new());
         let (part, _) = machine.part(&[], u64::MAX);
         let term = Term(1);
         let vote = Vote {
@@ -147,15 +147,15 @@ mod tests {
             }),
             log: Vec::new(),
         };
-        let config = Config::new(NodeId(1), vec![NodeId(1)]);
-        let mut node = Node::boot(config, boot, [7; 32], Time(0)).unwrap();
+        let config = NodeConfig::new(NodeId(1), vec![NodeId(1)]);
+        let mut node = Node::new(config, boot, [7; 32], Time(0)).unwrap();
         let (mut inputs, mut out) = (Vec::new(), Vec::new());
         for ms in 0..100 {
-            node.step(Time(ms * 1_000), inputs.drain(..), &mut out);
+            node.handle(Time(ms * 1_000), inputs.drain(..), &mut out);
             for output in out.drain(..) {
                 match output {
-                    Output::Write { id, .. } => inputs.push(Input::Written(id)),
-                    Output::Halt(why) => return Some(why),
+                    NodeOutput::Write { id, .. } => inputs.push(NodeInput::Written(id)),
+                    NodeOutput::Halt(why) => return Some(why),
                     _ => {}
                 }
             }

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use crate::base::id::{NodeId, SessionId};
 use crate::node::replica::Replica;
-use crate::wire::message::Signal;
+use crate::wire::message::PeerMessage;
 
 /// The requests that wait for a quorum to confirm this leader, at most one for each member.
 #[derive(Clone, Default)]
@@ -47,7 +47,10 @@ impl Renewals {
     }
 
     /// The next answer that is due, with its receiver.
-    pub(in crate::node) fn next_answer(&mut self, replica: &Replica) -> Option<(NodeId, Signal)> {
+    pub(in crate::node) fn next_answer(
+        &mut self,
+        replica: &Replica,
+    ) -> Option<(NodeId, PeerMessage)> {
         // Earlier leaders may have ended sessions in entries that this one has not applied yet.
         let is_current = replica.applied.term == replica.raft.term();
         if self.0.is_empty() || !is_current || !replica.has_leases() {
@@ -59,7 +62,7 @@ impl Renewals {
         // A session loses its deadline as soon as its expiry is proposed.
         let is_ending = |session: &SessionId| replica.deadlines.of(*session).is_none();
         renewal.sessions.retain(is_ending);
-        let answer = Signal::Renewed {
+        let answer = PeerMessage::Renewed {
             number: renewal.number,
             refused: renewal.sessions,
             commit: replica.raft.commit(),

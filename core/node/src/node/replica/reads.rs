@@ -4,11 +4,13 @@ use alloc::vec::Vec;
 
 use super::Replica;
 use crate::base::id::{Index, SessionId};
-use crate::node::planted;
+use crate::config::Flaw;
+use crate::node::cause::{Failure, RefusalCause};
 use crate::request::{
-    Acl, Error, Explained, Identity, List, Read, Response, SessionStatus, Subject,
+    Acl, Error, Explained, Identity, List, Read, ReadKind, Response, SessionStatus, Subject,
 };
-use crate::service::command::{Command, IdleSession};
+use crate::service::acl::SUPER;
+use crate::service::command::{IdleSession, LogCommand};
 use crate::service::path;
 
 /// Limit on the data and names in the reply to one multi-read. A short request could otherwise ask for gigabytes.
@@ -21,7 +23,14 @@ impl Replica {
         read: &Read,
         ids: &[Identity],
     ) -> Result<Response, Error> {
-        planted::read(&self.machine, session, read, ids, &self.config)
+        if self.config.has(Flaw::ListsShownToAll) && read.kind == ReadKind::Acl {
+            let superuser = Identity {
+                scheme: SUPER.into(),
+                id: "".into(),
+            };
+            return self.machine.read(session, read, &[superuser]);
+        }
+        self.machine.read(session, read, ids)
     }
 
     pub(in crate::node) fn multi_read(
@@ -29,7 +38,7 @@ impl Replica {
         session: SessionId,
         reads: &[Read],
         ids: &[Identity],
-    ) -> Result<Response, Error> {
+    ) -> Result<Response, Failure> {
         multi_read(reads, |read| self.read(session, read, ids))
     }
 
@@ -92,7 +101,7 @@ impl Replica {
     }
 
     /// The command that lets these sessions expire, each in its epoch.
-    pub(in crate::node) fn expire(&self, sessions: &[(SessionId, Index)]) -> Command {
+    pub(in crate::node) fn expire(&self, sessions: &[(SessionId, Index)]) -> LogCommand {
         let idle = |&(session, epoch): &(SessionId, Index)| {
             let idle = self.deadlines.silent(self.now, session);
             IdleSession {
@@ -102,7 +111,7 @@ impl Replica {
             }
         };
         let sessions: Vec<_> = sessions.iter().map(idle).collect();
-        Command::Expire {
+        LogCommand::Expire {
             sessions,
             leader: self.config.id,
         }
@@ -113,12 +122,12 @@ impl Replica {
 pub(in crate::node) fn multi_read(
     reads: &[Read],
     read: impl Fn(&Read) -> Result<Response, Error>,
-) -> Result<Response, Error> {
+) -> Result<Response, Failure> {
     let (mut results, mut bytes) = (Vec::with_capacity(reads.len()), 0);
     for result in reads.iter().map(read) {
         bytes += result.as_ref().map_or(0, content_bytes);
         if MULTI_READ_BYTES < bytes {
-            return Err(Error::QuotaExceeded);
+            return Err(RefusalCause::ReplyTooLong.into());
         }
         results.push(result);
     }

@@ -11,10 +11,11 @@ use crate::base::cow_deque::CowDeque;
 use crate::base::hash;
 use crate::base::id::{Index, SessionId};
 use crate::request::{
-    ChangeKind, ChangeRecord, Error, EventKind, Identity, Moment, Op, Response, SessionStatus,
+    ChangeKind, ChangeRecord, Error, EventKind, Identity, Moment, Op, Operation, Response,
+    SessionStatus,
 };
 use crate::service::acl;
-use crate::service::command::{Applied, Change, Command, IdleSession, WriteRequest};
+use crate::service::command::{Applied, Change, IdleSession, LogCommand, WriteRequest};
 
 /// Entries in one chunk. Clones share chunks, and a chunk leaves memory as a whole. The first entry after a clone
 /// copies the last chunk with all its paths, so a chunk is small.
@@ -92,12 +93,13 @@ impl RecentChanges {
     pub(in crate::node) fn record(
         &mut self,
         at: Moment,
-        command: &Command,
+        command: &LogCommand,
         applied: &Applied,
         changes: &[Change],
     ) {
         let (session, ids) = match command {
-            Command::Write { session, ids, .. } => (*session, ids.as_slice()),
+            LogCommand::Write { session, ids, .. }
+            | LogCommand::ExtendedWrite { session, ids, .. } => (*session, ids.as_slice()),
             _ => (SessionId(0), &[][..]),
         };
         let ids: Arc<[Identity]> = ids.iter().map(acl::named).collect();
@@ -106,7 +108,7 @@ impl RecentChanges {
             self.push(key_of_session(session), 0, |_| AuditEntry { at, event });
         }
         let deleted = match command {
-            Command::Clean { .. } => ChangeKind::Cleaned,
+            LogCommand::Clean { .. } => ChangeKind::Cleaned,
             command if !is_request(command) => ChangeKind::Ended,
             _ => ChangeKind::Deleted,
         };
@@ -265,11 +267,11 @@ fn key_of_session(session: SessionId) -> u64 {
 /// The sessions that a command ended.
 fn ended_sessions(
     at: Moment,
-    command: &Command,
+    command: &LogCommand,
     applied: &Applied,
 ) -> Vec<(SessionId, SessionStatus)> {
     match (command, applied) {
-        (Command::Expire { sessions, leader }, Applied::Expired { sessions: ended }) => {
+        (LogCommand::Expire { sessions, leader }, Applied::Expired { sessions: ended }) => {
             let has_ended = |idle: &&IdleSession| ended.contains(&idle.session);
             let expired = |idle: &IdleSession| {
                 let status = SessionStatus::Expired {
@@ -302,26 +304,35 @@ fn ended_sessions(
 }
 
 /// Whether a client asked for the changes of this command; they may also come with the end of its session.
-fn is_request(command: &Command) -> bool {
+fn is_request(command: &LogCommand) -> bool {
     match command {
-        Command::Write { request, .. } => !matches!(request, WriteRequest::Close),
+        LogCommand::Write { request, .. } => !matches!(request, WriteRequest::Close),
+        LogCommand::ExtendedWrite { .. } => true,
         _ => false,
     }
 }
 
 /// Calls `set` with the path of each access control list that a command has set: no event reports them.
-fn acls_set(command: &Command, result: &Result<Response, Error>, mut set: impl FnMut(&str)) {
-    let Command::Write { request, .. } = command else {
-        return;
-    };
+fn acls_set(command: &LogCommand, result: &Result<Response, Error>, mut set: impl FnMut(&str)) {
     let succeeded = match result {
         Ok(Response::Multi(results)) => results.iter().all(Result::is_ok),
         result => result.is_ok(),
     };
-    for op in request.operations().iter().filter(|_| succeeded) {
-        if let Op::SetAcl { path, .. } = op {
+    let mut visit = |op: &Op| {
+        if succeeded && let Op::SetAcl { path, .. } = op {
             set(path);
         }
+    };
+    match command {
+        LogCommand::Write { request, .. } => request.operations().iter().for_each(visit),
+        LogCommand::ExtendedWrite { operations, .. } => {
+            for operation in operations.parts() {
+                if let Operation::Standard(op) = operation {
+                    visit(op);
+                }
+            }
+        }
+        _ => {}
     }
 }
 

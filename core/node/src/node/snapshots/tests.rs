@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::DROP_EVERY;
 use crate::base::id::Index;
 use crate::node::tests::{Alone, write};
-use crate::node::{Admin, Input, Node};
+use crate::node::{Admin, Node, NodeInput};
 use crate::request::{Acl, CreateMode, Op, Request};
 
 /// Ten thousand entries of a megabyte would be ten gigabytes, and the next snapshot due at once.
@@ -56,7 +56,7 @@ fn a_server_frees_old_entries_and_snapshots_without_further_requests() {
                 .unwrap();
         }
         let wish = Admin::TakeSnapshot;
-        alone.step(vec![Input::Admin { tag, wish }]);
+        alone.step(vec![NodeInput::Admin { tag, wish }]);
     }
     assert!(alone.node.snapshots.previous.is_none());
     let is_freeing =

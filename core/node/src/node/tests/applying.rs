@@ -8,16 +8,16 @@ use crate::raft::message::{Entry, Message as RaftMessage, Payload};
 const NOW: Time = Time(1_000_000);
 const TERM: Term = Term(1);
 
-fn follower(change: impl FnOnce(&mut Config)) -> Node {
-    let mut config = Config::new(NodeId(2), (1..=3).map(NodeId).collect());
+fn follower(change: impl FnOnce(&mut NodeConfig)) -> Node {
+    let mut config = NodeConfig::new(NodeId(2), (1..=3).map(NodeId).collect());
     config.reserve_wait = RESERVE_WAIT;
     change(&mut config);
-    Node::boot(config, Boot::default(), [7; 32], NOW).unwrap()
+    Node::new(config, Boot::default(), [7; 32], NOW).unwrap()
 }
 
-fn step(node: &mut Node, input: Input) -> Vec<Output> {
+fn step(node: &mut Node, input: NodeInput) -> Vec<NodeOutput> {
     let mut out = Vec::new();
-    node.step(NOW, [input], &mut out);
+    node.handle(NOW, [input], &mut out);
     out
 }
 
@@ -32,14 +32,14 @@ fn append(node: &mut Node, last: u64) -> u64 {
         stamp: NOW,
         payload: Payload::Noop,
     };
-    let message = Message::Raft(RaftMessage::Append {
+    let message = PeerMessage::Raft(RaftMessage::Append {
         term: TERM,
         prev,
         entries: (prev.index.0 + 1..=last).map(entry).collect(),
         commit: Index(last),
     });
     let from = NodeId(1);
-    step(node, Input::Peer { from, message });
+    step(node, NodeInput::Peer { from, message });
     node.view().applied().0
 }
 
@@ -52,16 +52,16 @@ fn only_a_node_without_a_reserve_waits_for_its_own_disk() {
 
 #[test]
 fn a_snapshot_is_not_saved_before_its_entries() {
-    let saves = |out: Vec<Output>| {
+    let saves = |out: Vec<NodeOutput>| {
         out.iter()
-            .any(|output| matches!(output, Output::Save { .. }))
+            .any(|output| matches!(output, NodeOutput::Save { .. }))
     };
     let mut node = follower(|_| {});
     append(&mut node, 5);
     let wish = Admin::TakeSnapshot;
-    assert!(!saves(step(&mut node, Input::Admin { tag: 1, wish })));
+    assert!(!saves(step(&mut node, NodeInput::Admin { tag: 1, wish })));
     assert!(NOW < node.deadline());
-    assert!(saves(step(&mut node, Input::Written(WriteId(1)))));
+    assert!(saves(step(&mut node, NodeInput::Written(WriteId(1)))));
 }
 
 #[test]

@@ -19,12 +19,12 @@ struct Trio {
     nodes: Vec<Node>,
     now: Time,
     /// The inputs on their way to each member, with their times of arrival.
-    inputs: [VecDeque<(Time, Input)>; 3],
+    inputs: [VecDeque<(Time, NodeInput)>; 3],
     /// The delay of messages to each member; `None` if they are lost.
     delay_ms: [Option<u64>; 3],
     /// Whether the disks report writes.
     syncs: bool,
-    unsynced: [Option<Input>; 3],
+    unsynced: [Option<NodeInput>; 3],
     /// How many of the next messages with forwarded commands are lost.
     lose_forwards: usize,
     forwarded_bytes: usize,
@@ -38,12 +38,12 @@ struct Trio {
 }
 
 impl Trio {
-    fn new(change: impl Fn(&mut Config)) -> Self {
+    fn new(change: impl Fn(&mut NodeConfig)) -> Self {
         let now = Time(1_000_000_000_000);
         let boot = |id: u64| {
-            let mut config = Config::new(NodeId(id), (1..=3).map(NodeId).collect());
+            let mut config = NodeConfig::new(NodeId(id), (1..=3).map(NodeId).collect());
             change(&mut config);
-            Node::boot(config, Boot::default(), [id as u8; 32], now).unwrap()
+            Node::new(config, Boot::default(), [id as u8; 32], now).unwrap()
         };
         let mut trio = Self {
             nodes: (1..=3).map(boot).collect(),
@@ -60,11 +60,11 @@ impl Trio {
             done: Vec::new(),
         };
         let (tag, wish) = (0, Admin::Campaign);
-        trio.tell(LEADER, Notice::FoundingLevel(FEATURE_LEVEL).into());
-        trio.tell(LEADER, Input::Admin { tag, wish });
+        trio.tell(LEADER, NodeInput::FoundingLevel(FEATURE_LEVEL));
+        trio.tell(LEADER, NodeInput::Admin { tag, wish });
         trio.pass(100);
         let (conn, address) = (CONN, String::new());
-        trio.tell(FOLLOWER, Input::ClientOpened { conn, address });
+        trio.tell(FOLLOWER, NodeInput::ClientOpened { conn, address });
         let timeout_ms = 40_000;
         trio.ask(Request::Connect(Connect {
             timeout_ms,
@@ -78,7 +78,7 @@ impl Trio {
         trio
     }
 
-    fn tell(&mut self, member: usize, input: Input) {
+    fn tell(&mut self, member: usize, input: NodeInput) {
         let due = self.inputs[member].partition_point(|(at, _)| *at <= self.now);
         self.inputs[member].insert(due, (self.now, input));
     }
@@ -86,7 +86,7 @@ impl Trio {
     /// Sends a request through the follower.
     fn ask(&mut self, request: Request) {
         let (conn, tag) = (CONN, 0);
-        let input = Input::Client { conn, tag, request };
+        let input = NodeInput::client(conn, tag, request);
         self.tell(FOLLOWER, input);
     }
 
@@ -118,36 +118,42 @@ impl Trio {
         while let Some((_, input)) = self.inputs[member].pop_front_if(|(at, _)| *at <= self.now) {
             inputs.push(input);
         }
-        self.nodes[member].step(self.now, inputs, &mut out);
+        self.nodes[member].handle(self.now, inputs, &mut out);
         for output in out {
             match output {
-                Output::Write { id, .. } => self.unsynced[member] = Some(Input::Written(id)),
-                Output::Save { id, .. } => self.tell(member, Input::Saved(id)),
-                Output::Send { to, message } => self.send(member, to.0 as usize - 1, message),
-                Output::Reply { reply, .. } => self.replies += usize::from(reply.result.is_ok()),
-                Output::Done { tag, result } => self.done.push((tag, result)),
-                Output::Hangup { .. } | Output::Halt(_) => panic!("{output:?}"),
+                NodeOutput::Write { id, .. } => {
+                    self.unsynced[member] = Some(NodeInput::Written(id))
+                }
+                NodeOutput::Save { id, .. } => self.tell(member, NodeInput::Saved(id)),
+                NodeOutput::Send { to, message } => self.send(member, to.0 as usize - 1, message),
+                NodeOutput::Reply { reply, .. } => {
+                    self.replies += usize::from(reply.result.is_ok())
+                }
+                NodeOutput::Done { tag, result } => self.done.push((tag, result)),
+                NodeOutput::Hangup { .. } | NodeOutput::Halt(_) => panic!("{output:?}"),
                 _ => {}
             }
         }
     }
 
-    fn send(&mut self, from: usize, to: usize, message: Message) {
+    fn send(&mut self, from: usize, to: usize, message: PeerMessage) {
         match &message {
-            Message::Forward { commands, .. } if !message.is_signal() && !commands.is_empty() => {
+            PeerMessage::Forward { commands, .. } if !commands.is_empty() => {
                 self.forwarded_bytes += commands.iter().map(Bytes::len).sum::<usize>();
                 if 0 < self.lose_forwards {
                     self.lose_forwards -= 1;
                     return;
                 }
             }
-            Message::Raft(RaftMessage::SnapshotPart { last, cursor, .. }) if cursor.is_empty() => {
+            PeerMessage::Raft(RaftMessage::SnapshotPart { last, cursor, .. })
+                if cursor.is_empty() =>
+            {
                 self.snapshots_sent.push(*last);
             }
             _ => {}
         }
         if let Some(mut delay) = self.delay_ms[to] {
-            if let Message::Raft(message) = &message
+            if let PeerMessage::Raft(message) = &message
                 && to == FAR
                 && 1 << 20 < message.encoded_bytes()
             {
@@ -158,7 +164,7 @@ impl Trio {
             let from = NodeId(from as u64 + 1);
             let arrives = self.now + Span::from_ms(delay);
             let place = self.inputs[to].partition_point(|(at, _)| *at <= arrives);
-            self.inputs[to].insert(place, (arrives, Input::Peer { from, message }));
+            self.inputs[to].insert(place, (arrives, NodeInput::Peer { from, message }));
         }
     }
 
@@ -173,7 +179,7 @@ impl Trio {
     }
 
     /// The same, after the far member has handled these inputs. It no longer receives anything by then.
-    fn with_far_member_behind_after(inputs: impl IntoIterator<Item = Input>) -> Self {
+    fn with_far_member_behind_after(inputs: impl IntoIterator<Item = NodeInput>) -> Self {
         let mut trio = Self::new(|config| {
             (config.compact_bytes, config.keep_bytes) = (40_000, 0);
             config.snapshot_part_bytes = 400;
@@ -231,7 +237,7 @@ fn change_over_a_snapshot(version: Option<Index>) -> Vec<(u64, Result<(), String
     let (joining, leaving) = (Vec::new(), Vec::new());
     let change = members::Change::Incremental { joining, leaving };
     let wish = Admin::Reconfigure(Reconfigure { version, change });
-    let mut trio = Trio::with_far_member_behind_after([Input::Admin { tag: 7, wish }]);
+    let mut trio = Trio::with_far_member_behind_after([NodeInput::Admin { tag: 7, wish }]);
     trio.done.clear();
     trio.pass(40 * 80);
     assert_eq!(trio.last(FAR), trio.last(LEADER));
@@ -325,7 +331,7 @@ fn a_request_above_8_mib_needs_feature_level_3_and_must_be_data() {
     assert!(alone.ask(conn, set_of("/a", 8 << 20)).is_ok());
     assert_eq!(alone.ask(conn, set_of("/a", 9 << 20)).err(), too_long);
     let (tag, level) = (0, FEATURE_LEVEL);
-    alone.step(vec![Notice::RaiseLevel { tag, level }.into()]);
+    alone.step(vec![NodeInput::RaiseLevel { tag, level }]);
     assert!(alone.ask(conn, set_of("/a", 64 << 20)).is_ok());
     assert_eq!(alone.ask(conn, set_of("/a", 65 << 20)).err(), too_long);
     let long_path = set_of(&"/a".repeat(9 << 19), 0);
@@ -359,16 +365,16 @@ fn a_very_long_entry_neither_waits_for_others_nor_shuts_them_out() {
     let before = trio.last(LEADER);
     trio.syncs = false;
     let (conn, address, tag) = (CONN, String::new(), 0);
-    trio.tell(LEADER, Input::ClientOpened { conn, address });
+    trio.tell(LEADER, NodeInput::ClientOpened { conn, address });
     let request = Request::Connect(hello());
-    trio.tell(LEADER, Input::Client { conn, tag, request });
+    trio.tell(LEADER, NodeInput::client(conn, tag, request));
     trio.pass(5);
     trio.ask(set_of("/a", 9 << 20));
     trio.pass(5);
     let (conn, address) = (ConnId(2), String::new());
-    trio.tell(LEADER, Input::ClientOpened { conn, address });
+    trio.tell(LEADER, NodeInput::ClientOpened { conn, address });
     let request = Request::Connect(hello());
-    trio.tell(LEADER, Input::Client { conn, tag, request });
+    trio.tell(LEADER, NodeInput::client(conn, tag, request));
     trio.pass(5);
     assert_eq!(trio.last(LEADER) - before, 3);
 }
@@ -383,7 +389,7 @@ fn a_very_long_message_is_not_repeated_while_it_is_on_the_wire() {
             }
         });
         trio.delay_ms[FAR] = None;
-        trio.tell(LEADER, Input::PeerLost { peer: NodeId(3) });
+        trio.tell(LEADER, NodeInput::PeerLost { peer: NodeId(3) });
         trio.ask(set_of("/a", 9 << 20));
         trio.pass(50);
         trio.delay_ms[FAR] = Some(1);
@@ -414,7 +420,7 @@ fn a_leader_that_stalls_before_it_sends_a_very_long_entry_stays() {
         (1 << 20, 1, 900, false),
     ] {
         let mut trio = Trio::new(|config| config.request_bytes = limit);
-        trio.tell(LEADER, Notice::LongRequest.into());
+        trio.tell(LEADER, NodeInput::LongRequest);
         trio.pass(quiet_ms);
         let survives = trio.leader_survives_stall(stall_ms);
         assert_eq!(survives, stays, "{limit} {quiet_ms} {stall_ms}");
@@ -432,12 +438,11 @@ fn a_deferred_reply_shows_the_state_at_its_turn() {
     let expected = alone.ask(conn, read(ReadKind::Children, "/a", false));
     let (tag, request, mut out) = (1, list, Vec::new());
     let inputs = [
-        Notice::DeferRepliesFrom(100).into(),
-        Input::Client { conn, tag, request },
+        NodeInput::DeferRepliesFrom(100),
+        NodeInput::client(conn, tag, request),
     ];
-    alone.node.step(alone.now, inputs, &mut out);
-    let reply = Bytes::new();
-    assert!(out.contains(&Output::ReadyReply { conn, tag, reply }));
+    alone.node.handle(alone.now, inputs, &mut out);
+    assert!(out.contains(&NodeOutput::DeferredReply { conn, tag }));
     let deferred = alone.node.take_deferred(conn).unwrap();
     alone.ask(conn, write("create /a/3")).unwrap();
     assert_eq!(alone.events(), ["1 NodeChildrenChanged /a"]);

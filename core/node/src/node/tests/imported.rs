@@ -49,7 +49,7 @@ fn data(is_mirror: bool) -> Inheritance {
 }
 
 /// A cluster that starts from this data, through the bytes of a snapshot.
-fn found(data: Inheritance, first_inputs: Vec<Input>) -> Alone {
+fn found(data: Inheritance, first_inputs: Vec<NodeInput>) -> Alone {
     let mut alone = Alone::new();
     let own = Configuration::of_voters([NodeId(1)]).members()[0].clone();
     let (meta, state) = data.found(own, [2; 32], alone.now);
@@ -63,8 +63,8 @@ fn found(data: Inheritance, first_inputs: Vec<Input>) -> Alone {
         snapshot: Some(SnapshotImage { meta, parts }),
         log: Vec::new(),
     };
-    let config = Config::new(NodeId(1), vec![NodeId(1)]);
-    alone.node = Node::boot(config, boot, [3; 32], alone.now).unwrap();
+    let config = NodeConfig::new(NodeId(1), vec![NodeId(1)]);
+    alone.node = Node::new(config, boot, [3; 32], alone.now).unwrap();
     alone.step(first_inputs);
     alone.pass(1_000);
     alone
@@ -170,9 +170,9 @@ fn assert_timeouts_start_now(alone: &mut Alone) {
 #[test]
 fn no_session_expires_while_the_cluster_is_provisional() {
     let data = data(false).with_sessions(sessions());
-    let mut alone = found(data, vec![Notice::Provisional(true).into()]);
+    let mut alone = found(data, vec![NodeInput::Provisional(true)]);
     alone.pass(60_000);
-    alone.step(vec![Notice::Provisional(false).into()]);
+    alone.step(vec![NodeInput::Provisional(false)]);
     assert_timeouts_start_now(&mut alone);
 }
 
@@ -188,7 +188,7 @@ fn a_mirror_gets_the_sessions_when_it_takes_over() {
         version: 0,
         changes: vec![end, MirroredChange::sessions(&sessions())],
     });
-    alone.step(vec![Input::Admin { tag: 1, wish }]);
+    alone.step(vec![NodeInput::Admin { tag: 1, wish }]);
     let machine = &alone.node.replica.machine;
     assert!(!machine.is_mirror() && machine.is_digest_right());
     assert_timeouts_start_now(&mut alone);

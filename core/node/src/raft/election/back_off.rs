@@ -2,7 +2,7 @@
 //! (docs/design-rules.md#back-off).
 
 use crate::base::time::{Span, Time};
-use crate::config::{Bug, Flaw, MAX_REQUEST_BYTES};
+use crate::config::{Flaw, MAX_REQUEST_BYTES};
 use crate::raft::{Raft, State};
 
 /// Upper bound of what is added to an election timeout: a voter may finish one sync of 2 s, and then sync its vote.
@@ -39,7 +39,7 @@ impl BackOff {
 
 impl Raft {
     fn backs_off(&self) -> bool {
-        !self.has_flaw(Flaw::NoBackOff)
+        !self.config.has(Flaw::NoBackOff)
     }
 
     /// Whether the election timer may start an election. Until its vote is durable, this node has no part in the last one.
@@ -108,7 +108,7 @@ impl Raft {
     /// When the disk counts as hanging, so that this node neither leads nor campaigns.
     pub(in crate::raft) fn stall_due(&self) -> Time {
         let since = match self.disk.waits_since() {
-            Some(since) if !self.config.has(Bug::FrozenDiskLeads) => since,
+            Some(since) if !self.config.has(Flaw::FrozenDiskLeads) => since,
             _ => return Time::NEVER,
         };
         let (limit, latest) = (self.config.disk_stall_limit, self.config.stall_limit_max);

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use crate::base::id::{LogId, NodeId};
 use crate::base::time::Time;
-use crate::config::Bug;
+use crate::config::Flaw;
 use crate::raft::message::Message;
 use crate::raft::note::{Note, TransferEnd, TransferStage};
 use crate::raft::replication::progress::Stream;
@@ -128,7 +128,7 @@ impl Raft {
         };
         let again = transfer.asked.map(|asked| asked + self.config.heartbeat);
         // With a shorter log, the target could lose the election.
-        let ready = peer.matched >= last.index || self.config.has(Bug::TransferUnready);
+        let ready = peer.matched >= last.index || self.config.has(Flaw::TransferUnready);
         if !ready || again.is_some_and(|again| now < again) {
             return;
         }
@@ -143,7 +143,7 @@ impl Raft {
 
     /// Campaigns because the leader transfers its leadership to this node.
     pub(in crate::raft) fn on_timeout_now(&mut self, last: LogId, out: &mut Vec<Effect>) {
-        let ready = self.log.last() >= last || self.config.has(Bug::TransferUnready);
+        let ready = self.log.last() >= last || self.config.has(Flaw::TransferUnready);
         if ready && self.may_campaign() {
             self.become_candidate(true, out);
         }

@@ -22,7 +22,7 @@ pub(in crate::raft) struct WrongClocks {
 impl Raft {
     /// Sets the members whose clocks are wrong, each with the microseconds by which it is ahead.
     pub(crate) fn set_wrong_clocks(&mut self, ahead: Vec<(NodeId, i64)>) {
-        if !self.has_flaw(Flaw::WrongClockLeads) {
+        if !self.config.has(Flaw::WrongClockLeads) {
             self.wrong_clocks.ahead = ahead;
         }
     }

@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 
 use crate::base::id::{Index, LogId, NodeId, Term};
-use crate::config::Bug;
+use crate::config::Flaw;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, Message, Payload};
 use crate::raft::note::Note;
@@ -35,7 +35,7 @@ impl Raft {
         if self.installing.is_some() || !are_contiguous(prev, &entries, term) {
             return;
         }
-        if self.config.has(Bug::StaleBelowSnapshot) && !self.log.contains(prev) {
+        if self.config.has(Flaw::StaleBelowSnapshot) && !self.log.contains(prev) {
             return self.reject(from, prev, out);
         }
         // Step 2, the consistency check. If this log has `prev`, then by induction it equals the
@@ -48,7 +48,7 @@ impl Raft {
             return self.reject(from, prev, out);
         }
         let end = Index(prev.index.0 + entries.len() as u64);
-        if self.config.has(Bug::TruncateMatchingTail) {
+        if self.config.has(Flaw::TruncateMatchingTail) {
             self.truncate(end.max(self.commit).next(), from, out);
         }
         // Steps 3 and 4: truncate at the first conflict, and append what is new.
@@ -83,7 +83,7 @@ impl Raft {
         }
         // Step 5. Entries after `end` were not checked, and may come from another leader.
         let mut checked = end;
-        if self.config.has(Bug::CommitBeyondMatch) {
+        if self.config.has(Flaw::CommitBeyondMatch) {
             checked = self.log.last().index;
         }
         self.commit_to(commit.min(checked), out);
@@ -93,12 +93,12 @@ impl Raft {
         }
         // A duplicate is acknowledged in full, because the first ack may have been lost.
         let mut matched = end;
-        if self.config.has(Bug::RepeatNotAcked) && is_repeat {
+        if self.config.has(Flaw::RepeatNotAcked) && is_repeat {
             matched = self.commit.min(end);
         }
         // The leader counts the ack as a copy that survives a crash, so it waits for the sync.
         let mut facts = self.disk.log(end);
-        if self.config.has(Bug::AckBeforeSync) {
+        if self.config.has(Flaw::AckBeforeSync) {
             facts = self.disk.nothing();
         }
         self.send_when_durable(from, Message::Appended { term, matched }, facts, out);
@@ -108,7 +108,7 @@ impl Raft {
     /// with the hint.
     fn reject(&mut self, leader: NodeId, prev: LogId, out: &mut Vec<Effect>) {
         let mut hint = self.log.last_common(prev.index, prev.term);
-        if self.config.has(Bug::HintBeyondProbe) {
+        if self.config.has(Flaw::HintBeyondProbe) {
             hint = self.log.last();
         }
         let note = || Note::Refused { leader, prev, hint };
@@ -136,10 +136,10 @@ impl Raft {
         self.log.truncate(from);
         self.disk.truncated(from);
         // Writes in flight hold the old entries, and prove nothing about their replacements.
-        if !self.config.has(Bug::ClaimsNotLowered) {
+        if !self.config.has(Flaw::ClaimsNotLowered) {
             self.disk.lower_claims(from.prev());
         }
-        if !self.config.has(Bug::WithheldAckSurvivesTruncation) {
+        if !self.config.has(Flaw::WithheldAckSurvivesTruncation) {
             self.disk.drop_acks(from);
         }
         self.note(|| Note::Truncated { from, to, leader }, out);
@@ -164,8 +164,8 @@ impl Raft {
         }
         let last = self.log.last().index;
         if commit > last
-            && !self.config.has(Bug::CommitBeyondMatch)
-            && !self.config.has(Bug::LostLogUnnoticed)
+            && !self.config.has(Flaw::CommitBeyondMatch)
+            && !self.config.has(Flaw::LostLogUnnoticed)
         {
             return self.halt(Halt::AcknowledgedLost { commit, last }, out);
         }
@@ -187,7 +187,7 @@ impl Raft {
         };
         // Only the term must be durable, so a slow disk here does not depose the leader.
         let mut facts = self.disk.term();
-        if self.config.has(Bug::HeartbeatsWaitForData) {
+        if self.config.has(Flaw::HeartbeatsWaitForData) {
             facts = self.disk.log(self.log.last().index);
         }
         self.send_when_durable(leader, reply, facts, out);

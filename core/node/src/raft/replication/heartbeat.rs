@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use crate::base::id::NodeId;
 use crate::base::time::Time;
-use crate::config::Bug;
+use crate::config::Flaw;
 use crate::raft::leadership::Leadership;
 use crate::raft::{Effect, Raft, State};
 
@@ -39,8 +39,8 @@ impl Raft {
     /// sent.
     pub(in crate::raft) fn quorum_due(&self) -> Time {
         match &self.state {
-            _ if self.config.has(Bug::NoQuorumCheck) => Time::NEVER,
-            _ if self.config.has(Bug::CommitsAlone) => Time::NEVER,
+            _ if self.config.has(Flaw::NoQuorumCheck) => Time::NEVER,
+            _ if self.config.has(Flaw::CommitsAlone) => Time::NEVER,
             State::Leader(leadership) => self.silent_from(leadership),
             _ => Time::NEVER,
         }
@@ -83,7 +83,7 @@ impl Raft {
         };
         // A reply confirms only the round that it names: a later one may not have arrived.
         peer.round = peer.round.max(round);
-        if self.config.has(Bug::LateAnswersConfirm) {
+        if self.config.has(Flaw::LateAnswersConfirm) {
             peer.round = self.round;
         }
         peer.answered = peer.answered.max(sent);
@@ -91,7 +91,7 @@ impl Raft {
             // The lease counts from the sending of the round, so it ends before the follower's
             // promise, which counts from its arrival (dissertation, section 6.4.1).
             peer.promised = peer.promised.max(sent);
-            if self.config.has(Bug::LeaseFromReceipt) {
+            if self.config.has(Flaw::LeaseFromReceipt) {
                 peer.promised = self.now;
             }
         }

@@ -162,9 +162,10 @@ impl Progress {
         self.sent_at = now;
     }
 
-    /// When the peer is told that its entries up to `commit` are committed, without new entries. With
-    /// `Config::spares_messages` this waits while entries follow each other closely, because the next ones say it too.
-    /// A peer in reserve gets the committed entries themselves at that time.
+    /// When the peer is told that its entries up to `commit` are committed, without new entries.
+    /// With `NodeConfig::spares_messages` this waits while entries follow each other closely,
+    /// because the next ones say it too. A peer in reserve gets the committed entries themselves at
+    /// that time.
     pub(in crate::raft) fn commit_due(&self, commit: Index, config: &RaftConfig) -> Time {
         let known = match self.is_in_reserve && self.room(config).is_some() {
             true => commit,

@@ -5,7 +5,7 @@ use crate::config::BATCH_WAIT;
 
 /// Node 1 leads, has just committed five entries at once, and lets the returned one wait.
 fn waiting() -> (Net, u64) {
-    let config = |node| Config {
+    let config = |node| NodeConfig {
         batch_wait: BATCH_WAIT,
         ..config(node, 3)
     };

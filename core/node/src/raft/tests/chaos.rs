@@ -16,8 +16,8 @@ pub(super) struct Chaos {
 }
 
 impl Chaos {
-    pub(super) fn new(nodes: u64, seed: u64, adjust: impl Fn(&mut Config)) -> Self {
-        let mut configs: Vec<Config> = (1..=nodes).map(|node| config(node, nodes)).collect();
+    pub(super) fn new(nodes: u64, seed: u64, adjust: impl Fn(&mut NodeConfig)) -> Self {
+        let mut configs: Vec<NodeConfig> = (1..=nodes).map(|node| config(node, nodes)).collect();
         for config in &mut configs {
             config.append_bytes = 200;
             config.inflight_messages = 4;
@@ -217,7 +217,7 @@ impl Chaos {
         }
     }
 
-    fn run(nodes: u64, seed: u64, adjust: impl Fn(&mut Config)) -> Result<Self, String> {
+    fn run(nodes: u64, seed: u64, adjust: impl Fn(&mut NodeConfig)) -> Result<Self, String> {
         let mut chaos = Self::new(nodes, seed, adjust);
         for _ in 0..4 {
             for _ in 0..1_000 {

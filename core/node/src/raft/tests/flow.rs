@@ -5,7 +5,7 @@ use super::*;
 use crate::raft::replication::progress::COMMIT_DELAY;
 
 /// A cluster of three in which node 1 has these settings.
-fn with(set: impl Fn(&mut Config)) -> Net {
+fn with(set: impl Fn(&mut NodeConfig)) -> Net {
     let mut net = Net::new(3);
     set(net.configs.get_mut(&1).expect("a member"));
     net.restart(1);
@@ -60,7 +60,7 @@ fn a_leader_whose_own_disk_is_behind_takes_no_more_than_the_limit() {
 /// While entries follow each other closely, they bring the news of earlier commits along. Nothing answers such news.
 #[test]
 fn news_of_a_commit_is_spared_while_entries_flow() {
-    let mut configs: Vec<Config> = (1..=3).map(|node| config(node, 3)).collect();
+    let mut configs: Vec<NodeConfig> = (1..=3).map(|node| config(node, 3)).collect();
     for config in &mut configs {
         config.spares_messages = true;
     }

@@ -6,7 +6,7 @@ use super::*;
 const LEASE: Span = Span(200_000 * 1_000 / 1_100);
 
 fn with_leases(nodes: u64, of: impl Fn(u64) -> bool) -> Net {
-    let mut configs: Vec<Config> = (1..=nodes).map(|node| config(node, nodes)).collect();
+    let mut configs: Vec<NodeConfig> = (1..=nodes).map(|node| config(node, nodes)).collect();
     for config in &mut configs {
         config.lease_reads = of(config.id.0);
     }

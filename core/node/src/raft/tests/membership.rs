@@ -7,7 +7,7 @@ use crate::raft::note::RoleReason;
 use crate::raft::{State, Unready};
 
 /// Nodes 1 to `nodes`. The first `voters` of them form the first configuration; the others start without one.
-pub(super) fn net(voters: u64, nodes: u64, change: impl Fn(&mut Config)) -> Net {
+pub(super) fn net(voters: u64, nodes: u64, change: impl Fn(&mut NodeConfig)) -> Net {
     let of = |node| {
         let mut config = config(node, voters);
         if voters < node {

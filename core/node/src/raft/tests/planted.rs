@@ -4,7 +4,7 @@
 
 use super::membership::{self, change, members};
 use super::*;
-use crate::config::Bug;
+use crate::config::Flaw;
 
 mod stream;
 mod vote;
@@ -13,7 +13,7 @@ mod vote;
 const SCENES: usize = 42;
 
 /// A cluster whose first member may have a bug.
-fn net(nodes: u64, bug: Option<Bug>) -> Net {
+fn net(nodes: u64, bug: Option<Flaw>) -> Net {
     let mut net = Net::new(nodes);
     if let Some(config) = net.configs.get_mut(&1) {
         config.planted = bug;
@@ -22,7 +22,7 @@ fn net(nodes: u64, bug: Option<Bug>) -> Net {
     net
 }
 
-fn with_log(bug: Option<Bug>, terms: &[u64]) -> Net {
+fn with_log(bug: Option<Flaw>, terms: &[u64]) -> Net {
     let mut net = net(3, bug);
     net.disk(1).vote.term = Term(3);
     net.disk(1).log = log(terms);
@@ -52,16 +52,16 @@ fn grants(messages: &[Message]) -> bool {
 }
 
 /// Whether the scene of this bug goes wrong.
-fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
+fn goes_wrong(scene: Flaw, bug: Option<Flaw>) -> Option<bool> {
     Some(match scene {
-        Bug::WithheldAckSurvivesTruncation => {
+        Flaw::WithheldAckSurvivesTruncation => {
             let mut net = net(3, bug);
             net.receive(1, 2, append(1, id(0, 0), log(&[1, 1]), 0));
             net.receive(1, 3, append(2, id(1, 1), vec![entry(2, 2)], 0));
             net.sync(1);
             !net.sent(1, 2).is_empty()
         }
-        Bug::ClaimsNotLowered => {
+        Flaw::ClaimsNotLowered => {
             let mut net = net(3, bug);
             net.receive(1, 2, append(1, id(0, 0), log(&[1, 1]), 0));
             net.receive(1, 3, append(2, id(1, 1), vec![entry(2, 2)], 0));
@@ -69,7 +69,7 @@ fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.step(1, |raft, now, out| raft.written(now, first, out));
             net.raft(1).durable() != Index(1)
         }
-        Bug::FrozenDiskLeads => {
+        Flaw::FrozenDiskLeads => {
             let mut net = net(3, bug);
             net.elect(1);
             net.disk(1).frozen = true;
@@ -77,7 +77,7 @@ fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             (0..40).for_each(|_| net.heartbeat(1));
             net.raft(1).is_leader()
         }
-        Bug::LeaderCountsBeforeSync => {
+        Flaw::LeaderCountsBeforeSync => {
             let mut net = net(3, bug);
             net.elect(1);
             net.disk(1).frozen = true;
@@ -86,13 +86,13 @@ fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.settle();
             net.raft(1).commit() != Index(1)
         }
-        Bug::ForgetVote => {
+        Flaw::ForgetVote => {
             let mut net = net(3, bug);
             net.answer(1, 2, vote(1, id(0, 0)));
             net.restart(1);
             grants(&net.answer(1, 3, vote(1, id(0, 0))))
         }
-        Bug::CommitOldTerm => {
+        Flaw::CommitOldTerm => {
             // The peers acknowledge an old entry before that of the new term.
             let mut net = with_log(bug, &[1, 2]);
             net.pass(Span::from_ms(500));
@@ -108,28 +108,28 @@ fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.receive(1, 2, Message::Appended { term, matched });
             net.raft(1).commit() == Index(2)
         }
-        Bug::NoLogCheck => {
+        Flaw::NoLogCheck => {
             let mut net = with_log(bug, &[1, 2]);
             grants(&net.answer(1, 2, vote(4, id(1, 9))))
         }
-        Bug::TruncateMatchingTail => {
+        Flaw::TruncateMatchingTail => {
             let mut net = with_log(bug, &[1, 1, 1]);
             net.receive(1, 2, append(3, id(1, 1), vec![entry(1, 2)], 0));
             net.raft(1).last() != id(1, 3)
         }
-        Bug::CommitBeyondMatch => {
+        Flaw::CommitBeyondMatch => {
             let mut net = with_log(bug, &[1, 1, 2]);
             net.receive(1, 2, append(3, id(1, 1), vec![entry(1, 2)], 3));
             net.raft(1).commit() != Index(2)
         }
-        Bug::ReadUnconfirmed => {
+        Flaw::ReadUnconfirmed => {
             let mut net = net(3, bug);
             net.elect(1);
             net.isolate(1);
             net.read(1);
             !net.confirmed.is_empty()
         }
-        Bug::ReadBeforeOwnTerm => {
+        Flaw::ReadBeforeOwnTerm => {
             // Entry 2 is committed, which node 1 learns only with its own no-op entry.
             let mut net = with_log(bug, &[1, 2]);
             net.pass(Span::from_ms(500));
@@ -142,7 +142,7 @@ fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.settle();
             net.confirmed[0].1 < Index(3)
         }
-        Bug::LeaseFromReceipt => {
+        Flaw::LeaseFromReceipt => {
             let mut net = net(3, bug);
             for node in 1..=3 {
                 net.configs.get_mut(&node).expect("a member").lease_reads = true;
@@ -157,7 +157,7 @@ fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.deliver();
             net.reads_at_once(1)
         }
-        Bug::VoteRequestBeforeSync => {
+        Flaw::VoteRequestBeforeSync => {
             let mut net = net(3, bug);
             net.pass(Span::from_ms(500));
             net.step(1, |raft, now, out| raft.campaign(now, out));
@@ -176,8 +176,8 @@ fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
 }
 
 /// The scenes about changes of the members.
-fn change_goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
-    let has_bug = |config: &mut Config| config.planted = bug;
+fn change_goes_wrong(scene: Flaw, bug: Option<Flaw>) -> Option<bool> {
+    let has_bug = |config: &mut NodeConfig| config.planted = bug;
     let listening = |voters, nodes: u64| {
         let mut net = membership::net(voters, nodes, has_bug);
         net.elect(1);
@@ -188,7 +188,7 @@ fn change_goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
         net
     };
     Some(match scene {
-        Bug::ConfigurationAtCommit => {
+        Flaw::ConfigurationAtCommit => {
             let mut net = membership::net(3, 4, has_bug);
             net.elect(1);
             net.isolate(1);
@@ -196,7 +196,7 @@ fn change_goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             let _ = change(&mut net, 1, &target);
             net.raft(1).configuration() != &target
         }
-        Bug::ConfigurationNotRolledBack => {
+        Flaw::ConfigurationNotRolledBack => {
             let mut net = membership::net(3, 4, has_bug);
             net.elect(1);
             net.isolate(1);
@@ -206,7 +206,7 @@ fn change_goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             (0..8).for_each(|_| net.heartbeat(2));
             net.raft(1).configuration() != net.raft(2).configuration()
         }
-        Bug::NewSetDecidesAlone => {
+        Flaw::NewSetDecidesAlone => {
             let mut net = listening(3, 5);
             net.isolate(2);
             net.isolate(3);
@@ -214,7 +214,7 @@ fn change_goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.settle();
             joint.index <= net.raft(1).commit()
         }
-        Bug::LearnerCounts => {
+        Flaw::LearnerCounts => {
             let mut net = listening(3, 5);
             net.isolate(2);
             net.isolate(3);
@@ -222,7 +222,7 @@ fn change_goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.settle();
             id.index <= net.raft(1).commit()
         }
-        Bug::PromotedUnready => {
+        Flaw::PromotedUnready => {
             let mut net = membership::net(1, 2, has_bug);
             net.elect(1);
             net.settle();
@@ -232,12 +232,12 @@ fn change_goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.settle();
             change(&mut net, 1, &target).is_ok()
         }
-        Bug::ReplicaReused => {
+        Flaw::ReplicaReused => {
             let net = membership::net(3, 3, has_bug);
             let wiped = crate::base::id::ReplicaId(7);
             net.raft(1).admits(NodeId(2), wiped, Index(0)).is_ok()
         }
-        Bug::RemovedLeaderCounts => {
+        Flaw::RemovedLeaderCounts => {
             let mut net = membership::net(3, 3, has_bug);
             net.elect(1);
             net.isolate(3);
@@ -245,7 +245,7 @@ fn change_goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.settle();
             !net.raft(1).configuration().is_joint()
         }
-        Bug::NoOwnTermBarrier | Bug::JointLeftEarly => {
+        Flaw::NoOwnTermBarrier | Flaw::JointLeftEarly => {
             new_leader_changes_early(listening(3, 4), scene)
         }
         _ => return None,
@@ -254,8 +254,8 @@ fn change_goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
 
 /// Whether a new leader changes the members, or ends a joint phase, before it has committed an entry of its
 /// own term.
-fn new_leader_changes_early(mut net: Net, scene: Bug) -> bool {
-    if scene == Bug::JointLeftEarly {
+fn new_leader_changes_early(mut net: Net, scene: Flaw) -> bool {
+    if scene == Flaw::JointLeftEarly {
         let _ = change(&mut net, 1, &members(&[1, 2, 4], &[]));
         net.sync_all();
         net.deliver();
@@ -270,7 +270,7 @@ fn new_leader_changes_early(mut net: Net, scene: Bug) -> bool {
         net.deliver();
     }
     match scene {
-        Bug::JointLeftEarly => !net.raft(2).configuration().is_joint(),
+        Flaw::JointLeftEarly => !net.raft(2).configuration().is_joint(),
         _ => change(&mut net, 2, &members(&[1, 2, 3], &[])).is_ok(),
     }
 }
@@ -278,7 +278,7 @@ fn new_leader_changes_early(mut net: Net, scene: Bug) -> bool {
 #[test]
 fn every_planted_bug_does_harm() {
     let mut scenes = 0;
-    for bug in Bug::ALL {
+    for bug in Flaw::ALL {
         let Some(wrong) = goes_wrong(*bug, Some(*bug)) else {
             continue;
         };

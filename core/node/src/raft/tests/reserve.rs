@@ -9,7 +9,7 @@ const USUAL: Span = Span(400);
 
 /// Node 1 leads, and these followers have lost a race.
 fn raced(nodes: u64, slow: &[u64]) -> Net {
-    let config = |node| Config {
+    let config = |node| NodeConfig {
         reserve_wait: RESERVE_WAIT,
         spares_messages: true,
         ..config(node, nodes)

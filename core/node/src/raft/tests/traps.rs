@@ -339,7 +339,7 @@ fn a_broken_link_stops_the_stream_until_the_peer_is_heard() {
 
 #[test]
 fn no_more_is_under_way_than_the_window_allows() {
-    let mut configs: Vec<Config> = (1..=3).map(|node| config(node, 3)).collect();
+    let mut configs: Vec<NodeConfig> = (1..=3).map(|node| config(node, 3)).collect();
     for config in &mut configs {
         config.inflight_messages = 4;
         config.append_bytes = 250;
@@ -365,7 +365,7 @@ fn no_more_is_under_way_than_the_window_allows() {
 
 #[test]
 fn proposals_are_refused_when_too_much_waits() {
-    let mut configs: Vec<Config> = (1..=3).map(|node| config(node, 3)).collect();
+    let mut configs: Vec<NodeConfig> = (1..=3).map(|node| config(node, 3)).collect();
     configs[0].uncommitted_bytes = 300;
     let mut net = Net::of(configs);
     net.elect(1);
@@ -603,7 +603,7 @@ fn a_boot_image_that_no_run_can_leave_is_refused() {
     disk.log.remove(0);
     assert!(disk.boot(&config(1, 3), 1, START).is_err(), "a gap");
     assert!(
-        disk.boot(&Config::new(NodeId(1), vec![]), 1, START)
+        disk.boot(&NodeConfig::new(NodeId(1), vec![]), 1, START)
             .is_err()
     );
 }

@@ -83,12 +83,6 @@ impl Raft {
         }
     }
 
-    /// The earlier name of `fingerprint`.
-    #[deprecated(note = "renamed to `fingerprint`")]
-    pub fn shape(&self, into: &mut impl FnMut(u64)) {
-        self.fingerprint(into);
-    }
-
     /// Whether this node has heard its leader within the shortest election timeout.
     fn hears_leader_lately(&self) -> bool {
         match self.state {

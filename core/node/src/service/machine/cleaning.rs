@@ -65,18 +65,6 @@ impl Machine {
         });
         (found, next)
     }
-
-    /// The earlier name of `expired_znodes`.
-    #[deprecated(note = "renamed to `expired_znodes`")]
-    #[must_use]
-    pub fn worn_out(
-        &self,
-        from: Option<Cursor>,
-        many: usize,
-        now_ms: u64,
-    ) -> (Vec<ExpiredZnode>, Option<Cursor>) {
-        self.expired_znodes(from, many, now_ms)
-    }
 }
 
 fn if_expired(znode: Znode<'_>, now_ms: u64) -> Option<ExpiredZnode> {

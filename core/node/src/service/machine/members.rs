@@ -135,13 +135,6 @@ impl Members {
         joining
     }
 
-    /// The earlier name of `new_members`.
-    #[deprecated(note = "renamed to `new_members`")]
-    #[must_use]
-    pub fn strangers(&self, request: &Reconfig) -> Vec<(NodeId, String)> {
-        self.new_members(request)
-    }
-
     pub(super) fn digest(&self) -> u64 {
         let pending = self.pending.as_ref();
         let digest = hash::of_words(&[
@@ -160,7 +153,7 @@ mod tests {
     use super::*;
     use crate::base::id::ReplicaId;
     use crate::members::Change;
-    use crate::service::command::{Command, Origin};
+    use crate::service::command::{LogCommand, Origin};
     use crate::wire::snapshot::Rebuild;
 
     fn voters(ids: &[u64]) -> Configuration {
@@ -176,13 +169,13 @@ mod tests {
     /// snapshot's format version.
     fn after(features: u32, changes: &[&[u64]]) -> (Machine, u8) {
         let mut machine = Machine::new();
-        let init = Command::Init {
+        let init = LogCommand::Init {
             members: voters(&[1, 2, 3]),
             secret: [7; 32],
             features,
             max_depth: 10,
         };
-        machine.apply(Index(1), Time(0), &init, &mut Vec::new());
+        machine.execute(Index(1), Time(0), &init, &mut Vec::new());
         for (index, ids) in (2..).map(Index).zip(changes) {
             let change = Change::Replace(voters(ids).members().into());
             let asker = Asker::Operator(Origin {

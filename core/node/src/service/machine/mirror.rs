@@ -9,7 +9,7 @@ use crate::service::command::{Applied, Change, Mirror, MirroredChange, Origin};
 use crate::service::path;
 use crate::service::stored::StoredZnode;
 
-/// The feature level of a cluster that began as a mirror. Its log has `Command::Mirror`.
+/// The feature level of a cluster that began as a mirror. Its log has `LogCommand::Mirror`.
 const MIRROR: u32 = 2;
 
 impl Machine {
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
     use crate::base::id::NodeId;
     use crate::base::time::Time;
-    use crate::service::command::{Command, MirroredZnode};
+    use crate::service::command::{LogCommand, MirroredZnode};
     use crate::service::stored::StoredStat;
 
     const CZXID: Index = Index(0x1_0000_0007);
@@ -156,8 +156,8 @@ mod tests {
         };
         let request = Mirror { version, changes };
         let mut events = Vec::new();
-        let command = Command::Mirror { origin, request };
-        let applied = machine.apply(Index(1 << 40 | ticket), Time(0), &command, &mut events);
+        let command = LogCommand::Mirror { origin, request };
+        let applied = machine.execute(Index(1 << 40 | ticket), Time(0), &command, &mut events);
         (applied, events.iter().map(|event| event.kind).collect())
     }
 

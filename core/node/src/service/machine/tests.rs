@@ -11,7 +11,7 @@ use crate::base::id::NodeId;
 use crate::members::Configuration;
 use crate::request::Stat;
 use crate::request::{Acl, CreateMode, EventKind, Op};
-use crate::wire::{Rebuild, decode_command, encode_command};
+use crate::wire::{Rebuild, decode_log_command, encode_log_command};
 
 mod access;
 mod model;
@@ -41,7 +41,7 @@ impl Log {
             passwords,
             ids: Vec::new(),
         };
-        log.apply(&Command::Init {
+        log.apply(&LogCommand::Init {
             members: Configuration::default(),
             secret: [7; 32],
             features: 1,
@@ -52,12 +52,12 @@ impl Log {
         log
     }
 
-    fn apply(&mut self, command: &Command) -> Applied {
+    fn apply(&mut self, command: &LogCommand) -> Applied {
         self.index = self.index.next();
         self.changes.clear();
         let stamp = Time(self.index.0 * 1_000_000);
         self.machine
-            .apply(self.index, stamp, command, &mut self.changes)
+            .execute(self.index, stamp, command, &mut self.changes)
     }
 
     fn origin(&mut self) -> Origin {
@@ -71,7 +71,7 @@ impl Log {
 
     fn open(&mut self) -> SessionId {
         let origin = self.origin();
-        let opened = self.apply(&Command::Open {
+        let opened = self.apply(&LogCommand::Open {
             origin,
             timeout_ms: 4_000,
             replaces: None,
@@ -91,7 +91,7 @@ impl Log {
             Some(known) => (known.epoch, known.next_number),
             None => (Index(0), 1),
         };
-        self.apply(&Command::Write {
+        self.apply(&LogCommand::Write {
             session,
             epoch,
             number,
@@ -509,7 +509,7 @@ fn each_write_runs_once_and_in_order() {
     let mut log = Log::new();
     let mut write = |epoch, number, path: &str| {
         let request = WriteRequest::Op(op(&format!("create {path}")));
-        let command = Command::Write {
+        let command = LogCommand::Write {
             session: SessionId(2),
             epoch: Index(epoch),
             number,
@@ -533,7 +533,7 @@ fn a_session_moves_to_another_connection() {
     let (session, password) = log.passwords[0];
     let first = log.machine.session(session).unwrap().origin;
     let attach = |log: &mut Log, origin, session, password| {
-        log.apply(&Command::Attach {
+        log.apply(&LogCommand::Attach {
             origin,
             session,
             password,
@@ -576,7 +576,7 @@ fn a_session_moves_to_another_connection() {
     assert_eq!(log.machine.session(session).unwrap().next_number, 1);
     assert_eq!(log.line("set /mine x"), "v1 !/mine");
 
-    let expire = |sessions: [(SessionId, Index); 2]| Command::Expire {
+    let expire = |sessions: [(SessionId, Index); 2]| LogCommand::Expire {
         sessions: sessions
             .map(|(session, epoch)| IdleSession {
                 session,
@@ -611,7 +611,7 @@ fn attachments_run_once_for_each_incarnation() {
             incarnation,
             ticket,
         };
-        log.apply(&Command::Open {
+        log.apply(&LogCommand::Open {
             origin,
             timeout_ms: 4_000,
             replaces: None,
@@ -637,19 +637,19 @@ fn nothing_runs_before_the_initialisation_and_only_the_first_counts() {
         incarnation: 1,
         ticket: 1,
     };
-    let open = Command::Open {
+    let open = LogCommand::Open {
         origin,
         timeout_ms: 4_000,
         replaces: None,
     };
-    let mut apply = |index, command: &Command| {
-        let applied = machine.apply(Index(index), Time(0), command, &mut Vec::new());
+    let mut apply = |index, command: &LogCommand| {
+        let applied = machine.execute(Index(index), Time(0), command, &mut Vec::new());
         (applied, machine.features())
     };
     assert_eq!(apply(1, &open), (Applied::Nothing, 0));
     apply(
         2,
-        &Command::Init {
+        &LogCommand::Init {
             members: Configuration::default(),
             secret: [1; 32],
             features: 1,
@@ -659,7 +659,7 @@ fn nothing_runs_before_the_initialisation_and_only_the_first_counts() {
     assert_eq!(
         apply(
             3,
-            &Command::Init {
+            &LogCommand::Init {
                 members: Configuration::default(),
                 secret: [2; 32],
                 features: 2,
@@ -683,7 +683,7 @@ fn clean(log: &mut Log, later: u64) -> String {
     let now_ms = 1_000 * (log.index.0 + later);
     let (znodes, next) = log.machine.expired_znodes(None, 100, now_ms);
     assert_eq!(next, None);
-    log.apply(&Command::Clean { znodes });
+    log.apply(&LogCommand::Clean { znodes });
     let changed = log
         .changes
         .iter()
@@ -756,7 +756,7 @@ fn a_delayed_clean_up_changes_no_other_znode() {
     ] {
         log.line(line);
     }
-    log.apply(&Command::Clean { znodes });
+    log.apply(&LogCommand::Clean { znodes });
     assert!(log.changes.is_empty());
     assert_eq!(log.machine.tree().expirable_count(), 2);
 }

@@ -14,9 +14,7 @@ use bytes::Bytes;
 use crate::base::id::{Index, SessionId};
 use crate::base::map::Place;
 use crate::config::Flaw;
-use crate::request::{
-    Acl, CreateMode, Error, EventKind, Extension, Identity, MAX_TTL_MS, Op, Response, Stat,
-};
+use crate::request::{Acl, CreateMode, Error, EventKind, Identity, MAX_TTL_MS, Op, Response, Stat};
 use crate::service::acl;
 use crate::service::command::{Change, ExpiredZnode};
 use crate::service::path;
@@ -125,25 +123,21 @@ impl<'a> Transaction<'a> {
     /// Runs all operations or none; each sees the changes of those before. After a failure the results are
     /// errors: `Error::Ok` before the failed operation, `RuntimeInconsistency` after it.
     pub(super) fn multi(self, ops: &[Op]) -> Response {
-        Response::Multi(self.all(ops, &[]))
+        Response::Multi(self.all(ops, |transaction, op| transaction.op(op)))
     }
 
-    /// The results of a multi whose operations have these extensions, or none.
-    pub(super) fn all(
+    /// Runs the operations of a multi, and rolls them all back if one fails.
+    fn all<T>(
         mut self,
-        ops: &[Op],
-        extensions: &[Extension],
+        ops: &[T],
+        mut run: impl FnMut(&mut Self, &T) -> Result<Response, Error>,
     ) -> Vec<Result<Response, Error>> {
         let changes_before = self.changes.len();
         self.journal = Some(Vec::new());
         self.deferred = Some(BTreeMap::new());
         let mut results = Vec::with_capacity(ops.len());
-        let mut removable = extensions::MAX_REMOVED;
-        for (at, op) in ops.iter().enumerate() {
-            let result = match extensions.get(at) {
-                None | Some(Extension::Plain) => self.op(op),
-                Some(extension) => self.extended_op(op, *extension, &mut removable),
-            };
+        for op in ops {
+            let result = run(&mut self, op);
             let failed = result.is_err();
             results.push(result);
             if failed {

@@ -11,8 +11,8 @@ use core::fmt::Write as _;
 use super::{Writer, described};
 use crate::base::time::Time;
 use crate::raft::note::Role;
-use crate::scenario::format::{cargo, end_name, role_name};
-use crate::sim::{Cargo, End, Event, Flight, FlightId, Sim, SimEventKind};
+use crate::scenario::format::{end_name, packet_body, role_name};
+use crate::sim::{End, EventDetail, FlightId, Packet, PacketBody, Sim, SimEvent};
 
 /// The height of a row, the width of a lane, and the room at the left.
 const ROW: u64 = 9;
@@ -46,7 +46,7 @@ impl Lanes {
     pub(super) fn new(sim: &Sim) -> Self {
         Self {
             text: String::new(),
-            start: sim.config().start,
+            start: sim.settings().start,
             row: 0,
             hosts: sim.nodes().map(End::Node).collect(),
             sent: Vec::new(),
@@ -81,17 +81,17 @@ impl Lanes {
 
     /// Draws an arrow from a row to the present one. The arrow of a lost message ends after so many
     /// thousandths of its way.
-    fn arrow(&mut self, from: (End, u64), to: End, carried: &Cargo, lost: Option<u32>) {
+    fn arrow(&mut self, from: (End, u64), to: End, carried: &PacketBody, lost: Option<u32>) {
         let (x, end) = (self.x(from.0) as i64, self.x(to) as i64);
         let (top, bottom) = (y(from.1), y(self.row));
         let part = i64::from(lost.unwrap_or(1_000));
         let end = x + (end - x) * part / 1_000;
-        let said = cargo(carried);
+        let said = packet_body(carried);
         let kind = said.split(' ').next().unwrap_or_default();
         let class = match carried {
             _ if lost.is_some() => "lost",
-            Cargo::Peer(_) if kind.starts_with("heartbeat") => "beat",
-            Cargo::Peer(_) => "",
+            PacketBody::Peer(_) if kind.starts_with("heartbeat") => "beat",
+            PacketBody::Peer(_) => "",
             _ => "client",
         };
         let ends = match lost {
@@ -160,22 +160,22 @@ impl Lanes {
 }
 
 impl Writer for Lanes {
-    fn sent(&mut self, sim: &Sim, flight: &Flight) {
+    fn sent(&mut self, sim: &Sim, flight: &Packet) {
         let row = self.next(sim.now());
         self.sent.push((flight.id, row));
     }
 
-    fn event(&mut self, sim: &Sim, event: &Event) {
+    fn event(&mut self, sim: &Sim, event: &SimEvent) {
         self.look(sim, false);
         let (flight, from, to, cargo, lost) = match &event.what {
-            SimEventKind::Delivered {
+            EventDetail::Delivered {
                 flight,
                 from,
                 to,
                 cargo,
                 ..
             } => (flight, *from, *to, cargo, None),
-            SimEventKind::Lost {
+            EventDetail::Lost {
                 flight,
                 from,
                 to,
@@ -183,10 +183,10 @@ impl Writer for Lanes {
                 at_per_mille,
                 ..
             } => (flight, *from, *to, cargo, Some(*at_per_mille)),
-            SimEventKind::Intervened(intervention) => {
+            EventDetail::Intervened(intervention) => {
                 return self.across("intervention", &described(intervention), event.time);
             }
-            SimEventKind::Violated(broken) => {
+            EventDetail::Violated(broken) => {
                 return self.across("bad", &broken.seen.to_string(), event.time);
             }
             _ => return,

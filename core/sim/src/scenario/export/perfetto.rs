@@ -9,8 +9,8 @@ use core::fmt::Write as _;
 
 use super::{Writer, described};
 use crate::base::time::Time;
-use crate::scenario::format::{cargo, client_name, role_name, sentence};
-use crate::sim::{Cargo, ClientEvent, End, Event, Flight, FlightId, Sim, SimEventKind};
+use crate::scenario::format::{client_name, describe, packet_body, role_name};
+use crate::sim::{ClientEvent, End, EventDetail, FlightId, Packet, PacketBody, Sim, SimEvent};
 
 /// The rows of a member.
 const ROLE: u64 = 1;
@@ -35,7 +35,7 @@ impl Perfetto {
     pub(super) fn new(sim: &Sim) -> Self {
         let mut this = Self {
             text: String::from("{\"displayTimeUnit\":\"ms\",\"traceEvents\":["),
-            start: sim.config().start,
+            start: sim.settings().start,
             roles: Vec::new(),
             sent: Vec::new(),
             clients: Vec::new(),
@@ -76,8 +76,8 @@ impl Perfetto {
     }
 
     /// Writes the beginning or the end of a flow.
-    fn flow(&mut self, phase: char, flight: FlightId, end: End, carried: &Cargo, at: u64) {
-        let text = cargo(carried);
+    fn flow(&mut self, phase: char, flight: FlightId, end: End, carried: &PacketBody, at: u64) {
+        let text = packet_body(carried);
         let kind = text.split(' ').next().unwrap_or_default();
         let (process, row) = (self.process(end), MESSAGES);
         let text = quoted(&text);
@@ -147,23 +147,23 @@ impl Perfetto {
 }
 
 impl Writer for Perfetto {
-    fn sent(&mut self, _sim: &Sim, flight: &Flight) {
+    fn sent(&mut self, _sim: &Sim, flight: &Packet) {
         self.sent.push(flight.id);
         let at = self.since(flight.sent);
         self.flow('s', flight.id, flight.from, &flight.cargo, at);
     }
 
-    fn event(&mut self, sim: &Sim, event: &Event) {
+    fn event(&mut self, sim: &Sim, event: &SimEvent) {
         let at = self.since(event.time);
         self.look(sim, at);
         match &event.what {
-            SimEventKind::Delivered {
+            EventDetail::Delivered {
                 flight, to, cargo, ..
             } => {
                 self.left(*flight);
                 self.flow('f', *flight, *to, cargo, at);
             }
-            SimEventKind::Lost {
+            EventDetail::Lost {
                 flight,
                 from,
                 to,
@@ -175,24 +175,24 @@ impl Writer for Perfetto {
                     true => self.process(*to),
                     false => self.process(*from),
                 };
-                let text = format!("lost ({why:?}): {}", cargo(carried));
+                let text = format!("lost ({why:?}): {}", packet_body(carried));
                 self.instant(&text, process, MESSAGES, at);
             }
-            SimEventKind::Synced { node, write } => {
+            EventDetail::Synced { node, write } => {
                 self.instant(&format!("synced to write {}", write.0), node.0, DISK, at);
             }
-            SimEventKind::Intervened(intervention) => {
+            EventDetail::Intervened(intervention) => {
                 self.instant(&described(intervention), INTERVENTIONS, ROLE, at);
             }
-            what @ SimEventKind::Client { client, event } => {
+            what @ EventDetail::Client { client, event } => {
                 let process = self.process(End::Client(*client));
                 let (phase, tag, name) = match event {
-                    ClientEvent::Called { tag, .. } => ('b', tag, sentence(what, true)),
+                    ClientEvent::Called { tag, .. } => ('b', tag, describe(what, true)),
                     ClientEvent::Returned { tag, .. } | ClientEvent::Unknown { tag } => {
                         ('e', tag, None)
                     }
                     _ => {
-                        if let Some(text) = sentence(what, true) {
+                        if let Some(text) = describe(what, true) {
                             self.instant(&text, process, ROLE, at);
                         }
                         return;
@@ -204,11 +204,11 @@ impl Writer for Perfetto {
             }
             what => {
                 let process = match what {
-                    SimEventKind::Note { node, .. } | SimEventKind::Booted { node } => node.0,
-                    SimEventKind::Died { node, .. } | SimEventKind::Halted { node, .. } => node.0,
+                    EventDetail::Note { node, .. } | EventDetail::Booted { node } => node.0,
+                    EventDetail::Died { node, .. } | EventDetail::Halted { node, .. } => node.0,
                     _ => INTERVENTIONS,
                 };
-                if let Some(text) = sentence(what, true) {
+                if let Some(text) = describe(what, true) {
                     self.instant(&text, process, ROLE, at);
                 }
             }

@@ -9,8 +9,8 @@ use core::fmt::Write as _;
 
 use super::Writer;
 use crate::base::time::Time;
-use crate::scenario::format::{cargo, sentence};
-use crate::sim::{End, Event, Flight, FlightId, Sim, SimEventKind};
+use crate::scenario::format::{describe, packet_body};
+use crate::sim::{End, EventDetail, FlightId, Packet, Sim, SimEvent};
 
 /// The number of events of each host, by the place of the host. Hosts beyond the end have none.
 type Clock = Vec<u64>;
@@ -69,7 +69,7 @@ impl ShiViz {
 }
 
 impl Writer for ShiViz {
-    fn sent(&mut self, sim: &Sim, flight: &Flight) {
+    fn sent(&mut self, sim: &Sim, flight: &Packet) {
         // A copy that was made on the way has the clock of its original.
         let way = (flight.from, flight.to, flight.sent);
         let mut all = self.carried.iter();
@@ -77,7 +77,7 @@ impl Writer for ShiViz {
         let clock = match original {
             Some(original) => original.clock.clone(),
             None => {
-                let text = cargo(&flight.cargo);
+                let text = packet_body(&flight.cargo);
                 self.happens(flight.from, &format!("sends #{} {text}", flight.id.0))
             }
         };
@@ -85,10 +85,10 @@ impl Writer for ShiViz {
         self.carried.push(Carried { flight, clock, way });
     }
 
-    fn event(&mut self, _sim: &Sim, event: &Event) {
-        let text = || sentence(&event.what, true);
+    fn event(&mut self, _sim: &Sim, event: &SimEvent) {
+        let text = || describe(&event.what, true);
         let (at, text) = match &event.what {
-            SimEventKind::Delivered {
+            EventDetail::Delivered {
                 flight,
                 to,
                 cargo: got,
@@ -101,9 +101,12 @@ impl Writer for ShiViz {
                 for (known, count) in clock.iter_mut().zip(sent) {
                     *known = count.max(*known);
                 }
-                (*to, Some(format!("gets #{} {}", flight.0, cargo(got))))
+                (
+                    *to,
+                    Some(format!("gets #{} {}", flight.0, packet_body(got))),
+                )
             }
-            SimEventKind::Lost {
+            EventDetail::Lost {
                 flight,
                 from,
                 cargo: lost,
@@ -113,16 +116,19 @@ impl Writer for ShiViz {
                     // No host sees the loss of a message on its way.
                     return;
                 }
-                (*from, Some(format!("sends #{} {}", flight.0, cargo(lost))))
+                (
+                    *from,
+                    Some(format!("sends #{} {}", flight.0, packet_body(lost))),
+                )
             }
-            SimEventKind::Note { node, .. }
-            | SimEventKind::Booted { node }
-            | SimEventKind::Died { node, .. }
-            | SimEventKind::Halted { node, .. } => (End::Node(*node), text()),
-            SimEventKind::Client { client, .. } => (End::Client(*client), text()),
-            SimEventKind::Synced { .. }
-            | SimEventKind::Intervened(_)
-            | SimEventKind::Violated(_) => return,
+            EventDetail::Note { node, .. }
+            | EventDetail::Booted { node }
+            | EventDetail::Died { node, .. }
+            | EventDetail::Halted { node, .. } => (End::Node(*node), text()),
+            EventDetail::Client { client, .. } => (End::Client(*client), text()),
+            EventDetail::Synced { .. } | EventDetail::Intervened(_) | EventDetail::Violated(_) => {
+                return;
+            }
         };
         if let Some(text) = text {
             self.happens(at, &text);

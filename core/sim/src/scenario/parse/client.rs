@@ -13,7 +13,7 @@ use crate::recipe::lock::Kind;
 use crate::recipe::{RecipeCommand, RecipeStatus};
 use crate::request::{CreateMode, Op, Read, ReadKind, Request};
 use crate::scenario::format::client_name;
-use crate::sim::{ClientId, ClientView, Intervention, Sim};
+use crate::sim::{ClientId, ClientView, Sim, SimAction};
 
 /// The priority of values that scripts put into a queue.
 const PRIORITY: u16 = 100;
@@ -82,7 +82,7 @@ pub(crate) fn of_role(sim: &Sim, role: &str, path: &str) -> Result<String, Strin
 /// - Recipes: `a lock /l`, `a unlock /l`, `a stand /e`, `a withdraw /e`, `a put /q v`, `a take /q`,
 ///   `a finish /q`, `a give-back /q`, `a join /g`, `a leave /g`, `a roll /g`.
 /// - Stores: `a store /l v`, and `a store-fenced /l v` to check the fencing token.
-pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<Intervention, String> {
+pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<SimAction, String> {
     let client = named(name);
     let read = |kind, path: &str, watch| {
         Request::Read(Read {
@@ -96,15 +96,15 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<Inte
     let request = match *words {
         ["at", id] => {
             let node = node(sim, id)?;
-            return Ok(Intervention::OpenClient { client, node });
+            return Ok(SimAction::OpenClient { client, node });
         }
         ["at", ids, ref how @ ..] => return open(sim, client, list(sim, ids)?, how),
-        ["close"] => return Ok(Intervention::CloseClient(client)),
-        ["kill"] => return Ok(Intervention::KillClient(client)),
-        ["pause"] => return Ok(Intervention::PauseClient(client)),
-        ["resume"] => return Ok(Intervention::ResumeClient(client)),
+        ["close"] => return Ok(SimAction::CloseClient(client)),
+        ["kill"] => return Ok(SimAction::KillClient(client)),
+        ["pause"] => return Ok(SimAction::PauseClient(client)),
+        ["resume"] => return Ok(SimAction::ResumeClient(client)),
         [verb @ ("store" | "store-fenced"), path, value] => {
-            return Ok(Intervention::Store {
+            return Ok(SimAction::Store {
                 client,
                 path: path.into(),
                 value: value.into(),
@@ -128,10 +128,10 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<Inte
         ["sync"] => Request::Sync { path: "/".into() },
         _ => {
             let wish = command(words).ok_or("no such request")?;
-            return Ok(Intervention::Recipe { client, wish });
+            return Ok(SimAction::Recipe { client, wish });
         }
     };
-    Ok(Intervention::Client { client, request })
+    Ok(SimAction::Client { client, request })
 }
 
 fn open(
@@ -139,7 +139,7 @@ fn open(
     client: ClientId,
     known: Vec<NodeId>,
     how: &[&str],
-) -> Result<Intervention, String> {
+) -> Result<SimAction, String> {
     let (mut servers, mut timeout_ms) = (known.clone(), 10_000);
     let (mut read_only, mut repeat) = (false, false);
     // The named members come first, and then all others.
@@ -157,7 +157,7 @@ fn open(
             other => return Err(alloc::format!("{other} is not a connection mode")),
         }
     }
-    Ok(Intervention::OpenClientWith {
+    Ok(SimAction::OpenClientWith {
         client,
         servers,
         timeout_ms,

@@ -13,8 +13,8 @@ use crate::node::View;
 use crate::raft::note::Role;
 use crate::recipe::RecipeStatus;
 use crate::request::{Read, ReadKind, Response};
-use crate::scenario::format::{cargo, reply_text, role_name};
-use crate::sim::{CallEnd, ClientId, Flight, Guarantee, Sim};
+use crate::scenario::format::{packet_body, reply_text, role_name};
+use crate::sim::{CallEnd, ClientId, Packet, Property, Sim};
 
 /// The longest time that an `until` waits, in virtual time.
 pub const PATIENCE: Span = Span::from_ms(60_000);
@@ -134,17 +134,17 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
             Some(Response::Data { data, .. }) => data.as_deref() == Some(value.as_bytes()),
             _ => false,
         },
-        ["broken", name] => sim.is_broken(
-            Guarantee::named(name).ok_or_else(|| format!("{name} is not an invariant"))?,
-        ),
+        ["broken", name] => sim
+            .violates(Property::named(name).ok_or_else(|| format!("{name} is not an invariant"))?),
         ["joint", id] => view(sim, id)?.configuration().is_joint(),
         ["voters", id, "=", voters] => {
             let voters = list(sim, voters)?;
             view(sim, id)?.configuration().voters().eq(voters)
         }
         ["flight", "any", kind] => {
-            let carries = |flight: &Flight| cargo(&flight.cargo).split(' ').next() == Some(kind);
-            sim.flights().any(carries)
+            let carries =
+                |flight: &Packet| packet_body(&flight.cargo).split(' ').next() == Some(kind);
+            sim.packets().any(carries)
         }
         ["flight", link, kind] => find(sim, link, kind).is_ok(),
         ["no", "flight", link, kind] => find(sim, link, kind).is_err(),

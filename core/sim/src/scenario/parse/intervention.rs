@@ -4,16 +4,15 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
-use core::fmt::Write as _;
 
 use super::client;
 use super::{link, list, node, number, span, spans};
 use crate::base::id::{Index, NodeId};
-use crate::config::{Bug, MAX_COUNTER};
-use crate::scenario::format::cargo;
+use crate::config::{Flaw, MAX_COUNTER};
+use crate::scenario::format::packet_body;
 use crate::scenario::settings::fields;
 use crate::scenario::write;
-use crate::sim::{ClientId, End, Flight, FlightId, Intervention, Sim, SimConfig, Workload};
+use crate::sim::{ClientId, End, FlightId, Packet, Sim, SimAction, SimSettings, Workload};
 use crate::wire::{codec, format::INTERVENTION};
 
 /// The most clients that a script may add to the workload.
@@ -33,11 +32,11 @@ const CLIENTS: u64 = 1_000;
 ///
 /// # Errors
 /// The part of the line that cannot be read.
-pub fn set_up(words: &[&str]) -> Result<(SimConfig, u64), String> {
+pub fn parse_settings(words: &[&str]) -> Result<(SimSettings, u64), String> {
     let ["nodes", nodes, settings @ ..] = words else {
         return Err("a script must start with `nodes`".into());
     };
-    let mut config = SimConfig::new(number(nodes)? as u8);
+    let mut config = SimSettings::new(number(nodes)? as u8);
     let mut seed = 1;
     for pair in settings.chunks(2) {
         let [key, value] = pair else {
@@ -76,7 +75,8 @@ pub fn set_up(words: &[&str]) -> Result<(SimConfig, u64), String> {
             "restored" => config.begins_after = Index(number(value)?.min(MAX_COUNTER / 2)),
             "settings" if *value == "server" => config.node = config.node.for_server(),
             "planted" => {
-                let bug = Bug::named(value).ok_or_else(|| format!("{value} is not a known bug"))?;
+                let bug =
+                    Flaw::named(value).ok_or_else(|| format!("{value} is not a known bug"))?;
                 config.planted = Some(bug);
             }
             other => {
@@ -100,14 +100,14 @@ pub fn set_up(words: &[&str]) -> Result<(SimConfig, u64), String> {
 ///
 /// # Errors
 /// The part of the line that cannot be read, or the reason why it cannot be done at this moment.
-pub fn interventions(sim: &Sim, words: &[&str]) -> Result<Vec<Intervention>, String> {
-    let all = |is_meant: fn(&Sim, NodeId) -> bool, each: fn(NodeId) -> Intervention| {
+pub fn parse_actions(sim: &Sim, words: &[&str]) -> Result<Vec<SimAction>, String> {
+    let all = |is_meant: fn(&Sim, NodeId) -> bool, each: fn(NodeId) -> SimAction| {
         let meant = sim.nodes().filter(|id| is_meant(sim, *id));
         meant.map(each).collect()
     };
     Ok(match words {
-        ["restart", "all"] => all(|sim, id| sim.node(id).is_none(), Intervention::Restart),
-        ["resume", "all"] => all(Sim::is_paused, Intervention::Resume),
+        ["restart", "all"] => all(|sim, id| sim.node(id).is_none(), SimAction::Restart),
+        ["resume", "all"] => all(Sim::is_paused, SimAction::Resume),
         [role, path, request @ ..] if client::ROLES.contains(role) => {
             let client = client::of_role(sim, role, path)?;
             vec![client::intervention(sim, &client, request)?]
@@ -120,7 +120,7 @@ pub fn interventions(sim: &Sim, words: &[&str]) -> Result<Vec<Intervention>, Str
     })
 }
 
-fn intervention(sim: &Sim, words: &[&str]) -> Result<Intervention, String> {
+fn intervention(sim: &Sim, words: &[&str]) -> Result<SimAction, String> {
     let node = |text: &str| node(sim, text);
     let link = |text: &str| link(sim, text);
     let list = |text: &str| list(sim, text);
@@ -131,113 +131,113 @@ fn intervention(sim: &Sim, words: &[&str]) -> Result<Intervention, String> {
     };
     let flight = |id: &str| number(id).map(FlightId);
     Ok(match *words {
-        ["campaign", id] => Intervention::Campaign(node(id)?),
-        ["transfer", from, "to", to] => Intervention::Transfer {
+        ["campaign", id] => SimAction::Campaign(node(id)?),
+        ["transfer", from, "to", to] => SimAction::Transfer {
             from: node(from)?,
             to: Some(node(to)?),
         },
-        ["transfer", from] => Intervention::Transfer {
+        ["transfer", from] => SimAction::Transfer {
             from: node(from)?,
             to: None,
         },
-        ["wipe", id] => Intervention::Wipe(node(id)?),
-        ["copy-disk", id] => Intervention::CopyDisk(node(id)?),
-        ["put-back-disk", id] => Intervention::PutBackDisk(node(id)?),
-        ["members", id, "to", "all"] => Intervention::Members {
+        ["wipe", id] => SimAction::Wipe(node(id)?),
+        ["copy-disk", id] => SimAction::CopyDisk(node(id)?),
+        ["put-back-disk", id] => SimAction::PutBackDisk(node(id)?),
+        ["members", id, "to", "all"] => SimAction::Members {
             node: node(id)?,
             voters: sim.nodes().collect(),
             learners: Vec::new(),
         },
-        ["members", id, "to", voters] => Intervention::Members {
+        ["members", id, "to", voters] => SimAction::Members {
             node: node(id)?,
             voters: list(voters)?,
             learners: Vec::new(),
         },
-        ["members", id, "to", voters, "learners", learners] => Intervention::Members {
+        ["members", id, "to", voters, "learners", learners] => SimAction::Members {
             node: node(id)?,
             voters: list(voters)?,
             learners: list(learners)?,
         },
-        ["cancel-transfer", id] => Intervention::CancelTransfer(node(id)?),
-        ["kill", id] => Intervention::Kill(node(id)?),
-        ["crash", id, "keep", keep] => Intervention::Crash {
+        ["cancel-transfer", id] => SimAction::CancelTransfer(node(id)?),
+        ["kill", id] => SimAction::Kill(node(id)?),
+        ["crash", id, "keep", keep] => SimAction::Crash {
             node: node(id)?,
             keep: number(keep)? as u32,
         },
-        ["restart", id] => Intervention::Restart(node(id)?),
-        ["pause", id] => Intervention::Pause(node(id)?),
-        ["resume", id] => Intervention::Resume(node(id)?),
-        ["isolate", id] => Intervention::Isolate(node(id)?),
-        ["rejoin", id] => Intervention::Rejoin(node(id)?),
-        ["heal"] => Intervention::HealAll,
+        ["restart", id] => SimAction::Restart(node(id)?),
+        ["pause", id] => SimAction::Pause(node(id)?),
+        ["resume", id] => SimAction::Resume(node(id)?),
+        ["isolate", id] => SimAction::Isolate(node(id)?),
+        ["rejoin", id] => SimAction::Rejoin(node(id)?),
+        ["heal"] => SimAction::HealAll,
         ["cut", on] => {
             let (from, to) = link(on)?;
-            Intervention::Cut { from, to }
+            SimAction::Cut { from, to }
         }
         ["heal", on] => {
             let (from, to) = link(on)?;
-            Intervention::Heal { from, to }
+            SimAction::Heal { from, to }
         }
-        ["loss", on, per_mille] => Intervention::Loss {
+        ["loss", on, per_mille] => SimAction::Loss {
             link: links(on)?,
             per_mille: number(per_mille)? as u32,
         },
-        ["duplicates", on, per_mille] => Intervention::Duplicate {
+        ["duplicates", on, per_mille] => SimAction::Duplicate {
             link: links(on)?,
             per_mille: number(per_mille)? as u32,
         },
-        ["reorder", on, per_mille] => Intervention::Reorder {
+        ["reorder", on, per_mille] => SimAction::Reorder {
             link: links(on)?,
             per_mille: number(per_mille)? as u32,
         },
         ["delay", on, delay] => {
             let (min, max) = spans(delay)?;
             let link = links(on)?;
-            Intervention::Delay { link, min, max }
+            SimAction::Delay { link, min, max }
         }
         ["clog", on] => {
             let (from, to) = link(on)?;
-            Intervention::Clog { from, to }
+            SimAction::Clog { from, to }
         }
         ["unclog", on] => {
             let (from, to) = link(on)?;
-            Intervention::Unclog { from, to }
+            SimAction::Unclog { from, to }
         }
-        ["clock-rate", id, per_mille] => Intervention::ClockRate {
+        ["clock-rate", id, per_mille] => SimAction::ClockRate {
             node: node(id)?,
             per_mille: number(per_mille)? as u32,
         },
-        ["clock-jump", id, by] => Intervention::ClockJump {
+        ["clock-jump", id, by] => SimAction::ClockJump {
             node: node(id)?,
             by: span(by)?,
         },
-        ["freeze-disk", id] => Intervention::FreezeDisk(node(id)?),
-        ["thaw-disk", id] => Intervention::ThawDisk(node(id)?),
+        ["freeze-disk", id] => SimAction::FreezeDisk(node(id)?),
+        ["thaw-disk", id] => SimAction::ThawDisk(node(id)?),
         ["slow-disk", id, latency] => {
             let (min, max) = spans(latency)?;
-            Intervention::SlowDisk {
+            SimAction::SlowDisk {
                 node: node(id)?,
                 min,
                 max,
             }
         }
-        ["drop-client", id] => Intervention::DropClient(ClientId(number(id)? as u32)),
-        ["snapshot", id] => Intervention::TakeSnapshot(node(id)?),
-        ["workload", rate] => Intervention::Workload {
+        ["drop-client", id] => SimAction::DropClient(ClientId(number(id)? as u32)),
+        ["snapshot", id] => SimAction::TakeSnapshot(node(id)?),
+        ["workload", rate] => SimAction::Workload {
             ops_per_second: number(rate)? as u32,
         },
-        ["drop", id] => Intervention::DropFlight(flight(id)?),
-        ["deliver", id] => Intervention::DeliverFlight(flight(id)?),
-        ["duplicate", id] => Intervention::DuplicateFlight(flight(id)?),
-        ["hold", id, by] => Intervention::DelayFlight {
+        ["drop", id] => SimAction::DropFlight(flight(id)?),
+        ["deliver", id] => SimAction::DeliverFlight(flight(id)?),
+        ["duplicate", id] => SimAction::DuplicateFlight(flight(id)?),
+        ["hold", id, by] => SimAction::DelayFlight {
             flight: flight(id)?,
             by: span(by)?,
         },
         ["raw", bytes] => raw(bytes)?,
-        ["drop", on, kind] => Intervention::DropFlight(find(on, kind)?),
-        ["deliver", on, kind] => Intervention::DeliverFlight(find(on, kind)?),
-        ["duplicate", on, kind] => Intervention::DuplicateFlight(find(on, kind)?),
-        ["hold", on, kind, by] => Intervention::DelayFlight {
+        ["drop", on, kind] => SimAction::DropFlight(find(on, kind)?),
+        ["deliver", on, kind] => SimAction::DeliverFlight(find(on, kind)?),
+        ["duplicate", on, kind] => SimAction::DuplicateFlight(find(on, kind)?),
+        ["hold", on, kind, by] => SimAction::DelayFlight {
             flight: find(on, kind)?,
             by: span(by)?,
         },
@@ -245,39 +245,30 @@ fn intervention(sim: &Sim, words: &[&str]) -> Result<Intervention, String> {
     })
 }
 
-/// Writes an intervention as a line that [`interventions`] reads as the same intervention.
-pub(crate) fn line(sim: &Sim, intervention: &Intervention) -> String {
-    if let Some(line) = write::intervention(intervention) {
+/// Writes an intervention as a line that [`parse_actions`] reads as the same intervention.
+pub(crate) fn line(sim: &Sim, intervention: &SimAction) -> String {
+    if let Some(line) = write::action_line(intervention) {
         let words: Vec<&str> = line.split_whitespace().collect();
         // A value with a blank has no words. A quote could end the string of an exported test.
         if !line.contains('"')
-            && interventions(sim, &words).is_ok_and(|read| read[..] == [intervention.clone()])
+            && parse_actions(sim, &words).is_ok_and(|read| read[..] == [intervention.clone()])
         {
             return line;
         }
     }
     let mut bytes = Vec::new();
     codec::encode(INTERVENTION, intervention, &mut bytes);
-    let mut line = String::from("raw ");
-    bytes.iter().for_each(|byte| {
-        let _ = write!(line, "{byte:02x}");
-    });
-    line
+    format!("raw {}", hex::encode(bytes))
 }
 
-fn raw(text: &str) -> Result<Intervention, String> {
+fn raw(text: &str) -> Result<SimAction, String> {
     let bad = || format!("{text} is not an intervention");
-    let digits = text.as_bytes().chunks(2);
-    let bytes = digits.map(|pair| {
-        let pair = core::str::from_utf8(pair).ok()?;
-        u8::from_str_radix(pair, 16).ok()
-    });
-    let bytes: Vec<u8> = bytes.collect::<Option<_>>().ok_or_else(bad)?;
+    let bytes = hex::decode(text).map_err(|_| bad())?;
     codec::decoded(INTERVENTION, &bytes).map_err(|_| bad())
 }
 
 /// Reads `split 1,2,3 4,5`, which cuts all links between the parts in both directions.
-fn split(sim: &Sim, parts: &[&str]) -> Result<Vec<Intervention>, String> {
+fn split(sim: &Sim, parts: &[&str]) -> Result<Vec<SimAction>, String> {
     let parts = parts.iter().map(|part| list(sim, part));
     let parts: Vec<Vec<NodeId>> = parts.collect::<Result<_, String>>()?;
     let mut cuts = Vec::new();
@@ -287,10 +278,7 @@ fn split(sim: &Sim, parts: &[&str]) -> Result<Vec<Intervention>, String> {
             .enumerate()
             .filter(|(other, _)| *other != place);
         for to in others.flat_map(|(_, other)| other.iter().copied()) {
-            cuts.extend(
-                part.iter()
-                    .map(|from| Intervention::Cut { from: *from, to }),
-            );
+            cuts.extend(part.iter().map(|from| SimAction::Cut { from: *from, to }));
         }
     }
     Ok(cuts)
@@ -299,16 +287,16 @@ fn split(sim: &Sim, parts: &[&str]) -> Result<Vec<Intervention>, String> {
 /// The first message under way of a kind and direction.
 pub(crate) fn find(sim: &Sim, on: &str, kind: &str) -> Result<FlightId, String> {
     let (from, to) = link(sim, on)?;
-    let fits = |flight: &&Flight| {
+    let fits = |flight: &&Packet| {
         (flight.from, flight.to) == (End::Node(from), End::Node(to))
-            && cargo(&flight.cargo).split(' ').next() == Some(kind)
+            && packet_body(&flight.cargo).split(' ').next() == Some(kind)
     };
-    let found = sim.flights().find(fits).map(|flight| flight.id);
+    let found = sim.packets().find(fits).map(|flight| flight.id);
     found.ok_or_else(|| format!("no {kind} is in flight"))
 }
 
 /// The workload of the cluster, which is added if there is none.
-fn workload(config: &mut SimConfig) -> &mut Workload {
+fn workload(config: &mut SimSettings) -> &mut Workload {
     config.workload.get_or_insert_default()
 }
 
@@ -321,11 +309,11 @@ mod tests {
         let line = "nodes 4 seed 7 election 250000us+100000us voters 3 loss 20 workload 10 sessions 1000000us..9000000us \
                     heartbeat 40000us stall 900000us";
         let words: Vec<&str> = line.split_whitespace().collect();
-        let (config, seed) = set_up(&words).expect("those are its words");
-        assert_eq!(write::settings(&config, seed), line);
+        let (config, seed) = parse_settings(&words).expect("those are its words");
+        assert_eq!(write::settings_line(&config, seed), line);
         for wrong in ["9s..1s", "0ms..1s", "soon"] {
             let words = ["nodes", "3", "sessions", wrong];
-            assert!(set_up(&words).is_err(), "{wrong}");
+            assert!(parse_settings(&words).is_err(), "{wrong}");
         }
     }
 }

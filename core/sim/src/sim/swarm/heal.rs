@@ -17,7 +17,7 @@ use crate::sim::verify::judge::Judgement;
 use crate::sim::verify::oracle::{Complaint, Verdict, audit_reads};
 use crate::sim::workload::client::Client;
 use crate::sim::world::member::Member;
-use crate::sim::{CallEnd, ClientId, End, Intervention, Invariant, LinkProfile, Sim, place_of};
+use crate::sim::{CallEnd, ClientId, End, LinkProfile, Property, Sim, SimAction, place_of};
 
 /// Longest election timeouts that a healed cluster may take to recover, beside the time to transfer its log.
 const RECOVERY_TIMEOUTS: u64 = 30;
@@ -37,9 +37,9 @@ pub fn recover(sim: &mut Sim) -> Option<Failure> {
 
 pub(super) fn heal(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure> {
     for intervention in healing(sim) {
-        sim.apply(&intervention);
+        sim.intervene(&intervention);
     }
-    let limit = Span(sim.config().node.election_max().0 * RECOVERY_TIMEOUTS) + transfer_time(sim);
+    let limit = Span(sim.settings().node.election_max().0 * RECOVERY_TIMEOUTS) + transfer_time(sim);
     let mut deadline = sim.now() + limit;
     open_probe(sim);
     let (mut quiet, mut ended) = (false, false);
@@ -54,7 +54,7 @@ pub(super) fn heal(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure> {
         }
         if !quiet {
             quiet = true;
-            sim.apply(&Intervention::Workload { ops_per_second: 0 });
+            sim.intervene(&SimAction::Workload { ops_per_second: 0 });
         }
         if agree(sim) {
             if !ended {
@@ -74,7 +74,7 @@ pub(super) fn heal(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure> {
 
 /// The time that the window of appends needs for the longest backlog. It is zero unless the seed has drawn a narrow one.
 fn transfer_time(sim: &Sim) -> Span {
-    let config = &sim.config().node;
+    let config = &sim.settings().node;
     let window = u64::from(config.inflight_messages).saturating_mul(config.append_bytes);
     let window = window.min(config.inflight_bytes).max(1);
     let shortest = sim.running().map(|it| it.last().index).min();
@@ -84,7 +84,7 @@ fn transfer_time(sim: &Sim) -> Span {
         let entries = view.last().index.0 - after.0;
         Some(entries.min(view.log_bytes_after(after) / window))
     };
-    let round_trip = HEALED_LINK.delay_max.times(2) + sim.config().disk.max;
+    let round_trip = HEALED_LINK.delay_max.times(2) + sim.settings().disk.max;
     round_trip.times(sim.running().filter_map(round_trips).max().unwrap_or(0))
 }
 
@@ -92,11 +92,11 @@ fn transfer_time(sim: &Sim) -> Span {
 fn open_probe(sim: &mut Sim) {
     let create = Op::create("/probe", None, CreateMode::Persistent);
     let node = sim.leader().unwrap_or(NodeId(1));
-    sim.apply(&Intervention::OpenClient {
+    sim.intervene(&SimAction::OpenClient {
         client: PROBE,
         node,
     });
-    sim.apply(&Intervention::Client {
+    sim.intervene(&SimAction::Client {
         client: PROBE,
         request: Request::Write(create),
     });
@@ -113,7 +113,7 @@ fn probe_is_answered(sim: &mut Sim) -> bool {
         && matches!(call.end, Some(CallEnd::Unknown { .. }))
     {
         let request = call.request.clone();
-        sim.apply(&Intervention::Client {
+        sim.intervene(&SimAction::Client {
             client: PROBE,
             request,
         });
@@ -151,21 +151,21 @@ fn not_recovered(sim: &Sim, limit: Span, is_answered: bool) -> Failure {
 fn await_ends(sim: &mut Sim, gathered: &mut Gathered) -> Span {
     let begun = sim.now();
     let apart = sim.clocks.apart(begun);
-    let every = sim.config().node.container_check;
+    let every = sim.settings().node.container_check;
     if ENDS_SOON < apart || ENDS_SOON < every {
         return Span(0);
     }
     // The leader looks twice after the longest time to live, and an election on the way may take as long
     // again.
     let (ttl, _) = sim.oracle.ending();
-    let limit = ttl + apart + every.times(2) + Span(sim.config().node.election_max().0 * 4);
+    let limit = ttl + apart + every.times(2) + Span(sim.settings().node.election_max().0 * 4);
     let limit = limit + Span(limit.0 / 10);
     while let Some(path) = overdue(sim)
         && !sim.has_failed()
     {
         if limit <= sim.now().since(begun) {
             let text = format!("{path} is still there after {} ms", limit.as_ms());
-            sim.broken(Invariant::ExpirableZnodes, text);
+            sim.broken(Property::ExpirableZnodes, text);
         }
         sim.run_until(sim.now() + Span::from_ms(50), SLICE);
         count(sim, gathered);
@@ -183,34 +183,34 @@ fn overdue(sim: &Sim) -> Option<String> {
     })
 }
 
-fn healing(sim: &Sim) -> Vec<Intervention> {
+fn healing(sim: &Sim) -> Vec<SimAction> {
     let mut healing = vec![
-        Intervention::Faults(false),
-        Intervention::HealAll,
-        Intervention::Loss {
+        SimAction::Faults(false),
+        SimAction::HealAll,
+        SimAction::Loss {
             link: None,
             per_mille: 0,
         },
-        Intervention::Duplicate {
+        SimAction::Duplicate {
             link: None,
             per_mille: 0,
         },
-        Intervention::Reorder {
+        SimAction::Reorder {
             link: None,
             per_mille: 0,
         },
-        Intervention::Delay {
+        SimAction::Delay {
             link: None,
             min: HEALED_LINK.delay_min,
             max: HEALED_LINK.delay_max,
         },
     ];
     for node in sim.nodes() {
-        let (min, max) = (sim.config().disk.min, sim.config().disk.max);
-        healing.push(Intervention::ThawDisk(node));
-        healing.push(Intervention::SlowDisk { node, min, max });
-        healing.push(Intervention::Resume(node));
-        healing.push(Intervention::Restart(node));
+        let (min, max) = (sim.settings().disk.min, sim.settings().disk.max);
+        healing.push(SimAction::ThawDisk(node));
+        healing.push(SimAction::SlowDisk { node, min, max });
+        healing.push(SimAction::Resume(node));
+        healing.push(SimAction::Restart(node));
     }
     healing
 }

@@ -24,8 +24,8 @@ use crate::base::rng::Rng;
 use crate::base::time::Span;
 use crate::config::Flaw;
 use crate::flow::Limits;
-use crate::node::{Input, Note, Notice, Output, View};
-use crate::sim::{Cargo, Guarantee, LinkProfile, Sim, SimConfig, place_of};
+use crate::node::{NodeInput, NodeOutput, Note, View};
+use crate::sim::{LinkProfile, PacketBody, Property, Sim, SimSettings, place_of};
 
 /// How many bytes of a server one byte stands for.
 const SCALE: usize = 32;
@@ -81,8 +81,8 @@ pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Fa
 }
 
 /// Three or five members with a server's settings in a data center.
-fn cluster(rng: &mut Rng) -> SimConfig {
-    let mut config = SimConfig::new(if rng.chance(800) { 3 } else { 5 });
+fn cluster(rng: &mut Rng) -> SimSettings {
+    let mut config = SimSettings::new(if rng.chance(800) { 3 } else { 5 });
     config.node = config.node.for_server();
     config.log = false;
     config.link = LinkProfile::new(0, 1);
@@ -108,13 +108,13 @@ fn cluster(rng: &mut Rng) -> SimConfig {
 
 impl Load {
     fn new(seed: u64, flaw: Option<Flaw>, mut rng: Rng) -> Self {
-        let mut sim = Sim::new(cluster(&mut rng), seed);
+        let mut sim = Sim::launch(cluster(&mut rng), seed);
         sim.diverted = Some(Vec::new());
         if let Some(flaw) = flaw {
             sim.plant(flaw);
         }
         let unsent = scaled(rng.between(12, 20) << 20);
-        let limits = Limits::new(&sim.config().node, unsent).with_flaw(flaw);
+        let limits = Limits::new(&sim.settings().node, unsent).with_flaw(flaw);
         let bandwidth = per_tick(rng.between(60, 1_000) * 1_000_000);
         let host = |id| Host {
             id,
@@ -140,7 +140,7 @@ impl Load {
     fn take_over(&mut self, id: NodeId) {
         self.sim.pause(id);
         let long = self.limits.step as u32;
-        self.sim.notify(id, Notice::DeferRepliesFrom(long));
+        self.sim.notify(id, NodeInput::DeferRepliesFrom(long));
     }
 
     fn elect(&mut self) -> Flow {
@@ -166,7 +166,7 @@ impl Load {
         Ok(true)
     }
 
-    /// Breaks `Guarantee::LoadHarmsNoOne` unless a condition holds within `limit`.
+    /// Breaks `Property::LoadHarmsNoOne` unless a condition holds within `limit`.
     fn demand(&mut self, limit: Span, what: &str, holds: impl Fn(&Self) -> bool) -> Flow {
         if self.wait(limit, holds)? {
             return Ok(());
@@ -176,7 +176,7 @@ impl Load {
     }
 
     fn harm(&mut self, text: String) {
-        self.sim.breach(Guarantee::LoadHarmsNoOne, text);
+        self.sim.breach(Property::LoadHarmsNoOne, text);
     }
 
     fn tick(&mut self) {
@@ -225,17 +225,17 @@ impl Load {
         }
     }
 
-    fn carry_out(&mut self, place: usize, output: Output) {
+    fn carry_out(&mut self, place: usize, output: NodeOutput) {
         let (host, now) = (&mut self.hosts[place], self.sim.now());
         match output {
-            Output::Send { to, message } => {
+            NodeOutput::Send { to, message } => {
                 host.owed += length_of(&message);
                 if !host.links[place_of(to)].push(message) {
-                    let lost = Input::PeerLost { peer: to };
+                    let lost = NodeInput::PeerLost { peer: to };
                     self.sim.input(host.id, Vec::from([lost]));
                 }
             }
-            Output::Note(Note::SessionClosed {
+            NodeOutput::Note(Note::SessionClosed {
                 session,
                 expired: true,
             }) if self.clients.iter().any(|it| it.lives_in(session)) => {
@@ -257,7 +257,7 @@ impl Load {
         for (peer, to) in self.sim.nodes().enumerate() {
             for (message, length) in self.hosts[place].links[peer].tick() {
                 self.hosts[peer].owed += length;
-                self.sim.send(from, to, Cargo::Peer(Arc::new(message)));
+                self.sim.send(from, to, PacketBody::Peer(Arc::new(message)));
             }
         }
     }
@@ -268,7 +268,7 @@ impl Load {
         let Some(view) = self.sim.node(host.id) else {
             return;
         };
-        let (id, term, config) = (host.id, view.term(), view.config());
+        let (id, term, config) = (host.id, view.term(), view.settings());
         let new = (host.checked.0 + 1..=view.last().index.0).filter_map(|it| view.entry(Index(it)));
         let entry = new.map(|entry| entry.encoded_bytes()).max().unwrap_or(0);
         host.checked = view.last().index;
@@ -304,7 +304,7 @@ impl Load {
         if let Some((what, bytes, limit)) = held.into_iter().find(|(_, it, limit)| limit < it) {
             let text =
                 format!("member {id} holds {bytes} bytes for {what}, and the limit is {limit}");
-            self.sim.breach(Guarantee::MemoryWithinLimits, text);
+            self.sim.breach(Property::MemoryWithinLimits, text);
         }
         if self.term.is_some_and(|lasting| lasting < term) {
             self.harm(format!(

@@ -15,13 +15,13 @@ use super::{Failure, Flow, Gathered, Over, first_violation};
 use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
-use crate::config::{Config, FEATURE_LEVEL};
+use crate::config::{FEATURE_LEVEL, NodeConfig};
 use crate::node::View;
 use crate::recipe::RecipeCommand;
 use crate::recipe::lock::Kind;
 use crate::request::Request;
 use crate::sim::workload::contender::{Library, Task};
-use crate::sim::{ClientId, ClientView, Guarantee, Intervention, Sim, SimConfig};
+use crate::sim::{ClientId, ClientView, Property, Sim, SimAction, SimSettings};
 
 /// Time between two looks at the cluster.
 const TICK: Span = Span::from_ms(50);
@@ -118,8 +118,8 @@ impl<'a> Ordeal<'a> {
     fn draw_fault(&mut self) -> Result<(Lasting, NodeId, &'static str), Over> {
         let leader = self.sim.leader().ok_or(Over)?;
         // With a window of a few entries, slow disks commit less than clients ask for, and no deadline holds.
-        let (config, usual) = (&self.sim.config().node, SimConfig::new(1).node);
-        let windows = |it: &Config| {
+        let (config, usual) = (&self.sim.settings().node, SimSettings::new(1).node);
+        let windows = |it: &NodeConfig| {
             (
                 it.inflight_messages,
                 [it.inflight_bytes, it.append_bytes, it.uncommitted_bytes],
@@ -159,14 +159,14 @@ impl<'a> Ordeal<'a> {
         let (mut voters, learners) = (self.voters.clone(), self.learners.clone());
         voters.sort_unstable();
         let node = self.sim.leader().ok_or(Over)?;
-        self.sim.apply(&Intervention::Members {
+        self.sim.intervene(&SimAction::Members {
             node,
             voters: voters.clone(),
             learners,
         });
         let is_done = |sim: &Sim| is_settled_with(sim, &voters);
         self.demand(
-            Guarantee::MajorityCommits,
+            Property::MajorityCommits,
             SET_UP,
             "the members change",
             is_done,
@@ -194,7 +194,7 @@ impl<'a> Ordeal<'a> {
             self.wait(Span::from_ms(2_000), is_raised)?;
         }
         self.fail(
-            Guarantee::FeatureLevelSupported,
+            Property::FeatureLevelSupported,
             "an upgraded cluster does not raise its level".into(),
         )
     }
@@ -206,7 +206,7 @@ impl<'a> Ordeal<'a> {
         for ((library, ours), first) in libraries.into_iter().zip(OURS).zip([home, elsewhere]) {
             let servers = self.sim.all_from(first);
             let is_stranded = self.is_stranded && ours == OURS[0];
-            self.sim.apply(&Intervention::OpenClientWith {
+            self.sim.intervene(&SimAction::OpenClientWith {
                 client: ours,
                 servers: servers[..if is_stranded { 1 } else { servers.len() }].to_vec(),
                 timeout_ms: TIMEOUT.as_ms() as u32,
@@ -215,8 +215,8 @@ impl<'a> Ordeal<'a> {
             });
             let (path, kind) = ("/ours".into(), Kind::Exclusive);
             let wish = RecipeCommand::Lock { path, kind };
-            let lock = Intervention::Recipe { client: ours, wish };
-            self.sim.apply(&lock);
+            let lock = SimAction::Recipe { client: ours, wish };
+            self.sim.intervene(&lock);
             self.sim
                 .add_contender((library, Task::Lock), servers, TIMEOUT);
             let hold =
@@ -224,11 +224,11 @@ impl<'a> Ordeal<'a> {
             // A small limit may throttle the request, and recipes leave it to their caller to try again.
             for _ in 0..5 {
                 if !self.wait(Span::from_ms(2_000), hold)? {
-                    self.sim.apply(&lock);
+                    self.sim.intervene(&lock);
                 }
             }
             self.demand(
-                Guarantee::MajorityCommits,
+                Property::MajorityCommits,
                 Span(SET_UP.0 / 2),
                 "both locks are taken",
                 hold,
@@ -242,7 +242,7 @@ impl<'a> Ordeal<'a> {
             .add_contender((Library::Kazoo, Task::Write), servers, WRITER_TIMEOUT);
         let writes = |sim: &Sim| 3 <= sim.contenders[WRITER].writes;
         self.demand(
-            Guarantee::MajorityCommits,
+            Property::MajorityCommits,
             SET_UP,
             "the writer writes",
             writes,
@@ -266,7 +266,7 @@ impl<'a> Ordeal<'a> {
             let holders = holders.filter(|it| self.sim.tokens(it.id).next().is_some());
             if 1 < holders.count() && self.sim.has_leases() {
                 let text = "two clients of ours are connected and hold the lock".into();
-                self.sim.breach(Guarantee::OneHolder, text);
+                self.sim.breach(Property::OneHolder, text);
             }
             if self.sim.has_failed() {
                 return Err(Over);
@@ -279,7 +279,7 @@ impl<'a> Ordeal<'a> {
         let (client, request) = (OURS[0], Request::Ping);
         let is_idle = |it: ClientView| it.id == client && it.attached && it.pending == 0;
         if self.is_stranded && self.sim.clients().any(is_idle) {
-            self.sim.apply(&Intervention::Client { client, request });
+            self.sim.intervene(&SimAction::Client { client, request });
         }
     }
 
@@ -290,7 +290,7 @@ impl<'a> Ordeal<'a> {
     /// Breaks a guarantee unless a condition holds within `limit`.
     fn demand(
         &mut self,
-        guarantee: Guarantee,
+        guarantee: Property,
         limit: Span,
         what: &str,
         holds: impl Fn(&Sim) -> bool,
@@ -304,7 +304,7 @@ impl<'a> Ordeal<'a> {
         }
     }
 
-    fn fail(&mut self, guarantee: Guarantee, text: String) -> Flow {
+    fn fail(&mut self, guarantee: Property, text: String) -> Flow {
         self.sim.breach(guarantee, text);
         Err(Over)
     }

@@ -4,12 +4,12 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::Options;
+use super::SeedOptions;
 use crate::base::id::Index;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
-use crate::config::Config;
-use crate::sim::{Faults, SimConfig, Workload};
+use crate::config::NodeConfig;
+use crate::sim::{Faults, SimSettings, Workload};
 
 /// The last entry before a cluster that was restored from a backup.
 const RESTORED: u64 = 1 << 40;
@@ -111,7 +111,7 @@ impl Families {
     }
 
     /// Makes links and disks as rough as the families say.
-    fn roughen(&self, config: &mut SimConfig, rng: &mut Rng) {
+    fn roughen(&self, config: &mut SimSettings, rng: &mut Rng) {
         if self.lossy {
             config.link.loss_per_mille = rng.between(1, 300) as u32;
             config.link.duplicate_per_mille = rng.between(0, 100) as u32;
@@ -163,7 +163,7 @@ impl Families {
 
 /// Draws the cluster and the faults of a seed, and describes them in a line for people.
 #[must_use]
-pub fn plan(seed: u64, options: &Options) -> (SimConfig, String) {
+pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
     let mut rng = Rng::stream(seed, 9);
     let nodes = match rng.below(20) {
         0 => 1,
@@ -176,7 +176,7 @@ pub fn plan(seed: u64, options: &Options) -> (SimConfig, String) {
     };
     let nodes = options.nodes.unwrap_or(nodes);
     let spares = rng.between(0, 2) as u8;
-    let mut config = SimConfig::new(nodes);
+    let mut config = SimSettings::new(nodes);
     config.checks = options.checks;
     config.record = options.record;
     config.planted = options.planted;
@@ -230,7 +230,7 @@ pub fn plan(seed: u64, options: &Options) -> (SimConfig, String) {
 }
 
 /// Gives a cluster the latencies of a data center, for which a server's timers are made.
-fn speed_up(config: &mut SimConfig) {
+fn speed_up(config: &mut SimSettings) {
     for span in [
         &mut config.link.delay_min,
         &mut config.link.delay_max,
@@ -241,7 +241,7 @@ fn speed_up(config: &mut SimConfig) {
     }
 }
 
-fn draw_options(node: &mut Config, rng: &mut Rng) {
+fn draw_options(node: &mut NodeConfig, rng: &mut Rng) {
     node.container_check = Span::from_ms(rng.between(200, 1_500));
     node.lease_reads = rng.chance(400);
     node.gives_way = rng.chance(500);
@@ -267,7 +267,7 @@ fn draw_options(node: &mut Config, rng: &mut Rng) {
 }
 
 /// Makes each limit small in some runs.
-fn draw_limits(node: &mut Config, rng: &mut Rng) {
+fn draw_limits(node: &mut NodeConfig, rng: &mut Rng) {
     let mut small = |least, most| rng.chance(200).then(|| rng.between(least, most));
     for (limit, least, most) in [
         (&mut node.inflight_bytes, 100, 4_000),
@@ -307,7 +307,7 @@ fn draw_limits(node: &mut Config, rng: &mut Rng) {
 }
 
 /// Makes logs short and snapshots frequent.
-fn draw_snapshots(node: &mut Config, rng: &mut Rng) {
+fn draw_snapshots(node: &mut NodeConfig, rng: &mut Rng) {
     node.compact_entries = rng.between(20, 150);
     node.compact_bytes = rng.between(2_000, 40_000);
     node.keep_entries = rng.between(0, 20);

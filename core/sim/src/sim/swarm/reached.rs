@@ -5,7 +5,7 @@ use super::Gathered;
 use crate::node::{Note, SnapshotStage};
 use crate::raft::note::{Note as RaftNote, Role, RoleReason, TransferEnd, TransferStage};
 use crate::request::{CreateMode, Error, EventKind, Op, Reply, Request, Response};
-use crate::sim::{Cargo, ClientEvent, End, Fault, Intervention, LossReason, Sim, SimEventKind};
+use crate::sim::{ClientEvent, End, EventDetail, Fault, LossReason, PacketBody, Sim, SimAction};
 
 macro_rules! situations {
     ($($(#[$doc:meta])* $name:ident),* $(,)?) => {
@@ -198,8 +198,8 @@ impl Reached {
     /// Counts what only a finished run shows.
     pub(super) fn close(&mut self, sim: &Sim) {
         self.mortals_gone += sim.oracle.expirables_gone();
-        self.clusters_with_leases += u64::from(sim.config().node.lease_reads);
-        let workload = sim.config().workload;
+        self.clusters_with_leases += u64::from(sim.settings().node.lease_reads);
+        let workload = sim.settings().workload;
         let reads = workload.is_some_and(|workload| workload.write_per_mille <= 100);
         self.clusters_mostly_read += u64::from(reads);
         let (repeats, first_answers) = sim.oracle.repeats();
@@ -235,7 +235,7 @@ impl Reached {
             };
             *situation += drawn;
         }
-        let size = match sim.config().voters.unwrap_or(sim.config().nodes) {
+        let size = match sim.settings().voters.unwrap_or(sim.settings().nodes) {
             1 => &mut self.clusters_of_1,
             2 => &mut self.clusters_of_2,
             3 => &mut self.clusters_of_3,
@@ -310,41 +310,41 @@ pub(super) fn count(sim: &mut Sim, gathered: &mut Gathered) {
     if 2 * gathered.keep < gathered.last.len() {
         gathered.last.drain(..gathered.last.len() - gathered.keep);
     }
-    for event in sim.take_log() {
+    for event in sim.take_events() {
         match &event.what {
-            SimEventKind::Note { note, .. } => count_note(note, reached),
+            EventDetail::Note { note, .. } => count_note(note, reached),
             // The core's client sends `setWatches` by itself.
-            SimEventKind::Delivered {
-                cargo: Cargo::Reply { reply, .. },
+            EventDetail::Delivered {
+                cargo: PacketBody::Reply { reply, .. },
                 ..
             } => {
                 let are_set = matches!(reply.result, Ok(Response::WatchesSet { .. }));
                 reached.watches_set_again += u64::from(are_set);
             }
-            SimEventKind::Lost {
+            EventDetail::Lost {
                 why: LossReason::Chance,
                 from: End::Node(_),
                 ..
             } => reached.losses += 1,
-            SimEventKind::Lost {
+            EventDetail::Lost {
                 why: LossReason::NotAdmitted,
                 ..
             } => reached.not_admitted += 1,
-            SimEventKind::Died { lost, .. } => {
+            EventDetail::Died { lost, .. } => {
                 reached.crashes += 1;
                 reached.torn_tails += u64::from(*lost != 0);
             }
-            SimEventKind::Intervened(intervention) => {
+            EventDetail::Intervened(intervention) => {
                 gathered.faults.push((event.time, intervention.clone()));
                 match intervention {
-                    Intervention::Pause(_) => reached.pauses += 1,
-                    Intervention::FreezeDisk(_) => reached.freezes += 1,
-                    Intervention::Cut { .. } => reached.cuts += 1,
-                    Intervention::Wipe(_) => reached.wipes += 1,
+                    SimAction::Pause(_) => reached.pauses += 1,
+                    SimAction::FreezeDisk(_) => reached.freezes += 1,
+                    SimAction::Cut { .. } => reached.cuts += 1,
+                    SimAction::Wipe(_) => reached.wipes += 1,
                     _ => {}
                 }
             }
-            SimEventKind::Client { client, event } => match event {
+            EventDetail::Client { client, event } => match event {
                 ClientEvent::Called { request, tag } => {
                     reached.call(request);
                     resumes(request).then(|| gathered.resuming.insert((*client, *tag)));

@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 
 pub use self::finding::Finding;
 use self::members::Joined;
-use super::invariant::Invariant;
+use super::property::Property;
 use crate::base::id::{Index, LogId, NodeId, ReplicaId, Term};
 use crate::base::time::{Span, Time};
 use crate::members::Configuration;
@@ -21,18 +21,19 @@ use crate::node::View;
 use crate::raft::note::Role;
 use crate::sim::cow_vec::CowVec;
 use crate::sim::world::disk::Disk;
-use crate::sim::{SimConfig, place_of};
+use crate::sim::{SimSettings, place_of};
 
-/// A broken invariant.
+/// The first violation of a property.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Violation {
-    /// The invariant.
-    pub invariant: Invariant,
+#[non_exhaustive]
+pub struct Counterexample {
+    /// The property.
+    pub property: Property,
     /// Number of the event that broke it.
     pub event: u64,
     /// Virtual time of that event.
     pub time: Time,
-    /// The facts that contradict the invariant.
+    /// The facts that contradict the property.
     pub seen: Finding,
 }
 
@@ -45,7 +46,7 @@ const TERMS: usize = 256;
 /// How late a leader may notice that its disk has stalled: the step for its deadline takes a moment.
 const STALL_SLACK: Span = Span::from_ms(1);
 
-type Found = Vec<(Invariant, Finding)>;
+type Found = Vec<(Property, Finding)>;
 
 /// A committed entry.
 #[derive(Clone, Copy)]
@@ -122,7 +123,8 @@ pub(crate) struct Checker {
     joined: Joined,
     /// The cluster began after this entry.
     begins_after: Index,
-    /// Whether members may apply committed entries that are not on their own disks (`Config::reserve_wait`).
+    /// Whether members may apply committed entries that are not on their own disks
+    /// (`NodeConfig::reserve_wait`).
     has_reserve: bool,
     /// Committed configurations by index, from `begins_after` on.
     configurations: BTreeMap<Index, Configuration>,
@@ -131,7 +133,7 @@ pub(crate) struct Checker {
 
 impl Checker {
     /// A checker for a new cluster.
-    pub(crate) fn new(config: &SimConfig) -> Self {
+    pub(crate) fn new(config: &SimSettings) -> Self {
         let (members, begins_after) = (config.nodes, config.begins_after);
         let mut committed = CowVec::new(begins_after.0);
         committed.push(Committed {
@@ -240,7 +242,7 @@ impl Checker {
         if one != id {
             let other = id;
             let seen = Finding::TwoLeaders { one, other, term };
-            self.found.push((Invariant::ElectionSafety, seen));
+            self.found.push((Property::ElectionSafety, seen));
         }
         if TERMS < self.leaders.len() {
             self.leaders.pop_first();
@@ -263,7 +265,7 @@ impl Checker {
                 to: applied,
                 commit: view.commit(),
             };
-            self.found.push((Invariant::StateMachineSafety, seen));
+            self.found.push((Property::StateMachineSafety, seen));
         }
         shadow.applied = applied;
         while self.digests.next() <= applied.0 {
@@ -274,7 +276,7 @@ impl Checker {
             Some(known) if *known != digest => {
                 let (node, index) = (id, applied);
                 let seen = Finding::OtherState { node, index };
-                self.found.push((Invariant::StateMachineSafety, seen));
+                self.found.push((Property::StateMachineSafety, seen));
             }
             _ => {}
         }
@@ -301,7 +303,7 @@ impl Checker {
         {
             let (node, ms) = (id, now.since(oldest).as_ms());
             let seen = Finding::DiskSilent { node, ms };
-            self.found.push((Invariant::StalledLeaderStepsDown, seen));
+            self.found.push((Property::StalledLeaderStepsDown, seen));
         }
     }
 }

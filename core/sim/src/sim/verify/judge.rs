@@ -23,7 +23,7 @@ use litemap::LiteMap;
 use self::windows::Asked;
 use crate::base::time::Time;
 use crate::sim::workload::client::{Client, HISTORY};
-use crate::sim::{ClientId, Invariant, Sim};
+use crate::sim::{ClientId, Property, Sim};
 
 /// Unjudged calls that are worth the search for a quiet moment.
 const ENOUGH: u64 = 64;
@@ -33,11 +33,11 @@ const WAIT: u64 = HISTORY / 2;
 
 impl Sim {
     /// Searches for one order that explains all replies so far to writes and linearizable reads. If there is
-    /// none, notes that `Invariant::Linearizable` is broken.
+    /// none, notes that `Property::Linearizable` is broken.
     pub fn judge(&mut self) -> Judgement {
         let judgement = self.verdict();
         if let Judgement::Broken { why, .. } = &judgement {
-            self.broken(Invariant::Linearizable, why.to_string());
+            self.broken(Property::Linearizable, why.to_string());
         }
         judgement
     }

@@ -10,7 +10,7 @@ use crate::base::time::{Span, Time};
 use crate::config::LEASE_LEVEL;
 use crate::node::View;
 use crate::raft::note::Role;
-use crate::sim::{Breach, Guarantee, Sim};
+use crate::sim::{Property, Sim};
 
 /// Time between two checks.
 const EVERY: Span = Span::from_ms(250);
@@ -74,7 +74,7 @@ impl Observed {
 
     /// How long the member may keep leading after the start of a write that its disk does not report.
     pub(crate) fn stall_limit(&mut self, since: Time, view: View<'_>, now: Time) -> Span {
-        let config = view.config();
+        let config = view.settings();
         if view.durable() < view.commit() {
             self.outrun_at.get_or_insert(now);
         }
@@ -92,18 +92,13 @@ impl Observed {
 
 impl Sim {
     /// Records the first violation of a guarantee.
-    pub(crate) fn breach(&mut self, guarantee: Guarantee, text: String) {
-        if self.config.checks && self.breaches.iter().all(|it| it.guarantee != guarantee) {
-            self.breaches.push(Breach {
-                guarantee,
-                event: self.events,
-                time: self.now,
-                text,
-            });
+    pub(crate) fn breach(&mut self, guarantee: Property, text: String) {
+        if self.config.checks {
+            self.broken(guarantee, text);
         }
     }
 
-    /// Whether all members hold leases on sessions, which `Guarantee::OneHolder` needs.
+    /// Whether all members hold leases on sessions, which `Property::OneHolder` needs.
     pub(crate) fn has_leases(&self) -> bool {
         self.monitor.leased_since != Time::NEVER
     }
@@ -123,7 +118,7 @@ impl Sim {
                 "session {session} expired at member {id} while client {} was running and connected",
                 client.0
             );
-            self.breach(Guarantee::OneHolder, text);
+            self.breach(Property::OneHolder, text);
         }
     }
 
@@ -145,10 +140,10 @@ impl Sim {
         let clinging = self.running().find_map(|view| self.clinging(view));
         let lingering = self.running().find_map(lingering);
         for (guarantee, text) in [
-            (Guarantee::StalledMemberLetsGo, clinging),
-            (Guarantee::SilentSessionEnds, lingering),
-            (Guarantee::MajorityCommits, self.idle_majority()),
-            (Guarantee::WrongClockNeverLeads, self.wrong_leader()),
+            (Property::StalledMemberLetsGo, clinging),
+            (Property::SilentSessionEnds, lingering),
+            (Property::MajorityCommits, self.idle_majority()),
+            (Property::WrongClockNeverLeads, self.wrong_leader()),
         ] {
             if let Some(text) = text {
                 self.breach(guarantee, text);
@@ -164,7 +159,7 @@ impl Sim {
 
     /// Describes a member that serves although its disk or all its peers have been silent for too long.
     fn clinging(&self, view: View<'_>) -> Option<String> {
-        let (id, config) = (view.id(), view.config());
+        let (id, config) = (view.id(), view.settings());
         let member = self.member(id)?;
         let unheard = (view.voters() != [id]).then_some(member.observed.heard_at);
         let since = unheard.into_iter().chain(member.disk.oldest()).min()?;

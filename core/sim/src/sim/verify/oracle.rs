@@ -34,16 +34,16 @@ use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
 use crate::request::{Error, Op, Read, ReadKind, Reply, Request, Response, Stat};
 use crate::sim::world::clock::{Clocks, Since};
-use crate::sim::{ClientId, Invariant};
+use crate::sim::{ClientId, Property};
 
 /// The invariant that a reply breaks, and the facts that contradict it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Complaint(pub(crate) Invariant, pub(crate) String);
+pub(crate) struct Complaint(pub(crate) Property, pub(crate) String);
 
 pub(crate) type Verdict<T = ()> = Result<T, Complaint>;
 
 /// The verdict that an invariant is broken.
-pub(crate) fn broken<T>(invariant: Invariant, text: String) -> Verdict<T> {
+pub(crate) fn broken<T>(invariant: Property, text: String) -> Verdict<T> {
     Err(Complaint(invariant, text))
 }
 
@@ -234,7 +234,7 @@ impl Oracle {
             (Request::MultiRead(reads), Ok(Response::Multi(results))) => {
                 if results.len() != reads.len() {
                     let text = format!("{} reads had {} results", reads.len(), results.len());
-                    return broken(Invariant::Answers, text);
+                    return broken(Property::Answers, text);
                 }
                 let mut each = reads.iter().zip(results);
                 each.try_for_each(|(read, result)| self.read(read, result, reply.zxid))
@@ -259,7 +259,7 @@ impl Oracle {
                         "{path}: a set of version {version} gave version {}",
                         stat.version
                     );
-                    return broken(Invariant::NoLostWrite, text);
+                    return broken(Property::NoLostWrite, text);
                 }
                 self.wrote(mark, path, stat, zxid)
             }
@@ -274,10 +274,7 @@ impl Oracle {
                     return self.enqueued(mark, path, made, stat);
                 }
                 if path != made {
-                    return broken(
-                        Invariant::Answers,
-                        format!("a create of {path} made {made}"),
-                    );
+                    return broken(Property::Answers, format!("a create of {path} made {made}"));
                 }
                 self.wrote(mark, path, stat, zxid)
             }
@@ -293,7 +290,7 @@ impl Oracle {
                 Ok(())
             }
             _ => broken(
-                Invariant::Answers,
+                Property::Answers,
                 format!("the reply to {op:?} was {response:?}"),
             ),
         }
@@ -305,7 +302,7 @@ impl Oracle {
                 "{path}: changed at {}, but the reply has zxid {zxid}",
                 stat.mzxid
             );
-            return broken(Invariant::Answers, text);
+            return broken(Property::Answers, text);
         }
         let Some(place) = place(path) else {
             return Ok(());
@@ -325,7 +322,7 @@ impl Oracle {
             Some((by, number)) if named && by == mark => number,
             _ => {
                 let text = format!("a sequential create of {path} made {made}");
-                return broken(Invariant::SequenceNumbers, text);
+                return broken(Property::SequenceNumbers, text);
             }
         };
         let born = stat.czxid;
@@ -356,7 +353,7 @@ impl Oracle {
                 let text = format!(
                     "{path} is reported missing, but it was created earlier and no client deletes it"
                 );
-                broken(Invariant::NoLostWrite, text)
+                broken(Property::NoLostWrite, text)
             }
             _ => Ok(()),
         }
@@ -403,7 +400,7 @@ impl Oracle {
         };
         if zxid < stat.mzxid {
             let text = format!("{}: a state of {} shown at {zxid}", read.path, stat.mzxid);
-            return broken(Invariant::Answers, text);
+            return broken(Property::Answers, text);
         }
         self.sessions.over(stat.ephemeral_owner, zxid, &read.path)?;
         let state = State::There {
@@ -437,7 +434,7 @@ impl Oracle {
             let other = self.znodes.observe(place, zxid, zxid, state);
             if let Err(Complaint(_, text)) = other {
                 let text = format!("{mark:?} happened at {zxid} in part: {text}");
-                return broken(Invariant::AllOrNothing, text);
+                return broken(Property::AllOrNothing, text);
             }
         }
         Ok(())
@@ -453,7 +450,7 @@ fn all_or_nothing(ops: &[Op], results: &[Result<Response, Error>]) -> Verdict {
     } else {
         return Ok(());
     };
-    broken(Invariant::AllOrNothing, text)
+    broken(Property::AllOrNothing, text)
 }
 
 /// Checks that a linearizable read, or a sync, shows all that any client had seen before the call.
@@ -465,5 +462,5 @@ fn fresh(path: &str, after: Index, reply: &Reply) -> Verdict {
         "{path} was shown at {}, although {after} was acknowledged before the read was sent",
         reply.zxid
     );
-    broken(Invariant::NoStaleReads, text)
+    broken(Property::NoStaleReads, text)
 }

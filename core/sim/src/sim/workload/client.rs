@@ -31,7 +31,7 @@ use crate::sim::event::{Call, CallEnd, ClientEvent};
 use crate::sim::verify::oracle::{Oracle, Verdict};
 use crate::sim::world::clock::{Clocks, Since};
 use crate::sim::world::net::Net;
-use crate::sim::{Cargo, ClientId, ClientView, Store};
+use crate::sim::{ClientId, ClientView, PacketBody, Store};
 
 /// Calls that are kept of one client.
 pub(crate) const HISTORY: u64 = 1_024;
@@ -120,7 +120,7 @@ pub(crate) struct Client {
     worker: Option<Worker>,
     recipes: recipe::RecipeSet,
     /// What has arrived since the process was paused. `None` while the process runs.
-    paused: Option<VecDeque<Cargo>>,
+    paused: Option<VecDeque<PacketBody>>,
     /// Whether the process was paused since it opened its connection.
     was_frozen: bool,
     /// What the process does as soon as it resumes.
@@ -324,7 +324,7 @@ impl Client {
     }
 
     /// Handles a message. One of an earlier connection is ignored.
-    pub(crate) fn arrive(&mut self, context: &mut ClientContext<'_>, cargo: Cargo) -> Verdict {
+    pub(crate) fn arrive(&mut self, context: &mut ClientContext<'_>, cargo: PacketBody) -> Verdict {
         let Some((conn, link, _)) = self.conn else {
             return Ok(());
         };
@@ -336,18 +336,18 @@ impl Client {
             return Ok(());
         }
         match cargo {
-            Cargo::Reply { tag, reply, .. } => {
+            PacketBody::Reply { tag, reply, .. } => {
                 let tag = self.returned(context, tag, &reply)?;
                 self.input(context, Input::Reply { link, tag, reply })
             }
-            Cargo::Watch { event, .. } => {
+            PacketBody::Watch { event, .. } => {
                 // The watches of recipes are not in the client's books.
                 let is_recipes = self.worker.is_none() && self.core.hears(&event);
                 let stays = self.persistent.notified(&event)? || is_recipes;
                 self.watches.fired(&event, stays)?;
                 self.input(context, Input::Watch { link, event })
             }
-            Cargo::End { reason, .. } => self.input(context, Input::Ended { link, reason }),
+            PacketBody::End { reason, .. } => self.input(context, Input::Ended { link, reason }),
             _ => Ok(()),
         }
     }
@@ -425,7 +425,7 @@ impl Client {
 
     fn close_connection(&self, context: &mut ClientContext<'_>) {
         if let Some((conn, _, node)) = self.conn {
-            let end = Cargo::End { conn, reason: None };
+            let end = PacketBody::End { conn, reason: None };
             context.net.client_sends(context.now, self.id, node, end);
         }
     }
@@ -441,7 +441,7 @@ impl Client {
         let conn = ConnId(*context.conns);
         let node = self.node(server);
         (self.conn, self.was_frozen) = (Some((conn, link, node)), false);
-        let open = Cargo::Open { conn };
+        let open = PacketBody::Open { conn };
         context.net.client_sends(context.now, self.id, node, open);
     }
 
@@ -506,7 +506,7 @@ impl Client {
             after,
             first,
         });
-        let cargo = Cargo::Request { conn, tag, request };
+        let cargo = PacketBody::Request { conn, tag, request };
         context.net.client_sends(context.now, self.id, node, cargo);
     }
 

@@ -13,7 +13,7 @@ use crate::request::{
     Response, SetWatches, WatchEvent, WatchMode,
 };
 use crate::sim::world::net::Net;
-use crate::sim::{Cargo, ClientId, Guarantee, Sim};
+use crate::sim::{ClientId, PacketBody, Property, Sim};
 
 /// Contenders have the numbers from this one on.
 const FIRST: u32 = 900;
@@ -82,7 +82,7 @@ struct World<'a> {
     ledger: &'a mut Ledger,
 }
 
-type Verdict = Result<(), (Guarantee, String)>;
+type Verdict = Result<(), (Property, String)>;
 
 impl Contender {
     /// The member that this contender believes it is connected to.
@@ -153,7 +153,7 @@ impl Contender {
             return self.connect(world);
         };
         if self.gives_up() <= world.now {
-            let end = Cargo::End { conn, reason: None };
+            let end = PacketBody::End { conn, reason: None };
             world.net.client_sends(world.now, self.id, node, end);
             self.lose(world.now, None);
         } else if self.acts() <= world.now {
@@ -183,7 +183,7 @@ impl Contender {
         *world.conns += 1;
         let conn = ConnId(*world.conns);
         (self.conn, self.heard) = (Some((conn, node)), world.now);
-        let open = Cargo::Open { conn };
+        let open = PacketBody::Open { conn };
         world.net.client_sends(world.now, self.id, node, open);
         let connect = Connect {
             session: self.session.0,
@@ -203,7 +203,7 @@ impl Contender {
         self.sent = world.now;
         self.pending.push_back(request.clone());
         let tag = 0;
-        let cargo = Cargo::Request { conn, tag, request };
+        let cargo = PacketBody::Request { conn, tag, request };
         world.net.client_sends(world.now, self.id, node, cargo);
     }
 
@@ -214,15 +214,15 @@ impl Contender {
         self.pending.clear();
     }
 
-    fn arrive(&mut self, world: &mut World<'_>, cargo: Cargo) -> Verdict {
+    fn arrive(&mut self, world: &mut World<'_>, cargo: PacketBody) -> Verdict {
         if cargo.conn() != self.conn.map(|(conn, _)| conn) {
             return Ok(());
         }
         self.heard = world.now;
         match cargo {
-            Cargo::End { reason, .. } => self.lose(world.now, reason),
-            Cargo::Watch { event, .. } => return self.hear(&event),
-            Cargo::Reply { reply, .. } => match self.pending.pop_front() {
+            PacketBody::End { reason, .. } => self.lose(world.now, reason),
+            PacketBody::Watch { event, .. } => return self.hear(&event),
+            PacketBody::Reply { reply, .. } => match self.pending.pop_front() {
                 Some(Request::Connect(_)) => return self.connected(world, reply),
                 Some(Request::Ping) | None => {}
                 Some(_) => return self.answered(world, reply),
@@ -238,7 +238,7 @@ impl Contender {
             return Ok(());
         }
         let text = format!("the event of zxid {} came after that of {last}", event.zxid);
-        Err((Guarantee::NoEventTwice, text))
+        Err((Property::NoEventTwice, text))
     }
 
     fn connected(&mut self, world: &mut World<'_>, reply: Reply) -> Verdict {
@@ -252,7 +252,7 @@ impl Contender {
         let is_new = session != self.session.0;
         if self.is_orphan || is_new && world.ledger.sessions.contains(&session) {
             let text = format!("it was given session {session} of the lost cluster");
-            return Err((Guarantee::NoSessionOutlivesHistory, text));
+            return Err((Property::NoSessionOutlivesHistory, text));
         }
         world.ledger.sessions.extend(is_new.then_some(session));
         (self.session, self.is_connected) = ((session, password), true);
@@ -299,7 +299,7 @@ impl Contender {
                 let (last, holder) = core::mem::replace(&mut world.ledger.token, own);
                 if stat.czxid <= last && own != (last, holder) {
                     let text = format!("it got the fencing token {} after {last}", stat.czxid);
-                    return Err((Guarantee::NoSessionOutlivesHistory, text));
+                    return Err((Property::NoSessionOutlivesHistory, text));
                 }
             }
             _ => {}
@@ -345,7 +345,7 @@ impl Sim {
     }
 
     /// Gives a contender a message, or wakes it without one.
-    pub(crate) fn run_contender(&mut self, place: usize, cargo: Option<Cargo>) {
+    pub(crate) fn run_contender(&mut self, place: usize, cargo: Option<PacketBody>) {
         let world = &mut World {
             now: self.now,
             net: &mut self.net,
@@ -364,7 +364,7 @@ impl Sim {
         }
         if 1 < self.contenders.iter().filter(|it| it.holds()).count() && self.has_leases() {
             let text = format!("client {id} and another are both connected and hold the lock");
-            self.breach(Guarantee::OneHolder, text);
+            self.breach(Property::OneHolder, text);
         }
     }
 }

@@ -58,7 +58,7 @@ pub(crate) struct Disk {
     unfinished: Option<SnapshotImage>,
     /// Finished snapshot files, the latest last. A file goes when a later snapshot is in force.
     files: VecDeque<Arc<SnapshotImage>>,
-    /// The copy that `Intervention::CopyDisk` made.
+    /// The copy that `SimAction::CopyDisk` made.
     copy: Option<Image>,
 }
 

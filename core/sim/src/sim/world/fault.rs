@@ -9,7 +9,7 @@ use crate::base::id::NodeId;
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
 use crate::sim::profile::{DiskProfile, Faults, LinkProfile};
-use crate::sim::{ClientId, Intervention};
+use crate::sim::{ClientId, SimAction};
 
 /// A kind of fault that comes by itself.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -126,7 +126,7 @@ pub(crate) struct Nemesis {
     on: bool,
     next: Time,
     /// What repairs the faults in force, and when. The few repairs are not sorted.
-    repairs: Vec<(Time, Intervention)>,
+    repairs: Vec<(Time, SimAction)>,
     /// How often each kind was drawn.
     pub(crate) drawn: [u64; Fault::ALL.len()],
     rng: Rng,
@@ -187,10 +187,10 @@ impl Nemesis {
     }
 
     /// The interventions that are due: first all repairs, then at most one fault.
-    pub(crate) fn draw(&mut self, now: Time, aim: &Aim<'_>) -> Vec<Intervention> {
+    pub(crate) fn draw(&mut self, now: Time, aim: &Aim<'_>) -> Vec<SimAction> {
         let (due, rest): (Vec<_>, Vec<_>) = self.repairs.drain(..).partition(|(at, _)| *at <= now);
         self.repairs = rest;
-        let mut interventions: Vec<Intervention> = due.into_iter().map(|(_, one)| one).collect();
+        let mut interventions: Vec<SimAction> = due.into_iter().map(|(_, one)| one).collect();
         if self.on && self.next <= now {
             let every = match self.rng.chance(HASTY_PER_MILLE) {
                 true => Span(self.faults.every.0 / 10),
@@ -203,7 +203,7 @@ impl Nemesis {
     }
 
     /// Draws one fault, and returns the interventions that begin it.
-    fn fault(&mut self, now: Time, aim: &Aim<'_>) -> Vec<Intervention> {
+    fn fault(&mut self, now: Time, aim: &Aim<'_>) -> Vec<SimAction> {
         let any = NodeId(self.rng.between(1, aim.members));
         let other = NodeId(self.rng.between(1, aim.members));
         let node = match aim.leader {
@@ -246,9 +246,9 @@ impl Nemesis {
         let once = |intervention| (vec![intervention], vec![]);
         let side = |id: NodeId| draw >> id.0 & 1;
         match fault {
-            Fault::Crash => target.repaired(Intervention::Kill(node), Intervention::Restart(node)),
+            Fault::Crash => target.repaired(SimAction::Kill(node), SimAction::Restart(node)),
             Fault::CrashAll => target.crash_all(aim),
-            Fault::Pause => target.repaired(Intervention::Pause(node), Intervention::Resume(node)),
+            Fault::Pause => target.repaired(SimAction::Pause(node), SimAction::Resume(node)),
             Fault::Halves => target.cut(aim, |from, to| side(from) != side(to)),
             Fault::Bridge => target.cut(aim, |from, to| {
                 side(from) != side(to) && from != node && to != node
@@ -261,30 +261,30 @@ impl Nemesis {
             Fault::Flap => target.flap(),
             Fault::IsolateLeader => {
                 let node = aim.leader.unwrap_or(node);
-                target.repaired(Intervention::Isolate(node), Intervention::Rejoin(node))
+                target.repaired(SimAction::Isolate(node), SimAction::Rejoin(node))
             }
             Fault::Clog => target.clog(aim),
             Fault::Detour => target.detour(aim),
             Fault::Freeze => {
-                target.repaired(Intervention::FreezeDisk(node), Intervention::ThawDisk(node))
+                target.repaired(SimAction::FreezeDisk(node), SimAction::ThawDisk(node))
             }
             Fault::Slow => target.slow_disk(aim),
             Fault::Drift => {
                 let slowest = 1_000 - DRIFT_PER_MILLE;
                 let per_mille = slowest + (draw % u64::from(2 * DRIFT_PER_MILLE + 1)) as u32;
-                once(Intervention::ClockRate { node, per_mille })
+                once(SimAction::ClockRate { node, per_mille })
             }
             Fault::Jump => {
                 let by = Span::from_ms(20 + draw % 4_000);
-                once(Intervention::ClockJump { node, by })
+                once(SimAction::ClockJump { node, by })
             }
             Fault::DropClient => target.drop_clients(aim),
-            Fault::Snapshot => once(Intervention::TakeSnapshot(node)),
-            Fault::Campaign => once(Intervention::Campaign(node)),
+            Fault::Snapshot => once(SimAction::TakeSnapshot(node)),
+            Fault::Campaign => once(SimAction::Campaign(node)),
             Fault::Transfer => {
                 let from = aim.leader.unwrap_or(node);
                 let to = Some(other).filter(|other| *other != from);
-                once(Intervention::Transfer { from, to })
+                once(SimAction::Transfer { from, to })
             }
             Fault::Members => once(self.other_members(aim, node, draw)),
             Fault::Wipe => target.wipe(aim),
@@ -298,8 +298,8 @@ impl Nemesis {
         let mut bounces = Vec::new();
         for _ in 0..6 + target.draw % 12 {
             let back = at + Span::from_ms(self.rng.between(1, 50));
-            bounces.push((at, Intervention::Kill(node)));
-            bounces.push((back, Intervention::Restart(node)));
+            bounces.push((at, SimAction::Kill(node)));
+            bounces.push((back, SimAction::Restart(node)));
             at += Span::from_ms(self.rng.between(10, 90));
             node = NodeId(self.rng.between(1, aim.members));
         }
@@ -309,7 +309,7 @@ impl Nemesis {
 
     /// A configuration of members that chance picks. It has the fewest voters or more, and some of the others
     /// as learners.
-    fn other_members(&mut self, aim: &Aim<'_>, node: NodeId, draw: u64) -> Intervention {
+    fn other_members(&mut self, aim: &Aim<'_>, node: NodeId, draw: u64) -> SimAction {
         let mut ids: Vec<NodeId> = (1..=aim.members).map(NodeId).collect();
         for place in (1..ids.len()).rev() {
             ids.swap(place, self.rng.below(place as u64 + 1) as usize);
@@ -320,7 +320,7 @@ impl Nemesis {
         let learners = ids[voters..].iter().enumerate().filter_map(listens);
         let learners: Vec<NodeId> = learners.take(2).collect();
         ids.truncate(voters);
-        Intervention::Members {
+        SimAction::Members {
             node: aim.leader.unwrap_or(node),
             voters: ids,
             learners,
@@ -343,7 +343,7 @@ fn links(aim: &Aim<'_>) -> impl Iterator<Item = (NodeId, NodeId)> + use<> {
 }
 
 /// The interventions that begin a fault, and those that repair it with their moments.
-type Course = (Vec<Intervention>, Vec<(Time, Intervention)>);
+type Course = (Vec<SimAction>, Vec<(Time, SimAction)>);
 
 /// What is drawn of a fault before its kind.
 struct Target {
@@ -357,15 +357,15 @@ struct Target {
 }
 
 impl Target {
-    fn repaired(&self, begin: Intervention, repair: Intervention) -> Course {
+    fn repaired(&self, begin: SimAction, repair: SimAction) -> Course {
         (vec![begin], vec![(self.until, repair)])
     }
 
     /// Some directions are cut for a while.
     fn cut(&self, aim: &Aim<'_>, is_cut: impl Fn(NodeId, NodeId) -> bool) -> Course {
         let cuts = || links(aim).filter(|(from, to)| is_cut(*from, *to));
-        let cut = |(from, to)| Intervention::Cut { from, to };
-        let heal = |(from, to)| (self.until, Intervention::Heal { from, to });
+        let cut = |(from, to)| SimAction::Cut { from, to };
+        let heal = |(from, to)| (self.until, SimAction::Heal { from, to });
         (cuts().map(cut).collect(), cuts().map(heal).collect())
     }
 
@@ -375,10 +375,10 @@ impl Target {
         let back = all.clone().enumerate().map(|(place, node)| {
             let later = (self.draw >> (place * 4)) % 16;
             let at = self.until + Span::from_ms(later * 20);
-            (at, Intervention::Restart(node))
+            (at, SimAction::Restart(node))
         });
         let back = back.collect();
-        (all.map(Intervention::Kill).collect(), back)
+        (all.map(SimAction::Kill).collect(), back)
     }
 
     /// A member is isolated and rejoins, several times.
@@ -388,12 +388,12 @@ impl Target {
         let mut at = self.now;
         let mut flaps = Vec::new();
         for _ in 0..times {
-            flaps.push((at + Span(length.0 / 2), Intervention::Rejoin(node)));
+            flaps.push((at + Span(length.0 / 2), SimAction::Rejoin(node)));
             at += length;
-            flaps.push((at, Intervention::Isolate(node)));
+            flaps.push((at, SimAction::Isolate(node)));
         }
-        flaps.push((at + Span(length.0 / 2), Intervention::Rejoin(node)));
-        (vec![Intervention::Isolate(node)], flaps)
+        flaps.push((at + Span(length.0 / 2), SimAction::Rejoin(node)));
+        (vec![SimAction::Isolate(node)], flaps)
     }
 
     /// One direction, or all directions of a member, are clogged for a while.
@@ -403,8 +403,8 @@ impl Target {
             (*from, *to) == (node, self.other) || whole && (*from == node || *to == node)
         };
         let clogged = || links(aim).filter(is_clogged);
-        let clog = |(from, to)| Intervention::Clog { from, to };
-        let unclog = |(from, to)| (self.until, Intervention::Unclog { from, to });
+        let clog = |(from, to)| SimAction::Clog { from, to };
+        let unclog = |(from, to)| (self.until, SimAction::Unclog { from, to });
         (
             clogged().map(clog).collect(),
             clogged().map(unclog).collect(),
@@ -416,24 +416,24 @@ impl Target {
         let (min, max) = (aim.link.delay_min, aim.link.delay_max);
         let link = Some((self.node, self.other));
         let slow = Span::from_ms(20 + self.draw % 400);
-        let begin = Intervention::Delay {
+        let begin = SimAction::Delay {
             link,
             min: min + slow,
             max: max + slow,
         };
-        self.repaired(begin, Intervention::Delay { link, min, max })
+        self.repaired(begin, SimAction::Delay { link, min, max })
     }
 
     /// A disk is slow for a while.
     fn slow_disk(&self, aim: &Aim<'_>) -> Course {
         let node = self.node;
         let DiskProfile { min, max } = aim.disk;
-        let begin = Intervention::SlowDisk {
+        let begin = SimAction::SlowDisk {
             node,
             min: min.times(20),
             max: max.times(60),
         };
-        self.repaired(begin, Intervention::SlowDisk { node, min, max })
+        self.repaired(begin, SimAction::SlowDisk { node, min, max })
     }
 
     /// One client loses its connection, or all clients do.
@@ -442,7 +442,7 @@ impl Target {
         let pick = (self.draw / 8) % (aim.clients.len().max(1) as u64);
         let is_dropped = |(place, _): &(usize, &ClientId)| all || *place as u64 == pick;
         let dropped = aim.clients.iter().enumerate().filter(is_dropped);
-        let drop = dropped.map(|(_, id)| Intervention::DropClient(*id));
+        let drop = dropped.map(|(_, id)| SimAction::DropClient(*id));
         (drop.collect(), vec![])
     }
 
@@ -455,11 +455,11 @@ impl Target {
         let among = [aim.voters, aim.learners].concat();
         let node = among[(self.draw % among.len() as u64) as usize];
         let operator = aim.voters.iter().find(|id| **id != node);
-        let again = Intervention::Members {
+        let again = SimAction::Members {
             node: operator.copied().unwrap_or(node),
             voters: aim.voters.to_vec(),
             learners: aim.learners.to_vec(),
         };
-        self.repaired(Intervention::Wipe(node), again)
+        self.repaired(SimAction::Wipe(node), again)
     }
 }

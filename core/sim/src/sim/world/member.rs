@@ -13,17 +13,17 @@ use super::clock::Clock;
 use super::disk::Disk;
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, Term};
 use crate::base::time::{Span, Time};
-use crate::config::{Config, FEATURE_LEVEL};
+use crate::config::FEATURE_LEVEL;
 use crate::members::{self, Configuration, MemberRole};
-use crate::node::{Input, Node, Note, Notice, Output, ReadNow, SnapshotImage, View};
+use crate::node::{Node, NodeInput, NodeOutput, Note, ReadNow, SnapshotImage, View};
 use crate::raft::halt::Halt;
 use crate::sim::hash::mix;
 use crate::sim::verify::monitor::Observed;
 use crate::sim::{
-    Cargo, ClientId, DiskProfile, End, Finding, Flight, Invariant, LossReason, Sim, SimEventKind,
-    place_of,
+    ClientId, DiskProfile, End, EventDetail, Finding, LossReason, Packet, PacketBody, Property,
+    Sim, place_of,
 };
-use crate::trace::{DIGEST_EVERY, Step, with_bug};
+use crate::trace::{DIGEST_EVERY, TraceStep};
 
 #[derive(Clone)]
 pub(crate) struct Member {
@@ -33,11 +33,11 @@ pub(crate) struct Member {
     due: Time,
     paused: bool,
     /// Inputs for the next call: what arrives while the member is paused, and answers to its own outputs.
-    waiting: Vec<Input>,
-    /// Connections whose reads were answered beside `step` since the last step.
+    waiting: Vec<NodeInput>,
+    /// Connections whose reads were answered beside a step since the last step.
     touched: Vec<ConnId>,
     /// Notices that go first into the next step.
-    notices: Vec<Input>,
+    notices: Vec<NodeInput>,
     conns: LiteMap<ConnId, ClientId>,
     calls: u64,
     /// The replica id of the disk. A wiped member gets another one.
@@ -84,8 +84,8 @@ impl Member {
     }
 
     /// Tells the node something in its next step.
-    pub(crate) fn tell(&mut self, notice: Notice) {
-        self.notices.push(notice.into());
+    pub(crate) fn tell(&mut self, notice: NodeInput) {
+        self.notices.push(notice);
     }
 
     pub(crate) const fn is_up(&self) -> bool {
@@ -152,15 +152,11 @@ impl Sim {
     /// Boots a member from its disk. The opposite of `kill`.
     pub(crate) fn boot(&mut self, id: NodeId) {
         let now = self.clock(id);
-        let planted = self.config.planted;
-        let config = Config {
-            id,
-            replica: self
-                .member(id)
-                .map_or(ReplicaId(0), |member| member.replica),
-            members: self.first_members(id),
-            ..self.config.node.clone()
-        };
+        let mut config = self.config.node.clone();
+        config.id = id;
+        config.replica = self.member(id).map_or(ReplicaId(0), |it| it.replica);
+        config.members = self.first_members(id);
+        config.planted = self.config.planted;
         let (entropy, notices) = (self.draw_entropy(), self.first_notices());
         let (observed, flaw) = (Observed::new(self.now), self.flaw);
         let Some(member) = self.member_mut(id) else {
@@ -170,27 +166,26 @@ impl Sim {
             return;
         }
         let boot = member.disk.image();
-        let step = Step::Boot {
+        let step = TraceStep::Boot {
             config: Box::new(config.clone()),
-            planted,
             boot: boot.clone(),
             entropy,
             now,
         };
-        match Node::boot(with_bug(config, planted), boot, entropy, now) {
+        match Node::new(config, boot, entropy, now) {
             Ok(node) => {
                 member.due = member.clock.when(node.deadline());
                 member.node = Some(node);
                 member.calls = 0;
                 member.observed = observed;
-                member.notices = notices.into_iter().map(Input::from).collect();
+                member.notices = notices;
                 if self.config.record {
                     self.trace.push(step);
                 }
                 if let Some(view) = self.members[place_of(id)].view() {
                     self.checker.booted(id, view);
                 }
-                self.note(|| SimEventKind::Booted { node: id });
+                self.note(|| EventDetail::Booted { node: id });
             }
             Err(why) => self.halted(id, Halt::Disk(why.0)),
         }
@@ -347,18 +342,18 @@ impl Sim {
         let lost = member.disk.crash(keep);
         let image = member.disk.image();
         match lost {
-            Ok(lost) => self.note(|| SimEventKind::Died { node: id, lost }),
+            Ok(lost) => self.note(|| EventDetail::Died { node: id, lost }),
             Err(text) => self.stopped(id, Halt::Disk(text)),
         }
         if self.config.checks {
             self.checker.crashed(id, &image);
         }
         for (conn, client) in conns {
-            let end = Cargo::End { conn, reason: None };
+            let end = PacketBody::End { conn, reason: None };
             self.net.member_sends(now, id, client, end);
         }
         for peer in self.nodes().filter(|peer| *peer != id) {
-            self.send(id, peer, Cargo::PeerLost);
+            self.send(id, peer, PacketBody::PeerLost);
         }
     }
 
@@ -409,11 +404,13 @@ impl Sim {
         match member.disk.complete(now, &mut self.disk_rng) {
             Ok((written, saved)) => {
                 if let Some(write) = written {
-                    self.note(|| SimEventKind::Synced { node: id, write });
+                    self.note(|| EventDetail::Synced { node: id, write });
                 }
-                let written = written.map(Input::Written);
-                let inputs: Vec<Input> =
-                    written.into_iter().chain(saved.map(Input::Saved)).collect();
+                let written = written.map(NodeInput::Written);
+                let inputs: Vec<NodeInput> = written
+                    .into_iter()
+                    .chain(saved.map(NodeInput::Saved))
+                    .collect();
                 if !inputs.is_empty() {
                     self.input(id, inputs);
                 }
@@ -425,8 +422,8 @@ impl Sim {
         }
     }
 
-    pub(crate) fn arrive_at_node(&mut self, id: NodeId, flight: Flight) {
-        if matches!(&flight.cargo, Cargo::Peer(message) if self.is_too_new(id, message)) {
+    pub(crate) fn arrive_at_node(&mut self, id: NodeId, flight: Packet) {
+        if matches!(&flight.cargo, PacketBody::Peer(message) if self.is_too_new(id, message)) {
             return;
         }
         let now = self.now;
@@ -435,20 +432,20 @@ impl Sim {
             return;
         };
         let input = match (flight.from, flight.cargo) {
-            (End::Node(from), Cargo::Peer(message)) => {
+            (End::Node(from), PacketBody::Peer(message)) => {
                 member.observed.heard_at = now;
                 let message = Arc::try_unwrap(message).unwrap_or_else(|shared| (*shared).clone());
-                Input::Peer { from, message }
+                NodeInput::Peer { from, message }
             }
-            (End::Node(peer), Cargo::PeerLost) => Input::PeerLost { peer },
-            (End::Client(client), Cargo::Open { conn }) => {
+            (End::Node(peer), PacketBody::PeerLost) => NodeInput::PeerLost { peer },
+            (End::Client(client), PacketBody::Open { conn }) => {
                 member.conns.insert(conn, client);
                 let address = format!("client {}", client.0);
-                let mut inputs = Vec::from([Input::ClientOpened { conn, address }]);
-                inputs.extend(is_zookeepers.then(|| Notice::ZooKeeperClient(conn).into()));
+                let mut inputs = Vec::from([NodeInput::ClientOpened { conn, address }]);
+                inputs.extend(is_zookeepers.then(|| NodeInput::ZooKeeperClient(conn)));
                 return self.input(id, inputs);
             }
-            (End::Client(client), Cargo::Request { conn, tag, request }) => {
+            (End::Client(client), PacketBody::Request { conn, tag, request }) => {
                 if !member.conns.contains_key(&conn) {
                     return;
                 }
@@ -463,13 +460,13 @@ impl Sim {
                         let disk = &self.members[place_of(id)].disk;
                         self.checker.durable_before_shown(id, reply.zxid, disk);
                     }
-                    let cargo = Cargo::Reply { conn, tag, reply };
+                    let cargo = PacketBody::Reply { conn, tag, reply };
                     self.net.member_sends(now, id, client, cargo);
                     return;
                 }
-                Input::Client { conn, tag, request }
+                NodeInput::client(conn, tag, request)
             }
-            (End::Client(_), Cargo::End { conn, .. }) => {
+            (End::Client(_), PacketBody::End { conn, .. }) => {
                 self.net.forget(conn);
                 let Some(member) = self.member_mut(id) else {
                     return;
@@ -477,7 +474,7 @@ impl Sim {
                 if member.conns.remove(&conn).is_none() {
                     return;
                 }
-                Input::ClientGone { conn }
+                NodeInput::ClientGone { conn }
             }
             _ => return,
         };
@@ -485,7 +482,7 @@ impl Sim {
     }
 
     /// Gives inputs to a member, or keeps them while its process is paused.
-    pub(crate) fn input(&mut self, id: NodeId, inputs: Vec<Input>) {
+    pub(crate) fn input(&mut self, id: NodeId, inputs: Vec<NodeInput>) {
         let Some(member) = self.member_mut(id) else {
             return;
         };
@@ -500,7 +497,7 @@ impl Sim {
     }
 
     /// Executes one step of a node, and carries out its outputs.
-    pub(crate) fn call(&mut self, id: NodeId, mut inputs: Vec<Input>) {
+    pub(crate) fn call(&mut self, id: NodeId, mut inputs: Vec<NodeInput>) {
         let now = self.now;
         let place = place_of(id);
         let mut out = core::mem::take(&mut self.out);
@@ -508,17 +505,17 @@ impl Sim {
             return;
         };
         let Some(node) = &mut member.node else { return };
-        if inputs.iter().any(|it| matches!(it, Input::Written(_))) {
+        if inputs.iter().any(|it| matches!(it, NodeInput::Written(_))) {
             member.observed.outrun_at = None;
         }
         inputs.splice(..0, member.notices.drain(..));
         if !member.touched.is_empty() {
             let conns = core::mem::take(&mut member.touched);
-            inputs.push(Input::Touched { conns });
+            inputs.push(NodeInput::Touched { conns });
         }
         let record = self.config.record.then(|| inputs.clone());
         let shown = member.clock.at(now);
-        node.step(shown, inputs, &mut out);
+        node.handle(shown, inputs, &mut out);
         member.due = member.clock.when(node.deadline());
         member.calls += 1;
         if let Some(inputs) = record {
@@ -526,7 +523,7 @@ impl Sim {
                 .calls
                 .is_multiple_of(DIGEST_EVERY)
                 .then(|| node.digest());
-            self.trace.push(Step::Call {
+            self.trace.push(TraceStep::Call {
                 node: id,
                 now: shown,
                 inputs,
@@ -534,7 +531,7 @@ impl Sim {
             });
         }
         for output in &mut out {
-            if let Output::Write { id, records } = output {
+            if let NodeOutput::Write { id, records } = output {
                 member
                     .disk
                     .write(now, *id, core::mem::take(records), &mut self.disk_rng);
@@ -561,72 +558,73 @@ impl Sim {
         }
     }
 
-    fn carry_out_output(&mut self, id: NodeId, output: Output) {
+    fn carry_out_output(&mut self, id: NodeId, output: NodeOutput) {
         let now = self.now;
         let place = place_of(id);
         let client = |sim: &Self, conn: ConnId| sim.members[place].conns.get(&conn).copied();
         if self.config.checks {
             let disk = &self.members[place].disk;
             match &output {
-                Output::Send { to, message } => {
+                NodeOutput::Send { to, message } => {
                     self.checker.durable_before_sent(id, *to, message, disk);
                 }
-                Output::Reply { reply, .. } => {
+                NodeOutput::Reply { reply, .. } => {
                     self.checker.durable_before_shown(id, reply.zxid, disk);
                 }
-                Output::Notify { event, .. } => {
+                NodeOutput::Notify { event, .. } => {
                     self.checker.durable_before_shown(id, event.zxid, disk);
                 }
                 _ => {}
             }
         }
         if let Some(diverted) = &mut self.diverted
-            && !matches!(output, Output::Save { .. } | Output::Halt(_))
+            && !matches!(output, NodeOutput::Save { .. } | NodeOutput::Halt(_))
         {
             return diverted.push(output);
         }
         match output {
-            Output::Write { .. } | Output::Done { .. } | Output::ReadyReply { .. } => {}
-            Output::Identify {
+            NodeOutput::Identify {
                 question,
                 id: asked,
                 ..
             } => {
                 let up = self.member(asked).filter(|member| member.is_up());
                 let replica = up.map(|member| member.replica);
-                let answer = Input::Identified { question, replica };
+                let answer = NodeInput::Identified { question, replica };
                 self.members[place].waiting.push(answer);
             }
-            Output::Save { id: save, part } => {
+            NodeOutput::Save { id: save, part } => {
                 self.members[place]
                     .disk
                     .save(now, save, part, &mut self.disk_rng);
             }
-            Output::Send { to, message } => {
-                self.send(id, to, Cargo::Peer(Arc::new(message)));
+            NodeOutput::Send { to, message } => {
+                self.send(id, to, PacketBody::Peer(Arc::new(message)));
             }
-            Output::Reply { conn, tag, reply } => {
+            NodeOutput::Reply {
+                conn, tag, reply, ..
+            } => {
                 if let Some(client) = client(self, conn) {
-                    let cargo = Cargo::Reply { conn, tag, reply };
+                    let cargo = PacketBody::Reply { conn, tag, reply };
                     self.net.member_sends(now, id, client, cargo);
                 }
             }
-            Output::Notify { conn, event } => {
+            NodeOutput::Notify { conn, event } => {
                 if let Some(client) = client(self, conn) {
-                    let cargo = Cargo::Watch { conn, event };
+                    let cargo = PacketBody::Watch { conn, event };
                     self.net.member_sends(now, id, client, cargo);
                 }
             }
-            Output::Hangup { conn, reason } => {
+            NodeOutput::Hangup { conn, reason } => {
                 if let Some(client) = self.members[place].conns.remove(&conn) {
-                    let cargo = Cargo::End {
+                    let cargo = PacketBody::End {
                         conn,
-                        reason: Some(reason),
+                        reason: Some(reason.into()),
                     };
                     self.net.member_sends(now, id, client, cargo);
                 }
             }
-            Output::Note(note) => {
+            NodeOutput::Note(note) => {
                 if let Note::SessionClosed {
                     session,
                     expired: true,
@@ -634,19 +632,25 @@ impl Sim {
                 {
                     self.judge_expiry(id, session);
                 }
-                self.note(|| SimEventKind::Note { node: id, note });
+                self.note(|| EventDetail::Note { node: id, note });
             }
-            Output::Halt(why) => {
+            NodeOutput::Halt(why) => {
                 self.halted(id, why);
                 let keep = self.members[place].disk.unsynced();
                 self.kill(id, keep);
             }
+            // Writes are with the disk already, and nothing here waits for the others.
+            NodeOutput::Write { .. }
+            | NodeOutput::Done { .. }
+            | NodeOutput::ReadyReply { .. }
+            | NodeOutput::DeferredReply { .. } => {}
+            other => unreachable!("the simulator cannot carry out {other:?}"),
         }
     }
 
     /// Sends a message to another member, and notes one that is lost at once.
-    pub(crate) fn send(&mut self, from: NodeId, to: NodeId, cargo: Cargo) {
-        let admitted = matches!(cargo, Cargo::PeerLost) || self.is_admitted(from, to);
+    pub(crate) fn send(&mut self, from: NodeId, to: NodeId, cargo: PacketBody) {
+        let admitted = matches!(cargo, PacketBody::PeerLost) || self.is_admitted(from, to);
         if let Some(flight) = self.net.send(self.now, (from, to), cargo, admitted) {
             let up = self.net.link(from, to).up;
             let why = match (admitted, up) {
@@ -663,10 +667,10 @@ impl Sim {
         if !self.member(id).is_some_and(|member| member.forgetful) {
             self.stopped(id, why.clone());
         }
-        self.note(|| SimEventKind::Halted { node: id, why });
+        self.note(|| EventDetail::Halted { node: id, why });
     }
 
     fn stopped(&mut self, node: NodeId, why: Halt) {
-        self.broken(Invariant::NoHalt, Finding::Halted { node, why });
+        self.broken(Property::NoHalt, Finding::Halted { node, why });
     }
 }

@@ -11,7 +11,7 @@ use crate::base::id::{ConnId, NodeId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
 use crate::sim::profile::LinkProfile;
-use crate::sim::{Cargo, ClientId, End, Flight, FlightId, LinkState, place_of};
+use crate::sim::{ClientId, End, FlightId, LinkState, Packet, PacketBody, place_of};
 
 #[derive(Clone)]
 struct Link {
@@ -31,7 +31,7 @@ pub(crate) struct Net {
     client_link: LinkProfile,
     /// For each open client connection, when the last message in each direction arrives.
     streams: LiteMap<ConnId, [Time; 2]>,
-    flights: LiteMap<FlightId, Flight>,
+    flights: LiteMap<FlightId, Packet>,
     arrivals: BTreeSet<(Time, FlightId)>,
     last_id: u64,
     rng: Rng,
@@ -156,9 +156,9 @@ impl Net {
         &mut self,
         now: Time,
         (from, to): (NodeId, NodeId),
-        cargo: Cargo,
+        cargo: PacketBody,
         admitted: bool,
-    ) -> Option<Flight> {
+    ) -> Option<Packet> {
         let place = self.place(from, to)?;
         let profile = self.links[place].profile;
         let up = self.link(from, to).up;
@@ -172,7 +172,7 @@ impl Net {
             self.rng
                 .between(profile.delay_min.0, profile.delay_max.0.saturating_mul(2)),
         );
-        let reliable = matches!(cargo, Cargo::PeerLost);
+        let reliable = matches!(cargo, PacketBody::PeerLost);
         let mut arrives = now + delay;
         if !overtakes {
             arrives = arrives.max(self.links[place].latest);
@@ -202,17 +202,29 @@ impl Net {
     }
 
     /// Sends a client's message to the member at the other end of its connection.
-    pub(crate) fn client_sends(&mut self, now: Time, from: ClientId, to: NodeId, cargo: Cargo) {
+    pub(crate) fn client_sends(
+        &mut self,
+        now: Time,
+        from: ClientId,
+        to: NodeId,
+        cargo: PacketBody,
+    ) {
         self.stream(now, End::Client(from), End::Node(to), cargo);
     }
 
     /// Sends a member's message to the client at the other end of its connection.
-    pub(crate) fn member_sends(&mut self, now: Time, from: NodeId, to: ClientId, cargo: Cargo) {
+    pub(crate) fn member_sends(
+        &mut self,
+        now: Time,
+        from: NodeId,
+        to: ClientId,
+        cargo: PacketBody,
+    ) {
         self.stream(now, End::Node(from), End::Client(to), cargo);
     }
 
     /// Sends a message on its client connection, after the earlier ones.
-    fn stream(&mut self, now: Time, from: End, to: End, cargo: Cargo) {
+    fn stream(&mut self, now: Time, from: End, to: End, cargo: PacketBody) {
         let conn = cargo.conn().expect("a message of a client connection");
         let delay = Span(
             self.rng
@@ -237,29 +249,29 @@ impl Net {
     }
 
     /// Takes the next message that arrives.
-    pub(crate) fn arrive(&mut self) -> Option<Flight> {
+    pub(crate) fn arrive(&mut self) -> Option<Packet> {
         let (_, id) = self.arrivals.pop_first()?;
         self.flights.remove(&id)
     }
 
-    pub(crate) fn flights(&self) -> impl Iterator<Item = &Flight> {
+    pub(crate) fn flights(&self) -> impl Iterator<Item = &Packet> {
         self.flights.values()
     }
 
-    pub(crate) fn flight(&self, id: FlightId) -> Option<&Flight> {
+    pub(crate) fn flight(&self, id: FlightId) -> Option<&Packet> {
         self.flights.get(&id)
     }
 
-    pub(crate) fn take(&mut self, id: FlightId) -> Option<Flight> {
+    pub(crate) fn take(&mut self, id: FlightId) -> Option<Packet> {
         let flight = self.flights.remove(&id)?;
         self.arrivals.remove(&(flight.arrives, id));
         Some(flight)
     }
 
     /// Takes all messages under way on one direction.
-    pub(crate) fn take_between(&mut self, from: NodeId, to: NodeId) -> Vec<Flight> {
+    pub(crate) fn take_between(&mut self, from: NodeId, to: NodeId) -> Vec<Packet> {
         let between =
-            |flight: &&Flight| flight.from == End::Node(from) && flight.to == End::Node(to);
+            |flight: &&Packet| flight.from == End::Node(from) && flight.to == End::Node(to);
         let ids: Vec<FlightId> = self
             .flights
             .values()
@@ -276,7 +288,7 @@ impl Net {
             return;
         };
         let stream = flight.cargo.conn().map(|conn| (conn, flight.from));
-        let same = |other: &&Flight| match stream {
+        let same = |other: &&Packet| match stream {
             None => other.id == id,
             Some((conn, from)) => other.cargo.conn() == Some(conn) && other.from == from,
         };
@@ -322,18 +334,12 @@ impl Net {
         (from < self.members && to < self.members && from != to).then(|| from * self.members + to)
     }
 
-    fn make(&mut self, now: Time, from: End, to: End, arrives: Time, cargo: Cargo) -> Flight {
-        Flight {
-            id: self.next_id(),
-            from,
-            to,
-            sent: now,
-            arrives,
-            cargo,
-        }
+    fn make(&mut self, now: Time, from: End, to: End, arrives: Time, cargo: PacketBody) -> Packet {
+        Packet::new(self.next_id(), from, to, now, arrives, cargo)
     }
 
-    fn add(&mut self, flight: Flight) {
+    fn add(&mut self, mut flight: Packet) {
+        flight.compat.clear();
         if flight.arrives != Time::NEVER {
             self.arrivals.insert((flight.arrives, flight.id));
         }
@@ -346,7 +352,7 @@ impl Net {
     }
 }
 
-impl Cargo {
+impl PacketBody {
     /// The client connection that carries the message. `None` for messages between members.
     #[must_use]
     pub const fn conn(&self) -> Option<ConnId> {

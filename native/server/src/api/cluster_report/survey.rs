@@ -274,7 +274,7 @@ fn shown(member: &Member, answer: Answer, age: Option<Duration>) -> ClusterMembe
 }
 
 fn settings(view: &View<'_>) -> Settings {
-    let config = view.config();
+    let config = view.settings();
     Settings {
         election_timeout_ms: [config.election_min.as_ms(), config.election_max().as_ms()],
         heartbeat_ms: config.heartbeat.as_ms(),

@@ -89,7 +89,7 @@ fn is_as_imported(view: View<'_>) -> bool {
 
 async fn make_read_only(hub: &NodeHandle) -> Result<(), Refusal> {
     // `enforce-auth` applies to this session too.
-    let schemes = hub.with_view(|view| view.config().enforce_auth.clone());
+    let schemes = hub.with_view(|view| view.settings().enforce_auth.clone());
     let own = |scheme| Identity {
         scheme,
         id: "otterkeeper".into(),

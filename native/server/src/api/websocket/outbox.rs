@@ -1,20 +1,20 @@
 //! The half of a connection that the node talks to: it turns replies and events into frames, and counts what is open.
 
 use core::cell::RefCell;
-use std::collections::VecDeque;
 use std::rc::Rc;
 
 use axum::extract::ws::Message;
 use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::flow::{Limits, Window};
+use otterkeeper_node::node::{CloseCause, RefusalCause};
 use otterkeeper_node::request::{CloseReason, Error, Reply, Response, WatchEvent};
 use otterkeeper_node::wire::client::{ServerFrame, encode_server};
 use otterkeeper_node::wire::json;
 use tokio::sync::Notify;
 
 use super::PONG;
-use crate::api::refusal_cause::{self, Asked};
+use crate::api::refusal_cause;
 use crate::driver::{ClientSink, Encoder, NodeHandle};
 
 /// Encoding of the frames on one connection.
@@ -30,8 +30,6 @@ pub(super) struct Outbox {
     pub(super) frames: Vec<Message>,
     pub(super) bytes: usize,
     pub(super) window: Window,
-    /// The requests that have no reply yet, in order.
-    pub(super) asked: VecDeque<Asked>,
     /// Whether a frame has waited for the thread that built it, so that the lease is checked again.
     pub(super) has_waited: bool,
     /// Whether `connect` has no reply yet. Nothing is read until then, because the node takes no other request.
@@ -56,7 +54,6 @@ impl Outbox {
             frames: Vec::new(),
             bytes: 0,
             window: Window::new(limits),
-            asked: VecDeque::new(),
             has_waited: false,
             connecting: false,
             session_ms: None,
@@ -106,6 +103,32 @@ pub(super) struct Sink {
 }
 
 impl Sink {
+    fn answer(&self, tag: u64, reply: &Reply, cause: Option<RefusalCause>) {
+        let mut out = self.out.borrow_mut();
+        if tag == PONG {
+            return;
+        }
+        out.connecting = false;
+        out.zxid = out.zxid.max(reply.zxid);
+        if let Ok(Response::Connected { timeout_ms, .. }) = &reply.result {
+            out.session_ms = Some(*timeout_ms);
+        }
+        let cause = match reply.result {
+            Err(Error::MarshallingError) => Some(format!("the request is {}", out.too_long)),
+            _ => cause.and_then(|cause| refusal_cause::of_request(&self.hub, cause)),
+        };
+        self.announce(&mut out, cause.as_deref());
+        let json = || match (&reply.result, &cause) {
+            (Err(error), Some(cause)) => json::encode_error(tag, *error, cause),
+            _ => json::encode_reply(tag, reply),
+        };
+        let length = out.push_frame(json, || ServerFrame::Reply {
+            id: tag,
+            reply: reply.clone(),
+        });
+        out.window.answer(length);
+    }
+
     /// Sends the cause of the next binary frame, which has no room for it.
     fn announce(&self, out: &mut Outbox, cause: Option<&str>) {
         if let Some(cause) = cause.filter(|_| self.wants_causes && out.encoding == Encoding::Binary)
@@ -129,30 +152,11 @@ fn bye(reason: CloseReason, cause: Option<&str>) -> String {
 
 impl ClientSink for Sink {
     fn reply(&mut self, tag: u64, reply: Reply) {
-        let mut out = self.out.borrow_mut();
-        if tag == PONG {
-            return;
-        }
-        out.connecting = false;
-        out.zxid = out.zxid.max(reply.zxid);
-        if let Ok(Response::Connected { timeout_ms, .. }) = &reply.result {
-            out.session_ms = Some(*timeout_ms);
-        }
-        let cause = match (&reply.result, out.asked.pop_front()) {
-            (Err(Error::MarshallingError), _) => Some(format!("the request is {}", out.too_long)),
-            (Err(error), Some(asked)) => asked.cause(&self.hub, *error),
-            _ => None,
-        };
-        self.announce(&mut out, cause.as_deref());
-        let json = || match (&reply.result, &cause) {
-            (Err(error), Some(cause)) => json::encode_error(tag, *error, cause),
-            _ => json::encode_reply(tag, &reply),
-        };
-        let length = out.push_frame(json, || ServerFrame::Reply {
-            id: tag,
-            reply: reply.clone(),
-        });
-        out.window.answer(length);
+        self.answer(tag, &reply, None);
+    }
+
+    fn refuse(&mut self, tag: u64, reply: Reply, cause: RefusalCause) {
+        self.answer(tag, &reply, Some(cause));
     }
 
     fn encoder(&self, id: u64) -> Option<Encoder> {
@@ -172,7 +176,6 @@ impl ClientSink for Sink {
         };
         out.zxid = out.zxid.max(zxid);
         out.has_waited = true;
-        out.asked.pop_front();
         let length = out.push(message);
         out.window.answer(length);
     }
@@ -180,7 +183,6 @@ impl ClientSink for Sink {
     /// The only such replies are refusals of invalid paths, and their bytes are the sentence for people.
     fn ready_reply(&mut self, tag: u64, sentence: Bytes) {
         let mut out = self.out.borrow_mut();
-        out.asked.pop_front();
         let (zxid, result) = (out.zxid, Err(Error::BadArguments));
         let message = String::from_utf8_lossy(&sentence);
         let length = out.push_frame(
@@ -201,8 +203,12 @@ impl ClientSink for Sink {
     }
 
     fn hangup(&mut self, reason: CloseReason) {
+        self.hangup_because(reason.into());
+    }
+
+    fn hangup_because(&mut self, cause: CloseCause) {
         let mut out = self.out.borrow_mut();
-        let cause = refusal_cause::of_close(&self.hub, reason);
+        let (reason, cause) = (cause.into(), refusal_cause::of_close(cause));
         self.announce(&mut out, cause);
         out.push_frame(|| bye(reason, cause), || ServerFrame::Bye(reason));
         out.closing = Some(reason);

@@ -41,7 +41,7 @@ impl Server {
     pub(super) fn facts(&self, word: &str) -> (Facts, MoreFacts) {
         let (mut facts, mut more) = self.hub.with_view(|view| {
             let leads = view.role() == Role::Leader;
-            let limit = view.config().election_max();
+            let limit = view.settings().election_max();
             let peers = Peers::count(&view.peers(), view.voters(), view.now(), limit);
             let more = MoreFacts {
                 synced_observers: peers.observers,

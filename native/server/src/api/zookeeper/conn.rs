@@ -20,8 +20,8 @@ use std::time::Instant;
 
 use bytes::{Buf, Bytes, BytesMut};
 use otterkeeper_node::base::id::{ConnId, Index};
-use otterkeeper_node::node::{CloseReason, Notice};
-use otterkeeper_node::request::{Extension, Identity, Request};
+use otterkeeper_node::node::{CloseReason, NodeInput};
+use otterkeeper_node::request::{Identity, NodeRequest, Request};
 use tokio::io::AsyncReadExt;
 use tokio::time::Sleep;
 
@@ -163,8 +163,7 @@ struct Connection {
 /// A request on its way to the node.
 struct Ask {
     tag: Tag,
-    request: Request,
-    extensions: Vec<Extension>,
+    request: NodeRequest,
     length: usize,
     is_write: bool,
 }
@@ -412,7 +411,7 @@ impl Connection {
             End::CutOff(Incident::TooManyConnections, why.into())
         })?;
         self.stage = Stage::Open(id);
-        self.server.hub.notify(Notice::ZooKeeperClient(id));
+        self.server.hub.notify(NodeInput::ZooKeeperClient(id));
         for identity in self.ids.drain(..) {
             self.server.hub.identify(id, identity);
         }
@@ -447,7 +446,7 @@ impl Connection {
     /// Passes a request to the node, or holds it. Returns whether it was passed on.
     fn pass_on(&mut self, id: ConnId, ask: Ask, waker: &Waker) -> bool {
         let hub = &self.server.hub;
-        let reply_bytes = hub.reply_bytes(&ask.request);
+        let reply_bytes = hub.any_reply_bytes(&ask.request);
         if !self.has_turn(reply_bytes.unwrap_or(0), waker)
             || ask.is_write && !hub.takes_write(id, ask.length)
         {
@@ -455,7 +454,7 @@ impl Connection {
             return false;
         }
         self.out.borrow_mut().window.ask(ask.length, reply_bytes);
-        hub.extended_request(id, ask.tag.into(), ask.request, ask.extensions);
+        hub.submit(id, ask.tag.into(), ask.request);
         true
     }
 
@@ -465,24 +464,26 @@ impl Connection {
             self.converse(id, xid, &token);
             return Ok(());
         }
-        let (decode::Packet { xid, op, body }, extensions) = if self.server.has_extensions.get() {
+        let (xid, op, body) = if self.server.has_extensions.get() {
             let level = self.server.hub.with_view(|view| view.machine().features());
-            self.out.borrow_mut().dialect.packet(frame, level)?
+            self.out.borrow_mut().dialect.decode(frame, level)?
         } else {
-            (decode::packet(frame)?, Vec::new())
+            let decode::Packet { xid, op, body } = decode::packet(frame)?;
+            (xid, op, body.map(NodeRequest::from))
         };
         match body {
             Ok(mut request) => {
-                for identity in self.security.logins.schemes.screen(&mut request)? {
-                    self.server.hub.identify(id, identity);
-                }
-                if request == Request::Close {
-                    self.out.borrow_mut().phase = Phase::Parting;
+                if let NodeRequest::Standard(request) = &mut request {
+                    for identity in self.security.logins.schemes.screen(request)? {
+                        self.server.hub.identify(id, identity);
+                    }
+                    if *request == Request::Close {
+                        self.out.borrow_mut().phase = Phase::Parting;
+                    }
                 }
                 let ask = Ask {
                     tag: Tag::Packet { xid, op },
                     request,
-                    extensions,
                     length: frame.len(),
                     is_write: decode::is_write(frame),
                 };

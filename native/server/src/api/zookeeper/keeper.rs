@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use otterkeeper_node::config::EXTENSIONS_LEVEL;
 use otterkeeper_node::request::{
-    Error, Extension, Op, Read, ReadKind, Reply, Request, Response, Stat,
+    Batch, Error, NodeRequest, Op, Operation, Query, Read, ReadKind, Reply, Request, Response, Stat,
 };
 
-use super::decode::{self, FEATURE_FLAGS, Malformed, Packet, Refusal, op};
+use super::decode::{self, FEATURE_FLAGS, Malformed, Refusal, op};
 use super::encode;
 use crate::net::jute::{Decode as _, Reader};
 
@@ -37,36 +37,35 @@ pub(super) enum Shape {
 }
 
 impl Dialect {
-    /// As [`decode::packet`], in a cluster at this feature level. It also returns the extensions of the request's
-    /// operations, which are empty for an ordinary request.
+    /// Decodes a packet's xid, operation code and request, in a cluster at this feature level.
     ///
     /// # Errors
     /// As for [`decode::packet`].
-    pub fn packet(
+    pub fn decode(
         &mut self,
         frame: &Bytes,
         level: u32,
-    ) -> Result<(Packet, Vec<Extension>), Malformed> {
+    ) -> Result<(i32, i32, Result<NodeRequest, Refusal>), Malformed> {
         let reader = &mut Reader::new(frame);
         let (xid, op) = (reader.int()?, reader.int()?);
         let mut parts = Parts::default();
         let body = match op {
-            op::FILTERED_LIST => parts
-                .read(op, reader)
-                .map(Request::Read)
-                .map_err(Refusal::from),
-            op::CHECK_NOT_EXISTS..=op::REMOVE_RECURSIVE => {
-                parts.write(op, reader).map(Request::Write)
-            }
+            op::FILTERED_LIST => match parts.read(op, reader, true) {
+                Ok(Query::Standard(read)) => Ok(Request::Read(read).into()),
+                Ok(query) => Ok(NodeRequest::Read(Batch::One(query))),
+                Err(malformed) => Err(malformed.into()),
+            },
+            op::CHECK_NOT_EXISTS..=op::REMOVE_RECURSIVE => parts
+                .write(op, reader)
+                .map(|it| NodeRequest::Write(Batch::One(it))),
             op::MULTI => parts.multi(reader).map_err(Refusal::from),
             op::MULTI_READ if self.has_flags => parts.multi_read(reader).map_err(Refusal::from),
-            _ => decode::packet(frame)?.body,
+            _ => decode::packet(frame)?.body.map(NodeRequest::from),
         };
-        if parts.extensions.iter().all(|it| *it == Extension::Plain) {
-            parts.extensions.clear();
-        }
         let shape = match &body {
-            Ok(Request::Read(read)) if op == op::GET_DATA && read.path == FEATURE_FLAGS => {
+            Ok(NodeRequest::Standard(Request::Read(read)))
+                if op == op::GET_DATA && read.path == FEATURE_FLAGS =>
+            {
                 let writes = if EXTENSIONS_LEVEL <= level {
                     WRITE_FLAGS
                 } else {
@@ -74,12 +73,12 @@ impl Dialect {
                 };
                 Some(Shape::Flags(READ_FLAGS | writes))
             }
-            Ok(Request::Multi(_)) if !parts.extensions.is_empty() => Some(Shape::Multi(parts.ops)),
-            Ok(Request::MultiRead(_)) if self.has_flags => Some(Shape::Multi(parts.ops)),
+            Ok(NodeRequest::Write(Batch::Multi(_))) => Some(Shape::Multi(parts.ops)),
+            Ok(_) if op == op::MULTI_READ && self.has_flags => Some(Shape::Multi(parts.ops)),
             _ => None,
         };
         self.shapes.extend(shape.map(|shape| ((xid, op), shape)));
-        Ok((Packet { xid, op, body }, parts.extensions))
+        Ok((xid, op, body))
     }
 
     /// Takes the shape of the reply to a packet, unless that reply is ZooKeeper's.
@@ -117,74 +116,95 @@ impl Shape {
     }
 }
 
-/// The numbers and extensions of the operations that were read from a packet.
+/// The codes of the operations that were read from a packet.
 #[derive(Default)]
 struct Parts {
     ops: Vec<i32>,
-    extensions: Vec<Extension>,
 }
 
 impl Parts {
-    fn multi(&mut self, reader: &mut Reader<'_>) -> Result<Request, Malformed> {
+    fn multi(&mut self, reader: &mut Reader<'_>) -> Result<NodeRequest, Malformed> {
         let part = |op, reader: &mut Reader<'_>| self.write(op, reader).map_err(|_| Malformed);
-        decode::parts(reader, part).map(Request::Multi)
+        let parts = decode::parts(reader, part)?;
+        if !parts.iter().all(|it| matches!(it, Operation::Standard(_))) {
+            return Ok(NodeRequest::Write(Batch::Multi(parts)));
+        }
+        // As a standard request, it works at every feature level.
+        let ops = parts.into_iter().filter_map(|part| match part {
+            Operation::Standard(op) => Some(op),
+            _ => None,
+        });
+        Ok(Request::Multi(ops.collect()).into())
     }
 
     /// Watches in a multi-read have a feature flag of their own, which is not offered.
-    fn multi_read(&mut self, reader: &mut Reader<'_>) -> Result<Request, Malformed> {
-        let part = |op, reader: &mut Reader<'_>| {
-            Ok(Read {
-                watch: false,
-                ..self.read(op, reader)?
-            })
-        };
-        decode::parts(reader, part).map(Request::MultiRead)
+    fn multi_read(&mut self, reader: &mut Reader<'_>) -> Result<NodeRequest, Malformed> {
+        let parts = decode::parts(reader, |op, reader| self.read(op, reader, false))?;
+        if !parts.iter().all(|it| matches!(it, Query::Standard(_))) {
+            return Ok(NodeRequest::Read(Batch::Multi(parts)));
+        }
+        // As a standard request, it can be answered between steps.
+        Ok(Request::MultiRead(parts.iter().map(Query::unfiltered).collect()).into())
     }
 
-    fn read(&mut self, op: i32, reader: &mut Reader<'_>) -> Result<Read, Malformed> {
+    fn read(
+        &mut self,
+        op: i32,
+        reader: &mut Reader<'_>,
+        may_watch: bool,
+    ) -> Result<Query, Malformed> {
         let kind = match op {
             op::EXISTS => ReadKind::Exists,
             op::GET_DATA => ReadKind::Data,
             op::GET_CHILDREN | op::GET_CHILDREN2 | op::FILTERED_LIST => ReadKind::Children,
             _ => return Err(Malformed),
         };
-        let (path, watch) = (reader.text()?, reader.bool()?);
+        let (path, watch) = (reader.text()?, reader.bool()? && may_watch);
         let filter = if op == op::FILTERED_LIST {
             reader.byte()?
         } else {
             0
         };
         self.ops.push(op);
-        self.extensions.push(match filter {
-            0 => Extension::Plain,
-            1 => Extension::FilteredList { ephemeral: false },
-            2 => Extension::FilteredList { ephemeral: true },
-            _ => return Err(Malformed),
-        });
-        Ok(Read { kind, path, watch })
+        match filter {
+            0 => Ok(Query::Standard(Read { kind, path, watch })),
+            1 | 2 => Ok(Query::FilteredList {
+                path,
+                watch,
+                ephemeral: filter == 2,
+            }),
+            _ => Err(Malformed),
+        }
     }
 
-    fn write(&mut self, op: i32, reader: &mut Reader<'_>) -> Result<Op, Refusal> {
-        let (plain, extension) = match op {
-            op::CHECK_NOT_EXISTS => (
-                decode::write_part(op::CHECK, reader)?,
-                Extension::CheckNotExists,
-            ),
-            op::CREATE_IF_NOT_EXISTS => (
-                decode::create(op::CREATE, reader, false)?,
-                Extension::CreateIfNotExists,
-            ),
-            op::REMOVE_RECURSIVE => {
-                let (path, limit) = (reader.text()?, reader.int()?.cast_unsigned());
-                (
-                    Op::Delete { path, version: -1 },
-                    Extension::RemoveRecursive { limit },
-                )
-            }
-            _ => (decode::write_part(op, reader)?, Extension::Plain),
-        };
+    fn write(&mut self, op: i32, reader: &mut Reader<'_>) -> Result<Operation, Refusal> {
         self.ops.push(op);
-        self.extensions.push(extension);
-        Ok(plain)
+        Ok(match op {
+            op::CHECK_NOT_EXISTS => Operation::CheckNotExists {
+                path: reader.text()?,
+                version: reader.int()?,
+            },
+            op::CREATE_IF_NOT_EXISTS => match decode::create(op::CREATE, reader, false)? {
+                Op::Create {
+                    path,
+                    data,
+                    acl,
+                    mode,
+                    stat,
+                } => Operation::CreateIfNotExists {
+                    path,
+                    data,
+                    acl,
+                    mode,
+                    stat,
+                },
+                _ => Operation::Invalid,
+            },
+            op::REMOVE_RECURSIVE => Operation::RemoveRecursive {
+                path: reader.text()?,
+                limit: reader.int()?.cast_unsigned(),
+            },
+            _ => Operation::Standard(decode::write_part(op, reader)?),
+        })
     }
 }

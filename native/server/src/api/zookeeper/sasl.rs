@@ -1,7 +1,6 @@
 //! DIGEST-MD5 (RFC 2831) in the form that ZooKeeper's clients use: service `zookeeper`, host `zk-sasl-md5`,
 //! quality of protection `auth`. Each connection has one conversation, whose outcome is the name of the user.
 
-use core::fmt::Write;
 use core::mem;
 use std::collections::BTreeMap;
 
@@ -128,21 +127,12 @@ impl Proof<'_> {
         if let Some(authzid) = authzid {
             session.update(format!(":{authzid}"));
         }
-        let first = hex(&session.finalize());
-        let second = hex(&Md5::digest(format!("{method}:{uri}")));
-        hex(&Md5::digest(format!(
+        let first = hex::encode(session.finalize());
+        let second = hex::encode(Md5::digest(format!("{method}:{uri}")));
+        hex::encode(Md5::digest(format!(
             "{first}:{nonce}:00000001:{cnonce}:auth:{second}"
         )))
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len() * 2);
-    for byte in bytes {
-        // Writing to a String cannot fail.
-        let _ = write!(text, "{byte:02x}");
-    }
-    text
 }
 
 /// Compares two texts in constant time.

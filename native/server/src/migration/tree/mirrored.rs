@@ -107,7 +107,7 @@ impl Tree {
 mod tests {
     use otterkeeper_node::base::id::{Index, NodeId};
     use otterkeeper_node::base::time::Time;
-    use otterkeeper_node::service::command::{Applied, Command, Origin};
+    use otterkeeper_node::service::command::{Applied, LogCommand, Origin};
 
     use super::super::super::transaction::{Change, Create, Transaction};
     use super::*;
@@ -142,9 +142,9 @@ mod tests {
                 incarnation: 1,
                 ticket: *tickets,
             };
-            let command = Command::Mirror { origin, request };
+            let command = LogCommand::Mirror { origin, request };
             let index = Index(1 << 40 | *tickets);
-            let applied = machine.apply(index, Time(0), &command, &mut Vec::new());
+            let applied = machine.execute(index, Time(0), &command, &mut Vec::new());
             assert!(matches!(applied, Applied::Mirrored { result: Ok(()), .. }));
             requests += 1;
         }

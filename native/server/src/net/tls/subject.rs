@@ -1,8 +1,6 @@
 //! The subject of a certificate as ZooKeeper writes it, which is the identity in the scheme `x509`: RFC 2253, as Java's
 //! `X500Principal.getName` has it.
 
-use core::fmt::Write;
-
 use x509_parser::asn1_rs::{Tag, ToDer};
 use x509_parser::prelude::{AttributeTypeAndValue, FromDer, X509Certificate};
 
@@ -53,10 +51,7 @@ fn written(attribute: &AttributeTypeAndValue<'_>) -> Option<String> {
             Some(format!("{name}={}", escaped(&text)))
         }
         None => {
-            let mut hex = String::new();
-            for byte in value.to_der_vec().ok()? {
-                write!(hex, "{byte:02x}").ok()?;
-            }
+            let hex = hex::encode(value.to_der_vec().ok()?);
             Some(format!("{number}=#{hex}"))
         }
     }

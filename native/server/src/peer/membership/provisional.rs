@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::node::Notice;
+use otterkeeper_node::node::NodeInput;
 use tokio::task::spawn_local;
 use tokio::time::sleep;
 
@@ -52,7 +52,7 @@ impl Peers {
         if !self.is_provisional() {
             return;
         }
-        hub.notify(Notice::Provisional(true));
+        hub.notify(NodeInput::Provisional(true));
         let peers = self.clone();
         spawn_local(async move {
             while peers.is_provisional() {
@@ -60,7 +60,7 @@ impl Peers {
                 peers.establish_if_joined(&hub);
             }
             tracing::info!("a majority of the peer list has joined: the cluster is established");
-            hub.notify(Notice::Provisional(false));
+            hub.notify(NodeInput::Provisional(false));
         });
     }
 

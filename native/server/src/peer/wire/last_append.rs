@@ -6,7 +6,7 @@ use bytes::Bytes;
 use otterkeeper_node::base::id::{Index, LogId, Term};
 use otterkeeper_node::raft::message::Message as RaftMessage;
 use otterkeeper_node::wire;
-use otterkeeper_node::wire::message::Message;
+use otterkeeper_node::wire::message::PeerMessage;
 
 /// What distinguishes the appends of one step: the leader's term, the entry before the first, the number of entries, and
 /// the commit index. All of them come from the log of one leader.
@@ -17,20 +17,23 @@ pub(in crate::peer) struct LastAppend(RefCell<Option<(Key, Bytes)>>);
 
 impl LastAppend {
     /// The message as bytes.
-    pub(in crate::peer) fn encode(&self, message: &Message) -> Bytes {
-        let &Message::Raft(RaftMessage::Append {
+    pub(in crate::peer) fn encode(&self, message: &PeerMessage) -> Bytes {
+        let &PeerMessage::Raft(RaftMessage::Append {
             term,
             prev,
             ref entries,
             commit,
         }) = message
         else {
-            return wire::encode_message(message);
+            return wire::encode_peer_message(message);
         };
         let key = (term, prev, entries.len(), commit);
         match &mut *self.0.borrow_mut() {
             Some((last, bytes)) if *last == key => bytes.clone(),
-            last => last.insert((key, wire::encode_message(message))).1.clone(),
+            last => last
+                .insert((key, wire::encode_peer_message(message)))
+                .1
+                .clone(),
         }
     }
 
@@ -47,7 +50,7 @@ mod tests {
 
     use super::*;
 
-    fn append(prev: u64, count: u64, commit: u64) -> Message {
+    fn append(prev: u64, count: u64, commit: u64) -> PeerMessage {
         let id = |index| LogId {
             term: Term(3),
             index: Index(index),
@@ -57,7 +60,7 @@ mod tests {
             stamp: Time(index),
             payload: Payload::Command(vec![index as u8; 9].into()),
         };
-        Message::Raft(RaftMessage::Append {
+        PeerMessage::Raft(RaftMessage::Append {
             term: Term(3),
             prev: id(prev),
             entries: (prev + 1..=prev + count).map(entry).collect(),
@@ -72,7 +75,7 @@ mod tests {
         let encoded = messages.map(|(prev, count, commit)| {
             let message = append(prev, count, commit);
             let bytes = last.encode(&message);
-            assert_eq!(bytes, wire::encode_message(&message));
+            assert_eq!(bytes, wire::encode_peer_message(&message));
             bytes
         });
         assert_eq!(encoded[0].as_ptr(), encoded[1].as_ptr());

@@ -88,7 +88,7 @@ impl Case {
             let found = settings.0.get(name).cloned().unwrap_or_default().join(",");
             assert_eq!(found.replace(self.path(), "DIR"), value, "{name}");
         }
-        settings.validate().unwrap();
+        settings.into_setup().unwrap();
         self
     }
 

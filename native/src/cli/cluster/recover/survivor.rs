@@ -10,7 +10,7 @@ use otterkeeper_node::base::time::Time;
 use otterkeeper_node::members::Configuration;
 use otterkeeper_node::node::Boot;
 use otterkeeper_node::raft::message::Payload;
-use otterkeeper_node::service::command::Command;
+use otterkeeper_node::service::command::LogCommand;
 use otterkeeper_node::wire;
 use otterkeeper_server::storage::identity::Identity;
 use otterkeeper_server::storage::store::Store;
@@ -85,8 +85,8 @@ fn configuration_of(boot: &Boot) -> Option<Configuration> {
     let covered = || Some(boot.snapshot.as_ref()?.meta.configuration.clone());
     let first = || {
         payloads().find_map(|payload| match payload {
-            Payload::Command(bytes) => match wire::decode_command(bytes) {
-                Ok(Command::Init { members, .. }) => Some(members),
+            Payload::Command(bytes) => match wire::decode_log_command(bytes) {
+                Ok(LogCommand::Init { members, .. }) => Some(members),
                 _ => None,
             },
             _ => None,

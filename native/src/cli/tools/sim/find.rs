@@ -34,7 +34,7 @@ pub(super) fn find(
         bar.set_position(search.progress().0);
     }
     bar.finish_and_clear();
-    let Some(record) = search.found() else {
+    let Some(record) = search.result() else {
         println!(
             "{}",
             json!({ "find": wanted.name(), "nodes": nodes, "found": false })

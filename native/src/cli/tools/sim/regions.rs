@@ -7,7 +7,7 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::config::{BATCH_WAIT, RESERVE_WAIT};
 use otterkeeper_sim::request::{CreateMode, Op, Request};
-use otterkeeper_sim::sim::{CallEnd, ClientId, Intervention, Sim, SimConfig};
+use otterkeeper_sim::sim::{CallEnd, ClientId, Sim, SimAction, SimSettings};
 use serde_json::{Value, json};
 
 /// The time in ms that a message takes there and back, between the first and the second region, and so on.
@@ -136,9 +136,9 @@ fn elections(timeouts: &Timeouts, seed: u64) -> u64 {
     let lines = ROUND_TRIPS.map(|(a, b, ms)| [(a, b, ms), (b, a, ms)]);
     for (a, b, ms) in lines.into_iter().flatten().cycle() {
         let (from, to) = (NodeId(a), NodeId(b));
-        cluster.sim.apply(&Intervention::Clog { from, to });
+        cluster.sim.intervene(&SimAction::Clog { from, to });
         cluster.pass(Span::from_ms(ms + REPEATED_AFTER_MS));
-        cluster.sim.apply(&Intervention::Unclog { from, to });
+        cluster.sim.intervene(&SimAction::Unclog { from, to });
         cluster.pass(LOSS_EVERY);
         if end <= cluster.sim.now() {
             break;
@@ -155,9 +155,9 @@ fn gaps(timeouts: &Timeouts, kills: usize, seed: u64) -> Vec<f64> {
         let leader = cluster.leader();
         let client = cluster.open_client(NodeId(leader.0 % 3 + 1));
         cluster.ask(client, write());
-        cluster.sim.apply(&Intervention::Kill(leader));
+        cluster.sim.intervene(&SimAction::Kill(leader));
         gaps.push(cluster.ask(client, write()));
-        cluster.sim.apply(&Intervention::Restart(leader));
+        cluster.sim.intervene(&SimAction::Restart(leader));
         cluster.pass(Span::from_ms(5_000));
     }
     gaps.sort_by(f64::total_cmp);
@@ -176,7 +176,7 @@ struct Cluster {
 
 impl Cluster {
     fn start(timeouts: &Timeouts, seed: u64) -> Self {
-        let mut config = SimConfig::new(3);
+        let mut config = SimSettings::new(3);
         (config.checks, config.log, config.node.notes) = (false, false, false);
         config.node.gives_way = true;
         config.node.spares_messages = true;
@@ -186,13 +186,13 @@ impl Cluster {
         config.node.election_spread = Span::from_ms(timeouts.election_spread);
         config.node.heartbeat = Span::from_ms(timeouts.heartbeat);
         let mut cluster = Self {
-            sim: Sim::new(config, seed),
+            sim: Sim::launch(config, seed),
             client: ClientId(1),
         };
         for (a, b, ms) in ROUND_TRIPS {
             for link in [(NodeId(a), NodeId(b)), (NodeId(b), NodeId(a))] {
                 // Long lines vary by some percent.
-                cluster.sim.apply(&Intervention::Delay {
+                cluster.sim.intervene(&SimAction::Delay {
                     link: Some(link),
                     min: Span(ms * 500),
                     max: Span(ms * 550),
@@ -207,11 +207,11 @@ impl Cluster {
 
     /// Puts a new client at this member in the place of the one before, which may have moved to another member.
     fn open_client(&mut self, node: NodeId) -> ClientId {
-        self.sim.apply(&Intervention::CloseClient(self.client));
+        self.sim.intervene(&SimAction::CloseClient(self.client));
         self.pass(Span::from_ms(5_000));
         self.client = ClientId(self.client.0 % 999 + 1);
         let client = self.client;
-        self.sim.apply(&Intervention::OpenClient { client, node });
+        self.sim.intervene(&SimAction::OpenClient { client, node });
         self.ask(client, Request::Sync { path: "/".into() });
         client
     }
@@ -244,7 +244,7 @@ impl Cluster {
     fn let_lead(&mut self, member: NodeId) {
         while self.leader() != member {
             let (from, to) = (self.leader(), Some(member));
-            self.sim.apply(&Intervention::Transfer { from, to });
+            self.sim.intervene(&SimAction::Transfer { from, to });
             self.pass(Span::from_ms(5_000));
         }
     }
@@ -256,7 +256,7 @@ impl Cluster {
         loop {
             let before = last(&self.sim);
             let request = request.clone();
-            self.sim.apply(&Intervention::Client { client, request });
+            self.sim.intervene(&SimAction::Client { client, request });
             let end = |sim: &Sim| {
                 let call = sim.history(client).last();
                 call.filter(|call| before < call.tag)?.end.clone()

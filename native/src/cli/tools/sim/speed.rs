@@ -3,7 +3,7 @@
 //! them writes), with and without invariants, and an idle hour.
 
 use otterkeeper_sim::base::time::{Span, Time};
-use otterkeeper_sim::sim::{Sim, SimConfig, Workload};
+use otterkeeper_sim::sim::{Sim, SimSettings, Workload};
 use serde_json::{Value, json};
 
 use crate::cli::tools::bench::usage;
@@ -26,12 +26,12 @@ pub(super) fn measure() -> Value {
 }
 
 fn case(checks: bool, load: bool) -> Value {
-    let mut config = SimConfig::new(NODES);
+    let mut config = SimSettings::new(NODES);
     config.checks = checks;
     config.log = false;
     config.node.notes = false;
     config.workload = load.then(Workload::default);
-    let mut sim = Sim::new(config, 1);
+    let mut sim = Sim::launch(config, 1);
     let start = sim.now();
     let begun = usage::of_thread();
     let events = match load {

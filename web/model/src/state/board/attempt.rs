@@ -3,7 +3,7 @@
 
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::scenario::Progress;
-use otterkeeper_sim::sim::Intervention;
+use otterkeeper_sim::sim::SimAction;
 
 use super::goal::Goal;
 use crate::boards::{self, Board};
@@ -131,7 +131,7 @@ impl Model {
         };
         for event in run.journal_after(attempt.observed) {
             goal.observe(event);
-            until.iter_mut().for_each(|until| until.observe(event));
+            until.iter_mut().for_each(|until| until.count(event));
         }
         attempt.observed = run.events();
         let has_ended =
@@ -168,16 +168,16 @@ impl Model {
         self.run
             .journal()
             .iter()
-            .for_each(|event| dead_ends.observe(event));
+            .for_each(|event| dead_ends.count(event));
         if dead_ends.each(self.sim()).contains(&true) {
             return Some(self.words.get("challenge-dead-end"));
         }
         let last = self.run.interventions().last()?;
         let has_lost =
-            matches!(last.intervention, Intervention::Campaign(id) if self.leader() != Some(id));
+            matches!(last.intervention, SimAction::Campaign(id) if self.leader() != Some(id));
         let mut refusal = conditions(["seen * refuses * its"]);
         let event = self.run.journal_after(last.event).iter().find(|event| {
-            refusal.observe(event);
+            refusal.count(event);
             has_lost && refusal.is_done(self.sim())
         })?;
         Some(sentence(&self.words, event))

@@ -6,7 +6,7 @@
 use otterkeeper_sim::base::id::{Index, LogId};
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::scenario::{self, Progress, Step};
-use otterkeeper_sim::sim::{ClientEvent, Event, Sim, SimEventKind};
+use otterkeeper_sim::sim::{ClientEvent, EventDetail, Sim, SimEvent};
 
 use crate::state::lesson::conditions;
 
@@ -38,11 +38,11 @@ impl Goal {
         }
     }
 
-    pub(super) fn observe(&mut self, event: &Event) {
+    pub(super) fn observe(&mut self, event: &SimEvent) {
         match self {
-            Self::Conditions(progress) | Self::Lasting(progress, _) => progress.observe(event),
+            Self::Conditions(progress) | Self::Lasting(progress, _) => progress.count(event),
             Self::StaleWrite { highest, is_seen } => {
-                if let SimEventKind::Client { event, .. } = &event.what
+                if let EventDetail::Client { event, .. } = &event.what
                     && let ClientEvent::Stored {
                         token,
                         refused: None,
@@ -75,7 +75,7 @@ fn lasts(progress: &Progress, sim: &Sim, span: Span) -> bool {
         if future.now() >= end || !future.step_event() {
             return true;
         }
-        future.take_log();
+        future.take_events();
     }
     false
 }

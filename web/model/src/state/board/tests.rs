@@ -40,7 +40,7 @@ fn every_solution_works_at_any_pace_and_breaks_no_guarantee() {
                 "{name}"
             );
             assert_eq!(
-                (model.sim().config().planted, model.broken_guarantee()),
+                (model.sim().settings().planted, model.broken_guarantee()),
                 (None, None)
             );
         }

@@ -1,7 +1,7 @@
 //! What has become of the visitor's writes after a fault.
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::sim::{Call, CallEnd, Intervention};
+use otterkeeper_sim::sim::{Call, CallEnd, SimAction};
 
 use crate::clusters::WORKLOAD;
 use crate::command;
@@ -25,14 +25,14 @@ impl Model {
             .map(|it| &it.intervention);
         if latest
             .clone()
-            .any(|it| matches!(it, Intervention::Client { .. }))
+            .any(|it| matches!(it, SimAction::Client { .. }))
         {
             return None;
         }
         let has_healed = latest.any(|it| {
             matches!(
                 it,
-                Intervention::HealAll | Intervention::Heal { .. } | Intervention::Rejoin(_)
+                SimAction::HealAll | SimAction::Heal { .. } | SimAction::Rejoin(_)
             )
         });
         let newest = self.newest_write(&[leader]);

@@ -6,7 +6,7 @@ use otterkeeper_sim::cluster_view::RecipeView;
 use otterkeeper_sim::recipe::{RecipeCommand, RecipeKind, RecipeStatus};
 use otterkeeper_sim::request::{EventKind, WatchEvent};
 use otterkeeper_sim::service::tree::Znode;
-use otterkeeper_sim::sim::{ClientEvent, ClientId, Intervention, SimEventKind, Store};
+use otterkeeper_sim::sim::{ClientEvent, ClientId, EventDetail, SimAction, Store};
 
 use crate::clusters::WORKLOAD;
 use crate::layout::tree::{TreeLayout, short};
@@ -55,7 +55,7 @@ impl Model {
         guests.retain(|guest| guest.id.0 < WORKLOAD);
         // A killed client stays in view after its session has ended.
         for one in self.run.interventions().iter().rev() {
-            if let Intervention::KillClient(id) = one.intervention
+            if let SimAction::KillClient(id) = one.intervention
                 && guests.iter().all(|guest| guest.id != id)
                 && let Some(home) = self.last_home(id)
             {
@@ -86,11 +86,11 @@ impl Model {
             .interventions()
             .iter()
             .find_map(|one| match &one.intervention {
-                Intervention::Recipe {
+                SimAction::Recipe {
                     wish: RecipeCommand::Stand { path },
                     ..
                 } if path == parent => Some(name.replace("lock", "ticket")),
-                Intervention::Recipe {
+                SimAction::Recipe {
                     wish: RecipeCommand::Join { path: group },
                     ..
                 } if group == parent => {
@@ -123,7 +123,7 @@ impl Model {
             .iter()
             .rev()
             .filter_map(|event| match &event.what {
-                SimEventKind::Client { client, event } => Some((*client, event)),
+                EventDetail::Client { client, event } => Some((*client, event)),
                 _ => None,
             })
     }
@@ -229,8 +229,8 @@ impl Model {
             .iter()
             .rev()
             .map(|it| &it.intervention);
-        let mut since = done.take_while(|it| **it != Intervention::PauseClient(id));
-        since.any(|it| matches!(it, Intervention::Store { client, .. } if *client == id))
+        let mut since = done.take_while(|it| **it != SimAction::PauseClient(id));
+        since.any(|it| matches!(it, SimAction::Store { client, .. } if *client == id))
     }
 
     fn news(&self, id: ClientId) -> Option<(News, String)> {

@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{ClientEvent, Intervention};
+use otterkeeper_sim::sim::{ClientEvent, SimAction};
 
 use super::aftermath::Aftermath;
 use crate::i18n::Word;
@@ -184,7 +184,7 @@ impl Model {
             .min()
             .unwrap_or(0);
         let is_broken = reach < voters.len();
-        let is_torn = self.repairs() == [Intervention::HealAll];
+        let is_torn = self.repairs() == [SimAction::HealAll];
         let election = chronicle.elections.last().filter(|it| it.winner == leader);
         let took = election.and_then(|election| match election.after? {
             (deed @ Deed::Killed(_), at) if chronicle.last == Some(deed) => {

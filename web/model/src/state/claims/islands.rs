@@ -1,7 +1,7 @@
 //! What each side of a split can do.
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::config::Bug;
+use otterkeeper_sim::config::Flaw;
 use otterkeeper_sim::raft::note::Role;
 
 use crate::state::observed::majority::reached_by;
@@ -46,7 +46,7 @@ impl Model {
 
     /// Whether a node leads without a majority, and the planted bug lets it commit nonetheless.
     pub fn commits_alone(&self, id: NodeId) -> bool {
-        self.planted() == Some(Bug::CommitsAlone)
+        self.planted() == Some(Flaw::CommitsAlone)
             && self
                 .cluster()
                 .member(id)

@@ -3,8 +3,8 @@
 use otterkeeper_sim::base::id::Term;
 use otterkeeper_sim::raft::message::{Entry, Message as Raft};
 use otterkeeper_sim::request::{Op, Request, Response};
-use otterkeeper_sim::sim::{Cargo, End, Flight};
-use otterkeeper_sim::wire::{self, message::Message};
+use otterkeeper_sim::sim::{End, Packet, PacketBody};
+use otterkeeper_sim::wire::{self, message::PeerMessage};
 
 use crate::clusters::WORKLOAD;
 use crate::command;
@@ -17,17 +17,19 @@ const NO: &str = "\u{d7}";
 const VALUE: usize = 10;
 
 /// The text on a message, and the term whose colour it has.
-pub(crate) fn of(model: &Model, flight: &Flight) -> Option<(String, Option<Term>)> {
+pub(crate) fn of(model: &Model, flight: &Packet) -> Option<(String, Option<Term>)> {
     let text = match &flight.cargo {
-        Cargo::Peer(message) => match &**message {
-            Message::Raft(message) => return of_raft(model, flight.from, message),
-            Message::Forward { commands, .. } => commands.iter().rev().find_map(|bytes| {
-                value(&command::command_label(&wire::decode_command(bytes).ok()?))
+        PacketBody::Peer(message) => match &**message {
+            PeerMessage::Raft(message) => return of_raft(model, flight.from, message),
+            PeerMessage::Forward { commands, .. } => commands.iter().rev().find_map(|bytes| {
+                value(&command::command_label(
+                    &wire::decode_log_command(bytes).ok()?,
+                ))
             })?,
             _ => return None,
         },
-        Cargo::Request { .. } => asked(request_of(model, flight)?)?,
-        Cargo::Reply { reply, .. } => {
+        PacketBody::Request { .. } => asked(request_of(model, flight)?)?,
+        PacketBody::Reply { reply, .. } => {
             let asked = asked(request_of(model, flight)?)?;
             match &reply.result {
                 Ok(Response::Data { data, .. }) => clipped(&command::show(data.as_deref()), VALUE),
@@ -35,18 +37,20 @@ pub(crate) fn of(model: &Model, flight: &Flight) -> Option<(String, Option<Term>
                 Err(_) => format!("{NO} {asked}"),
             }
         }
-        Cargo::Watch { event, .. } => clipped(&model.notification_text(event), 22),
-        Cargo::PeerLost | Cargo::Open { .. } | Cargo::End { .. } => return None,
+        PacketBody::Watch { event, .. } => clipped(&model.notification_text(event), 22),
+        _ => return None,
     };
     Some((text, None))
 }
 
 /// The request that a message carries or answers, unless it belongs to the workload.
-pub(crate) fn request_of<'a>(model: &'a Model, flight: &'a Flight) -> Option<&'a Request> {
+pub(crate) fn request_of<'a>(model: &'a Model, flight: &'a Packet) -> Option<&'a Request> {
     match (&flight.cargo, flight.from, flight.to) {
-        (Cargo::Request { request, .. }, End::Client(id), _) if id.0 < WORKLOAD => Some(request),
-        (Cargo::Reply { reply, .. }, ..) if reply.result == Ok(Response::Pong) => None,
-        (Cargo::Reply { tag, .. }, _, End::Client(id)) if id.0 < WORKLOAD => {
+        (PacketBody::Request { request, .. }, End::Client(id), _) if id.0 < WORKLOAD => {
+            Some(request)
+        }
+        (PacketBody::Reply { reply, .. }, ..) if reply.result == Ok(Response::Pong) => None,
+        (PacketBody::Reply { tag, .. }, _, End::Client(id)) if id.0 < WORKLOAD => {
             let call = model.cluster().calls(id).find(|call| call.tag == *tag);
             call.map(|call| &call.request)
         }

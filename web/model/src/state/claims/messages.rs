@@ -3,7 +3,7 @@
 
 use litemap::LiteMap;
 use otterkeeper_sim::request::{Change, Request};
-use otterkeeper_sim::sim::{Cargo, End, Flight, FlightId};
+use otterkeeper_sim::sim::{End, FlightId, Packet, PacketBody};
 
 use crate::command;
 use crate::layout::geometry::{Point, at, between};
@@ -21,7 +21,7 @@ const DRAWN: usize = 80;
 const SMALL: Point = at(14.0, 14.0);
 
 /// Gives the two ends of a message's way on the stage, unless the stage does not show it.
-pub type Ways<'a> = Box<dyn Fn(&Flight) -> Option<(Point, Point)> + 'a>;
+pub type Ways<'a> = Box<dyn Fn(&Packet) -> Option<(Point, Point)> + 'a>;
 
 pub struct Parcel {
     pub id: FlightId,
@@ -35,15 +35,15 @@ pub struct Parcel {
 impl Model {
     pub fn parcels(&self) -> Vec<Parcel> {
         let (cluster, way) = (self.cluster(), self.ways());
-        let is_hidden = |it: &Flight| self.ui.heartbeats_hidden && is_heartbeat(&it.cargo);
-        let shown = cluster.flights().filter(|it| !is_hidden(it));
+        let is_hidden = |it: &Packet| self.ui.heartbeats_hidden && is_heartbeat(&it.cargo);
+        let shown = cluster.packets().filter(|it| !is_hidden(it));
         let mut flights: Vec<_> = shown.filter_map(|it| Some((it, way(it)?))).collect();
         if flights.is_empty() {
             return Vec::new();
         }
         // Labels get their room first.
         flights.sort_by_key(|(flight, _)| is_heartbeat(&flight.cargo));
-        let bundle = |it: &Flight| (it.from, it.to, shape::of(&it.cargo).class);
+        let bundle = |it: &Packet| (it.from, it.to, shape::of(&it.cargo).class);
         let mut bundles: LiteMap<_, usize> = LiteMap::new();
         let is_crowded = flights.len() > DRAWN;
         for (flight, _) in flights.iter().filter(|_| is_crowded) {
@@ -128,7 +128,7 @@ impl Model {
                 return None;
             };
             let card = layout.cards[guests.iter().position(|it| it.id == id)?];
-            let is_watch = matches!(flight.cargo, Cargo::Watch { .. });
+            let is_watch = matches!(flight.cargo, PacketBody::Watch { .. });
             let [znode, .., card] = layout.thread(&self.znode_of(flight)?, card, is_watch);
             Some(if flight.from == End::Client(id) {
                 (card, znode)
@@ -139,8 +139,8 @@ impl Model {
     }
 
     /// The znode that a message between a client and its node is about.
-    fn znode_of(&self, flight: &Flight) -> Option<String> {
-        if let Cargo::Watch { event, .. } = &flight.cargo {
+    fn znode_of(&self, flight: &Packet) -> Option<String> {
+        if let PacketBody::Watch { event, .. } = &flight.cargo {
             return Some(event.path.clone());
         }
         let op = match label::request_of(self, flight)? {

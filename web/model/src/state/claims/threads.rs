@@ -1,6 +1,6 @@
 //! The threads between znodes and clients on the ZooKeeper stage, and their labels.
 
-use otterkeeper_sim::sim::{Cargo, ClientId, End};
+use otterkeeper_sim::sim::{ClientId, End, PacketBody};
 
 use crate::layout::geometry::{Point, along};
 use crate::layout::space::{Space, pill};
@@ -112,9 +112,10 @@ impl Model {
         let is_connected =
             cluster.clients().any(|it| it.id == id && it.attached) && !self.session_left(id).1;
         for (path, _) in cluster.watches(id).filter(|_| is_connected).take(THREADS) {
-            let mut incoming = cluster.flights().filter(|it| it.to == End::Client(id));
-            let rings = incoming
-                .any(|it| matches!(&it.cargo, Cargo::Watch { event, .. } if event.path == path));
+            let mut incoming = cluster.packets().filter(|it| it.to == End::Client(id));
+            let rings = incoming.any(
+                |it| matches!(&it.cargo, PacketBody::Watch { event, .. } if event.path == path),
+            );
             ties.push((if rings { Tie::Rings } else { Tie::Watches }, path));
         }
         // A watch that has been renewed takes the same way.

@@ -5,7 +5,7 @@ use otterkeeper_sim::cluster_view::ClusterView;
 use otterkeeper_sim::request::{Op, Request};
 use otterkeeper_sim::scenario;
 use otterkeeper_sim::service::tree::Tree;
-use otterkeeper_sim::sim::{ClientId, ClientView, Intervention, SimEventKind};
+use otterkeeper_sim::sim::{ClientId, ClientView, EventDetail, SimAction};
 
 use crate::clusters::WORKLOAD;
 use crate::command::{self, Body, Line};
@@ -77,14 +77,14 @@ impl Model {
                 self.console.repeat = !self.console.repeat;
                 self.console.client = self.client_at(self.console.at);
             }
-            Client::Disconnect(client) => self.act(vec![Intervention::DropClient(client)]),
-            Client::Kill(client) => self.act(vec![Intervention::KillClient(client)]),
+            Client::Disconnect(client) => self.act(vec![SimAction::DropClient(client)]),
+            Client::Kill(client) => self.act(vec![SimAction::KillClient(client)]),
             Client::Restart(client) => self.act(Vec::from_iter(self.opening_of(client).cloned())),
             Client::PauseOrResume(client) => {
                 let paused = self.client_view(client).is_some_and(|view| view.paused);
                 self.act(vec![match paused {
-                    true => Intervention::ResumeClient(client),
-                    false => Intervention::PauseClient(client),
+                    true => SimAction::ResumeClient(client),
+                    false => SimAction::PauseClient(client),
                 }]);
             }
         }
@@ -126,8 +126,8 @@ impl Model {
     fn call(&mut self, requests: Vec<Request>) {
         let (client, mut interventions) = self.addressed();
         let calls = requests.into_iter().map(|request| match request {
-            Request::Close => Intervention::CloseClient(client),
-            request => Intervention::Client { client, request },
+            Request::Close => SimAction::CloseClient(client),
+            request => SimAction::Client { client, request },
         });
         interventions.extend(calls);
         self.act(interventions);
@@ -153,13 +153,13 @@ impl Model {
     }
 
     /// What a script would mean by this line: for the selected client first, and else for the cluster.
-    fn scripted(&mut self, typed: &str) -> Vec<Intervention> {
+    fn scripted(&mut self, typed: &str) -> Vec<SimAction> {
         let before = self.console.client;
         let (client, mut interventions) = self.addressed();
         let name = format!("client-{}", client.0);
         let words: Vec<&str> = typed.split_whitespace().collect();
         let of_client = [&[name.as_str()], &words[..]].concat();
-        match scenario::interventions(self.sim(), &of_client) {
+        match scenario::parse_actions(self.sim(), &of_client) {
             Ok(more) => interventions.extend(more),
             Err(_) => {
                 self.console.client = before;
@@ -186,7 +186,7 @@ impl Model {
     }
 
     /// The client that gets the commands, with what opens it if there is none.
-    fn addressed(&mut self) -> (ClientId, Vec<Intervention>) {
+    fn addressed(&mut self) -> (ClientId, Vec<SimAction>) {
         match self
             .console
             .client
@@ -198,7 +198,7 @@ impl Model {
     }
 
     /// Selects a client of the page that is connected to a node. If there is none, comes with what opens one.
-    pub(super) fn client_on(&mut self, node: NodeId) -> (ClientId, Vec<Intervention>) {
+    pub(super) fn client_on(&mut self, node: NodeId) -> (ClientId, Vec<SimAction>) {
         if let Some(client) = self.client_at(node) {
             self.console.client = Some(client);
             return (client, Vec::new());
@@ -206,12 +206,12 @@ impl Model {
         let client = self.unused_client();
         self.console.client = Some(client);
         let open = match self.console.repeat {
-            false => Intervention::OpenClient { client, node },
+            false => SimAction::OpenClient { client, node },
             true => {
                 // The client tries the other nodes in a circle, as other clients do.
                 let nodes = u64::from(self.run.nodes);
                 let after = |place| NodeId((node.0 - 1 + place) % nodes + 1);
-                Intervention::OpenClientWith {
+                SimAction::OpenClientWith {
                     client,
                     servers: (0..nodes).map(after).collect(),
                     timeout_ms: TIMEOUT_MS,
@@ -253,7 +253,7 @@ impl Model {
             while let Some((_, line)) = own.next_if(|(after, _)| *after < event.number) {
                 lines.push(line.clone());
             }
-            if let SimEventKind::Client {
+            if let EventDetail::Client {
                 client,
                 event: what,
             } = &event.what

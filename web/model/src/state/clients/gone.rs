@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::base::id::{NodeId, SessionId};
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::sim::{ClientEvent, ClientId, SimEventKind};
+use otterkeeper_sim::sim::{ClientEvent, ClientId, EventDetail};
 
 use crate::state::Model;
 
@@ -46,7 +46,7 @@ impl Model {
     pub(crate) fn attachments(&self) -> impl Iterator<Item = (ClientId, SessionId)> {
         let journal = self.run.journal().iter().rev();
         journal.filter_map(|event| match event.what {
-            SimEventKind::Client {
+            EventDetail::Client {
                 client,
                 event: ClientEvent::Attached { session, .. },
             } => Some((client, session)),

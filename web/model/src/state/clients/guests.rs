@@ -4,7 +4,7 @@ use otterkeeper_sim::base::id::{NodeId, SessionId};
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::request::{Request, Response};
 use otterkeeper_sim::service::tree::Tree;
-use otterkeeper_sim::sim::{CallEnd, ClientId, ClientView, Intervention};
+use otterkeeper_sim::sim::{CallEnd, ClientId, ClientView, SimAction};
 
 use super::writes::{OTTER, value_of};
 use crate::clusters::WORKLOAD;
@@ -82,12 +82,12 @@ impl Model {
     }
 
     /// The intervention that last started a client.
-    pub(crate) fn opening_of(&self, id: ClientId) -> Option<&Intervention> {
+    pub(crate) fn opening_of(&self, id: ClientId) -> Option<&SimAction> {
         let mut done = self.run.interventions().iter().map(|one| &one.intervention);
         done.rfind(|one| {
             matches!(
                 one,
-                Intervention::OpenClient { client, .. } | Intervention::OpenClientWith { client, .. }
+                SimAction::OpenClient { client, .. } | SimAction::OpenClientWith { client, .. }
                     if *client == id
             )
         })
@@ -97,7 +97,7 @@ impl Model {
     pub fn is_pinned(&self, id: ClientId) -> bool {
         matches!(
             self.opening_of(id),
-            Some(Intervention::OpenClientWith { servers, .. }) if servers.len() == 1
+            Some(SimAction::OpenClientWith { servers, .. }) if servers.len() == 1
         )
     }
 
@@ -150,7 +150,7 @@ impl Model {
         if is_pending && sent.is_none_or(|call| call.end.is_some()) {
             let mut done = self.run.interventions().iter().rev();
             return done.find_map(|one| match &one.intervention {
-                Intervention::Client { client, request } if *client == id => {
+                SimAction::Client { client, request } if *client == id => {
                     Some((in_short(request), Outcome::Waiting))
                 }
                 _ => None,

@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::request::{CreateMode, Op, Request};
-use otterkeeper_sim::sim::{ClientId, Intervention};
+use otterkeeper_sim::sim::{ClientId, SimAction};
 
 use super::console::TIMEOUT_MS;
 use crate::state::observed::majority::reached_by;
@@ -51,7 +51,7 @@ impl Model {
     fn writes_so_far(&self) -> usize {
         let done = self.run.interventions().iter().map(|one| &one.intervention);
         done.filter(
-            |it| matches!(it, Intervention::Client { request, .. } if value_of(request).is_some()),
+            |it| matches!(it, SimAction::Client { request, .. } if value_of(request).is_some()),
         )
         .count()
     }
@@ -64,7 +64,7 @@ impl Model {
             let node = self.client_view(id).and_then(|it| it.node);
             node.is_some_and(|node| self.leader() == Some(node) || !self.sim().is_isolated(node))
         };
-        if let Some(write @ Intervention::Client { client, .. }) = self.write_of_task()
+        if let Some(write @ SimAction::Client { client, .. }) = self.write_of_task()
             && value.is_none()
             && can_write(client)
         {
@@ -96,7 +96,7 @@ impl Model {
     }
 
     /// A write for each of these clients, with the next values.
-    pub(crate) fn first_writes(&self, clients: &[ClientId]) -> Vec<Intervention> {
+    pub(crate) fn first_writes(&self, clients: &[ClientId]) -> Vec<SimAction> {
         let numbered = clients.iter().zip(self.writes_so_far()..);
         numbered
             .flat_map(|(client, number)| self.write_of(*client, word(number)))
@@ -105,7 +105,7 @@ impl Model {
 
     /// A missing znode is created first, without the value. Another client may be creating it too,
     /// and then only that request fails, not the write.
-    fn write_of(&self, client: ClientId, value: String) -> Vec<Intervention> {
+    fn write_of(&self, client: ClientId, value: String) -> Vec<SimAction> {
         let exists = self
             .newest_tree()
             .is_some_and(|tree| tree.get(OTTER).is_some());
@@ -113,7 +113,7 @@ impl Model {
         let set = Op::set_data(OTTER, Some(value.into_bytes().into()), -1);
         let requests = create.into_iter().chain([set]).map(Request::Write);
         requests
-            .map(|request| Intervention::Client { client, request })
+            .map(|request| SimAction::Client { client, request })
             .collect()
     }
 
@@ -140,14 +140,14 @@ impl Model {
 
     /// Has the clients that still wait for a replaced leader give up, as they soon would anyway.
     /// Otherwise their node passes the write on to the new leader once the network heals.
-    pub(crate) fn giving_up(&self) -> Vec<Intervention> {
+    pub(crate) fn giving_up(&self) -> Vec<SimAction> {
         let term = |id: Option<NodeId>| Some(self.sim().node(id?)?.term());
         let views = self
             .own_clients()
             .filter_map(|guest| self.client_view(guest.id));
         let stuck =
             views.filter(|it| it.attached && it.pending > 0 && term(it.node) < term(self.leader()));
-        stuck.map(|it| Intervention::DropClient(it.id)).collect()
+        stuck.map(|it| SimAction::DropClient(it.id)).collect()
     }
 
     /// Replaces the page's idle clients with one for each side, which knows only the nodes of that
@@ -159,17 +159,12 @@ impl Model {
         }
         let idle = self.own_clients().filter(|guest| self.is_idle(guest.id));
         let idle: Vec<ClientId> = idle.map(|guest| guest.id).collect();
-        self.act(
-            idle.iter()
-                .copied()
-                .map(Intervention::CloseClient)
-                .collect(),
-        );
+        self.act(idle.iter().copied().map(SimAction::CloseClient).collect());
         let mut opened = Vec::new();
         for side in sides {
             let client = self.unused_client();
             opened.push(client);
-            self.act(vec![Intervention::OpenClientWith {
+            self.act(vec![SimAction::OpenClientWith {
                 client,
                 servers: side.clone(),
                 timeout_ms: TIMEOUT_MS,

@@ -4,7 +4,7 @@
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{ClientId, Intervention, Sim};
+use otterkeeper_sim::sim::{ClientId, Sim, SimAction};
 
 /// How many moments are tried, and how far apart they are. Together they span two heartbeats.
 const MOMENTS: u64 = 8;
@@ -19,23 +19,23 @@ const EVENTS: u64 = 1_000;
 /// nothing helps, the split stays as it is.
 pub(crate) fn rehearse(
     sim: &Sim,
-    split: &[Intervention],
+    split: &[SimAction],
     majority: &[NodeId],
     writer: ClientId,
-) -> (Span, Vec<Intervention>) {
+) -> (Span, Vec<SimAction>) {
     let draws = (0..DRAWS).map(|draw| {
-        let campaign = Intervention::Campaign(majority[draw % majority.len()]);
+        let campaign = SimAction::Campaign(majority[draw % majority.len()]);
         vec![campaign; draw.div_ceil(majority.len())]
     });
     let mut plans = draws.flat_map(|hurried| {
         (0..MOMENTS).map(move |moment| (Span(moment * STEP.0), hurried.clone()))
     });
-    let works = |(wait, hurried): &(Span, Vec<Intervention>)| {
+    let works = |(wait, hurried): &(Span, Vec<SimAction>)| {
         let mut trial = sim.clone();
         trial.run_until(sim.now() + *wait, EVENTS);
         let old = trial.nodes().find(|id| leads(&trial, *id));
         for intervention in split.iter().chain(hurried) {
-            trial.apply(intervention);
+            trial.intervene(intervention);
         }
         for _ in 0..EVENTS {
             if !trial.step_event() || !old.is_some_and(|id| leads(&trial, id)) {

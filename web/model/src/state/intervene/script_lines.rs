@@ -8,7 +8,7 @@ impl Model {
     /// What can be done to a node.
     pub fn node_lines(&self, id: NodeId) -> Vec<(&'static str, String)> {
         let sim = self.sim();
-        let usual = sim.config().disk;
+        let usual = sim.settings().disk;
         let (min, max) = (usual.min.0, usual.max.0);
         let is_usual = sim.disk(id).is_none_or(|disk| disk.profile == usual);
         let mut lines = vec![
@@ -54,7 +54,7 @@ impl Model {
     /// What can be done to one direction of a link.
     pub fn link_lines(&self, from: NodeId, to: NodeId) -> Vec<(&'static str, String)> {
         let on = format!("{from}->{to}");
-        let usual = self.sim().config().link;
+        let usual = self.sim().settings().link;
         let (min, max) = (usual.delay_min.0, usual.delay_max.0);
         vec![
             ("fault-lossy", format!("loss {on} 300")),

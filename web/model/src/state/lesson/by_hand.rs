@@ -3,7 +3,7 @@
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::scenario::Progress;
-use otterkeeper_sim::scenario::format::sentence;
+use otterkeeper_sim::scenario::format::describe;
 
 use crate::clusters::lessons;
 use crate::i18n::Lang;
@@ -178,7 +178,7 @@ fn act(model: &mut Model, act: Act, gap: f64, since: u64) {
                 model.frame(FRAME);
                 let journal = model.run.journal();
                 let new = &journal[read.min(journal.len())..];
-                new.iter().for_each(|event| wanted.observe(event));
+                new.iter().for_each(|event| wanted.count(event));
                 read = journal.len();
                 if wanted.is_done(model.sim()) {
                     break;
@@ -236,7 +236,7 @@ fn succeed(model: &mut Model, key: &str, step: usize, pace: (f64, bool)) -> Opti
 fn told(model: &Model) -> String {
     let journal = model.run.journal();
     let last = &journal[journal.len().saturating_sub(40)..];
-    let lines = last.iter().filter_map(|event| sentence(&event.what, false));
+    let lines = last.iter().filter_map(|event| describe(&event.what, false));
     let phase = model.course.lesson.as_ref().map(LessonProgress::phase);
     format!(
         "{:?}\n    {}",

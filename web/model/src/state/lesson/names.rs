@@ -3,7 +3,7 @@
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::scenario::{Order, Step};
-use otterkeeper_sim::sim::{Event, Intervention, SimEventKind};
+use otterkeeper_sim::sim::{EventDetail, SimAction, SimEvent};
 
 use crate::sentence::client_name;
 use crate::state::Model;
@@ -31,7 +31,7 @@ impl Model {
             _ => None,
         });
         let client = |role: &str| match self.meant(&format!("{role} {} kill", path?))[..] {
-            [Intervention::KillClient(client)] => Some(client_name(client)),
+            [SimAction::KillClient(client)] => Some(client_name(client)),
             _ => None,
         };
         let nodes = NODE_NAMES.map(|name| (name, self.named(name).map(|id| id.to_string())));
@@ -58,20 +58,20 @@ impl Model {
     }
 }
 
-fn actor(event: &Event) -> Option<NodeId> {
+fn actor(event: &SimEvent) -> Option<NodeId> {
     match event.what {
-        SimEventKind::Note { node, .. } if 0 < weight(&event.what) => Some(node),
+        EventDetail::Note { node, .. } if 0 < weight(&event.what) => Some(node),
         _ => None,
     }
 }
 
 /// The node that an intervention takes out of service.
-pub(super) const fn target(intervention: &Intervention) -> Option<NodeId> {
+pub(super) const fn target(intervention: &SimAction) -> Option<NodeId> {
     match intervention {
-        Intervention::Kill(id)
-        | Intervention::Pause(id)
-        | Intervention::Isolate(id)
-        | Intervention::Wipe(id) => Some(*id),
+        SimAction::Kill(id)
+        | SimAction::Pause(id)
+        | SimAction::Isolate(id)
+        | SimAction::Wipe(id) => Some(*id),
         _ => None,
     }
 }

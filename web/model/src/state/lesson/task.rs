@@ -8,7 +8,7 @@ use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::request::Request;
 use otterkeeper_sim::scenario::{Order, PATIENCE, Progress};
-use otterkeeper_sim::sim::{Event, Intervention};
+use otterkeeper_sim::sim::{SimAction, SimEvent};
 
 use super::names::target;
 use super::{LessonProgress, Phase, conditions};
@@ -35,9 +35,9 @@ pub(super) struct Deeds {
     /// How many interventions of the run are accounted for.
     known: usize,
     /// What the visitor has done that no line has asked for yet.
-    spare: Vec<Intervention>,
+    spare: Vec<SimAction>,
     /// What the next `do` line meant at the last check, and who led then.
-    expected: Vec<Intervention>,
+    expected: Vec<SimAction>,
     leader: Option<NodeId>,
 }
 
@@ -93,11 +93,11 @@ impl Deeds {
     }
 
     /// Whether an intervention of the visitor does what a line asks for. Any follower and any write will do.
-    fn accepts(&self, line: &str, wanted: &Intervention, made: &Intervention) -> bool {
-        let is_write = |one: &Intervention| {
+    fn accepts(&self, line: &str, wanted: &SimAction, made: &SimAction) -> bool {
+        let is_write = |one: &SimAction| {
             matches!(
                 one,
-                Intervention::Client {
+                SimAction::Client {
                     request: Request::Write(_),
                     ..
                 }
@@ -192,7 +192,7 @@ impl Model {
 
     /// The next write to the otters' znode that the screen's task asks for. *Write* makes this very
     /// one, because the texts name its client and its value.
-    pub(crate) fn write_of_task(&self) -> Option<Intervention> {
+    pub(crate) fn write_of_task(&self) -> Option<SimAction> {
         let progress = self.course.lesson.as_ref()?;
         let left = progress
             .current()
@@ -203,7 +203,7 @@ impl Model {
             _ => None,
         });
         lines.filter(|it| !progress.deeds.spare.contains(it)).find(|it| {
-            matches!(it, Intervention::Client { request: Request::Write(op), .. } if op.path() == OTTER)
+            matches!(it, SimAction::Client { request: Request::Write(op), .. } if op.path() == OTTER)
         })
     }
 
@@ -223,7 +223,7 @@ impl Model {
                 Order::Until(condition) => {
                     let mut condition = conditions([condition.as_str()]);
                     let new = self.run.journal_after(progress.since).iter();
-                    new.for_each(|event| condition.observe(event));
+                    new.for_each(|event| condition.count(event));
                     let limit = now + PATIENCE;
                     progress.deeds.wait = Some(Wait::Condition(condition, limit));
                 }
@@ -236,7 +236,7 @@ impl Model {
     }
 
     /// Whether the present deed need not wait any longer. If so, it is done.
-    pub(crate) fn is_reached(&mut self, new: &[Rc<Event>]) -> bool {
+    pub(crate) fn is_reached(&mut self, new: &[Rc<SimEvent>]) -> bool {
         let now = self.run.now();
         let Some(LessonProgress { deeds, .. }) = &mut self.course.lesson else {
             return true;
@@ -245,7 +245,7 @@ impl Model {
             None => return true,
             Some(Wait::Time(until)) => self.run.has_reached(*until),
             Some(Wait::Condition(condition, limit)) => {
-                new.iter().for_each(|event| condition.observe(event));
+                new.iter().for_each(|event| condition.count(event));
                 deeds.gave_up |= *limit <= now;
                 *limit <= now || condition.is_done(&self.run.sim)
             }
@@ -300,7 +300,7 @@ impl Model {
                     let mut read = since;
                     for _ in 0..ORDER_EVENTS {
                         let new = self.run.journal_after(read).iter();
-                        new.for_each(|event| condition.observe(event));
+                        new.for_each(|event| condition.count(event));
                         read = self.run.events();
                         let late = limit < self.run.now();
                         if late || condition.is_done(&self.run.sim) || !self.run.step() {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use otterkeeper_sim::sim::Invariant;
+use otterkeeper_sim::sim::Property;
 
 use super::names::NOBODY;
 use super::*;
@@ -80,9 +80,9 @@ fn every_lesson_can_be_done_by_its_button() {
                 let said = crate::sentence::sentence(&words, event);
                 assert!(!is_english(&said), "{}: {said}", lesson.name);
             }
-            let expected: Vec<_> = lesson.breaks().map(Invariant::named).collect();
-            let mut broken = model.sim().violations().iter();
-            assert!(broken.all(|one| expected.contains(&Some(one.invariant))));
+            let expected: Vec<_> = lesson.breaks().map(Property::named).collect();
+            let mut broken = model.sim().counterexamples().iter();
+            assert!(broken.all(|one| expected.contains(&Some(one.property))));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::base::id::{NodeId, Term};
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{Event, Intervention, SimEventKind};
+use otterkeeper_sim::sim::{EventDetail, SimAction, SimEvent};
 
 use crate::state::{Model, new_role};
 
@@ -65,19 +65,19 @@ impl Chronicle {
         });
     }
 
-    fn read(&mut self, event: &Event, at: u64) {
+    fn read(&mut self, event: &SimEvent, at: u64) {
         if let Some((node, Role::Leader, term)) = new_role(&event.what) {
             self.elected(term, node, at);
-        } else if let SimEventKind::Intervened(intervention) = &event.what {
+        } else if let EventDetail::Intervened(intervention) = &event.what {
             match intervention {
-                Intervention::Kill(id) => self.done(Deed::Killed(*id), at),
-                Intervention::Pause(id) => self.done(Deed::Froze(*id), at),
-                Intervention::Cut { .. } | Intervention::Isolate(_) => self.done(Deed::Cut, at),
-                Intervention::HealAll
-                | Intervention::Heal { .. }
-                | Intervention::Rejoin(_)
-                | Intervention::Resume(_)
-                | Intervention::Restart(_) => self.done(Deed::Healed, at),
+                SimAction::Kill(id) => self.done(Deed::Killed(*id), at),
+                SimAction::Pause(id) => self.done(Deed::Froze(*id), at),
+                SimAction::Cut { .. } | SimAction::Isolate(_) => self.done(Deed::Cut, at),
+                SimAction::HealAll
+                | SimAction::Heal { .. }
+                | SimAction::Rejoin(_)
+                | SimAction::Resume(_)
+                | SimAction::Restart(_) => self.done(Deed::Healed, at),
                 _ => {}
             }
         }

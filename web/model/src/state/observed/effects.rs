@@ -5,7 +5,7 @@ use otterkeeper_sim::base::id::{Index, LogId};
 use otterkeeper_sim::node::View;
 use otterkeeper_sim::raft::message::{Entry, Payload};
 use otterkeeper_sim::request::Op;
-use otterkeeper_sim::service::command::{Command, WriteRequest};
+use otterkeeper_sim::service::command::{LogCommand, WriteRequest};
 use otterkeeper_sim::service::machine::Machine;
 use otterkeeper_sim::sim::Sim;
 use otterkeeper_sim::wire;
@@ -78,16 +78,13 @@ impl Shadow {
         let Payload::Command(bytes) = &entry.payload else {
             return false;
         };
-        let Ok(command) = wire::decode_command(bytes) else {
-            if let Some(directive) = wire::decode_directive(bytes) {
-                self.machine.direct(directive);
-            }
+        let Ok(command) = wire::decode_log_command(bytes) else {
             return false;
         };
         let mut changes = Vec::new();
         self.machine
-            .apply(entry.id.index, entry.stamp, &command, &mut changes);
-        let Command::Write { request, .. } = command else {
+            .execute(entry.id.index, entry.stamp, &command, &mut changes);
+        let LogCommand::Write { request, .. } = command else {
             return false;
         };
         // These report no changes when they succeed.

@@ -8,7 +8,7 @@ use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::node::Note;
 use otterkeeper_sim::raft::message::Entry;
 use otterkeeper_sim::raft::note::Note as RaftNote;
-use otterkeeper_sim::sim::{Intervention, Sim, SimEventKind};
+use otterkeeper_sim::sim::{EventDetail, Sim, SimAction};
 
 use super::TAIL;
 use super::effects::Effects;
@@ -67,7 +67,7 @@ impl LogFacts {
         let mut truncations = Vec::new();
         for event in run.journal_after(self.moment.1) {
             match &event.what {
-                SimEventKind::Note {
+                EventDetail::Note {
                     node,
                     note: Note::Raft(note),
                 } => match note {
@@ -80,15 +80,13 @@ impl LogFacts {
                     }
                     _ => {}
                 },
-                SimEventKind::Died { node, .. } | SimEventKind::Halted { node, .. } => {
+                EventDetail::Died { node, .. } | EventDetail::Halted { node, .. } => {
                     self.disks.remove(node);
                 }
-                SimEventKind::Intervened(
-                    Intervention::Wipe(node) | Intervention::PutBackDisk(node),
-                ) => {
+                EventDetail::Intervened(SimAction::Wipe(node) | SimAction::PutBackDisk(node)) => {
                     self.commits.remove(node);
                 }
-                SimEventKind::Intervened(Intervention::Client { .. }) => {
+                EventDetail::Intervened(SimAction::Client { .. }) => {
                     truncations.clear();
                     self.discarded.clear();
                 }
@@ -114,7 +112,7 @@ impl LogFacts {
 /// Reads a dead node's log by restarting it in a copy of the cluster.
 fn on_disk(sim: &Sim, id: NodeId) -> Vec<Entry> {
     let mut copy = sim.clone();
-    copy.apply(&Intervention::Restart(id));
+    copy.intervene(&SimAction::Restart(id));
     tail(&copy, id)
 }
 

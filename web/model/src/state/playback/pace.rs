@@ -2,7 +2,7 @@
 
 use otterkeeper_sim::base::id::{NodeId, SessionId};
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{Cargo, End, Flight};
+use otterkeeper_sim::sim::{End, Packet, PacketBody};
 
 use crate::message::shape;
 use crate::state::claims::label;
@@ -62,12 +62,12 @@ impl Model {
         let (members, voters) = (cluster.members().len(), together(cluster));
         let can_elect = members < 2 * voters.len();
         // Nodes that reach no majority ask for votes again and again, and clients of theirs wait.
-        let is_shown = |flight: &&Flight| match flight.from {
+        let is_shown = |flight: &&Packet| match flight.from {
             End::Node(id) => !can_elect || voters.contains(&id),
             End::Client(_) => true,
         };
         // Hopeless pre-votes repeat for as long as a challenge's move lasts. The first are enough.
-        let is_old = |time| cluster.now().since(time) > self.sim().config().node.heartbeat;
+        let is_old = |time| cluster.now().since(time) > self.sim().settings().node.heartbeat;
         let last = self
             .run
             .interventions()
@@ -75,27 +75,27 @@ impl Model {
             .filter(|_| self.course.attempt.is_some());
         let skips_pre_votes = last.is_some_and(|one| is_old(one.time));
         let is_loaded = 0 < self.sliders.2;
-        let of_flight = |flight: &Flight| match &flight.cargo {
+        let of_flight = |flight: &Packet| match &flight.cargo {
             cargo if is_heartbeat(cargo) => None,
             cargo if skips_pre_votes && shape::of(cargo).class.starts_with("vote pre") => None,
-            Cargo::Peer(_) if self.shows_tree() => Some(BACKSTAGE),
-            Cargo::Peer(_) if shape::of(&flight.cargo).class.starts_with("vote") => {
+            PacketBody::Peer(_) if self.shows_tree() => Some(BACKSTAGE),
+            PacketBody::Peer(_) if shape::of(&flight.cargo).class.starts_with("vote") => {
                 // Only a lesson has the visitor follow each vote.
                 let haste = i32::from(self.course.lesson.is_none());
                 can_elect.then(|| VOTES + haste + self.lost_rounds())
             }
             _ if is_loaded => Some(TIMERS),
             cargo if label::of(self, flight).is_some() => Some(match cargo {
-                Cargo::Peer(_) => VALUES,
-                Cargo::Watch { .. } => CLIENTS - 1,
+                PacketBody::Peer(_) => VALUES,
+                PacketBody::Watch { .. } => CLIENTS - 1,
                 // A recipe makes many calls, and their replies matter least.
-                Cargo::Reply { .. } if self.shows_tree() => CLIENTS + 1,
+                PacketBody::Reply { .. } if self.shows_tree() => CLIENTS + 1,
                 _ => CLIENTS,
             }),
             _ if self.shows_tree() => None,
             _ => Some(CALLS),
         };
-        let flights = cluster.flights().filter(is_shown);
+        let flights = cluster.packets().filter(is_shown);
         let seen = flights.filter_map(of_flight).min();
         if self.shows_tree() || self.course.attempt.is_some() {
             // No election timers are in sight here, or they take minutes.
@@ -112,7 +112,7 @@ impl Model {
             return false;
         };
         let silent = cluster.clock(id).since(member.election_timer.0);
-        let beat = self.sim().config().node.heartbeat;
+        let beat = self.sim().settings().node.heartbeat;
         member.role != Role::Leader && beat.times(BEATS) < silent
     }
 

@@ -1,7 +1,7 @@
 //! Executing a shared run up to its moment, in slices between frames.
 
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::sim::Intervention;
+use otterkeeper_sim::sim::SimAction;
 
 use crate::shared_run::{OpenError, SharedRun};
 use crate::state::{FRAME_EVENTS, Model, Notice, Run};
@@ -78,14 +78,14 @@ impl Model {
         };
         for one in self.run.interventions() {
             match one.intervention {
-                Intervention::Loss {
+                SimAction::Loss {
                     link: None,
                     per_mille,
                 } => self.sliders.0 = per_mille,
-                Intervention::Delay {
+                SimAction::Delay {
                     link: None, max, ..
                 } => self.sliders.1 = max.as_ms() as u32,
-                Intervention::Workload { ops_per_second } => self.sliders.2 = ops_per_second,
+                SimAction::Workload { ops_per_second } => self.sliders.2 = ops_per_second,
                 _ => {}
             }
         }

@@ -3,7 +3,7 @@
 use otterkeeper_sim::base::id::{Index, NodeId, Term};
 use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::{ClientEvent, Event, Flight, Sim, SimEventKind, TimedIntervention};
+use otterkeeper_sim::sim::{ClientEvent, EventDetail, Packet, Sim, SimEvent, TimedAction};
 
 use crate::message::kind::kind_key;
 use crate::state::weight;
@@ -22,9 +22,9 @@ const WATCH_EVENTS: usize = 2_000;
 #[derive(Default)]
 pub struct UndoHistory {
     /// The interventions of each action that had several. They are undone together.
-    pub(crate) presses: Vec<Vec<TimedIntervention>>,
+    pub(crate) presses: Vec<Vec<TimedAction>>,
     /// The interventions of each action that was undone, the last one last.
-    pub(crate) undone: Vec<Vec<TimedIntervention>>,
+    pub(crate) undone: Vec<Vec<TimedAction>>,
 }
 
 impl UndoHistory {
@@ -71,7 +71,7 @@ impl Model {
             Travel::ToFlight(id, at) => {
                 self.playback.playing = false;
                 self.go_to(at);
-                if self.cluster().flight(id).is_some() {
+                if self.cluster().packet(id).is_some() {
                     self.select(Some(Selection::Message(id)));
                 }
             }
@@ -94,7 +94,7 @@ impl Model {
         self.diagram.left_edge = None;
         self.focus.message = None;
         if let Some(Selection::Message(id)) = self.focus.selection
-            && self.cluster().flight(id).is_none()
+            && self.cluster().packet(id).is_none()
             && self.trace_of(id).is_none()
         {
             self.focus.selection = None;
@@ -134,9 +134,9 @@ impl Model {
             leaders(self.sim()),
             commit(self.sim()),
             self.watches_fired(),
-            self.sim().violations().len() + self.sim().breaches().len(),
+            self.sim().counterexamples().len(),
         );
-        let last = self.sim().flights().map(|flight| flight.id).max();
+        let last = self.sim().packets().map(|flight| flight.id).max();
         let mut sent = None;
         let mut reached = false;
         while !reached && budget > 0 && self.run.now() < end && self.run.step() {
@@ -150,12 +150,12 @@ impl Model {
                     before.0.iter().any(|leader| !now.contains(leader))
                 }
                 Until::Watch => self.watches_fired() > before.2,
-                Until::Violation => sim.violations().len() + sim.breaches().len() > before.3,
+                Until::Violation => sim.counterexamples().len() > before.3,
                 Until::Sent(kind) => {
-                    let fits = |flight: &&Flight| {
+                    let fits = |flight: &&Packet| {
                         last < Some(flight.id) && kind_key(&flight.cargo) == kind
                     };
-                    sent = sim.flights().find(fits).map(|flight| flight.id);
+                    sent = sim.packets().find(fits).map(|flight| flight.id);
                     sent.is_some()
                 }
             };
@@ -246,10 +246,10 @@ impl Model {
     }
 
     fn watches_fired(&self) -> usize {
-        let fired = |event: &&std::rc::Rc<Event>| {
+        let fired = |event: &&std::rc::Rc<SimEvent>| {
             matches!(
                 event.what,
-                SimEventKind::Client {
+                EventDetail::Client {
                     event: ClientEvent::Watch(_),
                     ..
                 }
@@ -260,7 +260,7 @@ impl Model {
     }
 }
 
-fn is_turn(event: &Event) -> bool {
+fn is_turn(event: &SimEvent) -> bool {
     weight(&event.what) > 1
 }
 

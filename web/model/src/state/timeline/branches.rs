@@ -7,7 +7,7 @@ use std::rc::Rc;
 use otterkeeper_sim::base::id::Index;
 use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::cluster_view::ClusterView;
-use otterkeeper_sim::sim::{Event, Sim, TimedIntervention};
+use otterkeeper_sim::sim::{Sim, SimEvent, TimedAction};
 
 use super::run::{Checkpoint, repeat};
 use crate::state::{Model, Notice, Run, Timeline};
@@ -37,8 +37,8 @@ struct Ghost {
 
 /// What happened in two branches after their last common event.
 pub struct Difference {
-    pub ours: Vec<Rc<Event>>,
-    pub theirs: Vec<Rc<Event>>,
+    pub ours: Vec<Rc<SimEvent>>,
+    pub theirs: Vec<Rc<SimEvent>>,
 }
 
 impl Run {
@@ -46,12 +46,13 @@ impl Run {
     pub fn difference(&self, other: usize) -> Option<Difference> {
         let (ours, theirs) = (&self.current().journal, &self.branches.get(other)?.journal);
         // The journals can begin at different events, because each has a limit.
-        let first = |journal: &[Rc<Event>]| journal.first().map_or(0, |event| event.number);
+        let first = |journal: &[Rc<SimEvent>]| journal.first().map_or(0, |event| event.number);
         let from = first(ours).max(first(theirs));
-        let since = |journal: &[Rc<Event>]| journal.partition_point(|event| event.number < from);
+        let since = |journal: &[Rc<SimEvent>]| journal.partition_point(|event| event.number < from);
         let (ours, theirs) = (&ours[since(ours)..], &theirs[since(theirs)..]);
         let same = ours.iter().zip(theirs).take_while(|(a, b)| a == b).count();
-        let shown = |journal: &[Rc<Event>]| journal[same..].iter().take(SHOWN).cloned().collect();
+        let shown =
+            |journal: &[Rc<SimEvent>]| journal[same..].iter().take(SHOWN).cloned().collect();
         Some(Difference {
             ours: shown(ours),
             theirs: shown(theirs),
@@ -79,7 +80,7 @@ impl Run {
 }
 
 /// Executes interventions and events from a checkpoint to a time.
-fn look(checkpoint: &Checkpoint, ahead: &[TimedIntervention], time: Time) -> Option<Sim> {
+fn look(checkpoint: &Checkpoint, ahead: &[TimedAction], time: Time) -> Option<Sim> {
     let mut sim = (*checkpoint.sim).clone();
     ahead.iter().for_each(|one| repeat(&mut sim, one));
     sim.run_until(time, LOOK_EVENTS);
@@ -164,7 +165,7 @@ impl Model {
         self.comparison.ghost = match old.filter(fits) {
             Some(mut ghost) => {
                 ghost.sim.run_until(now, LOOK_EVENTS);
-                ghost.sim.take_log();
+                ghost.sim.take_events();
                 Some(ghost)
             }
             None => {

@@ -1,7 +1,7 @@
 //! The way of each message from its sender to where it arrived or was lost, for the space-time diagram.
 
 use otterkeeper_sim::base::time::Time;
-use otterkeeper_sim::sim::{Cargo, End, Event, FlightId, SimEventKind};
+use otterkeeper_sim::sim::{End, EventDetail, FlightId, PacketBody, SimEvent};
 
 use crate::message::{kind, shape};
 use crate::state::is_heartbeat;
@@ -34,16 +34,16 @@ pub struct MessageTrace {
 
 impl MessageTrace {
     /// The trace of the message that an event ended, if it ended one.
-    pub(crate) fn of(event: &Event) -> Option<Self> {
+    pub(crate) fn of(event: &SimEvent) -> Option<Self> {
         let (flight, from, to, sent, cargo, lost) = match &event.what {
-            SimEventKind::Delivered {
+            EventDetail::Delivered {
                 flight,
                 from,
                 to,
                 sent,
                 cargo,
             } => (flight, from, to, sent, cargo, None),
-            SimEventKind::Lost {
+            EventDetail::Lost {
                 flight,
                 from,
                 to,
@@ -67,7 +67,7 @@ impl MessageTrace {
         flight: FlightId,
         (from, to): (End, End),
         (sent, ended): (Time, Time),
-        cargo: &Cargo,
+        cargo: &PacketBody,
     ) -> Self {
         Self {
             flight,

@@ -1,7 +1,7 @@
 //! Looks into the past. The page keeps no old messages, logs or trees: it executes the moment in
 //! question again, from the checkpoint before it.
 
-use otterkeeper_sim::sim::{Event, Flight, FlightId, Sim, SimEventKind};
+use otterkeeper_sim::sim::{EventDetail, FlightId, Packet, Sim, SimEvent};
 
 use super::run::step;
 use crate::state::{MessageTrace, Model, Run};
@@ -14,7 +14,7 @@ impl Model {
             self.focus.message = None;
             return;
         };
-        if let Some(flight) = self.cluster().flight(id) {
+        if let Some(flight) = self.cluster().packet(id) {
             self.focus.message = Some(flight.clone());
         } else if self
             .focus
@@ -40,15 +40,15 @@ impl Run {
         let checkpoint = branch.checkpoints.iter().rfind(|one| one.event < event)?;
         let (mut sim, mut done) = ((*checkpoint.sim).clone(), checkpoint.done);
         while sim.events() + 1 < event && step(&mut sim, &branch.interventions, &mut done) {
-            sim.take_log();
+            sim.take_events();
         }
         Some(sim)
     }
 
     /// The message of a trace, at its end.
-    fn end_of(&self, trace: &MessageTrace) -> Option<Flight> {
+    fn end_of(&self, trace: &MessageTrace) -> Option<Packet> {
         if let Some(recording) = &self.recording {
-            return recording.message(trace.flight);
+            return recording.find_packet(trace.flight);
         }
         let branch = self.current();
         let before = |event: u64| event < trace.event;
@@ -59,7 +59,7 @@ impl Run {
             if !step(&mut sim, &branch.interventions, &mut done) {
                 return None;
             }
-            let mut events = sim.take_log().into_iter();
+            let mut events = sim.take_events().into_iter();
             let found = events.find_map(|event| ended(event, trace.flight));
             if found.is_some() {
                 return found;
@@ -70,30 +70,23 @@ impl Run {
 }
 
 /// The message with this number, if the event ended it.
-fn ended(event: Event, id: FlightId) -> Option<Flight> {
+fn ended(event: SimEvent, id: FlightId) -> Option<Packet> {
     match event.what {
-        SimEventKind::Delivered {
+        EventDetail::Delivered {
             flight,
             from,
             to,
             sent,
             cargo,
         }
-        | SimEventKind::Lost {
+        | EventDetail::Lost {
             flight,
             from,
             to,
             sent,
             cargo,
             ..
-        } if flight == id => Some(Flight {
-            id,
-            from,
-            to,
-            sent,
-            arrives: event.time,
-            cargo,
-        }),
+        } if flight == id => Some(Packet::new(id, from, to, sent, event.time, cargo)),
         _ => None,
     }
 }
@@ -129,7 +122,7 @@ mod tests {
             assert_eq!(model.sim().digest(), now, "nothing has moved");
             lost += usize::from(trace.lost);
             // A message that is lost at once is never under way.
-            let middle = (trace.sent.0 + trace.ended.0) / 2 - model.sim().config().start.0;
+            let middle = (trace.sent.0 + trace.ended.0) / 2 - model.sim().settings().start.0;
             model.update(Travel::ToFlight(trace.flight, Span(middle)));
             if let Some(flight) = model.message() {
                 assert_eq!((flight.from, flight.to), (past.from, past.to));

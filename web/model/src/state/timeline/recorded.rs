@@ -8,7 +8,7 @@ use otterkeeper_sim::cluster_view::ClusterView;
 use otterkeeper_sim::playback::recording::Recording;
 use otterkeeper_sim::playback::replayed::Replayed;
 use otterkeeper_sim::raft::note::Role;
-use otterkeeper_sim::sim::SimEventKind;
+use otterkeeper_sim::sim::EventDetail;
 use otterkeeper_sim::wire::WireError;
 
 use crate::i18n::{Word, Words};
@@ -103,7 +103,7 @@ impl Run {
         let branch = &mut run.branches[0];
         let mut events = Vec::new();
         let mut elected = None;
-        while recording.step(&mut events) {
+        while recording.advance(&mut events) {
             for event in events.drain(..) {
                 if let Some((_, Role::Leader, _)) = new_role(&event.what) {
                     elected = Some(event.time);
@@ -142,8 +142,8 @@ impl Run {
             return false;
         };
         let mut events = Vec::new();
-        let went_on = recording.step(&mut events);
-        let is_lost = |event: &_| matches!(event, SimEventKind::Lost { .. });
+        let went_on = recording.advance(&mut events);
+        let is_lost = |event: &_| matches!(event, EventDetail::Lost { .. });
         self.lost
             .extend(events.into_iter().filter(|event| is_lost(&event.what)));
         self.lost.truncate(LOST);

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use otterkeeper_sim::base::time::{Span, Time};
 use otterkeeper_sim::cluster_view::ClusterView;
 use otterkeeper_sim::playback::recording::Recording;
-use otterkeeper_sim::sim::{Event, Intervention, Sim, SimConfig, SimEventKind, TimedIntervention};
+use otterkeeper_sim::sim::{EventDetail, Sim, SimAction, SimEvent, SimSettings, TimedAction};
 
 use super::message_trace::{INHERITED, MessageTrace, TRACES};
 use crate::clusters;
@@ -54,12 +54,12 @@ pub struct Fork {
 pub struct Branch {
     /// Where it leaves its parent; `None` for the first branch.
     pub fork: Option<Fork>,
-    pub interventions: Vec<TimedIntervention>,
+    pub interventions: Vec<TimedAction>,
     /// The last event that has ever been executed.
     pub end_event: u64,
     pub end: Span,
     /// The events that the story can tell, oldest first.
-    pub journal: Vec<Rc<Event>>,
+    pub journal: Vec<Rc<SimEvent>>,
     /// The messages that have ended, in the order of their ends.
     pub(crate) traces: Vec<MessageTrace>,
     pub(crate) checkpoints: Vec<Checkpoint>,
@@ -84,7 +84,7 @@ pub struct Run {
     /// How many interventions of the branch lie before the present moment.
     done: usize,
     /// Messages that were lost since the stage last took them.
-    pub(crate) lost: Vec<Event>,
+    pub(crate) lost: Vec<SimEvent>,
 }
 
 impl Run {
@@ -104,9 +104,9 @@ impl Run {
         }
     }
 
-    fn of(config: SimConfig, seed: u64, lesson: Option<String>) -> Self {
+    fn of(config: SimSettings, seed: u64, lesson: Option<String>) -> Self {
         let nodes = config.nodes;
-        let sim = Sim::new(config, seed);
+        let sim = Sim::launch(config, seed);
         let first = Checkpoint {
             event: sim.events(),
             at: Span(0),
@@ -138,7 +138,7 @@ impl Run {
     }
 
     /// Gives a run that is at its start the interventions that lie ahead.
-    pub(crate) fn schedule(&mut self, interventions: Vec<TimedIntervention>) {
+    pub(crate) fn schedule(&mut self, interventions: Vec<TimedAction>) {
         self.branches[0].interventions = interventions;
     }
 
@@ -197,19 +197,19 @@ impl Run {
     }
 
     /// The journal up to the present moment.
-    pub fn journal(&self) -> &[Rc<Event>] {
+    pub fn journal(&self) -> &[Rc<SimEvent>] {
         let all = &self.current().journal;
         let events = self.events();
         &all[..all.partition_point(|event| event.number <= events)]
     }
 
     /// What the journal has gained since it had this length.
-    pub(crate) fn journal_from(&self, known: usize) -> &[Rc<Event>] {
+    pub(crate) fn journal_from(&self, known: usize) -> &[Rc<SimEvent>] {
         self.journal().get(known..).unwrap_or_default()
     }
 
     /// The journal after the event with this number.
-    pub(crate) fn journal_after(&self, number: u64) -> &[Rc<Event>] {
+    pub(crate) fn journal_after(&self, number: u64) -> &[Rc<SimEvent>] {
         let journal = self.journal();
         &journal[journal.partition_point(|event| event.number <= number)..]
     }
@@ -222,12 +222,12 @@ impl Run {
     }
 
     /// Messages that were lost since the last call.
-    pub fn take_lost(&mut self) -> Vec<Event> {
+    pub fn take_lost(&mut self) -> Vec<SimEvent> {
         core::mem::take(&mut self.lost)
     }
 
     /// The interventions before the present moment.
-    pub fn interventions(&self) -> &[TimedIntervention] {
+    pub fn interventions(&self) -> &[TimedAction] {
         &self.current().interventions[..self.done]
     }
 
@@ -296,16 +296,16 @@ impl Run {
     }
 
     /// Intervenes at the present moment. In the past of a branch this starts a new one.
-    pub fn act(&mut self, intervention: Intervention) {
+    pub fn act(&mut self, intervention: SimAction) {
         let current = self.current();
         if self.sim.events() < current.end_event || self.done < current.interventions.len() {
             self.fork();
         }
-        self.sim.apply(&intervention);
+        self.sim.intervene(&intervention);
         self.done += 1;
         // The simulator has recorded the intervention with its moment. The branch takes the record over,
         // because the simulator forgets it when time is turned back.
-        let recorded = self.sim.interventions().last().cloned();
+        let recorded = self.sim.actions().last().cloned();
         self.branches[self.branch].interventions.extend(recorded);
         self.collect();
     }
@@ -436,8 +436,8 @@ impl Run {
         let events = self.sim.events();
         let now = self.now();
         let branch = &mut self.branches[self.branch];
-        for event in self.sim.take_log() {
-            if matches!(event.what, SimEventKind::Lost { .. }) && self.lost.len() < LOST {
+        for event in self.sim.take_events() {
+            if matches!(event.what, EventDetail::Lost { .. }) && self.lost.len() < LOST {
                 self.lost.push(event.clone());
             }
             if event.number > branch.end_event {
@@ -470,7 +470,7 @@ impl Run {
 
 /// Runs one event of a simulator, or carries out the intervention that comes next, of which `done` have been.
 /// False if nothing will ever happen.
-pub(crate) fn step(sim: &mut Sim, interventions: &[TimedIntervention], done: &mut usize) -> bool {
+pub(crate) fn step(sim: &mut Sim, interventions: &[TimedAction], done: &mut usize) -> bool {
     let next = interventions.get(*done);
     match next.filter(|next| next.event <= sim.events()) {
         Some(next) => {
@@ -483,9 +483,9 @@ pub(crate) fn step(sim: &mut Sim, interventions: &[TimedIntervention], done: &mu
 }
 
 /// Carries out an intervention again, in the very state in which it was made first.
-pub(crate) fn repeat(sim: &mut Sim, intervention: &TimedIntervention) {
+pub(crate) fn repeat(sim: &mut Sim, intervention: &TimedAction) {
     sim.run_to(intervention.event, intervention.time);
-    sim.apply(&intervention.intervention);
+    sim.intervene(&intervention.intervention);
 }
 
 /// Removes checkpoints that are not needed. Gaps grow with age, but none holds more events than can be

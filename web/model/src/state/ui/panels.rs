@@ -6,7 +6,7 @@ use otterkeeper_sim::base::time::Span;
 use otterkeeper_sim::node::Note;
 use otterkeeper_sim::raft::note::Note as RaftNote;
 use otterkeeper_sim::service::tree::Tree;
-use otterkeeper_sim::sim::{ClientId, SimEventKind};
+use otterkeeper_sim::sim::{ClientId, EventDetail};
 
 use crate::derived::rows;
 use crate::state::{Model, Panel};
@@ -119,7 +119,7 @@ impl Model {
         let events = self.run.journal().iter().rev();
         let mut before = events.skip_while(|event| edge < event.time.0);
         let found = before.find_map(|event| match event.what {
-            SimEventKind::Note {
+            EventDetail::Note {
                 node: of,
                 note: Note::Raft(RaftNote::Committed { index }),
             } if of == node => Some(index.0),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::sim::{ClientId, Flight, FlightId};
+use otterkeeper_sim::sim::{ClientId, FlightId, Packet};
 
 use crate::state::{Model, is_heartbeat};
 use crate::view_state::{Selection, Tab};
@@ -19,7 +19,7 @@ pub struct Focus {
     /// The client whose menu is open.
     pub client_menu: Option<ClientId>,
     /// The selected message, also after its end.
-    pub message: Option<Flight>,
+    pub message: Option<Packet>,
 }
 
 impl Focus {
@@ -87,17 +87,17 @@ impl Model {
     }
 
     /// The selected message, while it is under way.
-    pub fn message(&self) -> Option<&Flight> {
+    pub fn message(&self) -> Option<&Packet> {
         match self.focus.selection {
-            Some(Selection::Message(id)) => self.cluster().flight(id),
+            Some(Selection::Message(id)) => self.cluster().packet(id),
             _ => None,
         }
     }
 
     /// The message that arrives after the selected one, or before it. The first follows the last.
     pub(crate) fn next_message(&self, forward: bool) -> Option<FlightId> {
-        let shown = |flight: &&Flight| !self.ui.heartbeats_hidden || !is_heartbeat(&flight.cargo);
-        let flights = self.cluster().flights().filter(shown);
+        let shown = |flight: &&Packet| !self.ui.heartbeats_hidden || !is_heartbeat(&flight.cargo);
+        let flights = self.cluster().packets().filter(shown);
         let mut ids: Vec<_> = flights.map(|flight| (flight.arrives, flight.id)).collect();
         ids.sort_unstable();
         if !forward {

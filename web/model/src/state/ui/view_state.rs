@@ -29,7 +29,7 @@ impl Model {
             Selection::Node(id) => node(id),
             // The causes and effects of a message are shown after its end too.
             Selection::Message(id) => {
-                self.cluster().flight(*id).is_some() || self.trace_of(*id).is_some()
+                self.cluster().packet(*id).is_some() || self.trace_of(*id).is_some()
             }
             Selection::Link(from, to) => from != to && node(from) && node(to),
         };

@@ -1,7 +1,7 @@
 //! Reads the headline as a visitor does, in English, and checks what each sentence says.
 
 use otterkeeper_sim::base::id::NodeId;
-use otterkeeper_sim::sim::{CallEnd, Intervention};
+use otterkeeper_sim::sim::{CallEnd, SimAction};
 
 use super::truth::{Truth, numbers};
 
@@ -21,14 +21,14 @@ impl Truth<'_> {
     pub(super) fn check_headline(&mut self) {
         let headline = self.model.headline();
         let is_alarm = headline.text.starts_with("A guarantee");
-        let has_fallen = !self.sim.violations().is_empty() || !self.sim.breaches().is_empty();
+        let has_fallen = !self.sim.counterexamples().is_empty();
         self.check(
             is_alarm || !has_fallen,
             "a broken guarantee has a calm headline",
             &headline.text,
         );
         if is_alarm || has_fallen {
-            let has_bug = self.sim.config().planted.is_some();
+            let has_bug = self.sim.settings().planted.is_some();
             return self.check(has_bug, "a guarantee breaks without a bug", &headline.text);
         }
         let is_title = self.model.shows_tree() && self.sim.nodes().any(|id| self.has_majority(id));
@@ -73,7 +73,7 @@ impl Truth<'_> {
         let is_whole = sim.nodes().all(|id| self.reach(id) == all);
         let is_held = self.holds(&format!("value leader /otter {value}"));
         let need = all as u64 / 2 + 1;
-        let cheats = sim.config().planted == Some(otterkeeper_sim::config::Bug::CommitsAlone);
+        let cheats = sim.settings().planted == Some(otterkeeper_sim::config::Flaw::CommitsAlone);
         let facts = [
             ("is the leader", works),
             ("took over", works),
@@ -147,9 +147,9 @@ impl Truth<'_> {
     fn late_write(&self) -> Option<&str> {
         let healed = self
             .sim
-            .interventions()
+            .actions()
             .last()
-            .filter(|it| it.intervention == Intervention::HealAll)?;
+            .filter(|it| it.intervention == SimAction::HealAll)?;
         let held = self
             .writes()
             .filter(|(_, it)| self.holds(&format!("value leader /otter {it}")));

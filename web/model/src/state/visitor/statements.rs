@@ -110,7 +110,7 @@ fn is_true(model: &Model, statement: &str, since: u64) -> bool {
         .run
         .journal_after(since)
         .iter()
-        .for_each(|event| condition.observe(event));
+        .for_each(|event| condition.count(event));
     condition.is_done(model.sim())
 }
 

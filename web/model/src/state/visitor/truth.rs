@@ -1,13 +1,13 @@
 //! Judges the page's claims. It reads them from the model, and every fact from the simulator.
 
 use otterkeeper_sim::base::id::{Index, LogId, NodeId};
-use otterkeeper_sim::config::Bug;
+use otterkeeper_sim::config::Flaw;
 use otterkeeper_sim::node::View;
 use otterkeeper_sim::raft::message::{Entry, Payload};
 use otterkeeper_sim::recipe::{RecipeKind, RecipeStatus};
 use otterkeeper_sim::request::{Op, Request};
 use otterkeeper_sim::scenario::holds;
-use otterkeeper_sim::sim::{Call, CallEnd, Intervention, Sim};
+use otterkeeper_sim::sim::{Call, CallEnd, Sim, SimAction};
 
 use crate::state::{Cell, Fate, LogRow, Model, Outcome, Tie};
 
@@ -23,7 +23,7 @@ impl<'a> Truth<'a> {
     pub(super) fn of(model: &'a Model) -> Self {
         let (sim, mut revived) = (model.sim(), model.sim().clone());
         for id in sim.nodes().filter(|id| sim.node(*id).is_none()) {
-            revived.apply(&Intervention::Restart(id));
+            revived.intervene(&SimAction::Restart(id));
         }
         Self {
             model,
@@ -35,7 +35,7 @@ impl<'a> Truth<'a> {
 
     /// The kind and the words of each claim that does not hold.
     pub(super) fn false_claims(mut self) -> Vec<(&'static str, String)> {
-        let (model, planted) = (self.model, self.sim.config().planted);
+        let (model, planted) = (self.model, self.sim.settings().planted);
         let is_plain_raft = model
             .course
             .lesson
@@ -146,7 +146,7 @@ impl<'a> Truth<'a> {
             let up = island.iter().filter(|id| self.votes(**id)).count();
             self.check(label.up == up, "an island is miscounted", island);
             let can_commit = island.iter().any(|id| self.has_majority(*id));
-            let cheats = self.sim.config().planted == Some(Bug::CommitsAlone)
+            let cheats = self.sim.settings().planted == Some(Flaw::CommitsAlone)
                 && island
                     .iter()
                     .any(|id| self.votes(*id) && self.holds(&format!("role {id} leader")));

@@ -3,7 +3,7 @@
 use litemap::LiteMap;
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::sim::{Event, Intervention, SimEventKind};
+use otterkeeper_sim::sim::{EventDetail, SimAction, SimEvent};
 use otterkeeper_web_model::state::Model;
 
 /// How many bands are shown, the newest.
@@ -42,7 +42,7 @@ pub(super) fn bands(model: &Model, from: Span) -> Vec<Band> {
                 close(&mut bands, key, begun, at);
             }
         }
-        if matches!(event.what, SimEventKind::Intervened(Intervention::HealAll)) {
+        if matches!(event.what, EventDetail::Intervened(SimAction::HealAll)) {
             let healed = |key: &(&'static str, Option<NodeId>)| {
                 matches!(key.0, "band-isolated" | "band-cut")
             };
@@ -65,27 +65,25 @@ pub(super) fn bands(model: &Model, from: Span) -> Vec<Band> {
 }
 
 /// Which faults an event begins or ends.
-fn faults(event: &Event, cuts: &mut u32) -> Vec<((&'static str, Option<NodeId>), bool)> {
+fn faults(event: &SimEvent, cuts: &mut u32) -> Vec<((&'static str, Option<NodeId>), bool)> {
     let one = |key, node: NodeId, begins| vec![((key, Some(node)), begins)];
     match &event.what {
-        SimEventKind::Died { node, .. } => one("band-down", *node, true),
-        SimEventKind::Booted { node } => one("band-down", *node, false),
-        SimEventKind::Intervened(intervention) => match intervention {
-            Intervention::Kill(node) | Intervention::Crash { node, .. } => {
-                one("band-down", *node, true)
-            }
-            Intervention::Restart(node) => one("band-down", *node, false),
-            Intervention::Pause(node) => one("band-paused", *node, true),
-            Intervention::Resume(node) => one("band-paused", *node, false),
-            Intervention::Isolate(node) => one("band-isolated", *node, true),
-            Intervention::Rejoin(node) => one("band-isolated", *node, false),
-            Intervention::FreezeDisk(node) => one("band-frozen", *node, true),
-            Intervention::ThawDisk(node) => one("band-frozen", *node, false),
-            Intervention::Cut { .. } => {
+        EventDetail::Died { node, .. } => one("band-down", *node, true),
+        EventDetail::Booted { node } => one("band-down", *node, false),
+        EventDetail::Intervened(intervention) => match intervention {
+            SimAction::Kill(node) | SimAction::Crash { node, .. } => one("band-down", *node, true),
+            SimAction::Restart(node) => one("band-down", *node, false),
+            SimAction::Pause(node) => one("band-paused", *node, true),
+            SimAction::Resume(node) => one("band-paused", *node, false),
+            SimAction::Isolate(node) => one("band-isolated", *node, true),
+            SimAction::Rejoin(node) => one("band-isolated", *node, false),
+            SimAction::FreezeDisk(node) => one("band-frozen", *node, true),
+            SimAction::ThawDisk(node) => one("band-frozen", *node, false),
+            SimAction::Cut { .. } => {
                 *cuts += 1;
                 vec![(("band-cut", None), true)]
             }
-            Intervention::Heal { .. } => {
+            SimAction::Heal { .. } => {
                 *cuts = cuts.saturating_sub(1);
                 match cuts {
                     0 => vec![(("band-cut", None), false)],

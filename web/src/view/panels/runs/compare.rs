@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::cluster_view::{ClusterView, MemberView};
-use otterkeeper_sim::sim::Event;
+use otterkeeper_sim::sim::SimEvent;
 use otterkeeper_web_model::i18n::seconds;
 use otterkeeper_web_model::layout::Layout;
 use otterkeeper_web_model::sentence;
@@ -51,7 +51,7 @@ pub(crate) fn name(model: &Model, branch: usize) -> String {
     named.unwrap_or_else(|| (branch + 1).to_string())
 }
 
-fn side(model: &Model, name: &str, events: &[Rc<Event>]) -> Html {
+fn side(model: &Model, name: &str, events: &[Rc<SimEvent>]) -> Html {
     let words = &model.words;
     let rows = events.iter().enumerate().map(|(place, event)| {
         let at = seconds(model.run.since_start(event.time).0);

@@ -200,7 +200,7 @@ fn trap_7_events_and_answers_keep_their_order() {
     let inputs = requests
         .into_iter()
         .zip(101..)
-        .map(|(request, tag)| crate::node::Input::Client { conn, tag, request });
+        .map(|(request, tag)| crate::node::NodeInput::client(conn, tag, request));
     alone.step(inputs.collect());
     let order: Vec<String> = alone
         .heard

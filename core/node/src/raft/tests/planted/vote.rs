@@ -3,16 +3,16 @@
 use super::*;
 
 /// Whether the scene of this bug goes wrong; `None` if the bug is not among these.
-pub(super) fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
+pub(super) fn goes_wrong(scene: Flaw, bug: Option<Flaw>) -> Option<bool> {
     let mut net = net(3, bug);
     Some(match scene {
-        Bug::NoPreVote => {
+        Flaw::NoPreVote => {
             net.isolate(1);
             net.now = net.raft(1).deadline();
             net.tick(1);
             net.raft(1).term() != Term(0)
         }
-        Bug::PreVotesCount => {
+        Flaw::PreVotesCount => {
             net.pass(Span::from_ms(500));
             net.step(1, |raft, now, out| raft.campaign(now, out));
             net.deliver();
@@ -20,25 +20,25 @@ pub(super) fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.sync(1);
             net.raft(1).is_leader()
         }
-        Bug::OldTermIgnored => {
+        Flaw::OldTermIgnored => {
             net.elect(1);
             net.answer(1, 2, append(0, id(0, 0), Vec::new(), 0))
                 .is_empty()
         }
-        Bug::NoQuorumCheck => {
+        Flaw::NoQuorumCheck => {
             net.elect(1);
             net.isolate(1);
             (0..20).for_each(|_| net.heartbeat(1));
             net.raft(1).is_leader()
         }
-        Bug::CommitsAlone => {
+        Flaw::CommitsAlone => {
             net.elect(1);
             net.isolate(1);
             net.propose(1);
             (0..20).for_each(|_| net.heartbeat(1));
             net.raft(1).commit() == net.raft(1).last().index
         }
-        Bug::RecoveringHearsNobody => {
+        Flaw::RecoveringHearsNobody => {
             let due = net.raft(1).deadline();
             net.pass(Span::from_ms(100));
             let heartbeat = Message::Heartbeat {
@@ -49,11 +49,11 @@ pub(super) fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             net.receive(1, 2, heartbeat);
             net.raft(1).deadline() == due
         }
-        Bug::NoLoyalty => {
+        Flaw::NoLoyalty => {
             net.elect(2);
             grants(&net.answer(1, 3, vote(2, id(1, 1))))
         }
-        Bug::TransferUnready => {
+        Flaw::TransferUnready => {
             net.elect(1);
             net.isolate(2);
             net.propose(1);
@@ -65,7 +65,7 @@ pub(super) fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
             let asked = |message: &&Message| matches!(message, Message::TimeoutNow { .. });
             net.sent(1, 2).iter().any(asked)
         }
-        Bug::EqualTimeouts => {
+        Flaw::EqualTimeouts => {
             net.isolate(1);
             (0..5).all(|_| {
                 net.now = net.raft(1).deadline();
@@ -73,12 +73,12 @@ pub(super) fn goes_wrong(scene: Bug, bug: Option<Bug>) -> Option<bool> {
                 net.raft(1).deadline() == net.now + net.configs[&1].election_min
             })
         }
-        Bug::AskedTwiceRefused => {
+        Flaw::AskedTwiceRefused => {
             let asked = || vote(1, id(0, 0));
             net.answer(1, 2, asked());
             !grants(&net.answer(1, 2, asked()))
         }
-        Bug::VoteForgottenOnStepDown => {
+        Flaw::VoteForgottenOnStepDown => {
             net.isolate(3);
             net.pass(Span::from_ms(500));
             net.step(1, |raft, now, out| raft.campaign(now, out));

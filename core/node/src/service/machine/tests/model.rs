@@ -278,7 +278,7 @@ proptest! {
                 }
                 Step::Clean => {
                     let (znodes, _) = log.machine.expired_znodes(None, 100, 1_000 * zxid);
-                    log.apply(&Command::Clean { znodes });
+                    log.apply(&LogCommand::Clean { znodes });
                     model.clean(zxid);
                 }
                 Step::Close(who) => {

@@ -155,13 +155,13 @@ fn event() -> impl Strategy<Value = Event> {
     ]
 }
 
-fn command(log: &mut Log, event: Event) -> Command {
+fn command(log: &mut Log, event: Event) -> LogCommand {
     match event {
         Event::Write(session, right, ids, request) => {
             let known = log.machine.session(SessionId(session));
             let (epoch, number) =
                 known.map_or((Index(1), 1), |known| (known.epoch, known.next_number));
-            Command::Write {
+            LogCommand::Write {
                 session: SessionId(session),
                 epoch,
                 number: number + u64::from(!right),
@@ -171,13 +171,13 @@ fn command(log: &mut Log, event: Event) -> Command {
         }
         Event::Open => {
             let origin = log.origin();
-            Command::Open {
+            LogCommand::Open {
                 origin,
                 timeout_ms: 4_000,
                 replaces: None,
             }
         }
-        Event::Expire(session) => Command::Expire {
+        Event::Expire(session) => LogCommand::Expire {
             sessions: vec![IdleSession {
                 session: SessionId(session),
                 epoch: Index(session),
@@ -198,9 +198,9 @@ fn command(log: &mut Log, event: Event) -> Command {
                 change: MemberChange::Replace(vec![member]),
             };
             let origin = log.origin();
-            Command::Reconfigure { origin, request }
+            LogCommand::Reconfigure { origin, request }
         }
-        Event::Abandon(change) => Command::Abandon {
+        Event::Abandon(change) => LogCommand::Abandon {
             change: Index(change),
         },
     }
@@ -225,8 +225,8 @@ proptest! {
         let (mut one, mut two) = (Log::new(), Log::new());
         for (at, event) in events.into_iter().enumerate() {
             let command = command(&mut one, event);
-            let bytes = encode_command(&command);
-            let read = decode_command(&bytes).unwrap();
+            let bytes = encode_log_command(&command);
+            let read = decode_log_command(&bytes).unwrap();
             prop_assert_eq!(one.apply(&command), two.apply(&read));
             prop_assert_eq!(&one.changes, &two.changes);
             prop_assert_eq!(one.machine.digest(), two.machine.digest());

@@ -1,29 +1,52 @@
-//! Methods of [`Transaction`] for operations with extensions. They fail and succeed as in ClickHouse Keeper.
+//! Methods of [`Transaction`] for the operations that ZooKeeper lacks. They fail and succeed as in
+//! ClickHouse Keeper.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Transaction;
-use crate::request::{Acl, Error, Extension, Op, Response};
+use crate::request::{Acl, Batch, Error, Op, Operation, Response};
 use crate::service::path;
 
 /// Limit on the znodes that the recursive removals of one transaction delete. A short request could otherwise hold up every
 /// member for seconds. All members must agree on it, so changing it needs a new feature level.
-pub(super) const MAX_REMOVED: u32 = 100_000;
+const MAX_REMOVED: u32 = 100_000;
 
 impl Transaction<'_> {
-    /// Runs one operation. `removable` is what this transaction has left of [`MAX_REMOVED`].
-    pub(super) fn extended_op(
-        &mut self,
-        op: &Op,
-        extension: Extension,
-        removable: &mut u32,
+    /// Runs a write that may contain any operation.
+    pub(in crate::service::machine) fn operations(
+        self,
+        operations: &Batch<Operation>,
     ) -> Result<Response, Error> {
-        match (op, extension) {
-            (Op::Create { path, mode, .. }, Extension::CreateIfNotExists)
-                if !mode.is_sequential() =>
-            {
-                match self.op(op) {
+        let mut removable = MAX_REMOVED;
+        let mut results = self.all(operations.parts(), |it, operation| {
+            it.operation(operation, &mut removable)
+        });
+        match operations {
+            Batch::One(_) => results.remove(0),
+            Batch::Multi(_) => Ok(Response::Multi(results)),
+        }
+    }
+
+    /// Runs one operation. `removable` is what this transaction has left of [`MAX_REMOVED`].
+    fn operation(&mut self, operation: &Operation, removable: &mut u32) -> Result<Response, Error> {
+        match operation {
+            Operation::Standard(op) => self.op(op),
+            Operation::CreateIfNotExists {
+                path,
+                data,
+                acl,
+                mode,
+                stat,
+            } if !mode.is_sequential() => {
+                let create = Op::Create {
+                    path: path.clone(),
+                    data: data.clone(),
+                    acl: acl.clone(),
+                    mode: *mode,
+                    stat: *stat,
+                };
+                match self.op(&create) {
                     Err(Error::NodeExists) => Ok(Response::Created {
                         path: path.clone(),
                         stat: None,
@@ -31,14 +54,12 @@ impl Transaction<'_> {
                     result => result,
                 }
             }
-            (Op::Check { path, version }, Extension::CheckNotExists) => {
-                match self.check(path, *version) {
-                    Ok(()) => Err(Error::NodeExists),
-                    Err(Error::NoNode | Error::BadVersion) => Ok(Response::Checked),
-                    Err(error) => Err(error),
-                }
-            }
-            (Op::Delete { path, .. }, Extension::RemoveRecursive { limit }) => {
+            Operation::CheckNotExists { path, version } => match self.check(path, *version) {
+                Ok(()) => Err(Error::NodeExists),
+                Err(Error::NoNode | Error::BadVersion) => Ok(Response::Checked),
+                Err(error) => Err(error),
+            },
+            &Operation::RemoveRecursive { ref path, limit } => {
                 *removable -= self.remove_subtree(path, limit.min(*removable))?;
                 Ok(Response::Deleted)
             }

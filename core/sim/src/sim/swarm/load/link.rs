@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::flow::{Limits, LinkQueue, is_bulk};
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 
 pub(super) struct Link {
     /// Bytes in one tick.
@@ -15,18 +15,20 @@ pub(super) struct Link {
 }
 
 struct Lane {
-    queue: LinkQueue<Message>,
+    queue: LinkQueue<PeerMessage>,
     /// The message that is being written, with its length and the bytes that are left of it.
-    writing: Option<(Message, usize, usize)>,
+    writing: Option<(PeerMessage, usize, usize)>,
     queued: usize,
 }
 
 /// About the encoded length of a message.
-pub(super) fn length_of(message: &Message) -> usize {
+pub(super) fn length_of(message: &PeerMessage) -> usize {
     match message {
-        Message::Raft(message) => message.encoded_bytes() as usize,
-        Message::Forward { commands, .. } => 8 + commands.iter().map(Bytes::len).sum::<usize>(),
-        Message::Touch { .. } | Message::Digest { .. } => 16,
+        PeerMessage::Raft(message) => message.encoded_bytes() as usize,
+        PeerMessage::Forward { commands, .. } => 8 + commands.iter().map(Bytes::len).sum::<usize>(),
+        PeerMessage::Touch { .. } | PeerMessage::Digest { .. } => 16,
+        // An envelope is a `Forward`, whose header of 15 bytes counts as 8 above.
+        _ => crate::wire::encode_peer_message(message).len() - 7,
     }
 }
 
@@ -40,7 +42,7 @@ impl Link {
     }
 
     /// Queues a message. Returns false if its queue is full.
-    pub(super) fn push(&mut self, message: Message) -> bool {
+    pub(super) fn push(&mut self, message: PeerMessage) -> bool {
         let lane = match is_bulk(&message) {
             true => &mut self.bulk,
             false => &mut self.control,
@@ -57,7 +59,7 @@ impl Link {
     }
 
     /// The messages that are written completely in this tick, with their lengths.
-    pub(super) fn tick(&mut self) -> Vec<(Message, usize)> {
+    pub(super) fn tick(&mut self) -> Vec<(PeerMessage, usize)> {
         let (mut sent, mut left) = (Vec::new(), self.bandwidth);
         self.control.write(&mut left, &mut sent);
         self.bulk.write(&mut left, &mut sent);
@@ -74,7 +76,7 @@ impl Lane {
         }
     }
 
-    fn write(&mut self, bandwidth: &mut usize, sent: &mut Vec<(Message, usize)>) {
+    fn write(&mut self, bandwidth: &mut usize, sent: &mut Vec<(PeerMessage, usize)>) {
         while let Some((message, length, left)) = self.writing.take().or_else(|| self.next()) {
             if *bandwidth < left {
                 self.writing = Some((message, length, left - *bandwidth));
@@ -86,7 +88,7 @@ impl Lane {
         }
     }
 
-    fn next(&mut self) -> Option<(Message, usize, usize)> {
+    fn next(&mut self) -> Option<(PeerMessage, usize, usize)> {
         let (message, length) = self.queue.pop()?;
         self.queued -= length;
         Some((message, length, length))

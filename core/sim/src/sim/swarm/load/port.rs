@@ -12,7 +12,7 @@ use super::{TICK, WORK_PER_TICK};
 use crate::base::id::ConnId;
 use crate::base::time::{Span, Time};
 use crate::flow::{self, Limits, NAME_BYTES, Room, SendBuffer, Turn, Turns, Window, WriteLine};
-use crate::node::{Input, Node, Output, View};
+use crate::node::{Node, NodeInput, NodeOutput, View};
 use crate::request::{Op, Request, Response};
 
 /// The bytes of a request, reply or event beside its paths and data.
@@ -25,7 +25,7 @@ pub(super) struct Port {
     turns: Turns<ConnId, ConnId>,
     line: WriteLine,
     /// The inputs of the next step, the bytes of the writes among them, and the connections that have shown life.
-    inputs: Vec<Input>,
+    inputs: Vec<NodeInput>,
     write_bytes: u64,
     touched: Vec<ConnId>,
     /// When the thread for long replies has finished those that it has.
@@ -38,7 +38,7 @@ struct Conn {
     turn: Turn,
     waits_for_turn: bool,
     /// Outputs that are not in the buffer yet, each with the time from which it can be.
-    outputs: VecDeque<(Time, Output)>,
+    outputs: VecDeque<(Time, NodeOutput)>,
 }
 
 impl Port {
@@ -65,7 +65,7 @@ impl Port {
         };
         self.conns.insert(conn, opened);
         let address = String::new();
-        self.inputs.push(Input::ClientOpened { conn, address });
+        self.inputs.push(NodeInput::ClientOpened { conn, address });
     }
 
     pub(super) fn largest_buffer(&self) -> usize {
@@ -79,7 +79,7 @@ impl Port {
         now: Time,
         view: View<'_>,
         clients: &mut [Client],
-    ) -> (Vec<Input>, usize) {
+    ) -> (Vec<NodeInput>, usize) {
         let mut first = Vec::new();
         self.turns.renew(|conn| first.push(conn));
         for id in &first {
@@ -102,7 +102,7 @@ impl Port {
         }
         if !self.touched.is_empty() {
             let conns = mem::take(&mut self.touched);
-            self.inputs.push(Input::Touched { conns });
+            self.inputs.push(NodeInput::Touched { conns });
         }
         self.write_bytes = 0;
         (mem::take(&mut self.inputs), work)
@@ -111,7 +111,7 @@ impl Port {
     fn room(&self, view: View<'_>) -> Room {
         Room {
             used: view.pending_bytes() + self.write_bytes,
-            limit: view.config().pending_bytes,
+            limit: view.settings().pending_bytes,
         }
     }
 
@@ -147,7 +147,7 @@ impl Port {
             self.write_bytes += written.unwrap_or(0) as u64;
             work += length;
             let (conn, tag) = (id, 0);
-            let input = |request| Input::Client { conn, tag, request };
+            let input = |request| NodeInput::client(conn, tag, request);
             self.inputs.extend(client.requests.pop_front().map(input));
         }
         work
@@ -181,7 +181,7 @@ impl Port {
         }
         if client.is_connected && conn.window.is_overrun(unsent - written) {
             client.cut_off(None);
-            self.inputs.push(Input::ClientGone { conn: id });
+            self.inputs.push(NodeInput::ClientGone { conn: id });
         }
         if !client.is_connected {
             self.conns.remove(&id);
@@ -193,27 +193,40 @@ impl Port {
     pub(super) fn take(
         &mut self,
         now: Time,
-        output: Output,
+        output: NodeOutput,
         node: &mut Node,
         clients: &mut [Client],
     ) -> usize {
         let (id, due, output, work) = match output {
-            Output::ReadyReply { conn, tag, .. } => {
-                let Some(reply) = node.take_deferred(conn).map(|it| it.reply()) else {
+            NodeOutput::DeferredReply { conn, tag } => {
+                let Some((reply, cause)) = node.take_deferred(conn).map(|it| it.reply_with_cause())
+                else {
                     return 0;
                 };
                 let work = reply.result.as_ref().map_or(0, |it| sizes_of(it).1);
                 self.built_at =
                     self.built_at.max(now) + Span(TICK.0 * work as u64 / WORK_PER_TICK as u64);
-                (conn, self.built_at, Output::Reply { conn, tag, reply }, 0)
+                (
+                    conn,
+                    self.built_at,
+                    NodeOutput::Reply {
+                        conn,
+                        tag,
+                        reply,
+                        cause,
+                    },
+                    0,
+                )
             }
-            Output::Reply {
+            NodeOutput::Reply {
                 conn, ref reply, ..
             } => {
                 let work = reply.result.as_ref().map_or(0, |it| sizes_of(it).1);
                 (conn, now, output, work)
             }
-            Output::Notify { conn, .. } | Output::Hangup { conn, .. } => (conn, now, output, 0),
+            NodeOutput::Notify { conn, .. } | NodeOutput::Hangup { conn, .. } => {
+                (conn, now, output, 0)
+            }
             _ => return 0,
         };
         if let Some(conn) = self.conns.get_mut(&id) {
@@ -228,17 +241,17 @@ impl Conn {
     fn encode(&mut self, now: Time, client: &mut Client) {
         while let Some((_, output)) = self.outputs.pop_front_if(|(due, _)| *due <= now) {
             let length = match output {
-                Output::Reply { reply, .. } => {
+                NodeOutput::Reply { reply, .. } => {
                     let length = HEADER + reply.result.as_ref().map_or(0, |it| sizes_of(it).0);
                     self.window.answer(length);
                     client.answered(&reply.result);
                     length
                 }
-                Output::Notify { event, .. } => {
+                NodeOutput::Notify { event, .. } => {
                     client.events += 1;
                     HEADER + event.path.len()
                 }
-                Output::Hangup { reason, .. } => return client.cut_off(Some(reason)),
+                NodeOutput::Hangup { reason, .. } => return client.cut_off(Some(reason.into())),
                 _ => 0,
             };
             self.buffer

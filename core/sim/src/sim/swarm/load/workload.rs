@@ -13,7 +13,7 @@ use super::{Flow, Load, Over, per_tick, scaled};
 use crate::base::id::{ConnId, NodeId};
 use crate::base::time::Span;
 use crate::request::{CreateMode, Op, Read, ReadKind, Request, WatchMode};
-use crate::sim::{Guarantee, Intervention, place_of};
+use crate::sim::{Property, SimAction, place_of};
 
 /// The time in which every job is done.
 const PATIENCE: Span = Span::from_ms(30_000);
@@ -84,7 +84,7 @@ fn long_path(number: u64, bytes: u64) -> String {
 impl Load {
     pub(super) fn run(&mut self, workload: Workload) -> Flow {
         let leader = self.sim.leader().ok_or(Over)?;
-        let members = u64::from(self.sim.config().nodes);
+        let members = u64::from(self.sim.settings().nodes);
         let far = matches!(workload, Workload::CatchUp).then(|| NodeId(leader.0 % members + 1));
         let near: Vec<NodeId> = self.sim.nodes().filter(|id| Some(*id) != far).collect();
         for id in &near {
@@ -227,7 +227,7 @@ impl Load {
         let (min, max) = (Span::from_ms(40), Span::from_ms(41));
         for near in self.sim.nodes().filter(|id| *id != far) {
             for link in [Some((near, far)), Some((far, near))] {
-                self.sim.apply(&Intervention::Delay { link, min, max });
+                self.sim.intervene(&SimAction::Delay { link, min, max });
             }
         }
         // 4 MB a second.
@@ -244,7 +244,7 @@ impl Load {
         }
         let (entries, ms) = (behind(self), limit.as_ms());
         let text = format!("member {far} is {entries} entries behind after {ms} ms");
-        self.sim.breach(Guarantee::FollowerCatchesUp, text);
+        self.sim.breach(Property::FollowerCatchesUp, text);
         Err(Over)
     }
 }

@@ -7,9 +7,9 @@ use crate::base::id::{NodeId, ReplicaId};
 use crate::base::time::{Span, Time};
 use crate::members::{Member, MemberRole};
 use crate::node::Admin;
-use crate::sim::{Guarantee, Intervention, Sim};
+use crate::sim::{Property, Sim, SimAction};
 
-const GUARANTEE: Guarantee = Guarantee::AutoJoinIsSafe;
+const GUARANTEE: Property = Property::AutoJoinIsSafe;
 /// How long a member must be silent before its disk counts as lost.
 const SILENCE: Span = Span::from_ms(2_000);
 
@@ -52,14 +52,14 @@ impl Ordeal<'_> {
             let id = self.pick(self.voters.clone());
             self.voters.retain(|voter| *voter != id);
             self.set_members()?;
-            self.sim.apply(&Intervention::Wipe(id));
+            self.sim.intervene(&SimAction::Wipe(id));
             past.removed = Some(id);
         }
         let mut kept = self.voters.clone();
         for _ in 0..self.rng.between(1, 2).min(kept.len() as u64 - 1) {
             let id = self.pick(kept.clone());
             kept.retain(|voter| *voter != id);
-            self.sim.apply(&Intervention::Wipe(id));
+            self.sim.intervene(&SimAction::Wipe(id));
         }
         past.wiped_at = self.sim.now();
         if 2 * kept.len() <= self.voters.len() {
@@ -78,8 +78,8 @@ impl Ordeal<'_> {
         let calm = Span(self.rng.below(SILENCE.0 * 2));
         self.join_until(&past, calm, |_| false)?;
         let id = self.sim.leader().unwrap_or(kept[0]);
-        self.sim.apply(&Intervention::Kill(id));
-        self.sim.apply(&Intervention::Restart(id));
+        self.sim.intervene(&SimAction::Kill(id));
+        self.sim.intervene(&SimAction::Restart(id));
         let voters = self.voters.clone();
         let is_whole = |sim: &Sim| is_settled_with(sim, &voters);
         self.demand_joins(&past, "the lost disks are replaced", is_whole)

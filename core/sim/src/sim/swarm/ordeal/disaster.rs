@@ -8,9 +8,9 @@ use crate::base::id::{NodeId, SessionId};
 use crate::base::time::Span;
 use crate::node::Inheritance;
 use crate::sim::workload::contender::Task;
-use crate::sim::{Guarantee, Intervention, Sim};
+use crate::sim::{Property, Sim, SimAction};
 
-const GUARANTEE: Guarantee = Guarantee::NoSessionOutlivesHistory;
+const GUARANTEE: Property = Property::NoSessionOutlivesHistory;
 
 impl Ordeal<'_> {
     /// Takes a backup, lets the lock change hands, and restores the backup twice.
@@ -30,7 +30,7 @@ impl Ordeal<'_> {
     pub(super) fn recover(&mut self) -> Flow {
         let id = self.pick(self.voters.clone());
         if 3 <= self.voters.len() {
-            self.sim.apply(&Intervention::Kill(id));
+            self.sim.intervene(&SimAction::Kill(id));
         }
         self.pass_lock()?;
         self.stop_all()?;
@@ -55,7 +55,7 @@ impl Ordeal<'_> {
     fn stop_all(&mut self) -> Flow {
         self.kill_workers();
         for id in self.sim.nodes() {
-            self.sim.apply(&Intervention::Kill(id));
+            self.sim.intervene(&SimAction::Kill(id));
         }
         let downtime = Span::from_ms(self.rng.between(100, 3_000));
         self.pass(downtime)

@@ -6,9 +6,9 @@ use alloc::vec::Vec;
 use super::{Flow, Ordeal, Over, TICK, TIMEOUT, WAITER, WRITER};
 use crate::base::id::{NodeId, SessionId, Term};
 use crate::base::time::{Span, Time};
-use crate::node::{Notice, View};
+use crate::node::{NodeInput, View};
 use crate::sim::verify::monitor::{SLOW_ELECTION, SLOWEST_SYNC, serves};
-use crate::sim::{FIRST_WORKER, Guarantee, Intervention, Sim};
+use crate::sim::{FIRST_WORKER, Property, Sim, SimAction};
 
 /// The time that a majority on healthy disks has to settle on a leader.
 const ELECTION: Span = Span::from_ms(15_000);
@@ -89,7 +89,7 @@ impl Ordeal<'_> {
         let election = if is_slow { SLOW_ELECTION } else { ELECTION };
         // A new leader commits its first entry and then the expiry, each in up to two syncs.
         let expiry = Span(TIMEOUT.0 * 4 / 3) + EXPIRY_BOUND + sync.times(4);
-        let keep = expiry.max(self.sim.config().node.stall_limit_max() + Span::from_ms(1_500));
+        let keep = expiry.max(self.sim.settings().node.stall_limit_max() + Span::from_ms(1_500));
         let gap = self.await_reign(victim, election, keep)?;
 
         let has_ended = |id: &SessionId| {
@@ -104,7 +104,7 @@ impl Ordeal<'_> {
                 "session {session} is silent but lives {} ms into a leader's term",
                 keep.as_ms()
             );
-            return self.fail(Guarantee::SilentSessionEnds, text);
+            return self.fail(Property::SilentSessionEnds, text);
         }
         let clings = |view: View<'_>| match fault {
             // Only a lease shows that the leader does not hear this member.
@@ -119,7 +119,7 @@ impl Ordeal<'_> {
                 "member {victim} still serves or follows a leader {} ms after its fault",
                 keep.as_ms()
             );
-            return self.fail(Guarantee::StalledMemberLetsGo, text);
+            return self.fail(Property::StalledMemberLetsGo, text);
         }
         let was_dropped = disconnects < self.sim.contenders[WAITER].disconnects;
         if is_bystander && was_dropped && gap <= SHORT_ELECTION && fault.disables() && !is_slow {
@@ -127,7 +127,7 @@ impl Ordeal<'_> {
                 "writes stopped for only {} ms, but a healthy member lost a client",
                 gap.as_ms()
             );
-            return self.fail(Guarantee::MajorityCommits, text);
+            return self.fail(Property::MajorityCommits, text);
         }
         Ok(())
     }
@@ -135,20 +135,20 @@ impl Ordeal<'_> {
     /// Starts a fault. Returns the longest time that a sync takes from now on.
     fn inflict(&mut self, fault: Lasting, node: NodeId) -> Result<Span, Over> {
         let others: Vec<NodeId> = self.sim.nodes().filter(|id| *id != node).collect();
-        let cut = |(from, to)| Intervention::Cut { from, to };
-        let mut sync = self.sim.config().disk.max;
+        let cut = |(from, to)| SimAction::Cut { from, to };
+        let mut sync = self.sim.settings().disk.max;
         let interventions = match fault {
-            Lasting::Crash => Vec::from([Intervention::Kill(node)]),
-            Lasting::Pause => Vec::from([Intervention::Pause(node)]),
-            Lasting::CutOff => Vec::from([Intervention::Isolate(node)]),
+            Lasting::Crash => Vec::from([SimAction::Kill(node)]),
+            Lasting::Pause => Vec::from([SimAction::Pause(node)]),
+            Lasting::CutOff => Vec::from([SimAction::Isolate(node)]),
             Lasting::CutOffAndPaused => {
-                self.twice(Intervention::Isolate(node), Intervention::Pause(node))?
+                self.twice(SimAction::Isolate(node), SimAction::Pause(node))?
             }
             Lasting::Mute => others.iter().map(|to| cut((node, *to))).collect(),
             Lasting::Deaf => others.iter().map(|from| cut((*from, node))).collect(),
-            Lasting::HungDisk => Vec::from([Intervention::FreezeDisk(node)]),
+            Lasting::HungDisk => Vec::from([SimAction::FreezeDisk(node)]),
             Lasting::HungAndCutOff => {
-                self.twice(Intervention::FreezeDisk(node), Intervention::Isolate(node))?
+                self.twice(SimAction::FreezeDisk(node), SimAction::Isolate(node))?
             }
             Lasting::Removal => {
                 self.voters.retain(|id| *id != node);
@@ -159,7 +159,7 @@ impl Ordeal<'_> {
             Lasting::SlowDisk => {
                 sync = Span::from_ms(self.rng.between(250, 700));
                 let (min, max) = (sync, sync);
-                Vec::from([Intervention::SlowDisk { node, min, max }])
+                Vec::from([SimAction::SlowDisk { node, min, max }])
             }
             Lasting::SlowDisks | Lasting::SlowDisksAndCrash => {
                 sync = Span::from_ms(self.rng.between(200, 3_000)).min(SLOWEST_SYNC);
@@ -167,9 +167,8 @@ impl Ordeal<'_> {
                 let slow = self
                     .sim
                     .nodes()
-                    .map(|node| Intervention::SlowDisk { node, min, max });
-                let crash =
-                    (fault == Lasting::SlowDisksAndCrash).then_some(Intervention::Kill(node));
+                    .map(|node| SimAction::SlowDisk { node, min, max });
+                let crash = (fault == Lasting::SlowDisksAndCrash).then_some(SimAction::Kill(node));
                 slow.chain(crash).collect()
             }
             Lasting::WrongClock => {
@@ -181,17 +180,13 @@ impl Ordeal<'_> {
                 Vec::new()
             }
         };
-        interventions.iter().for_each(|it| self.sim.apply(it));
+        interventions.iter().for_each(|it| self.sim.intervene(it));
         Ok(sync)
     }
 
     /// Makes the first intervention, and returns the second after a pause.
-    fn twice(
-        &mut self,
-        first: Intervention,
-        then: Intervention,
-    ) -> Result<Vec<Intervention>, Over> {
-        self.sim.apply(&first);
+    fn twice(&mut self, first: SimAction, then: SimAction) -> Result<Vec<SimAction>, Over> {
+        self.sim.intervene(&first);
         let pause = Span::from_ms(self.rng.between(100, 2_000));
         self.pass(pause)?;
         Ok(Vec::from([then]))
@@ -199,30 +194,30 @@ impl Ordeal<'_> {
 
     /// Sets a member's clock a day ahead, and offers it the leadership in every way.
     fn tempt_wrong_clock(&mut self, node: NodeId) -> Flow {
-        self.sim.apply(&Intervention::ClockJump { node, by: DAY });
+        self.sim.intervene(&SimAction::ClockJump { node, by: DAY });
         if self.sim.wrong_clocks.iter().all(|(id, _)| *id != node) {
             return Err(Over); // No majority of clocks can tell.
         }
         let is_replaced = |sim: &Sim| sim.leader().is_some_and(|leader| leader != node);
         self.demand(
-            Guarantee::WrongClockNeverLeads,
+            Property::WrongClockNeverLeads,
             ELECTION,
             "another member leads",
             is_replaced,
         )?;
         for to in [Some(node), None] {
             let from = self.sim.leader().unwrap_or(node);
-            self.sim.apply(&Intervention::Transfer { from, to });
-            self.sim.apply(&Intervention::Campaign(node));
+            self.sim.intervene(&SimAction::Transfer { from, to });
+            self.sim.intervene(&SimAction::Campaign(node));
             if self.wait(Span::from_ms(1_500), |sim| sim.leader() == Some(node))? {
                 let text = format!("member {node} took the lead with a clock that is a day ahead");
-                return self.fail(Guarantee::WrongClockNeverLeads, text);
+                return self.fail(Property::WrongClockNeverLeads, text);
             }
         }
         let has_wrong_stamps = |it: View<'_>| DAY < it.stamp_ahead().times(2);
         if self.sim.running().any(has_wrong_stamps) {
             let text = "the log has timestamps of the wrong clock".into();
-            return self.fail(Guarantee::WrongClockNeverLeads, text);
+            return self.fail(Property::WrongClockNeverLeads, text);
         }
         Ok(())
     }
@@ -231,14 +226,14 @@ impl Ordeal<'_> {
     fn shorten_log(&mut self, node: NodeId) -> Flow {
         let last = |sim: &Sim| sim.disk(node).map(|disk| disk.last);
         let before = last(self.sim);
-        self.sim.apply(&Intervention::CopyDisk(node));
+        self.sim.intervene(&SimAction::CopyDisk(node));
         let has_grown = |sim: &Sim| before < last(sim);
         let what = "a healthy member's log grows";
-        self.demand(Guarantee::MajorityCommits, ELECTION, what, has_grown)?;
+        self.demand(Property::MajorityCommits, ELECTION, what, has_grown)?;
         self.sim.lose_log_end(node);
         if self.sim.node(node).is_some() {
             let text = format!("member {node} started although its log has lost synced entries");
-            return self.fail(Guarantee::ShortLogStopsStart, text);
+            return self.fail(Property::ShortLogStopsStart, text);
         }
         Ok(())
     }
@@ -248,7 +243,7 @@ impl Ordeal<'_> {
         let workers = self.sim.clients().filter(|it| FIRST_WORKER <= it.id.0);
         let workers: Vec<_> = workers.collect();
         for worker in &workers {
-            self.sim.apply(&Intervention::KillClient(worker.id));
+            self.sim.intervene(&SimAction::KillClient(worker.id));
         }
         workers.iter().map(|worker| worker.session).collect()
     }
@@ -284,11 +279,11 @@ impl Ordeal<'_> {
                     keep.as_ms(),
                     election.as_ms()
                 );
-                self.fail(Guarantee::MajorityCommits, text)?;
+                self.fail(Property::MajorityCommits, text)?;
             }
             // A server does this every second.
             if tick.is_multiple_of(20) {
-                self.sim.notify(victim, Notice::ProbeLeader);
+                self.sim.notify(victim, NodeInput::ProbeLeader);
             }
             self.pass(TICK)?;
         }

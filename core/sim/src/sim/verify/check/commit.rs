@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 
 use super::members::configuration_at;
-use super::{Checker, Committed, Finding, Invariant, KEPT, Shadow, shadow};
+use super::{Checker, Committed, Finding, KEPT, Property, Shadow, shadow};
 use crate::base::id::{Index, LogId, NodeId};
 use crate::node::View;
 use crate::raft::note::Role;
@@ -28,7 +28,7 @@ impl Checker {
             if self.differs(id, commit.0) {
                 let (node, index) = (id, commit);
                 let seen = Finding::OtherCommitted { node, index };
-                self.found.push((Invariant::LeaderCompleteness, seen));
+                self.found.push((Property::LeaderCompleteness, seen));
             }
         } else if self.follow_commit(id, view) {
             self.is_on_majority(id, commit, disks);
@@ -51,7 +51,7 @@ impl Checker {
         if self.differs(id, index) {
             let (node, index) = (id, Index(index));
             let seen = Finding::LeaderLacks { node, term, index };
-            self.found.push((Invariant::LeaderCompleteness, seen));
+            self.found.push((Property::LeaderCompleteness, seen));
         }
     }
 
@@ -70,7 +70,7 @@ impl Checker {
         let (commit, known) = (view.commit(), self.committed.next() - 1);
         if self.differs(id, known) {
             let seen = Finding::OtherBefore { node: id, commit };
-            self.found.push((Invariant::LeaderCompleteness, seen));
+            self.found.push((Property::LeaderCompleteness, seen));
         }
         let Some(shadow) = shadow(&mut self.shadows, id) else {
             return false;
@@ -78,7 +78,7 @@ impl Checker {
         for index in known + 1..=commit.0 {
             let Some((entry_term, chain)) = shadow.log.get(index) else {
                 let seen = Finding::CommitsMissing { node: id, commit };
-                self.found.push((Invariant::LeaderCompleteness, seen));
+                self.found.push((Property::LeaderCompleteness, seen));
                 return false;
             };
             self.committed.push(Committed {
@@ -125,7 +125,7 @@ impl Checker {
                     having,
                     voters: voters.len(),
                 };
-                self.found.push((Invariant::DurableBeforeSent, seen));
+                self.found.push((Property::DurableBeforeSent, seen));
             }
         }
     }

@@ -1,12 +1,12 @@
 //! What a member says must survive a crash at that moment: the facts in each message, the state that clients
 //! see, and after a crash what was said before it.
 
-use super::{Checker, Finding, Invariant, Shadow, shadow};
+use super::{Checker, Finding, Property, Shadow, shadow};
 use crate::base::id::{Index, NodeId, Term};
 use crate::node::Boot;
 use crate::raft::message::{Message as Raft, Vote};
 use crate::sim::world::disk::Disk;
-use crate::wire::message::Message;
+use crate::wire::message::PeerMessage;
 
 impl Checker {
     /// A member's process has ended, and its disk shows this: all that the member had said.
@@ -19,7 +19,7 @@ impl Checker {
         let voted = term != Term(0);
         if voted && (vote.term < term || (vote.term == term && vote.voted_for != Some(candidate))) {
             let seen = vote_not_on_disk(id, (term, candidate), vote);
-            self.found.push((Invariant::DurableBeforeSent, seen));
+            self.found.push((Property::DurableBeforeSent, seen));
         }
         let snapshot = image
             .snapshot
@@ -37,7 +37,7 @@ impl Checker {
                 matched,
                 last: Some(last),
             };
-            self.found.push((Invariant::DurableBeforeSent, seen));
+            self.found.push((Property::DurableBeforeSent, seen));
         }
     }
 
@@ -47,10 +47,10 @@ impl Checker {
         &mut self,
         id: NodeId,
         to: NodeId,
-        message: &Message,
+        message: &PeerMessage,
         disk: &Disk,
     ) {
-        let Message::Raft(message) = message else {
+        let PeerMessage::Raft(message) = message else {
             return;
         };
         let Some(shadow) = shadow(&mut self.shadows, id) else {
@@ -64,7 +64,7 @@ impl Checker {
                 term,
                 disk: vote.term,
             };
-            self.found.push((Invariant::DurableBeforeSent, seen));
+            self.found.push((Property::DurableBeforeSent, seen));
         }
         let broken = match message {
             Raft::Vote { term, .. } => shadow.vote(id, (*term, id), vote),
@@ -74,7 +74,7 @@ impl Checker {
             } => shadow.vote(id, (*term, to), vote),
             Raft::Appended { term, matched } => {
                 let seen = shadow.acknowledge(id, *term, *matched, disk);
-                [seen.map(|seen| (Invariant::DurableBeforeSent, seen)), None]
+                [seen.map(|seen| (Property::DurableBeforeSent, seen)), None]
             }
             _ => return,
         };
@@ -91,7 +91,7 @@ impl Checker {
                 zxid,
                 last: disk.last(),
             };
-            self.found.push((Invariant::DurableBeforeSent, seen));
+            self.found.push((Property::DurableBeforeSent, seen));
         }
     }
 }
@@ -103,11 +103,11 @@ impl Shadow {
         id: NodeId,
         (term, candidate): (Term, NodeId),
         disk: Vote,
-    ) -> [Option<(Invariant, Finding)>; 2] {
+    ) -> [Option<(Property, Finding)>; 2] {
         let on_disk = disk.term != term || disk.voted_for == Some(candidate);
         let not_on_disk = (!on_disk).then(|| {
             let seen = vote_not_on_disk(id, (term, candidate), disk);
-            (Invariant::DurableBeforeSent, seen)
+            (Property::DurableBeforeSent, seen)
         });
         let (last, other) = self.granted;
         let twice = (last == term && other != candidate).then(|| {
@@ -117,7 +117,7 @@ impl Shadow {
                 other,
                 term,
             };
-            (Invariant::ElectionSafety, seen)
+            (Property::ElectionSafety, seen)
         });
         if last < term {
             self.granted = (term, candidate);

@@ -1,7 +1,7 @@
 //! What must hold about the logs of members. Each log has a shadow: a chain of hashes, so that two logs are
 //! compared in one step whatever their length.
 
-use super::{Checker, Finding, Invariant, TAILS, shadow};
+use super::{Checker, Finding, Property, TAILS, shadow};
 use crate::base::id::{Index, NodeId, Term};
 use crate::node::View;
 use crate::raft::message::Payload;
@@ -42,7 +42,7 @@ impl Checker {
             if chain.is_none() && self.committed.first() <= before {
                 let (node, last) = (id, Index(before));
                 let seen = Finding::SnapshotNotCommitted { node, last };
-                self.found.push((Invariant::LeaderCompleteness, seen));
+                self.found.push((Property::LeaderCompleteness, seen));
             }
             shadow.begin_log(before, chain.unwrap_or((Term(0), 0)));
         }
@@ -83,7 +83,7 @@ impl Checker {
         if shadow.leads == Some(term) && view.role() == Role::Leader {
             let (node, index) = (id, Index(same + 1));
             let seen = Finding::LeaderChanged { node, term, index };
-            self.found.push((Invariant::LeaderAppendOnly, seen));
+            self.found.push((Property::LeaderAppendOnly, seen));
         }
         let (acknowledged_in, matched) = shadow.acknowledged;
         if acknowledged_in == term && same < matched.0 {
@@ -93,7 +93,7 @@ impl Checker {
                 matched,
                 last: Index(same),
             };
-            self.found.push((Invariant::DurableBeforeSent, seen));
+            self.found.push((Property::DurableBeforeSent, seen));
         }
         shadow.log.truncate(same + 1);
         shadow.changes.retain(|change| change.0 <= same);
@@ -115,7 +115,7 @@ impl Checker {
                     last,
                     index: Index(index),
                 };
-                self.found.push((Invariant::LogMatching, seen));
+                self.found.push((Property::LogMatching, seen));
                 return;
             };
             let term = entry.id.term;
@@ -131,7 +131,7 @@ impl Checker {
             if known != chain {
                 let (node, index) = (id, Index(index));
                 let seen = Finding::OtherLog { node, index, term };
-                self.found.push((Invariant::LogMatching, seen));
+                self.found.push((Property::LogMatching, seen));
             }
             if TAILS < self.tails.len() {
                 self.tails.pop_first();

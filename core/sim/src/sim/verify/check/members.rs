@@ -4,7 +4,7 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use super::{Checker, Finding, Invariant, shadow};
+use super::{Checker, Finding, Property, shadow};
 use crate::base::id::{Index, NodeId, ReplicaId};
 use crate::members::{Configuration, MemberRole};
 use crate::node::View;
@@ -48,7 +48,7 @@ impl Checker {
                 at,
                 newest,
             };
-            self.found.push((Invariant::LatestConfiguration, seen));
+            self.found.push((Property::LatestConfiguration, seen));
         }
     }
 
@@ -79,7 +79,7 @@ impl Checker {
             if term(commit) != Some(view.term()) || before.is_some_and(|before| commit < before) {
                 let node = id;
                 let seen = Finding::EarlyChange { node, at, commit };
-                self.found.push((Invariant::OneChange, seen));
+                self.found.push((Property::OneChange, seen));
             }
             let Some(configuration) = configuration_at(view, at) else {
                 continue;
@@ -109,7 +109,7 @@ impl Checker {
                         last: has,
                         joined: *joined,
                     };
-                    self.found.push((Invariant::OneChange, seen));
+                    self.found.push((Property::OneChange, seen));
                 }
             }
         }

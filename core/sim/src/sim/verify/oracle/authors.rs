@@ -9,7 +9,7 @@ use super::marks::{Mark, Place};
 use super::{Verdict, broken};
 use crate::base::id::Index;
 use crate::sim::cow_vec::CowVec;
-use crate::sim::{ClientId, Invariant};
+use crate::sim::{ClientId, Property};
 
 /// Writes that are kept of each client. No seed of the usual length makes more.
 const WRITES: u64 = 4_096;
@@ -123,7 +123,7 @@ impl Authors {
     pub(super) fn happened(&mut self, mark: Mark, zxid: Index) -> Verdict<Vec<Place>> {
         let unknown = || {
             broken(
-                Invariant::ExactlyOnce,
+                Property::ExactlyOnce,
                 format!("{mark:?} exists, but no client wrote it"),
             )
         };
@@ -151,7 +151,7 @@ impl Authors {
                 }
                 Some(seen) if seen != zxid => {
                     let text = format!("{mark:?} happened in part at {seen} and in part at {zxid}");
-                    return broken(Invariant::AllOrNothing, text);
+                    return broken(Property::AllOrNothing, text);
                 }
                 Some(_) => return Ok(Vec::new()),
                 None => {
@@ -160,7 +160,7 @@ impl Authors {
                 }
             }
         };
-        broken(Invariant::ExactlyOnce, text)
+        broken(Property::ExactlyOnce, text)
     }
 }
 

@@ -11,7 +11,7 @@ use crate::base::id::Index;
 use crate::base::map::{Item, Key, Map};
 use crate::base::time::Span;
 use crate::request::{CreateMode, Error, Op, Read, Request, Response};
-use crate::sim::Invariant;
+use crate::sim::Property;
 use crate::sim::world::clock::Since;
 
 /// Expirable znodes that are kept. No seed of the usual length makes more.
@@ -117,7 +117,7 @@ impl Expirables {
             Ok(Response::Stat(_) | Response::Created { .. }) => {
                 if let Some(gone) = znode.gone.filter(|gone| *gone <= answered.reply.zxid) {
                     let text = format!("{path} exists, but it was deleted by zxid {gone}");
-                    return broken(Invariant::ExpirableZnodes, text);
+                    return broken(Property::ExpirableZnodes, text);
                 }
                 match answered.request {
                     Request::Write(_) if is_child => znode.may_end = false,
@@ -174,6 +174,6 @@ impl Expirable {
             ),
             _ => return Ok(()),
         };
-        broken(Invariant::ExpirableZnodes, text)
+        broken(Property::ExpirableZnodes, text)
     }
 }

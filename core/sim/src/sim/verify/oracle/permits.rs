@@ -11,7 +11,7 @@ use super::{Answered, Verdict, broken};
 use crate::base::id::Index;
 use crate::base::map::{Item, Key, Map};
 use crate::request::{Acl, Error, Op, Read, ReadKind, Request, Response};
-use crate::sim::{ClientId, Invariant};
+use crate::sim::{ClientId, Property};
 
 /// Facts that are kept of each znode. No seed of the usual length makes more.
 const FACTS: usize = 4_096;
@@ -106,18 +106,18 @@ impl Lists {
                 "version {version} of the ACL of {place:?} was written by both {:?} and {mark:?}",
                 other.mark
             );
-            return broken(Invariant::Permissions, text);
+            return broken(Property::Permissions, text);
         }
         let Some(sent) = self.sent.get_mut(of_mark(mark)) else {
             let text = format!("the ACL of {place:?} was written by {mark:?}, which sent none");
-            return broken(Invariant::Permissions, text);
+            return broken(Property::Permissions, text);
         };
         if sent.refused || sent.version.is_some_and(|known| known != version) {
             let text = format!(
                 "the ACL of {place:?} by {mark:?} is version {version}; it was {:?}, refused: {}",
                 sent.version, sent.refused
             );
-            return broken(Invariant::Permissions, text);
+            return broken(Property::Permissions, text);
         }
         sent.version = Some(version);
         Ok(())
@@ -134,7 +134,7 @@ impl Lists {
             let text = format!(
                 "{place:?} has version {version} of its ACL at {zxid}; it was {low} before and {high:?} later"
             );
-            return broken(Invariant::NoLostWrite, text);
+            return broken(Property::NoLostWrite, text);
         }
         self.reach(zxid, version);
         self.exact.insert(Fact { at: zxid, version });
@@ -272,7 +272,7 @@ impl Permits {
                 let text = format!(
                     "whoAmI returns {shown:?} to a client that authenticated as {expected:?}"
                 );
-                broken(Invariant::Permissions, text)
+                broken(Property::Permissions, text)
             }
             _ => Ok(()),
         }
@@ -367,14 +367,14 @@ impl Permits {
                 let (rights, mark) = Rights::of(acl);
                 let Some(mark) = mark else {
                     let text = format!("{place:?} has an ACL that no client sent");
-                    return broken(Invariant::Permissions, text);
+                    return broken(Property::Permissions, text);
                 };
                 lists.name(place, mark, stat.aversion)?;
                 let sent = lists.sent.get(of_mark(mark));
                 if sent.is_some_and(|sent| sent.rights != rights) {
                     let text =
                         format!("the ACL of {place:?} by {mark:?} differs from the one sent");
-                    return broken(Invariant::Permissions, text);
+                    return broken(Property::Permissions, text);
                 }
                 stat
             }
@@ -393,7 +393,7 @@ impl Lists {
         match sent.filter(|sent| !sent.rights.permit(who, wanted)) {
             None => Ok(()),
             Some(sent) => broken(
-                Invariant::Permissions,
+                Property::Permissions,
                 format!(
                     "{place:?} let user {who:?} do {wanted}; version {version} of its ACL has {:?}",
                     sent.rights
@@ -412,7 +412,7 @@ impl Lists {
     ) -> Verdict {
         match self.between(low, high) {
             Some(lists) if lists.iter().all(|sent| sent.rights.permit(who, wanted)) => broken(
-                Invariant::Permissions,
+                Property::Permissions,
                 format!(
                     "{place:?} refused user {who:?} {wanted} from {low} to {high}; every ACL in that range allows it: {lists:?}"
                 ),

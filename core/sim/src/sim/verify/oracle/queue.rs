@@ -11,7 +11,7 @@ use super::sessions::Sessions;
 use super::{Verdict, broken};
 use crate::base::id::{Index, SessionId};
 use crate::base::map::{Item as Keyed, Key, Map};
-use crate::sim::Invariant;
+use crate::sim::Property;
 
 /// Znodes that are kept. No seed of the usual length makes more.
 const ITEMS: usize = 4_096;
@@ -82,7 +82,7 @@ impl Queue {
         };
         if item.gone.is_some_and(|gone| gone <= after) {
             let text = format!("{path} was deleted twice");
-            return broken(Invariant::NoLostWrite, text);
+            return broken(Property::NoLostWrite, text);
         }
         item.gone = Some(item.gone.map_or(zxid, |gone| gone.min(zxid)));
         Ok(())
@@ -103,7 +103,7 @@ impl Queue {
                     "item {number} was given to {:?} and to {:?}",
                     item.mark, new.mark
                 );
-                return broken(Invariant::SequenceNumbers, text);
+                return broken(Property::SequenceNumbers, text);
             }
             if new.exact {
                 item.born = new.born;
@@ -116,7 +116,7 @@ impl Queue {
         }
         if let Some(first) = self.by_mark.get(of_mark(new.mark)) {
             let text = format!("{:?} made {} and {number}", new.mark, first.number);
-            return broken(Invariant::ExactlyOnce, text);
+            return broken(Property::ExactlyOnce, text);
         }
         self.by_mark.insert(Made {
             mark: new.mark,
@@ -143,7 +143,7 @@ impl Queue {
         let late = before.last().is_some_and(|item| new.born <= item.born);
         if late || after.first().is_some_and(|item| item.born <= new.born) {
             let text = format!("item {} made at {} is out of order", new.number, new.born);
-            return broken(Invariant::SequenceNumbers, text);
+            return broken(Property::SequenceNumbers, text);
         }
         Ok(())
     }
@@ -176,7 +176,7 @@ impl Queue {
         for name in names {
             let unknown = || {
                 let text = format!("{QUEUE} has a child {name}, which no client created");
-                broken(Invariant::NoLostWrite, text)
+                broken(Property::NoLostWrite, text)
             };
             let Some((mark, number)) = parse_item(name) else {
                 return unknown();
@@ -184,7 +184,7 @@ impl Queue {
             let is_kept = match authors.known(mark) {
                 Known::Sent(sent) if sent.refused => {
                     let text = format!("{name} is listed at {zxid}, although it was refused");
-                    return broken(Invariant::ExactlyOnce, text);
+                    return broken(Property::ExactlyOnce, text);
                 }
                 Known::Sent(_) => true,
                 Known::Forgotten => false,
@@ -196,11 +196,11 @@ impl Queue {
             if let Some(item) = self.items.get(of_number(number)) {
                 if item.exact && zxid < item.born {
                     let text = format!("{name} made at {} is listed at {zxid}", item.born);
-                    return broken(Invariant::NoLostWrite, text);
+                    return broken(Property::NoLostWrite, text);
                 }
                 if let Some(gone) = item.gone.filter(|gone| *gone <= zxid) {
                     let text = format!("{name} is listed at {zxid}; it was gone at {gone}");
-                    return broken(Invariant::NoLostWrite, text);
+                    return broken(Property::NoLostWrite, text);
                 }
                 sessions.over(item.owner, zxid, name)?;
             } else if !is_kept {
@@ -233,7 +233,7 @@ impl Queue {
                     "item {number} is gone at {zxid}, but it existed at {}",
                     item.seen
                 );
-                return broken(Invariant::NoLostWrite, text);
+                return broken(Property::NoLostWrite, text);
             }
             if item.gone.is_some_and(|gone| gone <= zxid) {
                 continue;
@@ -241,7 +241,7 @@ impl Queue {
             if !item.deleting {
                 if item.owner == SessionId(0) {
                     let text = format!("item {number} made at {} is gone at {zxid}", item.born);
-                    return broken(Invariant::NoLostWrite, text);
+                    return broken(Property::NoLostWrite, text);
                 }
                 sessions.doomed(item.owner, zxid);
             }

@@ -6,7 +6,7 @@ use alloc::sync::Arc;
 
 use super::{Verdict, broken};
 use crate::base::id::{Index, SessionId};
-use crate::sim::Invariant;
+use crate::sim::Property;
 
 /// Sessions that are kept of each kind. No seed of the usual length has more.
 const SESSIONS: usize = 1_024;
@@ -38,7 +38,7 @@ impl Sessions {
     pub(super) fn alive(&self, session: SessionId, zxid: Index) -> Verdict {
         match self.doomed.get(&session).filter(|at| **at < zxid) {
             Some(at) => broken(
-                Invariant::Ephemerals,
+                Property::Ephemerals,
                 format!(
                     "an ephemeral znode of session {session} vanished by {at}, but the session is alive at {zxid}"
                 ),
@@ -51,7 +51,7 @@ impl Sessions {
     pub(super) fn over(&self, owner: SessionId, zxid: Index, what: &str) -> Verdict {
         match self.ended.get(&owner).filter(|at| **at <= zxid) {
             Some(at) if owner != SessionId(0) => broken(
-                Invariant::Ephemerals,
+                Property::Ephemerals,
                 format!("{what} exists at {zxid}, but its session {owner} ended by {at}"),
             ),
             _ => Ok(()),

@@ -10,7 +10,7 @@ use super::marks::{Mark, Place, of_zxid};
 use super::{Verdict, broken};
 use crate::base::id::Index;
 use crate::base::map::{Item, Key, Map};
-use crate::sim::Invariant;
+use crate::sim::Property;
 
 /// Changes that are kept of each znode. No seed of the usual length makes more.
 const CHANGES: usize = 4_096;
@@ -271,5 +271,5 @@ fn agree<T: PartialEq + Copy>(old: &mut Option<T>, new: Option<T>) -> bool {
 }
 
 fn lost<T>(text: String) -> Verdict<T> {
-    broken(Invariant::NoLostWrite, text)
+    broken(Property::NoLostWrite, text)
 }

@@ -7,7 +7,7 @@ use super::{Client, ClientContext};
 use crate::base::id::SessionId;
 use crate::base::time::Span;
 use crate::request::{Error, Reply, Request, Response};
-use crate::sim::Invariant;
+use crate::sim::Property;
 use crate::sim::verify::oracle::{Answered, Verdict, broken};
 use crate::sim::world::clock::Since;
 
@@ -21,14 +21,14 @@ impl Client {
     ) -> Verdict<u64> {
         let Some(pending) = self.pending.pop_front() else {
             let text = format!("a reply to call {tag}, which waits for none");
-            return broken(Invariant::Answers, text);
+            return broken(Property::Answers, text);
         };
         if pending.tag != tag {
             let text = format!(
                 "the reply to call {tag} came before that to call {}",
                 pending.tag
             );
-            return broken(Invariant::Answers, text);
+            return broken(Property::Answers, text);
         }
         if let Request::Connect(connect) = &pending.request {
             self.connected(context, connect.session, pending.since, reply)?;
@@ -39,7 +39,7 @@ impl Client {
                 "a reply shows {} after {} was seen",
                 reply.zxid, self.last_zxid
             );
-            return broken(Invariant::MonotonicClients, text);
+            return broken(Property::MonotonicClients, text);
         }
         self.last_zxid = reply.zxid;
         if reply.result.is_ok() && matches!(pending.request, Request::Write(_) | Request::Multi(_))
@@ -89,14 +89,14 @@ impl Client {
             }) => {
                 if asked != SessionId(0) && asked != *session {
                     let text = format!("asked for session {asked} and got {session}");
-                    return broken(Invariant::Answers, text);
+                    return broken(Property::Answers, text);
                 }
                 if reply.zxid < self.last_zxid {
                     let text = format!(
                         "attached at {} after {} was seen",
                         reply.zxid, self.last_zxid
                     );
-                    return broken(Invariant::MonotonicClients, text);
+                    return broken(Property::MonotonicClients, text);
                 }
                 self.timeout = Span::from_ms(u64::from(*timeout_ms));
                 self.contact = Some(since);
@@ -110,13 +110,13 @@ impl Client {
                 });
                 if early && asked != SessionId(0) {
                     let text = format!("session {asked} expired before its timeout");
-                    return broken(Invariant::NoEarlyExpiry, text);
+                    return broken(Property::NoEarlyExpiry, text);
                 }
                 Ok(())
             }
             Err(Error::SessionExpired | Error::SessionMoved) => Ok(()),
             other => broken(
-                Invariant::Answers,
+                Property::Answers,
                 format!("the reply to a connect was {other:?}"),
             ),
         }

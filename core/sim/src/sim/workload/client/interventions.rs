@@ -9,7 +9,7 @@ use super::{Client, ClientContext};
 use crate::client::Input;
 use crate::recipe::{RecipeCommand, RecipeOutput};
 use crate::request::Request;
-use crate::sim::Cargo;
+use crate::sim::PacketBody;
 use crate::sim::event::ClientEvent;
 use crate::sim::verify::oracle::Verdict;
 
@@ -133,7 +133,7 @@ impl Client {
         match (&mut self.paused, self.conn) {
             (None, _) => self.input(context, Input::Move),
             (Some(inbox), Some((conn, ..))) => {
-                inbox.push_back(Cargo::End { conn, reason: None });
+                inbox.push_back(PacketBody::End { conn, reason: None });
                 self.close_connection(context);
                 Ok(())
             }

@@ -14,7 +14,7 @@ use crate::base::id::Index;
 use crate::request::{
     Error, EventKind, Read, ReadKind, Reply, Request, Response, WatchEvent, WatchMode,
 };
-use crate::sim::Invariant;
+use crate::sim::Property;
 use crate::sim::verify::oracle::{EXPIRABLES, QUEUE, Verdict, below_queue, broken, is_open_to_all};
 
 /// What the client knows of a znode below the watch.
@@ -176,12 +176,12 @@ impl PersistentWatches {
             ) if !watch.is_set => {}
             (Request::CheckWatches { .. }, Err(Error::NoWatcher)) => {
                 let text = format!("the watch on {} is not there any more", watch.path);
-                return broken(Invariant::PersistentWatches, text);
+                return broken(Property::PersistentWatches, text);
             }
             (Request::RemoveWatches { .. }, Ok(_)) => self.watch = None,
             (Request::RemoveWatches { .. }, Err(Error::NoWatcher)) => {
                 let text = format!("the watch on {} was not there to be removed", watch.path);
-                return broken(Invariant::PersistentWatches, text);
+                return broken(Property::PersistentWatches, text);
             }
             _ if !watch.is_set => {}
             (Request::Read(read) | Request::Latest(read), result) => {
@@ -307,7 +307,7 @@ impl Watch {
                 again if again <= most => {}
                 again => {
                     let text = format!("{event:?} came {} times", again + 1);
-                    return broken(Invariant::PersistentWatches, text);
+                    return broken(Property::PersistentWatches, text);
                 }
             }
         }
@@ -450,7 +450,7 @@ impl Watch {
         let path = &read.path;
         let missed = |what: String| {
             let text = format!("the watch on {} missed a change: {what}", self.path);
-            broken(Invariant::PersistentWatches, text)
+            broken(Property::PersistentWatches, text)
         };
         match (read.kind, result) {
             (ReadKind::Children, Ok(Response::Children { names, stat })) if path == QUEUE => {
@@ -549,7 +549,7 @@ impl Watch {
 fn wrong(event: &WatchEvent, what: &str) -> Verdict {
     let WatchEvent { kind, path, zxid } = event;
     let text = format!("{kind:?} on {path} at {zxid}: {what}");
-    broken(Invariant::PersistentWatches, text)
+    broken(Property::PersistentWatches, text)
 }
 
 /// Whether the state of a znode is followed. Znodes that not every client may read are left out, and those

@@ -8,7 +8,7 @@ use litemap::LiteMap;
 
 use crate::base::id::Index;
 use crate::request::{Error, EventKind, Read, ReadKind, Reply, Request, Response, WatchEvent};
-use crate::sim::Invariant;
+use crate::sim::Property;
 use crate::sim::verify::oracle::{Verdict, broken};
 
 /// A one-shot watch.
@@ -64,7 +64,7 @@ impl Watches {
             "{} is shown as of {changed}; the watch left on {} has not fired",
             read.path, watch.left
         );
-        broken(Invariant::WatchBeforeNewData, text)
+        broken(Property::WatchBeforeNewData, text)
     }
 
     /// Checks a reply, which may show that a watch has missed a change, and may register a new one.
@@ -120,6 +120,6 @@ impl Watches {
                 return Ok(());
             }
         };
-        broken(Invariant::WatchesOnce, text)
+        broken(Property::WatchesOnce, text)
     }
 }

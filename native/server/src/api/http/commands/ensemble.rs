@@ -79,7 +79,7 @@ pub(super) fn zabstate(view: View<'_>) -> Value {
 pub(super) fn observers(view: View<'_>) -> Value {
     let shown = |peer: &PeerView| {
         let member = view.configuration().member(peer.id)?;
-        let answers = view.now().since(peer.answered) <= view.config().election_max();
+        let answers = view.now().since(peer.answered) <= view.settings().election_max();
         let is_synced = answers && peer.state == PeerState::Replicate;
         (is_synced && !view.voters().contains(&peer.id)).then(|| {
             json!({

@@ -5,6 +5,7 @@ use core::time::Duration;
 
 use axum::http::StatusCode;
 use otterkeeper_node::base::id::{ConnId, Index, SessionId};
+use otterkeeper_node::node::{CloseCause, RefusalCause};
 use otterkeeper_node::request::{CloseReason, Connect, Error, Reply, Request, WatchEvent};
 use tokio::sync::mpsc;
 use tokio::task::spawn_local;
@@ -12,7 +13,7 @@ use tokio::time::timeout;
 
 use crate::api::http::input::Caller;
 use crate::api::http::refusal::Refusal;
-use crate::api::refusal_cause::{self, Asked, TOO_MANY_CLIENTS};
+use crate::api::refusal_cause::{self, TOO_MANY_CLIENTS};
 use crate::driver::{ClientSink, NodeHandle};
 
 /// Time in which the cluster must answer one request.
@@ -20,26 +21,36 @@ const REPLY_LIMIT: Duration = Duration::from_secs(10);
 /// The timeout of a session whose server fails before it is closed. The server raises it to its own minimum.
 const TIMEOUT_MS: u32 = 1_000;
 
+type Answer = Result<(Reply, Option<RefusalCause>), CloseCause>;
+
 /// An open session.
 pub(in crate::api::http) struct Visit {
     hub: NodeHandle,
     conn: ConnId,
-    replies: mpsc::UnboundedReceiver<Result<Reply, CloseReason>>,
+    replies: mpsc::UnboundedReceiver<Answer>,
 }
 
 /// The node's end of a [`Visit`]. Its queue has one reply at most, because each request waits for the one before.
-struct Sink(mpsc::UnboundedSender<Result<Reply, CloseReason>>);
+struct Sink(mpsc::UnboundedSender<Answer>);
 
 impl ClientSink for Sink {
     fn reply(&mut self, _: u64, reply: Reply) {
         // The HTTP client may have gone.
-        let _ = self.0.send(Ok(reply));
+        let _ = self.0.send(Ok((reply, None)));
+    }
+
+    fn refuse(&mut self, _: u64, reply: Reply, cause: RefusalCause) {
+        let _ = self.0.send(Ok((reply, Some(cause))));
     }
 
     fn event(&mut self, _: WatchEvent) {}
 
     fn hangup(&mut self, reason: CloseReason) {
-        let _ = self.0.send(Err(reason));
+        self.hangup_because(reason.into());
+    }
+
+    fn hangup_because(&mut self, cause: CloseCause) {
+        let _ = self.0.send(Err(cause));
     }
 }
 
@@ -83,21 +94,22 @@ impl Visit {
 
     /// Sends a request and waits for its reply.
     pub(in crate::api::http) async fn call(&mut self, request: Request) -> Result<Reply, Refusal> {
-        let asked = Asked::new(&self.hub, &request);
         let is_connect = matches!(request, Request::Connect(_));
         self.hub.request(self.conn, 0, request);
         match timeout(REPLY_LIMIT, self.replies.recv()).await {
-            Ok(Some(Ok(reply))) => self.explained(asked, reply),
+            Ok(Some(Ok((reply, cause)))) => self.explained(reply, cause),
             // Later in the session, a change may have been made.
             Ok(Some(Err(reason)))
-                if is_connect && let Some(cause) = refusal_cause::of_close(&self.hub, reason) =>
+                if is_connect && let Some(cause) = refusal_cause::of_close(reason) =>
             {
                 Err(Refusal::unavailable(cause))
             }
-            Ok(Some(Err(CloseReason::Leaderless))) => Err(Refusal::unavailable(
-                "there is no leader: a majority of the members must be running and able to reach each other",
-            )),
-            Ok(Some(Err(CloseReason::AuthFailed))) => Err(Refusal::new(
+            Ok(Some(Err(cause))) if CloseReason::from(cause) == CloseReason::Leaderless => {
+                Err(Refusal::unavailable(
+                    "there is no leader: a majority of the members must be running and able to reach each other",
+                ))
+            }
+            Ok(Some(Err(CloseCause::AuthFailed))) => Err(Refusal::new(
                 StatusCode::UNAUTHORIZED,
                 Error::AuthFailed.name(),
                 Error::AuthFailed.to_string(),
@@ -111,9 +123,9 @@ impl Visit {
     }
 
     /// The reply, or a refusal that names the limit that the request has met.
-    fn explained(&self, asked: Asked, reply: Reply) -> Result<Reply, Refusal> {
+    fn explained(&self, reply: Reply, cause: Option<RefusalCause>) -> Result<Reply, Refusal> {
         if let Err(error) = reply.result
-            && let Some(message) = asked.cause(&self.hub, error)
+            && let Some(message) = cause.and_then(|it| refusal_cause::of_request(&self.hub, it))
         {
             let mut refusal = Refusal::of(error, "");
             refusal.message = message;

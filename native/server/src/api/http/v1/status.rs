@@ -215,7 +215,7 @@ fn in_older_shape(
             .collect(),
         members: members.collect(),
         configuration: Decimal(view.configuration_index().0),
-        lease_reads: view.config().lease_reads,
+        lease_reads: view.settings().lease_reads,
         commit: Decimal(view.commit().0),
         first_index: Decimal(view.first_index().0),
         last_index: Decimal(view.last().index.0),

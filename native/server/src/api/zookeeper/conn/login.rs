@@ -111,7 +111,7 @@ impl Connection {
             format!("the SASL login of {} failed: {why}", self.address)
         });
         let is_required = self.server.hub.with_view(|view| {
-            let mut schemes = view.config().enforce_auth.iter();
+            let mut schemes = view.settings().enforce_auth.iter();
             schemes.any(|scheme| scheme == "sasl")
         });
         let error = match is_required {
