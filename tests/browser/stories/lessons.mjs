@@ -1,9 +1,11 @@
 // The lessons in their own layout: one short text and one button at a time, and nothing to scroll.
 import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
 
 import { mainTest, test } from "../support/suite.mjs";
 import { leader, legible, press, uncovered } from "../support/tab.mjs";
 
+const LESSONS = readdirSync(new URL("../../../www/lessons/", import.meta.url)).length;
 const DESK = { viewport: { width: 1280, height: 800 }, locale: "en-GB" };
 const PHONE = { viewport: { width: 390, height: 844 }, locale: "en-GB", hasTouch: true };
 /** What a browser leaves of a phone and of a small laptop. */
@@ -71,7 +73,7 @@ export function lessons({ open, home, browser }) {
       await page.getByTestId("lesson-roles").click();
       // From 1/16 of real time to 64 times real time.
       for (let faster = 0; faster < 10; faster += 1) await press(page, "]");
-      for (let lesson = 1; lesson <= 12; lesson += 1) {
+      for (let lesson = 1; lesson <= LESSONS; lesson += 1) {
         await page.getByTestId("lesson-step").getByText(new RegExp(`^(Lesson ${lesson}|${lesson}강)$`)).waitFor({ state: "attached" });
         for (let presses = 0; ; presses += 1) {
           const here = `lesson ${lesson}: ${await place(page)}`;
@@ -88,7 +90,7 @@ export function lessons({ open, home, browser }) {
       }
       // The last lesson leads to the list, which knows that all lessons are done.
       await page.getByTestId("rule-forget-vote").waitFor();
-      assert.equal(await page.locator('.choice[data-testid^="lesson-"] .done').count(), 12);
+      assert.equal(await page.locator('.choice[data-testid^="lesson-"] .done').count(), LESSONS);
       await page.context().close();
     });
   }

@@ -20,7 +20,7 @@ export function games({ open, home, browser }) {
     test(`every challenge is solved by clicks, and the list remembers it, at ${device.width ?? 1280} px`, async () => {
       const page = await visit("#/learn", device);
       const lessons = await page.locator('[data-testid^="lesson-"]').evaluateAll((all) => all.map((it) => it.dataset.testid));
-      assert.equal(lessons.length, 12);
+      assert.equal(lessons.length, readdirSync(new URL("../lessons/", CHALLENGES)).length);
       if (!device.width) await inSight(page, lessons);
       await page.getByTestId("challenge-crown").click();
       for (let faster = 0; faster < 7; faster += 1) await page.keyboard.press("]");

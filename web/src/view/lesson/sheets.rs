@@ -8,7 +8,7 @@ use otterkeeper_web_model::state::{Sheet, transcript};
 use yew::prelude::*;
 
 /// What each lesson is about in the literature. "Raft" is Ongaro and Ousterhout, 2014, "ZooKeeper" is Hunt et al., 2010.
-const PAPERS: [(&str, &str); 12] = [
+const PAPERS: &[(&str, &str)] = &[
     ("roles", "Raft 5.1, 5.2"),
     ("majority", "Raft 5.3"),
     ("catching-up", "Raft 5.3, 6, 7"),
