@@ -33,26 +33,5 @@ mod steps;
 pub use self::set::{RecipeCommand, RecipeEvent, RecipeKind, RecipeOutput, RecipeSet};
 pub use self::steps::{Out, Recipe, RecipeStatus};
 
-/// Deprecated alias for [`RecipeStatus`].
-#[deprecated(note = "renamed to `RecipeStatus`")]
-pub type Standing = RecipeStatus;
-
-/// Deprecated alias for [`RecipeCommand`].
-#[deprecated(note = "renamed to `RecipeCommand`")]
-pub type Wish = RecipeCommand;
-
-/// Deprecated alias for [`RecipeSet`].
-#[deprecated(note = "renamed to `RecipeSet`")]
-pub type Any = RecipeSet;
-
-/// Deprecated alias for [`RecipeKind`].
-#[deprecated(note = "renamed to `RecipeKind`")]
-pub type Trade = RecipeKind;
-
-/// Deprecated alias for [`RecipeOutput`].
-#[deprecated(note = "renamed to `RecipeOutput`")]
-pub type Wanted = RecipeOutput;
-
-/// Deprecated alias for [`RecipeEvent`].
-#[deprecated(note = "renamed to `RecipeEvent`")]
-pub type Told = RecipeEvent;
+#[allow(deprecated)]
+pub use crate::compat::recipe::{Any, Standing, Told, Trade, Wanted, Wish};

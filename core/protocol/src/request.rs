@@ -25,6 +25,9 @@ pub use znode::{Acl, CreateMode, Identity, MAX_TTL_MS, Stat};
 #[allow(deprecated)]
 pub use crate::compat::extension::{Extended, Extension};
 
+#[allow(deprecated)]
+pub use crate::compat::request::{Deed, Done, Fate, Hangup};
+
 /// A request on a client connection. The first request on each connection is `Connect`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Request {
@@ -552,19 +555,3 @@ pub enum CloseReason {
     /// A connection or request limit was exceeded, or a request arrived out of order.
     Refused,
 }
-
-/// Deprecated alias for [`ChangeRecord`].
-#[deprecated(note = "renamed to `ChangeRecord`")]
-pub type Deed = ChangeRecord;
-
-/// Deprecated alias for [`ChangeKind`].
-#[deprecated(note = "renamed to `ChangeKind`")]
-pub type Done = ChangeKind;
-
-/// Deprecated alias for [`SessionStatus`].
-#[deprecated(note = "renamed to `SessionStatus`")]
-pub type Fate = SessionStatus;
-
-/// Deprecated alias for [`CloseReason`].
-#[deprecated(note = "renamed to `CloseReason`")]
-pub type Hangup = CloseReason;

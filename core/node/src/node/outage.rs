@@ -2,9 +2,6 @@
 
 use core::fmt;
 
-use super::replica::Replica;
-use crate::base::time::Time;
-use crate::config::Flaw;
 use crate::request::CloseReason;
 
 /// Why a member cannot serve clients.
@@ -53,46 +50,5 @@ impl fmt::Display for Outage {
                  import, run `otterkeeper cluster add`"
             }
         })
-    }
-}
-
-impl Replica {
-    /// The outage that this node's own state causes, if any.
-    pub(super) fn own_outage(&self) -> Option<Outage> {
-        if self.config.has(Flaw::StalledMemberServes) {
-            None
-        } else if self.is_provisional {
-            Some(Outage::Provisional)
-        } else if self.is_outsider() {
-            Some(Outage::NotMember)
-        } else if self.stalls_at() <= self.now {
-            Some(Outage::DiskStalled)
-        } else if self.lag.receives_snapshot && !self.config.has(Flaw::ClientsOutliveInstall) {
-            Some(Outage::Snapshot)
-        } else {
-            (self.lags_at() <= self.now).then_some(Outage::Behind)
-        }
-    }
-
-    /// When an outage begins unless the disk or the leader makes progress.
-    pub(super) fn outage_due(&self) -> Time {
-        let due = self.stalls_at().min(self.lags_at());
-        if self.now < due { due } else { Time::NEVER }
-    }
-
-    /// A removal counts once it is applied, so that the client that asked for it gets its reply.
-    fn is_outsider(&self) -> bool {
-        let id = self.config.id;
-        self.raft.configuration().member(id).is_none()
-            && self.machine.members().settled().member(id).is_none()
-    }
-
-    fn stalls_at(&self) -> Time {
-        let since = self.raft.writing_since();
-        since.unwrap_or(Time::NEVER) + self.config.stall_limit_max()
-    }
-
-    fn lags_at(&self) -> Time {
-        self.lag.since() + self.config.stall_limit_max()
     }
 }

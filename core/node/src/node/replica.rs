@@ -1,6 +1,7 @@
 //! What all parts of a node work on: the settings, the time, consensus, the replicated state as far as it is applied,
 //! and the outputs of the step under way.
 
+mod health;
 pub(super) mod known_identities;
 pub(super) mod lag;
 pub(super) mod reads;

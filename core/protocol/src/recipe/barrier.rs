@@ -26,6 +26,9 @@ use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEvent};
 
+#[allow(deprecated)]
+pub use crate::compat::barrier::{Passed, Told};
+
 /// An event from a [`Barrier`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BarrierEvent {
@@ -441,14 +444,6 @@ impl Steps for DoubleBarrier {
         }
     }
 }
-
-/// Deprecated alias for [`DoubleBarrierEvent`].
-#[deprecated(note = "renamed to `DoubleBarrierEvent`")]
-pub type Told = DoubleBarrierEvent;
-
-/// Deprecated alias for [`BarrierEvent`].
-#[deprecated(note = "renamed to `BarrierEvent`")]
-pub type Passed = BarrierEvent;
 
 #[cfg(test)]
 mod tests {

@@ -20,6 +20,9 @@ use crate::base::id::SessionId;
 use crate::client::{Event, Outcome};
 use crate::request::{Error, Op, ReadKind, Request, Response};
 
+#[allow(deprecated)]
+pub use crate::compat::counter::Told;
+
 /// An event from a [`Counter`], which emits one per addition, in order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CounterEvent {
@@ -182,7 +185,3 @@ fn number(data: &Bytes) -> Option<i64> {
     }
     core::str::from_utf8(data).ok()?.trim().parse().ok()
 }
-
-/// Deprecated alias for [`CounterEvent`].
-#[deprecated(note = "renamed to `CounterEvent`")]
-pub type Told = CounterEvent;

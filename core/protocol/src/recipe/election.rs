@@ -13,6 +13,9 @@ use crate::base::id::Index;
 use crate::client::Event;
 use crate::request::Error;
 
+#[allow(deprecated)]
+pub use crate::compat::election::Told;
+
 /// An event from an [`Election`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ElectionEvent {
@@ -31,13 +34,6 @@ pub enum ElectionEvent {
     Withdrawn,
     /// The server returned an error. The recipe is idle again.
     Failed(Error),
-}
-
-impl ElectionEvent {
-    /// Deprecated alias for [`ElectionEvent::Suspended`].
-    #[deprecated(note = "renamed to `Suspended`")]
-    #[allow(non_upper_case_globals)]
-    pub const Paused: Self = Self::Suspended;
 }
 
 /// A candidate in an election.
@@ -105,7 +101,3 @@ fn translated(out: &mut Out<ElectionEvent>, act: impl FnOnce(&mut Out<lock::Lock
     });
     out.told.extend(told);
 }
-
-/// Deprecated alias for [`ElectionEvent`].
-#[deprecated(note = "renamed to `ElectionEvent`")]
-pub type Told = ElectionEvent;

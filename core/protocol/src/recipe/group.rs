@@ -22,6 +22,9 @@ use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, ReadKind, Response, WatchEvent};
 
+#[allow(deprecated)]
+pub use crate::compat::group::{Called, Membership, Roll, Seat};
+
 /// The end of every member's name.
 pub(super) const MARK: &str = "__party__";
 
@@ -43,18 +46,6 @@ pub enum MemberEvent {
     Left,
     /// The server returned an error. The recipe is idle again.
     Failed(Error),
-}
-
-impl MemberEvent {
-    /// Deprecated alias for [`MemberEvent::Suspended`].
-    #[deprecated(note = "renamed to `Suspended`")]
-    #[allow(non_upper_case_globals)]
-    pub const Doubtful: Self = Self::Suspended;
-
-    /// Deprecated alias for [`MemberEvent::Resumed`].
-    #[deprecated(note = "renamed to `Resumed`")]
-    #[allow(non_upper_case_globals)]
-    pub const Confirmed: Self = Self::Resumed;
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -452,19 +443,3 @@ impl Steps for GroupWatcher {
         }
     }
 }
-
-/// Deprecated alias for [`GroupEvent`].
-#[deprecated(note = "renamed to `GroupEvent`")]
-pub type Called = GroupEvent;
-
-/// Deprecated alias for [`MemberEvent`].
-#[deprecated(note = "renamed to `MemberEvent`")]
-pub type Membership = MemberEvent;
-
-/// Deprecated alias for [`GroupWatcher`].
-#[deprecated(note = "renamed to `GroupWatcher`")]
-pub type Roll = GroupWatcher;
-
-/// Deprecated alias for [`GroupMember`].
-#[deprecated(note = "renamed to `GroupMember`")]
-pub type Seat = GroupMember;

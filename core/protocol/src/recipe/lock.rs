@@ -24,6 +24,9 @@ use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, EventKind, ReadKind, Response, WatchEvent};
 
+#[allow(deprecated)]
+pub use crate::compat::lock::Told;
+
 /// The mark of the contenders of other libraries: Go's `zk` and Curator name their znodes `_c_ID-lock-NUMBER`. Go's
 /// waits for lower numbers of all kinds. Curator's waits only for its own kind, whatever name another contender has, so
 /// it does not wait for this one.
@@ -80,18 +83,6 @@ pub enum LockEvent {
     Released,
     /// The server returned an error. The recipe is idle again.
     Failed(Error),
-}
-
-impl LockEvent {
-    /// Deprecated alias for [`LockEvent::Suspended`].
-    #[deprecated(note = "renamed to `Suspended`")]
-    #[allow(non_upper_case_globals)]
-    pub const Doubtful: Self = Self::Suspended;
-
-    /// Deprecated alias for [`LockEvent::Resumed`].
-    #[deprecated(note = "renamed to `Resumed`")]
-    #[allow(non_upper_case_globals)]
-    pub const Confirmed: Self = Self::Resumed;
 }
 
 /// The contender's own znode.
@@ -431,10 +422,6 @@ fn number(name: &str, marks: &[&str]) -> Option<i32> {
 const fn precedes(one: i32, other: i32) -> bool {
     0 < other.wrapping_sub(one)
 }
-
-/// Deprecated alias for [`LockEvent`].
-#[deprecated(note = "renamed to `LockEvent`")]
-pub type Told = LockEvent;
 
 #[cfg(test)]
 mod tests {

@@ -27,6 +27,9 @@ use crate::base::id::{Index, SessionId};
 use crate::client::{Event, Outcome};
 use crate::request::{CreateMode, Error, Op, ReadKind, Request, Response, WatchEvent};
 
+#[allow(deprecated)]
+pub use crate::compat::queue::{Put, Take};
+
 /// The lowest priority. The highest is 0, and kazoo's default is 100.
 pub const LAST_PRIORITY: u16 = 999;
 
@@ -179,18 +182,6 @@ pub enum ConsumerEvent {
     GivenBack,
     /// The server returned an error. The recipe is idle again.
     Failed(Error),
-}
-
-impl ConsumerEvent {
-    /// Deprecated alias for [`ConsumerEvent::Suspended`].
-    #[deprecated(note = "renamed to `Suspended`")]
-    #[allow(non_upper_case_globals)]
-    pub const Doubtful: Self = Self::Suspended;
-
-    /// Deprecated alias for [`ConsumerEvent::Resumed`].
-    #[deprecated(note = "renamed to `Resumed`")]
-    #[allow(non_upper_case_globals)]
-    pub const Confirmed: Self = Self::Resumed;
 }
 
 /// Takes entries from a queue, one at a time.
@@ -602,11 +593,3 @@ impl Steps for Consumer {
         self.expired(out);
     }
 }
-
-/// Deprecated alias for [`ProducerEvent`].
-#[deprecated(note = "renamed to `ProducerEvent`")]
-pub type Put = ProducerEvent;
-
-/// Deprecated alias for [`ConsumerEvent`].
-#[deprecated(note = "renamed to `ConsumerEvent`")]
-pub type Take = ConsumerEvent;

@@ -24,6 +24,9 @@ use crate::request::{
     Error, EventKind, List, Listed, ReadKind, Request, Response, WatchEvent, WatchMode,
 };
 
+#[allow(deprecated)]
+pub use crate::compat::service::Seen;
+
 /// Members in one page of the list.
 const PAGE: u32 = 1_000;
 
@@ -286,7 +289,3 @@ impl Steps for Directory {
         }
     }
 }
-
-/// Deprecated alias for [`DirectoryEvent`].
-#[deprecated(note = "renamed to `DirectoryEvent`")]
-pub type Seen = DirectoryEvent;

@@ -465,18 +465,6 @@ impl RecipeSet {
         }
     }
 
-    /// Deprecated alias for [`RecipeSet::send`].
-    #[deprecated(note = "renamed to `send`")]
-    pub fn wish(
-        &mut self,
-        command: &RecipeCommand,
-        unique: u128,
-        name: &str,
-        output: &mut RecipeOutput,
-    ) {
-        self.send(command, unique, name, output);
-    }
-
     /// Records the call ID under which a request from the recipe at index `place` was sent.
     pub fn asked(&mut self, place: usize, id: u64) {
         self.callers.insert(id, place);

@@ -29,6 +29,9 @@ use crate::request::{
     CreateMode, Error, Op, Read, ReadKind, Request, Response, WatchEvent, WatchMode,
 };
 
+#[allow(deprecated)]
+pub use crate::compat::settings::Shown;
+
 /// A consistent snapshot of all settings under one root.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Settings {
@@ -524,7 +527,3 @@ impl Steps for Writer {
         }
     }
 }
-
-/// Deprecated alias for [`SettingsEvent`].
-#[deprecated(note = "renamed to `SettingsEvent`")]
-pub type Shown = SettingsEvent;
