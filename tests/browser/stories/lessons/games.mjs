@@ -37,7 +37,7 @@ export function games({ open, home, browser }) {
       }
       await page.reload();
       await page.getByTestId("catalogue").waitFor();
-      assert.equal(await page.locator('[data-testid^="challenge-"] .done').count(), 6);
+      assert.equal(await page.locator('[data-testid^="challenge-"] .done').count(), readdirSync(CHALLENGES).length);
       await page.context().close();
     });
   }

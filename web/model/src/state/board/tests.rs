@@ -21,7 +21,8 @@ fn watch(model: &mut Model, frames: usize) {
 
 #[test]
 fn every_solution_works_at_any_pace_and_breaks_no_guarantee() {
-    assert_eq!(boards::challenges().count(), 6);
+    let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../www/challenges"));
+    assert_eq!(boards::challenges().count(), files.unwrap().count());
     for board in boards::challenges() {
         let name = board.name();
         let linked = opened(name, &board.solution.join("."));
