@@ -20,7 +20,7 @@ pub(super) struct Trial<I> {
     until: Time,
 }
 
-/// A kind of intervention: an `SimAction`, or a line that depends on the state of the cluster.
+/// A kind of intervention: a `SimAction`, or a line that depends on the state of the cluster.
 pub(super) trait Intervene {
     fn apply(&self, sim: &mut Sim);
 }
