@@ -132,7 +132,7 @@ pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
             number("did-workload", u64::from(*ops_per_second))
         }
         SimAction::Faults(_) => words.get("did-faults"),
-        // Its line in a script stands in until it has a sentence.
+        // An action without a translation falls back to its script syntax.
         other => action_line(other).unwrap_or_default(),
     }
 }

@@ -68,22 +68,34 @@ impl Model {
         match action {
             Intervene::Kill => one(target.filter(up).map(SimAction::Kill)),
             Intervene::Restart => one(target.filter(|id| !up(id)).map(SimAction::Restart)),
-            Intervene::KillOrRestart => one(target.map(|id| match up(&id) {
-                true => SimAction::Kill(id),
-                false => SimAction::Restart(id),
+            Intervene::KillOrRestart => one(target.map(|id| {
+                if up(&id) {
+                    SimAction::Kill(id)
+                } else {
+                    SimAction::Restart(id)
+                }
             })),
-            Intervene::PauseOrResume => one(target.map(|id| match self.sim().is_paused(id) {
-                true => SimAction::Resume(id),
-                false => SimAction::Pause(id),
+            Intervene::PauseOrResume => one(target.map(|id| {
+                if self.sim().is_paused(id) {
+                    SimAction::Resume(id)
+                } else {
+                    SimAction::Pause(id)
+                }
             })),
-            Intervene::IsolateOrRejoin => one(target.map(|id| match self.sim().is_isolated(id) {
-                true => SimAction::Rejoin(id),
-                false => SimAction::Isolate(id),
+            Intervene::IsolateOrRejoin => one(target.map(|id| {
+                if self.sim().is_isolated(id) {
+                    SimAction::Rejoin(id)
+                } else {
+                    SimAction::Isolate(id)
+                }
             })),
             Intervene::Campaign => one(target.map(SimAction::Campaign)),
-            Intervene::FreezeOrThawDisk => one(target.map(|id| match self.is_frozen(id) {
-                true => SimAction::ThawDisk(id),
-                false => SimAction::FreezeDisk(id),
+            Intervene::FreezeOrThawDisk => one(target.map(|id| {
+                if self.is_frozen(id) {
+                    SimAction::ThawDisk(id)
+                } else {
+                    SimAction::FreezeDisk(id)
+                }
             })),
             Intervene::TakeSnapshot => one(target.map(SimAction::TakeSnapshot)),
             Intervene::Wipe => one(target.map(SimAction::Wipe)),
@@ -95,10 +107,13 @@ impl Model {
             Intervene::TransferLeadership => one(leader
                 .filter(|from| target.is_some_and(|to| to != *from))
                 .map(|from| SimAction::Transfer { from, to: target })),
-            Intervene::CutOrHeal(from, to) => match self.sim().link(from, to).up {
-                true => vec![SimAction::Cut { from, to }],
-                false => self.heal(from, to),
-            },
+            Intervene::CutOrHeal(from, to) => {
+                if self.sim().link(from, to).up {
+                    vec![SimAction::Cut { from, to }]
+                } else {
+                    self.heal(from, to)
+                }
+            }
             Intervene::Cut(links) => self.cut(links),
             Intervene::HealAll => vec![SimAction::HealAll],
             Intervene::Split => self.cut(between(&self.sides(leader))),

@@ -82,9 +82,10 @@ impl Model {
             Client::Restart(client) => self.act(Vec::from_iter(self.opening_of(client).cloned())),
             Client::PauseOrResume(client) => {
                 let paused = self.client_view(client).is_some_and(|view| view.paused);
-                self.act(vec![match paused {
-                    true => SimAction::ResumeClient(client),
-                    false => SimAction::PauseClient(client),
+                self.act(vec![if paused {
+                    SimAction::ResumeClient(client)
+                } else {
+                    SimAction::PauseClient(client)
                 }]);
             }
         }

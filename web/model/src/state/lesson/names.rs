@@ -60,7 +60,7 @@ impl Model {
 
 fn actor(event: &SimEvent) -> Option<NodeId> {
     match event.what {
-        EventDetail::Note { node, .. } if 0 < weight(&event.what) => Some(node),
+        EventDetail::Note { node, .. } if weight(&event.what) > 0 => Some(node),
         _ => None,
     }
 }
