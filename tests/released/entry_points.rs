@@ -4,15 +4,17 @@
 
 use std::collections::BTreeMap;
 
-use otterkeeper_core::base::id::{ConnId, Index, NodeId, SessionId};
-use otterkeeper_core::base::time::Span;
+use otterkeeper_core::base::id::{ConnId, Index, NodeId, ReplicaId, SaveId, SessionId, WriteId};
+use otterkeeper_core::base::time::{Span, Time};
 use otterkeeper_core::config::{Bug, Flaw};
-use otterkeeper_core::node::{Input, Node, NodeInput, Notice, Output};
-use otterkeeper_core::request::{Batch, Extended, Extension, NodeRequest, Op, Operation, Request};
+use otterkeeper_core::node::{Admin, CloseCause, Input, Node, NodeInput, Notice, Output};
+use otterkeeper_core::request::{
+    Batch, Extended, Extension, Identity, NodeRequest, Op, Operation, Query, Request,
+};
 use otterkeeper_core::service::command::{Command, Directive, LogCommand, WriteRequest};
 use otterkeeper_core::sim::swarm::{Options, SeedOptions, run_seed, simulate_seed};
 use otterkeeper_core::sim::{Intervention, Sim, SimAction, SimConfig, SimSettings};
-use otterkeeper_core::trace::{Step, Trace, TraceStep, replay_calls, with_bug};
+use otterkeeper_core::trace::{CallTrace, Step, Trace, TraceStep, replay_calls, with_bug};
 use otterkeeper_core::wire::message::{Message, PeerMessage, Signal};
 use otterkeeper_core::wire::{self, codec, format};
 
@@ -109,6 +111,105 @@ fn a_trace_keeps_a_flaw_that_its_format_has_no_setting_for() {
         replay_calls(&read, None).unwrap(),
         replay_calls(&trace, None).unwrap()
     );
+}
+
+/// The derived encoding of the deprecated types is what the releases wrote.
+fn assert_released_bytes(trace: &CallTrace) -> CallTrace {
+    let old = Trace::from(trace.clone());
+    let mut steps = Vec::new();
+    codec::append(&old, &mut steps);
+    let bytes = wire::trace::encode_calls(trace);
+    assert!(bytes[1..].starts_with(&steps));
+    let read = wire::trace::decode_calls(&bytes).unwrap();
+    assert!(read == old.into());
+    read
+}
+
+#[test]
+fn traces_keep_their_bytes_with_every_flaw() {
+    let mut trace = simulate_seed(1, &recorded(None)).trace.unwrap();
+    assert_released_bytes(&trace);
+    trace.steps.truncate(100);
+    for flaw in Flaw::ALL {
+        let TraceStep::Boot { config, .. } = &mut trace.steps[0] else {
+            panic!("a trace starts with a boot");
+        };
+        config.planted = Some(*flaw);
+        assert_released_bytes(&trace);
+    }
+}
+
+#[test]
+fn traces_keep_the_bytes_of_every_input() {
+    let (node, conn, tag) = (NodeId(1), ConnId(2), 3);
+    let check = Operation::CheckNotExists {
+        path: "/a".into(),
+        version: 4,
+    };
+    let list = Query::FilteredList {
+        path: "/a".into(),
+        watch: false,
+        ephemeral: true,
+    };
+    let inputs = vec![
+        NodeInput::Peer {
+            from: node,
+            message: PeerMessage::Gap {
+                stream: 4,
+                taken: 5,
+            },
+        },
+        NodeInput::PeerLost { peer: node },
+        NodeInput::ClientOpened {
+            conn,
+            address: "here".into(),
+        },
+        NodeInput::ClientIdentified {
+            conn,
+            identity: Identity {
+                scheme: "sasl".into(),
+                id: "ann".into(),
+            },
+        },
+        NodeInput::client(conn, tag, Request::Ping),
+        NodeInput::client(conn, tag, NodeRequest::Write(Batch::Multi(vec![check]))),
+        NodeInput::client(conn, tag, NodeRequest::Read(Batch::One(list))),
+        NodeInput::ClientGone { conn },
+        NodeInput::Touched { conns: vec![conn] },
+        NodeInput::Written(WriteId(4)),
+        NodeInput::Saved(SaveId(5)),
+        NodeInput::Admin {
+            tag,
+            wish: Admin::Campaign,
+        },
+        NodeInput::ReadyReply {
+            conn,
+            tag,
+            reply: "no".into(),
+            close: Some(CloseCause::Refused),
+        },
+        NodeInput::Identified {
+            question: 4,
+            replica: Some(ReplicaId(5)),
+        },
+        NodeInput::Room { is_left: true },
+        NodeInput::FoundingLevel(2),
+        NodeInput::RaiseLevel { tag, level: 2 },
+        NodeInput::WrongClocks(vec![(node, -4)]),
+        NodeInput::ZooKeeperClient(conn),
+        NodeInput::ProbeLeader,
+        NodeInput::Plant(Flaw::NoTurns),
+        NodeInput::DeferRepliesFrom(300),
+        NodeInput::LongRequest,
+        NodeInput::Provisional(true),
+    ];
+    let trace = CallTrace::from_iter([TraceStep::Call {
+        node,
+        now: Time(6),
+        inputs,
+        digest: Some(7),
+    }]);
+    assert_eq!(assert_released_bytes(&trace), trace);
 }
 
 #[test]

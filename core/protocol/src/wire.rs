@@ -10,5 +10,7 @@ pub mod client;
 #[doc(hidden)]
 pub mod codec;
 pub mod format;
+#[doc(hidden)]
+pub mod modifier;
 
 pub use format::WireError;

@@ -10,11 +10,11 @@ use bytes::Bytes;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::config::Config;
 use otterkeeper_node::members::Configuration;
-use otterkeeper_node::request::{Extended, Extension};
+use otterkeeper_node::request::{Error, Extended, Extension};
 use otterkeeper_node::wire::message::{Message, PeerMessage};
 use tracing::Level;
 
-use crate::api::zookeeper::decode::{Malformed, Packet};
+use crate::api::zookeeper::decode::{Malformed, Packet, Refusal};
 use crate::api::zookeeper::keeper::Dialect;
 use crate::api::zookeeper::{Users, four_letter_words};
 use crate::driver::{ClientLimits, DiskStatus, NodeHandle, PeerProbe, Transport};
@@ -136,8 +136,13 @@ impl Dialect {
         level: u32,
     ) -> Result<(Packet, Vec<Extension>), Malformed> {
         let (xid, op, request) = self.decode(frame, level)?;
-        let (body, extensions) = match request.map(Extended::from) {
-            Ok(extended) => (Ok(extended.request), extended.extensions),
+        let (body, extensions) = match request.map(Extended::try_from) {
+            Ok(Ok(extended)) => (Ok(extended.request), extended.extensions),
+            // An operation that 0.1.2 did not know.
+            Ok(Err(())) => {
+                let code = Error::Unimplemented.code();
+                (Err(Refusal { code, close: true }), Vec::new())
+            }
             Err(refusal) => (Err(refusal), Vec::new()),
         };
         Ok((Packet { xid, op, body }, extensions))

@@ -6,20 +6,20 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use super::convert::each;
 use crate::base::id::{Index, NodeId, SessionId};
 use crate::base::time::Time;
+use crate::config::FEATURE_LEVEL;
 use crate::frozen;
 use crate::members::Configuration;
-use crate::request::{
-    Batch, Extended, Extension, Identity, NodeRequest, Operation, Password, Request,
-};
+use crate::request::{Extension, Identity, Password};
 use crate::service::command::{
     Applied, Change, ExpiredZnode, IdleSession, LogCommand, Mirror, Origin, Reconfigure,
     WriteRequest,
 };
 use crate::service::machine::Machine;
 use crate::wire::codec::{decoded, encoded};
-use crate::wire::command::decode_version_2;
+use crate::wire::command::extended_write;
 use crate::wire::{WireError, format};
 
 frozen! {
@@ -41,7 +41,7 @@ frozen! {
         Abandon { change: Index },
         Mirror { origin: Origin, request: Mirror },
     }
-    lacks LogCommand::RaiseLevel { .. } | LogCommand::ExtendedWrite { .. }
+    lacks _
 }
 
 #[deprecated(note = "use `LogCommand`")]
@@ -55,83 +55,6 @@ pub enum Directive {
         write: Box<Command>,
         extensions: Vec<Extension>,
     },
-}
-
-impl Directive {
-    /// The directive for a command that version 1 lacks.
-    pub(crate) fn of(command: &LogCommand) -> Option<Self> {
-        match *command {
-            LogCommand::RaiseLevel { level } => Some(Self::RaiseLevel { level }),
-            LogCommand::ExtendedWrite {
-                session,
-                epoch,
-                number,
-                ref ids,
-                ref operations,
-            } => {
-                let Extended {
-                    request,
-                    extensions,
-                } = NodeRequest::Write(operations.clone()).into();
-                let request = match request {
-                    Request::Write(op) => WriteRequest::Op(op),
-                    Request::Multi(ops) => WriteRequest::Multi(ops),
-                    _ => unreachable!("a write converts into a write"),
-                };
-                let write = Box::new(Command::Write {
-                    session,
-                    epoch,
-                    number,
-                    ids: ids.clone(),
-                    request,
-                });
-                Some(Self::ExtendedWrite { write, extensions })
-            }
-            _ => None,
-        }
-    }
-
-    /// `None` if an `ExtendedWrite` does not contain a write.
-    pub(crate) fn into_command(self) -> Option<LogCommand> {
-        let (write, mut extensions) = match self {
-            Self::RaiseLevel { level } => return Some(LogCommand::RaiseLevel { level }),
-            Self::ExtendedWrite { write, extensions } => (*write, extensions),
-        };
-        let Command::Write {
-            session,
-            epoch,
-            number,
-            ids,
-            request,
-        } = write
-        else {
-            return None;
-        };
-        let request = match request {
-            WriteRequest::Op(op) => Some(Request::Write(op)),
-            WriteRequest::Multi(ops) => Some(Request::Multi(ops)),
-            _ => None,
-        };
-        // Missing modifiers count as plain, but with none at all the request would be standard.
-        extensions.push(Extension::Plain);
-        let operations = match request.map(|request| {
-            Extended {
-                request,
-                extensions,
-            }
-            .into()
-        }) {
-            Some(NodeRequest::Write(operations)) => operations,
-            _ => Batch::One(Operation::Invalid),
-        };
-        Some(LogCommand::ExtendedWrite {
-            session,
-            epoch,
-            number,
-            ids,
-            operations,
-        })
-    }
 }
 
 impl Machine {
@@ -155,8 +78,7 @@ impl Machine {
         extensions: &[Extension],
         changes: &mut Vec<Change>,
     ) -> Applied {
-        let (write, extensions) = (Box::new(write.clone()), extensions.to_vec());
-        let command = Directive::ExtendedWrite { write, extensions }.into_command();
+        let command = extended_write(write.clone().into(), each(extensions.iter().copied()));
         command.map_or(Applied::Nothing, |it| {
             self.execute(index, stamp, &it, changes)
         })
@@ -187,5 +109,7 @@ pub fn encode_directive(directive: Directive) -> Bytes {
 
 #[deprecated(note = "use `decode_log_command`")]
 pub fn decode_directive(bytes: &[u8]) -> Option<Directive> {
-    decode_version_2(bytes)
+    let directive = decoded(format::DIRECTIVE, bytes).ok()?;
+    let is_later = matches!(directive, Directive::RaiseLevel { level } if level > FEATURE_LEVEL);
+    (!is_later).then_some(directive)
 }

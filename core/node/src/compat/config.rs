@@ -1,4 +1,4 @@
-//! A node's settings and planted bugs. Their derived encoding is part of versions 1 to 3 of traces.
+//! A node's settings and planted bugs.
 
 use alloc::string::String;
 use alloc::vec::Vec;

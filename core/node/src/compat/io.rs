@@ -1,5 +1,4 @@
-//! A node's inputs and outputs. An `Input` carries a `Notice` as a message from peer 0, and
-//! versions 1 to 3 of traces store it that way.
+//! A node's inputs and outputs. An `Input` carries a `Notice` as a message from peer 0.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -16,12 +15,9 @@ use crate::frozen;
 use crate::node::{Admin, Node, NodeInput, NodeOutput, Note, Records, SavePart};
 use crate::raft::halt::Halt;
 use crate::request::{CloseReason, Extended, Identity, NodeRequest, Reply, Request, WatchEvent};
-use crate::wire::codec::{decoded, encoded};
-use crate::wire::message::PeerMessage;
+use crate::trace::wire::input::{self, DRIVER};
+use crate::wire::codec::encoded;
 use crate::wire::peer::{CONTENTS, ENVELOPE};
-
-/// The sender of notices. No member has this ID.
-const DRIVER: NodeId = NodeId(0);
 
 impl Node {
     #[deprecated(note = "use `handle`")]
@@ -37,7 +33,6 @@ impl Node {
     }
 }
 
-// There is no `lacks` clause, so that a new input cannot silently go missing from traces.
 frozen! {
     #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
     enum Input => NodeInput {
@@ -56,7 +51,7 @@ frozen! {
         Room { is_left: bool },
     }
     upgrade {
-        Input::Peer { from: DRIVER, message } => open_notice(&message),
+        Input::Peer { from: DRIVER, message } => open_notice(message),
     }
     downgrade {
         notice @ (NodeInput::FoundingLevel(_)
@@ -72,6 +67,7 @@ frozen! {
             Notice::try_from(notice)?.into()
         }
     }
+    lacks _
 }
 
 frozen! {
@@ -96,7 +92,7 @@ frozen! {
     }
     downgrade {
         NodeInput::Client { conn, tag, request } => {
-            Self::ExtendedRequest { conn, tag, extended: request.into() }
+            Self::ExtendedRequest { conn, tag, extended: request.try_into()? }
         }
     }
     lacks _
@@ -111,22 +107,15 @@ impl From<Notice> for Input {
     }
 }
 
-fn open_notice(message: &Message) -> NodeInput {
-    let contents = match message {
+fn open_notice(message: Message) -> NodeInput {
+    input::open(match message {
         Message::Forward {
             at: ENVELOPE,
             commands,
             ..
-        } => commands.first().cloned().unwrap_or_default(),
-        _ => Bytes::new(),
-    };
-    match decoded::<Notice>(CONTENTS, &contents) {
-        Ok(notice) => notice.into(),
-        Err(_) => NodeInput::Peer {
-            from: DRIVER,
-            message: PeerMessage::Unknown(contents),
-        },
-    }
+        } => commands,
+        _ => Vec::new(),
+    })
 }
 
 impl Input {

@@ -1,4 +1,4 @@
-//! Traces. The derived encoding of these types is the body of versions 1 to 3.
+//! Traces of `Input`s. They leave out the inputs and settings of later releases.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;

@@ -1,99 +1,59 @@
 //! Bytes of a trace file. A file may come from anywhere, so every input gives a trace or an error.
 //!
-//! Version 2 has more inputs than version 1, and after the steps a list with the later settings of each boot.
-//! Version 3 adds a list that says which boots were lean.
+//! The steps come first. Each version after the first appends a list with the settings that it
+//! added, one item for each boot. Version 2 also has more inputs.
 
-#![allow(deprecated, reason = "`Trace` defines versions 1 to 3")]
+pub(crate) mod input;
+mod settings;
 
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::base::time::Span;
-use crate::config::Config;
-use crate::node::Input;
-use crate::trace::{CallTrace, Step, Trace};
+use self::input::StoredInput;
+use self::settings::{Group, Version1, Version2, Version3, boot_flaws};
+use crate::base::id::NodeId;
+use crate::base::time::Time;
+use crate::config::NodeConfig;
+use crate::node::{Boot, NodeInput};
+use crate::trace::{CallTrace, TraceStep};
 use crate::wire::WireError;
-use crate::wire::codec::{decoded, encode};
-use crate::wire::format::{self, Format};
+use crate::wire::codec::append;
+use crate::wire::format::TRACE;
 
 #[allow(deprecated)]
 pub use crate::compat::trace::{decode_trace, encode_trace};
 
-/// Traces without the inputs of version 2. They are still written so, for earlier programs.
-const EARLIER: Format = Format {
-    version: 1,
-    ..format::TRACE
-};
-
-/// Traces without lean nodes.
-const SECOND: Format = Format {
-    version: 2,
-    ..format::TRACE
-};
+/// A [`TraceStep`]. The number in a boot is an index into [`boot_flaws`].
+#[derive(Serialize, Deserialize)]
+enum StoredStep {
+    Boot(Box<Version1>, Option<usize>, Boot, [u8; 32], Time),
+    Call(NodeId, Time, Vec<StoredInput>, Option<u64>),
+}
 
 /// A trace as a file, in the oldest version that can hold it.
 #[must_use]
 pub fn encode_calls(trace: &CallTrace) -> Vec<u8> {
-    let trace = &Trace::from(trace.clone());
-    let mut out = Vec::new();
-    let later: Vec<Later> = boots(trace).map(Later::of).collect();
-    let lean: Vec<bool> = boots(trace).map(|config| config.lean).collect();
-    if lean.contains(&true) {
-        encode(format::TRACE, &(trace, later, lean), &mut out);
-    } else if trace.steps.iter().any(needs_version_2) {
-        encode(SECOND, &(trace, later), &mut out);
+    let steps = store(trace);
+    let version = if uses::<Version3>(trace) {
+        3
+    } else if uses::<Version2>(trace) || steps.iter().any(StoredStep::needs_version_2) {
+        2
     } else {
-        encode(EARLIER, trace, &mut out);
+        1
+    };
+    let mut out = Vec::from([version]);
+    append(&steps, &mut out);
+    if version >= 2 {
+        append(&settings::<Version2>(trace), &mut out);
+    }
+    if version >= 3 {
+        append(&settings::<Version3>(trace), &mut out);
     }
     out
-}
-
-/// The settings that version 1 lacks.
-#[derive(Serialize, Deserialize, Clone, Copy, PartialEq, Eq, Default)]
-struct Later {
-    gives_way: bool,
-    spares_messages: bool,
-    batch_wait: Span,
-    reserve_wait: Span,
-    apply_later_from: u32,
-    requests_per_second: u32,
-    watches_per_connection: u32,
-    ephemerals_per_session: u32,
-}
-
-impl Later {
-    fn of(config: &Config) -> Self {
-        Self {
-            gives_way: config.gives_way,
-            spares_messages: config.spares_messages,
-            batch_wait: config.batch_wait,
-            reserve_wait: config.reserve_wait,
-            apply_later_from: config.apply_later_from,
-            requests_per_second: config.requests_per_second,
-            watches_per_connection: config.watches_per_connection,
-            ephemerals_per_session: config.ephemerals_per_session,
-        }
-    }
-
-    fn set(self, config: &mut Config) {
-        config.gives_way = self.gives_way;
-        config.spares_messages = self.spares_messages;
-        config.batch_wait = self.batch_wait;
-        config.reserve_wait = self.reserve_wait;
-        config.apply_later_from = self.apply_later_from;
-        config.requests_per_second = self.requests_per_second;
-        config.watches_per_connection = self.watches_per_connection;
-        config.ephemerals_per_session = self.ephemerals_per_session;
-    }
-}
-
-/// The settings of each boot.
-fn boots(trace: &Trace) -> impl Iterator<Item = &Config> {
-    trace.steps.iter().filter_map(|step| match step {
-        Step::Boot { config, .. } => Some(&**config),
-        Step::Call { .. } => None,
-    })
 }
 
 /// Reads a trace from a file.
@@ -101,82 +61,164 @@ fn boots(trace: &Trace) -> impl Iterator<Item = &Config> {
 /// # Errors
 /// If the file has an unknown version, is damaged, or goes on after the end of the trace.
 pub fn decode_calls(bytes: &[u8]) -> Result<CallTrace, WireError> {
-    if bytes.first() == Some(&EARLIER.version) {
-        return decoded::<Trace>(EARLIER, bytes).map(CallTrace::from);
+    let (&version, mut rest) = bytes.split_first().ok_or(WireError::Empty)?;
+    if !(1..=TRACE.version).contains(&version) {
+        return Err(WireError::Version(version));
     }
-    let (mut trace, later, lean): (Trace, Vec<Later>, Vec<bool>) =
-        if bytes.first() == Some(&SECOND.version) {
-            let (trace, later): (_, Vec<Later>) = decoded(SECOND, bytes)?;
-            let lean = later.iter().map(|_| false).collect();
-            (trace, later, lean)
-        } else {
-            decoded(format::TRACE, bytes)?
-        };
-    if boots(&trace).count() != later.len() || later.len() != lean.len() {
-        return Err(WireError::Malformed);
+    let steps = take::<Vec<StoredStep>>(&mut rest)?.into_iter();
+    let mut trace = steps.map(StoredStep::restore).collect::<Result<_, _>>()?;
+    take_settings::<Version2>(version >= 2, &mut rest, &mut trace)?;
+    take_settings::<Version3>(version >= 3, &mut rest, &mut trace)?;
+    if rest.is_empty() {
+        Ok(trace)
+    } else {
+        Err(WireError::Trailing)
     }
-    let mut settings = later.into_iter().zip(lean);
-    for step in &mut trace.steps {
-        if let Step::Boot { config, .. } = step {
-            let (later, lean) = settings.next().unwrap_or_default();
-            later.set(config);
-            config.lean = lean;
-        }
-    }
-    Ok(trace.into())
 }
 
-/// Whether a step has an input or a setting that version 1 lacks.
-fn needs_version_2(step: &Step) -> bool {
-    let is_new =
-        |input: &Input| matches!(input, Input::ReadyReply { .. } | Input::Identified { .. });
-    match step {
-        Step::Boot { config, .. } => Later::of(config) != Later::default(),
-        Step::Call { inputs, .. } => inputs.iter().any(is_new),
+fn store(trace: &CallTrace) -> Vec<StoredStep> {
+    // A flaw that a boot cannot store is planted by an input in the node's first call.
+    let mut unplanted = BTreeMap::new();
+    let store = |step| match step {
+        TraceStep::Boot {
+            config,
+            boot,
+            entropy,
+            now,
+        } => {
+            let flaw = boot_flaws()
+                .iter()
+                .position(|flaw| config.planted == Some(*flaw));
+            unplanted.insert(config.id, config.planted.filter(|_| flaw.is_none()));
+            StoredStep::Boot(Box::new(Version1::of(&config)), flaw, boot, entropy, now)
+        }
+        TraceStep::Call {
+            node,
+            now,
+            inputs,
+            digest,
+        } => {
+            let plant = unplanted.remove(&node).flatten().map(NodeInput::Plant);
+            let inputs = plant.into_iter().chain(inputs).map(StoredInput::of);
+            StoredStep::Call(node, now, inputs.collect(), digest)
+        }
+    };
+    trace.steps.iter().cloned().map(store).collect()
+}
+
+impl StoredStep {
+    fn restore(self) -> Result<TraceStep, WireError> {
+        Ok(match self {
+            Self::Boot(settings, flaw, boot, entropy, now) => {
+                let mut config = Box::new(NodeConfig::new(NodeId(0), Vec::new()));
+                settings.apply(&mut config);
+                if let Some(index) = flaw {
+                    config.planted = Some(*boot_flaws().get(index).ok_or(WireError::Malformed)?);
+                }
+                TraceStep::Boot {
+                    config,
+                    boot,
+                    entropy,
+                    now,
+                }
+            }
+            Self::Call(node, now, inputs, digest) => {
+                let inputs = inputs.into_iter().map(StoredInput::restore);
+                TraceStep::Call {
+                    node,
+                    now,
+                    inputs: inputs.collect::<Result<_, _>>()?,
+                    digest,
+                }
+            }
+        })
     }
+
+    fn needs_version_2(&self) -> bool {
+        matches!(self, Self::Call(_, _, inputs, _) if inputs.iter().any(StoredInput::needs_version_2))
+    }
+}
+
+/// One group of settings for each boot.
+fn settings<G: Group>(trace: &CallTrace) -> Vec<G> {
+    let group = |step: &TraceStep| match step {
+        TraceStep::Boot { config, .. } => Some(G::of(config)),
+        TraceStep::Call { .. } => None,
+    };
+    trace.steps.iter().filter_map(group).collect()
+}
+
+/// Whether leaving out this group would lose a setting.
+fn uses<G: Group + Default>(trace: &CallTrace) -> bool {
+    settings::<G>(trace)
+        .iter()
+        .any(|group| *group != G::default())
+}
+
+/// Gives each boot its group of settings: from the file if it is stored there, or else the default.
+fn take_settings<G: Group + Default + DeserializeOwned>(
+    is_stored: bool,
+    rest: &mut &[u8],
+    trace: &mut CallTrace,
+) -> Result<(), WireError> {
+    if is_stored && take::<usize>(rest)? != settings::<G>(trace).len() {
+        return Err(WireError::Malformed);
+    }
+    for step in &mut trace.steps {
+        if let TraceStep::Boot { config, .. } = step {
+            let group = if is_stored { take(rest)? } else { G::default() };
+            group.apply(config);
+        }
+    }
+    Ok(())
+}
+
+fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Result<T, WireError> {
+    let (value, rest) = postcard::take_from_bytes(bytes).map_err(|_| WireError::Malformed)?;
+    *bytes = rest;
+    Ok(value)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::id::{Index, NodeId};
-    use crate::base::time::Time;
-    use crate::node::Boot;
+    use crate::base::id::Index;
+    use crate::base::time::Span;
     use crate::raft::message::Vote;
-    use alloc::boxed::Box;
     use alloc::vec;
 
     #[test]
     fn a_trace_has_the_oldest_version_that_can_hold_it() {
-        let trace = |input| Trace {
-            steps: vec![Step::Call {
+        let trace = |input| CallTrace {
+            steps: vec![TraceStep::Call {
                 node: NodeId(1),
                 now: Time(1),
                 inputs: vec![input],
                 digest: None,
             }],
         };
-        let old = trace(Input::PeerLost { peer: NodeId(2) });
-        let new = trace(Input::Identified {
+        let old = trace(NodeInput::PeerLost { peer: NodeId(2) });
+        let new = trace(NodeInput::Identified {
             question: 1,
             replica: None,
         });
         for (trace, version) in [(old, 1), (new, 2)] {
-            let bytes = encode_trace(&trace);
+            let bytes = encode_calls(&trace);
             assert_eq!(bytes[0], version);
-            assert_eq!(decode_trace(&bytes), Ok(trace));
+            assert_eq!(decode_calls(&bytes), Ok(trace));
         }
-        assert_eq!(decode_trace(&[4]), Err(WireError::Version(4)));
+        for unknown in [0, TRACE.version + 1] {
+            assert_eq!(decode_calls(&[unknown]), Err(WireError::Version(unknown)));
+        }
 
-        let mut config = Config::new(NodeId(1), vec![NodeId(1)]);
+        let mut config = NodeConfig::new(NodeId(1), vec![NodeId(1)]);
         config.gives_way = true;
         config.batch_wait = Span(9);
         config.reserve_wait = Span(11);
         config.apply_later_from = 12;
         config.watches_per_connection = 7;
-        let boot = Step::Boot {
+        let boot = TraceStep::Boot {
             config: Box::new(config),
-            planted: None,
             boot: Boot {
                 vote: Vote::default(),
                 commit_hint: Index(0),
@@ -186,14 +228,21 @@ mod tests {
             entropy: [7; 32],
             now: Time(1),
         };
-        let mut trace = Trace { steps: vec![boot] };
+        let mut trace = CallTrace { steps: vec![boot] };
         for (lean, version) in [(false, 2), (true, 3)] {
-            if let Step::Boot { config, .. } = &mut trace.steps[0] {
+            if let TraceStep::Boot { config, .. } = &mut trace.steps[0] {
                 config.lean = lean;
             }
-            let bytes = encode_trace(&trace);
+            let bytes = encode_calls(&trace);
             assert_eq!(bytes[0], version);
-            assert_eq!(decode_trace(&bytes).as_ref(), Ok(&trace));
+            assert_eq!(decode_calls(&bytes).as_ref(), Ok(&trace));
+            for end in 1..bytes.len() {
+                assert_eq!(decode_calls(&bytes[..end]), Err(WireError::Malformed));
+            }
+            assert_eq!(
+                decode_calls(&[bytes, vec![0]].concat()),
+                Err(WireError::Trailing)
+            );
         }
     }
 }

@@ -1,22 +1,56 @@
 //! Bytes of the commands in the log. Each is written in the oldest version that has it, so that
 //! members of an earlier release can read it.
 
-#![allow(deprecated, reason = "`Directive` defines version 2")]
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use otterkeeper_protocol::wire::modifier::{self, Modifier};
+use serde::{Deserialize, Serialize};
 
 use super::codec::{decoded, encoded};
 use super::{WireError, format};
 use crate::config::FEATURE_LEVEL;
-use crate::service::command::{Directive, LogCommand};
+use crate::request::{Batch, NodeRequest, Operation, Request};
+use crate::service::command::{LogCommand, WriteRequest};
+
+/// The commands that version 2 adds.
+#[derive(Serialize, Deserialize)]
+enum Version2 {
+    RaiseLevel(u32),
+    /// A `LogCommand::Write`, and the modifiers of its operations.
+    ExtendedWrite(LogCommand, Vec<Modifier>),
+}
 
 /// A command, as the payload of a log entry.
 #[must_use]
 pub fn encode_log_command(command: &LogCommand) -> Bytes {
-    match Directive::of(command) {
-        Some(directive) => encoded(format::DIRECTIVE, &directive),
-        None => encoded(format::COMMAND, command),
-    }
+    let stored = match *command {
+        LogCommand::RaiseLevel { level } => Version2::RaiseLevel(level),
+        LogCommand::ExtendedWrite {
+            session,
+            epoch,
+            number,
+            ref ids,
+            ref operations,
+        } => {
+            let (request, modifiers) = modifier::split(NodeRequest::Write(operations.clone()));
+            let request = match request {
+                Request::Write(op) => WriteRequest::Op(op),
+                Request::Multi(ops) => WriteRequest::Multi(ops),
+                _ => unreachable!("a write is stored as a write"),
+            };
+            let write = LogCommand::Write {
+                session,
+                epoch,
+                number,
+                ids: ids.clone(),
+                request,
+            };
+            Version2::ExtendedWrite(write, modifiers)
+        }
+        _ => return encoded(format::COMMAND, command),
+    };
+    encoded(format::DIRECTIVE, &stored)
 }
 
 /// The opposite of [`encode_log_command`].
@@ -27,12 +61,48 @@ pub fn decode_log_command(bytes: &[u8]) -> Result<LogCommand, WireError> {
     if bytes.first() != Some(&format::DIRECTIVE.version) {
         return decoded(format::COMMAND, bytes);
     }
-    let command = decode_version_2(bytes).and_then(Directive::into_command);
+    let command = match decoded(format::DIRECTIVE, bytes) {
+        Ok(Version2::RaiseLevel(level @ ..=FEATURE_LEVEL)) => {
+            Some(LogCommand::RaiseLevel { level })
+        }
+        Ok(Version2::ExtendedWrite(write, modifiers)) => extended_write(write, modifiers),
+        _ => None,
+    };
+    // A later release may have written it, so it is not reported as damage.
     command.ok_or(WireError::Version(format::DIRECTIVE.version))
 }
 
-pub(crate) fn decode_version_2(bytes: &[u8]) -> Option<Directive> {
-    let directive = decoded(format::DIRECTIVE, bytes).ok()?;
-    let is_later = matches!(directive, Directive::RaiseLevel { level } if level > FEATURE_LEVEL);
-    (!is_later).then_some(directive)
+/// Joins a stored write and its modifiers. Returns `None` if the command is not a write.
+pub(crate) fn extended_write(
+    write: LogCommand,
+    mut modifiers: Vec<Modifier>,
+) -> Option<LogCommand> {
+    let LogCommand::Write {
+        session,
+        epoch,
+        number,
+        ids,
+        request,
+    } = write
+    else {
+        return None;
+    };
+    // With no modifiers at all, the request would count as standard.
+    modifiers.push(Modifier::Plain);
+    let request = match request {
+        WriteRequest::Op(op) => Some(modifier::join(Request::Write(op), modifiers)),
+        WriteRequest::Multi(ops) => Some(modifier::join(Request::Multi(ops), modifiers)),
+        _ => None,
+    };
+    let operations = match request {
+        Some(NodeRequest::Write(operations)) => operations,
+        _ => Batch::One(Operation::Invalid),
+    };
+    Some(LogCommand::ExtendedWrite {
+        session,
+        epoch,
+        number,
+        ids,
+        operations,
+    })
 }

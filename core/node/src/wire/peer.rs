@@ -28,12 +28,7 @@ pub fn encode_peer_message(message: &PeerMessage) -> Bytes {
     if message.level() == 1 {
         return encoded(MESSAGE, message);
     }
-    let envelope = PeerMessage::Forward {
-        stream: 0,
-        at: ENVELOPE,
-        commands: [seal(message)].into(),
-    };
-    encoded(MESSAGE, &envelope)
+    encoded(MESSAGE, &envelope(seal(message)))
 }
 
 /// The opposite of [`encode_peer_message`].
@@ -53,7 +48,13 @@ pub fn decode_peer_message_shared(bytes: &Bytes) -> Result<PeerMessage, WireErro
 }
 
 fn decode(bytes: &[u8], keep: impl Fn(&[u8]) -> Bytes) -> Result<PeerMessage, WireError> {
-    match bulk::read(bytes, keep).map_or_else(|| decoded(MESSAGE, bytes), Ok)? {
+    from_wire(bulk::read(bytes, keep).map_or_else(|| decoded(MESSAGE, bytes), Ok)?)
+}
+
+/// Takes a deserialised message out of its envelope, if it has one.
+#[inline]
+pub(crate) fn from_wire(message: PeerMessage) -> Result<PeerMessage, WireError> {
+    match message {
         PeerMessage::Forward {
             at: ENVELOPE,
             commands,
@@ -61,6 +62,14 @@ fn decode(bytes: &[u8], keep: impl Fn(&[u8]) -> Bytes) -> Result<PeerMessage, Wi
         } => Ok(open(commands)),
         message if message.level() == 1 => Ok(message),
         _ => Err(WireError::Malformed),
+    }
+}
+
+pub(crate) fn envelope(contents: Bytes) -> PeerMessage {
+    PeerMessage::Forward {
+        stream: 0,
+        at: ENVELOPE,
+        commands: [contents].into(),
     }
 }
 

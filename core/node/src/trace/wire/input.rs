@@ -1,0 +1,169 @@
+//! How a trace stores inputs. Those that 0.1.1 cannot decode go into an envelope, as later messages
+//! between members do.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use otterkeeper_protocol::wire::modifier::{self, Modifier};
+use serde::{Deserialize, Serialize};
+
+use crate::base::id::{ConnId, NodeId, ReplicaId, SaveId, WriteId};
+use crate::config::Flaw;
+use crate::node::{Admin, NodeInput};
+use crate::request::{CloseReason, Identity, NodeRequest, Request};
+use crate::wire::WireError;
+use crate::wire::codec::{decoded, encoded};
+use crate::wire::message::PeerMessage;
+use crate::wire::peer::{self, CONTENTS, ENVELOPE};
+
+/// The sender of an envelope that contains an input. No member has this ID.
+pub(crate) const DRIVER: NodeId = NodeId(0);
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum StoredInput {
+    Peer(NodeId, PeerMessage),
+    PeerLost(NodeId),
+    ClientOpened(ConnId, String),
+    ClientIdentified(ConnId, Identity),
+    Client(ConnId, u64, Request),
+    ClientGone(ConnId),
+    Touched(Vec<ConnId>),
+    Written(WriteId),
+    Saved(SaveId),
+    Admin(u64, Admin),
+    ReadyReply(ConnId, u64, Bytes, Option<CloseReason>),
+    Identified(u64, Option<ReplicaId>),
+    Room(bool),
+}
+
+/// The contents of an envelope. Variants are stored by position, so new ones go last.
+#[derive(Serialize, Deserialize)]
+enum Enclosed {
+    FoundingLevel(u32),
+    RaiseLevel(u64, u32),
+    WrongClocks(Vec<(NodeId, i64)>),
+    ZooKeeperClient(ConnId),
+    ProbeLeader,
+    Plant(Flaw),
+    DeferRepliesFrom(u32),
+    LongRequest,
+    Provisional(bool),
+    Client(ConnId, u64, Request, Vec<Modifier>),
+}
+
+impl StoredInput {
+    pub(super) fn of(input: NodeInput) -> Self {
+        match input {
+            NodeInput::Peer { from, message } if message.level() == 1 => Self::Peer(from, message),
+            NodeInput::Peer { from, message } => {
+                Self::Peer(from, peer::envelope(peer::seal(&message)))
+            }
+            NodeInput::PeerLost { peer } => Self::PeerLost(peer),
+            NodeInput::ClientOpened { conn, address } => Self::ClientOpened(conn, address),
+            NodeInput::ClientIdentified { conn, identity } => {
+                Self::ClientIdentified(conn, identity)
+            }
+            NodeInput::Client { conn, tag, request } => match request {
+                NodeRequest::Standard(request) => Self::Client(conn, tag, request),
+                request => {
+                    let (request, modifiers) = modifier::split(request);
+                    Enclosed::Client(conn, tag, request, modifiers).seal()
+                }
+            },
+            NodeInput::ClientGone { conn } => Self::ClientGone(conn),
+            NodeInput::Touched { conns } => Self::Touched(conns),
+            NodeInput::Written(id) => Self::Written(id),
+            NodeInput::Saved(id) => Self::Saved(id),
+            NodeInput::Admin { tag, wish } => Self::Admin(tag, wish),
+            NodeInput::ReadyReply {
+                conn,
+                tag,
+                reply,
+                close,
+            } => Self::ReadyReply(conn, tag, reply, close.map(Into::into)),
+            NodeInput::Identified { question, replica } => Self::Identified(question, replica),
+            NodeInput::Room { is_left } => Self::Room(is_left),
+            NodeInput::FoundingLevel(level) => Enclosed::FoundingLevel(level).seal(),
+            NodeInput::RaiseLevel { tag, level } => Enclosed::RaiseLevel(tag, level).seal(),
+            NodeInput::WrongClocks(clocks) => Enclosed::WrongClocks(clocks).seal(),
+            NodeInput::ZooKeeperClient(conn) => Enclosed::ZooKeeperClient(conn).seal(),
+            NodeInput::ProbeLeader => Enclosed::ProbeLeader.seal(),
+            NodeInput::Plant(flaw) => Enclosed::Plant(flaw).seal(),
+            NodeInput::DeferRepliesFrom(bytes) => Enclosed::DeferRepliesFrom(bytes).seal(),
+            NodeInput::LongRequest => Enclosed::LongRequest.seal(),
+            NodeInput::Provisional(is_on) => Enclosed::Provisional(is_on).seal(),
+        }
+    }
+
+    pub(super) fn restore(self) -> Result<NodeInput, WireError> {
+        Ok(match self {
+            Self::Peer(
+                DRIVER,
+                PeerMessage::Forward {
+                    at: ENVELOPE,
+                    commands,
+                    ..
+                },
+            ) => open(commands),
+            Self::Peer(from, message) => NodeInput::Peer {
+                from,
+                message: peer::from_wire(message)?,
+            },
+            Self::PeerLost(peer) => NodeInput::PeerLost { peer },
+            Self::ClientOpened(conn, address) => NodeInput::ClientOpened { conn, address },
+            Self::ClientIdentified(conn, identity) => {
+                NodeInput::ClientIdentified { conn, identity }
+            }
+            Self::Client(conn, tag, request) => NodeInput::client(conn, tag, request),
+            Self::ClientGone(conn) => NodeInput::ClientGone { conn },
+            Self::Touched(conns) => NodeInput::Touched { conns },
+            Self::Written(id) => NodeInput::Written(id),
+            Self::Saved(id) => NodeInput::Saved(id),
+            Self::Admin(tag, wish) => NodeInput::Admin { tag, wish },
+            Self::ReadyReply(conn, tag, reply, close) => NodeInput::ReadyReply {
+                conn,
+                tag,
+                reply,
+                close: close.map(Into::into),
+            },
+            Self::Identified(question, replica) => NodeInput::Identified { question, replica },
+            Self::Room(is_left) => NodeInput::Room { is_left },
+        })
+    }
+
+    pub(super) fn needs_version_2(&self) -> bool {
+        matches!(self, Self::ReadyReply(..) | Self::Identified(..))
+    }
+}
+
+impl Enclosed {
+    fn seal(self) -> StoredInput {
+        StoredInput::Peer(DRIVER, peer::envelope(encoded(CONTENTS, &self)))
+    }
+}
+
+/// The input in an envelope. One of a later release becomes a message that the node ignores.
+pub(crate) fn open(commands: Vec<Bytes>) -> NodeInput {
+    let contents = commands.into_iter().next().unwrap_or_default();
+    let Ok(enclosed) = decoded(CONTENTS, &contents) else {
+        return NodeInput::Peer {
+            from: DRIVER,
+            message: PeerMessage::Unknown(contents),
+        };
+    };
+    match enclosed {
+        Enclosed::FoundingLevel(level) => NodeInput::FoundingLevel(level),
+        Enclosed::RaiseLevel(tag, level) => NodeInput::RaiseLevel { tag, level },
+        Enclosed::WrongClocks(clocks) => NodeInput::WrongClocks(clocks),
+        Enclosed::ZooKeeperClient(conn) => NodeInput::ZooKeeperClient(conn),
+        Enclosed::ProbeLeader => NodeInput::ProbeLeader,
+        Enclosed::Plant(flaw) => NodeInput::Plant(flaw),
+        Enclosed::DeferRepliesFrom(bytes) => NodeInput::DeferRepliesFrom(bytes),
+        Enclosed::LongRequest => NodeInput::LongRequest,
+        Enclosed::Provisional(is_on) => NodeInput::Provisional(is_on),
+        Enclosed::Client(conn, tag, request, modifiers) => {
+            NodeInput::client(conn, tag, modifier::join(request, modifiers))
+        }
+    }
+}
