@@ -22,7 +22,12 @@ mod compat;
 
 #[cfg(feature = "node")]
 #[doc(hidden)]
-pub use otterkeeper_node::flow;
+pub mod flow {
+    pub use otterkeeper_node::flow::{
+        Limits, LinkQueue, MAX_MESSAGE_BYTES, NAME_BYTES, Room, SendBuffer, Turn, Turns,
+        UNSENT_BYTES, Window, WriteLine, is_bulk, reply_bytes,
+    };
+}
 
 // Module paths of earlier versions.
 #[doc(hidden)]
@@ -40,7 +45,6 @@ pub use self::{
 
 /// IDs, time, hashes and seeded random numbers.
 pub mod base {
-
     /// The hash of the service's state.
     pub mod hash {
         pub use otterkeeper_protocol::base::hash::{of_bytes, of_words};
@@ -211,7 +215,6 @@ pub mod raft {
 
 /// The coordination service as a state machine.
 pub mod service {
-
     /// ZooKeeper's rules for the paths of znodes.
     pub mod path {
         pub use otterkeeper_protocol::service::path::{

@@ -3,9 +3,99 @@
 
 #![allow(deprecated)]
 
-pub use otterkeeper_client as client;
-
 pub use self::driver::disk;
+
+/// See [`otterkeeper_client`].
+pub mod client {
+    pub use otterkeeper_client::{
+        Acl, CLOSED, Client, ClientError, CloseReason, ConnectError, ConnectOptions, CreateMode,
+        Error, ErrorKind, Event, EventKind, Events, GroupMember, LockEvent, LockGuard, Options,
+        Outcome, Registration, Reply, Request, Running, ServiceEvent, ServiceSeen, ServiceWatch,
+        SessionEvent, SessionId, Settings, SettingsReader, Stat, Tls, Transaction, Update, Watch,
+        WatchEvent, WatchMode, Written, Zxid, culprit, dial, explain, steady_time, unique, why,
+    };
+
+    /// See [`otterkeeper_client::recipe`].
+    pub mod recipe {
+        pub use otterkeeper_client::recipe::{
+            Any, Out, Recipe, RecipeCommand, RecipeEvent, RecipeKind, RecipeOutput, RecipeSet,
+            RecipeStatus, Standing, Told, Trade, Wanted, Wish,
+        };
+
+        /// See [`otterkeeper_client::recipe::barrier`].
+        pub mod barrier {
+            pub use otterkeeper_client::recipe::barrier::{
+                Barrier, BarrierEvent, DoubleBarrier, DoubleBarrierEvent, Passed, Told,
+            };
+        }
+
+        /// See [`otterkeeper_client::recipe::counter`].
+        pub mod counter {
+            pub use otterkeeper_client::recipe::counter::{Counter, CounterEvent, Told};
+        }
+
+        /// See [`otterkeeper_client::recipe::election`].
+        pub mod election {
+            pub use otterkeeper_client::recipe::election::{Election, ElectionEvent, Told};
+        }
+
+        /// See [`otterkeeper_client::recipe::fence`].
+        pub mod fence {
+            pub use otterkeeper_client::recipe::fence::Fence;
+        }
+
+        /// See [`otterkeeper_client::recipe::group`].
+        pub mod group {
+            pub use otterkeeper_client::recipe::group::{
+                Called, GroupEvent, GroupMember, GroupWatcher, Member, MemberEvent, Membership,
+                Roll, Seat,
+            };
+        }
+
+        /// See [`otterkeeper_client::recipe::lock`].
+        pub mod lock {
+            pub use otterkeeper_client::recipe::lock::{Kind, Lock, LockEvent, Told};
+        }
+
+        /// See [`otterkeeper_client::recipe::queue`].
+        pub mod queue {
+            pub use otterkeeper_client::recipe::queue::{
+                Consumer, ConsumerEvent, LAST_PRIORITY, Producer, ProducerEvent, Put, Take,
+            };
+        }
+
+        /// See [`otterkeeper_client::recipe::service`].
+        pub mod service {
+            pub use otterkeeper_client::recipe::service::{Directory, DirectoryEvent, Seen};
+        }
+
+        /// See [`otterkeeper_client::recipe::settings`].
+        pub mod settings {
+            pub use otterkeeper_client::recipe::settings::{
+                Reader, Settings, SettingsEvent, Shown, Update, Writer, Written,
+            };
+        }
+    }
+
+    /// See [`otterkeeper_client::request`].
+    pub mod request {
+        pub use otterkeeper_client::request::{
+            Acl, Batch, Change, ChangeKind, ChangeRecord, CloseReason, Connect, CreateMode, Deed,
+            Done, Error, EventKind, Explained, Extended, Extension, Fate, Hangup, Identity, List,
+            Listed, MAX_TTL_MS, Moment, NodeRequest, Once, Op, Operation, Password, Query, Read,
+            ReadKind, Reconfig, Reply, Request, Response, SessionStatus, SetWatches, Stat, Subject,
+            WatchEvent, WatchKind, WatchMode,
+        };
+    }
+
+    #[cfg(feature = "tls")]
+    #[doc(hidden)]
+    pub mod pem {
+        pub use otterkeeper_client::pem::{
+            authorities, certificates, explain, flaw, private_key, read, unfit,
+        };
+    }
+}
 
 /// The settings of a server, from flags, the environment and a TOML file, in that order of
 /// precedence.

@@ -15,14 +15,16 @@
 //! In return a message leaves the node only after the state it reports is durable, and the same configuration,
 //! boot image, entropy and inputs give the same outputs and digests on every target.
 //!
-//! The modules of `otterkeeper-protocol` are re-exported under the same paths.
+//! The stable items of `otterkeeper-protocol` are re-exported under the same paths.
 
 #![no_std]
 #![warn(missing_docs)]
 
 extern crate alloc;
 
-pub use otterkeeper_protocol::{client, recipe, request};
+mod reexports;
+
+pub use self::reexports::{client, recipe, request};
 
 // The layers, lowest first: a module imports only from layers listed before it. The exact rule is the table
 // in `tests/repo/tidy/layers.rs`.

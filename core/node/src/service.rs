@@ -11,4 +11,10 @@ pub mod tree;
 pub mod watch;
 pub(crate) mod znode_write;
 
-pub use otterkeeper_protocol::service::path;
+/// See [`otterkeeper_protocol::service::path`].
+pub mod path {
+    pub use otterkeeper_protocol::service::path::{
+        CONFIG, InvalidPath, MIRROR, QUOTA, ZOOKEEPER, check, depth, is_plausible, is_system,
+        is_valid, name, parent, prefix,
+    };
+}

@@ -1,17 +1,17 @@
 //! Otterkeeper's simulator: whole clusters in virtual time, the scripts that they play, and the playback of recordings
 //! from real servers. Start at [`sim::Sim`].
 //!
-//! The modules of `otterkeeper-node` are re-exported under the same paths.
+//! The stable items of `otterkeeper-node` are re-exported under the same paths.
 
 #![no_std]
 #![warn(missing_docs)]
 
 extern crate alloc;
 
-#[doc(hidden)]
-pub use otterkeeper_node::flow;
-pub use otterkeeper_node::{
-    base, client, config, flight, members, node, raft, recipe, request, service, trace, wire,
+mod reexports;
+
+pub use self::reexports::{
+    base, client, config, flight, flow, members, node, raft, recipe, request, service, trace, wire,
 };
 
 // The layers, lowest first: a module imports only from layers listed before it. The exact rule is the table

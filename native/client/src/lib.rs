@@ -65,6 +65,7 @@ mod link;
 mod lock;
 mod options;
 mod platform;
+mod reexports;
 mod running;
 mod service;
 mod settings;
@@ -79,7 +80,6 @@ pub use otterkeeper_protocol::recipe::settings::{Settings, Update, Written};
 pub use otterkeeper_protocol::request::{
     Acl, CloseReason, CreateMode, Error, EventKind, Reply, Request, Stat, WatchEvent, WatchMode,
 };
-pub use otterkeeper_protocol::{recipe, request};
 
 pub use self::client::Client;
 pub use self::dial::Tls;
@@ -96,6 +96,7 @@ pub use self::lock::LockGuard;
 pub use self::options::ConnectOptions;
 #[doc(hidden)]
 pub use self::platform::steady_time;
+pub use self::reexports::{recipe, request};
 pub use self::running::{Running, unique};
 pub use self::service::{Registration, ServiceEvent, ServiceWatch};
 pub use self::settings::SettingsReader;

@@ -1,14 +1,12 @@
-//! Deprecated items are declared and used only in `compat` modules, and no glob widens the API.
+//! Deprecated items are declared and used only in `compat` modules, and re-exports are listed item
+//! by item.
 
-use super::imports::is_below;
+use super::imports::{Imports, is_below};
 use super::repository::Repository;
 use super::rule::{Complaint, Trial, assert_holds, complaint};
 
-/// The codecs of formats that deprecated types define.
-const CODECS: [&str; 2] = [
-    "core/node/src/trace/wire.rs",
-    "core/node/src/wire/command.rs",
-];
+/// A function that has the name of its private module.
+const FUNCTION: &str = "otterkeeper_client::dial";
 
 fn surface(repository: &Repository) -> Vec<Complaint> {
     let mut found = Vec::new();
@@ -16,10 +14,10 @@ fn surface(repository: &Repository) -> Vec<Complaint> {
         .iter()
         .flat_map(|folder| repository.below(folder))
     {
-        // The facade has no code.
+        // The facade and the lists of re-exports have no code.
         let is_exempt = is_below(&source.module, "compat")
             || source.folder == "core/src"
-            || CODECS.contains(&&*source.path);
+            || source.module == "reexports";
         let code = source.product();
         let mut complain = |offset, text| {
             let line = 1 + code[..offset].matches('\n').count();
@@ -35,14 +33,39 @@ fn surface(repository: &Repository) -> Vec<Complaint> {
             if statement(offset).contains('*') {
                 complain(offset, "list what is exported, without a glob");
             }
+            if exports_foreign_module(repository, statement(offset)) {
+                complain(
+                    offset,
+                    "list what is exported, not a module of another crate",
+                );
+            }
         }
     }
     found
 }
 
+/// Whether a `pub use` names another crate of the workspace, or a file of one.
+fn exports_foreign_module(repository: &Repository, statement: &str) -> bool {
+    let alone = Repository::new([("src/lib.rs".to_owned(), format!("{statement};"))].into());
+    Imports::of(&alone.sources[0]).names.values().any(|path| {
+        let (name, module) = path.split_once("::").unwrap_or((path, "lib"));
+        let mut packages = repository.workspace.packages.iter();
+        packages.any(|package| {
+            let file = format!("{}/src/{}.rs", package.folder, module.replace("::", "/"));
+            package.name.replace('-', "_") == name
+                && repository.files.contains_key(&file)
+                && path != FUNCTION
+        })
+    })
+}
+
 const TRIAL: Trial = Trial {
     rule: surface,
-    beside: &[("native/src/lib.rs", ""), ("web/src/main.rs", "")],
+    beside: &[
+        ("core/protocol/src/request.rs", ""),
+        ("native/src/lib.rs", ""),
+        ("web/src/main.rs", ""),
+    ],
 };
 
 #[test]
@@ -62,4 +85,16 @@ fn an_old_name_elsewhere_and_a_glob_are_caught() {
     }
     TRIAL.accepts(path, "#[allow(deprecated)]\npub use crate::compat::Input;");
     TRIAL.catches(path, "pub use a::{b, c::*};", 1, "glob");
+}
+
+#[test]
+fn a_module_of_another_crate_is_caught() {
+    let path = "core/node/src/node.rs";
+    for text in [
+        "pub use otterkeeper_protocol::{Item, request};",
+        "pub use otterkeeper as all;",
+    ] {
+        TRIAL.catches(path, text, 1, "another crate");
+    }
+    TRIAL.accepts(path, "pub use otterkeeper_protocol::request::Op;");
 }

@@ -61,8 +61,9 @@ fn layers(repository: &Repository) -> Vec<Complaint> {
     let mut found = Vec::new();
     // The root is above all layers. What it defines or re-exports is in no room, so no module may import that.
     let modules = repository.below("core").into_iter();
-    // The facade only re-exports.
-    let modules = modules.filter(|source| source.folder != "core/src");
+    // These only re-export.
+    let modules =
+        modules.filter(|source| source.folder != "core/src" && source.module != "reexports");
     // Deprecated items belong to every layer. The compiler keeps the others from using them.
     let modules = modules.filter(|source| !is_below(&source.module, "compat"));
     for source in modules.filter(|source| !source.module.is_empty()) {
