@@ -5,9 +5,6 @@ use super::imports::{Imports, is_below};
 use super::repository::Repository;
 use super::rule::{Complaint, Trial, assert_holds, complaint};
 
-/// A function that has the name of its private module.
-const FUNCTION: &str = "otterkeeper_client::dial";
-
 fn surface(repository: &Repository) -> Vec<Complaint> {
     let mut found = Vec::new();
     for source in ["core", "native", "web"]
@@ -44,25 +41,30 @@ fn surface(repository: &Repository) -> Vec<Complaint> {
     found
 }
 
-/// Whether a `pub use` names another crate of the workspace, or a file of one.
+/// Whether a `pub use` names another crate of the workspace, or a public module of one.
 fn exports_foreign_module(repository: &Repository, statement: &str) -> bool {
     let alone = Repository::new([("src/lib.rs".to_owned(), format!("{statement};"))].into());
     Imports::of(&alone.sources[0]).names.values().any(|path| {
-        let (name, module) = path.split_once("::").unwrap_or((path, "lib"));
-        let mut packages = repository.workspace.packages.iter();
-        packages.any(|package| {
-            let file = format!("{}/src/{}.rs", package.folder, module.replace("::", "/"));
-            package.name.replace('-', "_") == name
-                && repository.files.contains_key(&file)
-                && path != FUNCTION
-        })
+        let (name, item) = path.split_once("::").unwrap_or((path, ""));
+        let Some(package) = repository.workspace.package(&name.replace('_', "-")) else {
+            return false;
+        };
+        // The file's name is not enough: a function can be named like its private module.
+        let (parent, last) = item.rsplit_once("::").unwrap_or(("lib", item));
+        let file = format!("{}/src/{}.rs", package.folder, parent.replace("::", "/"));
+        let declares = |text: &String| {
+            [";", " {"]
+                .iter()
+                .any(|end| text.contains(&format!("pub mod {last}{end}")))
+        };
+        item.is_empty() || repository.files.get(&file).is_some_and(declares)
     })
 }
 
 const TRIAL: Trial = Trial {
     rule: surface,
     beside: &[
-        ("core/protocol/src/request.rs", ""),
+        ("core/protocol/src/lib.rs", "pub mod request;\nmod play;"),
         ("native/src/lib.rs", ""),
         ("web/src/main.rs", ""),
     ],
@@ -96,5 +98,5 @@ fn a_module_of_another_crate_is_caught() {
     ] {
         TRIAL.catches(path, text, 1, "another crate");
     }
-    TRIAL.accepts(path, "pub use otterkeeper_protocol::request::Op;");
+    TRIAL.accepts(path, "pub use otterkeeper_protocol::{play, request::Op};");
 }
