@@ -61,11 +61,16 @@ fn step_and_handle_give_the_same_outputs_and_digests() {
                         inputs: old_inputs, ..
                     },
                     TraceStep::Call {
-                        node, now, inputs, ..
+                        node,
+                        now,
+                        mut inputs,
+                        ..
                     },
                 ) => {
                     let (old, new) = nodes.get_mut(&node).unwrap();
                     let (mut old_out, mut new_out) = (Vec::new(), Vec::new());
+                    // A program that calls `step` cannot send the inputs of later releases.
+                    inputs.retain(|input| Input::try_from(input.clone()).is_ok());
                     old.step(now, old_inputs, &mut old_out);
                     new.handle(now, inputs, &mut new_out);
                     assert_eq!(old.digest(), new.digest());
