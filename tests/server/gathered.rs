@@ -1,5 +1,6 @@
 //! What one member tells of the whole cluster: states, elections, figures, sessions and watches.
 
+use core::time::Duration;
 use std::io::{BufRead, BufReader};
 use std::net::TcpStream;
 use std::process::Command;
@@ -278,8 +279,14 @@ fn a_viewer_that_does_not_read_is_dropped() {
     let cluster = Cluster::start(1);
     let server = &cluster.member(0).http;
     let open_files = || metric(server, "open_files");
-    // A single sample may count the connection of an earlier request that is still being closed.
-    let before = (0..10).filter_map(|_| open_files()).min();
+    // A single sample may count a connection that is still being closed, or miss the log segment
+    // that a new server is still preparing. The median ignores both.
+    let mut samples = [(); 21].map(|()| {
+        std::thread::sleep(Duration::from_millis(100));
+        open_files()
+    });
+    samples.sort_unstable();
+    let before = samples[samples.len() / 2];
     assert!(before.is_some());
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
