@@ -1,5 +1,5 @@
-//! The stable parts of the server, at the paths where earlier releases had them. Every item is
-//! listed, because the rest of `otterkeeper-server` is unstable (docs/compatibility.md).
+//! The client and the stable parts of the server, at the paths where earlier releases had them.
+//! Every item is listed, because the rest of the server is unstable (docs/compatibility.md).
 
 #![allow(deprecated)]
 
@@ -88,12 +88,13 @@ pub mod client {
         };
     }
 
-    #[cfg(feature = "tls")]
-    #[doc(hidden)]
-    pub mod pem {
-        pub use otterkeeper_client::pem::{
-            authorities, certificates, explain, flaw, private_key, read, unfit,
-        };
+    otterkeeper_client::__if_tls! {
+        #[doc(hidden)]
+        pub mod pem {
+            pub use otterkeeper_client::pem::{
+                authorities, certificates, explain, flaw, private_key, read, unfit,
+            };
+        }
     }
 }
 

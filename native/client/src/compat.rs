@@ -152,3 +152,21 @@ impl ServiceWatch {
         self.next_directory_event().await
     }
 }
+
+/// Keeps an item only if this crate has the `tls` feature, which another crate cannot test with
+/// `cfg`. `otterkeeper::client::pem` depends on it.
+#[cfg(feature = "tls")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __if_tls {
+    ($item:item) => {
+        $item
+    };
+}
+
+#[cfg(not(feature = "tls"))]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __if_tls {
+    ($item:item) => {};
+}
