@@ -1,6 +1,6 @@
 //! What each release left behind still works. `tests/released/README.md` lists the fixtures and how they were made.
 
-mod data;
+pub(crate) mod data;
 mod entry_points;
 mod golden;
 mod program;

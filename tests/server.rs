@@ -6,6 +6,7 @@ mod causes;
 mod flight;
 pub(crate) mod gathered;
 mod joining;
+pub(crate) mod lifecycle;
 mod members;
 pub(crate) mod promises;
 mod protocol;

@@ -7,6 +7,7 @@ mod find;
 mod fuzzing;
 mod learners;
 mod lesson;
+mod life;
 pub(crate) mod limits;
 mod linear;
 mod mutant;

@@ -2,6 +2,7 @@
 //! The main suite leaves out the ignored ones, and `cargo xtask test --rest` runs them.
 
 mod chdb;
+mod downgrade;
 mod faulty_host;
 mod kerberos;
 mod mixed_versions;
@@ -9,4 +10,5 @@ mod monitoring;
 mod nemesis;
 mod packages;
 mod rolling;
+mod slow_members;
 mod wasm;

@@ -348,9 +348,9 @@ pub mod wire {
 #[cfg(feature = "node")]
 pub mod node {
     pub use otterkeeper_node::node::{
-        Admin, Boot, BootError, CloseCause, CloseReason, ConnView, DataNow, Deferred, Inheritance,
-        Input, Node, NodeInput, NodeOutput, Note, Notice, Objection, Outage, Output, PeerState,
-        PeerView, ReadNow, Reconfigure, Records, RefusalCause, SavePart, SnapshotImage,
+        Admin, Boot, BootError, CloseCause, CloseReason, ConnView, CopyProgress, DataNow, Deferred,
+        Inheritance, Input, Node, NodeInput, NodeOutput, Note, Notice, Objection, Outage, Output,
+        PeerState, PeerView, ReadNow, Reconfigure, Records, RefusalCause, SavePart, SnapshotImage,
         SnapshotStage, View, WithheldView, digest_id, reaches_mark, reaches_mark_with,
     };
     #[doc(hidden)]
@@ -417,9 +417,9 @@ pub mod sim {
     /// Runs one seed from beginning to end.
     pub mod swarm {
         pub use otterkeeper_sim::sim::swarm::{
-            EVENTS, Failure, LIVENESS, Options, Outcome, Profile, Reached, SeedOptions,
-            SeedOutcome, TIME, digest_of_seed, plan, plan_seed, recover, run_seed, run_seed_with,
-            simulate_seed,
+            EVENTS, Failure, LIVENESS, LifeOutcome, Options, Outcome, Profile, Reached,
+            SeedOptions, SeedOutcome, TIME, digest_of_seed, plan, plan_seed, recover, run_seed,
+            run_seed_with, simulate_life, simulate_seed,
         };
     }
 

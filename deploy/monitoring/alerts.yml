@@ -112,6 +112,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has had no successful backup in the last two intervals."
           action: Check its log, and the free space and permissions in `backup-dir`.
+      - alert: OtterkeeperSecondHistory
+        expr: otterkeeper_second_history == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has found another cluster, or ZooKeeper, that may be accepting writes too."
+          action: Run `otterkeeper doctor`, stop the other one, and reapply its writes.
       - alert: OtterkeeperUnprotected
         expr: otterkeeper_unprotected == 1
         for: 1h

@@ -1,10 +1,11 @@
 //! Data of each release opens with the same contents: member directories, backups and exports.
 
-mod v0_1_2;
+pub(crate) mod v0_1_2;
 
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 
+use crate::server::lifecycle::wait_for_state;
 use otterkeeper::files::Dir;
 use otterkeeper::identity::DataDir;
 use otterkeeper::snapshots::Snapshots;
@@ -25,7 +26,7 @@ use super::{path, text, unpack};
 const ANN: &str = "ann:secret";
 
 /// The directories of a cluster that was killed while a session was open, and what that session had read.
-struct Fixture {
+pub(crate) struct Fixture {
     /// Holds `members.tar.gz` and `read.txt`.
     folder: &'static str,
     members: [u64; 3],
@@ -69,7 +70,7 @@ impl Fixture {
     }
 
     /// Unpacks the directories for servers that are not started yet. The listener reserves their ports.
-    fn prepare(&self) -> (TcpListener, Cluster) {
+    pub(crate) fn prepare(&self) -> (TcpListener, Cluster) {
         let ports = lock_fixed_ports(self.port as u16);
         let address = |offset| format!("127.0.0.1:{}", self.port + offset);
         let mut cluster = Cluster::prepare(0, &[]);
@@ -89,6 +90,7 @@ impl Fixture {
         cluster.run_all();
         cluster.wait_all();
         for number in 0..cluster.count() {
+            wait_for_state(&cluster, number, "member");
             let mut session = self.resume(&cluster.member(number).http);
             self.assert_same_answers(|request| Some(session.ask(request)));
         }

@@ -236,7 +236,12 @@ const EXPECTED: &[(Flaw, Property)] = &[
 ];
 
 fn hunted() -> impl Iterator<Item = &'static Flaw> {
-    let is_expected = |flaw| EXPECTED.iter().any(|(listed, _)| *listed == flaw);
+    let is_expected = |flaw| {
+        EXPECTED
+            .iter()
+            .chain(&super::life::FLAWS)
+            .any(|(listed, _)| *listed == flaw)
+    };
     Flaw::ALL.iter().filter(move |flaw| !is_expected(**flaw))
 }
 

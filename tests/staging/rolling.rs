@@ -42,6 +42,7 @@ impl Load {
 }
 
 /// Creates znodes until it is told to stop, then checks that each acknowledged one exists.
+/// Meanwhile it holds a lock, which a second client keeps trying to take.
 async fn write(servers: String, load: Arc<Load>) {
     let client = Client::connect(&servers).await.expect("a session");
     client.create(ROOT, b"", &OPEN).await.expect("made");
@@ -49,11 +50,14 @@ async fn write(servers: String, load: Arc<Load>) {
         .create("/alive", b"", &EPHEMERAL)
         .await
         .expect("made");
+    let rival = Client::connect(&servers).await.expect("a session");
     let mut acknowledged = Vec::new();
     for number in 0.. {
         if load.stop.load(Ordering::Relaxed) {
             break;
         }
+        let taken = rival.create("/alive", b"", &EPHEMERAL).await;
+        assert!(taken.is_err(), "the lock has a second holder");
         match client.create(&format!("{ROOT}/{number}"), b"", &OPEN).await {
             Ok(_) => {
                 acknowledged.push(number.to_string());
@@ -104,7 +108,7 @@ fn operate(cluster: &Cluster, words: &[&str]) -> (bool, String) {
 }
 
 /// The level of an upgraded cluster rises only on request and with all members, and then shuts the release out.
-fn raise_level(cluster: &mut Cluster, released: &Path, load: &Load) {
+fn raise_level(cluster: &mut Cluster, released: &Path, old_level: u64, load: &Load) {
     const RAISE: [&str; 2] = ["cluster", "raise-level"];
     let leader = cluster.wait_for_leader();
     let other = (leader + 1) % 3;
@@ -120,7 +124,7 @@ fn raise_level(cluster: &mut Cluster, released: &Path, load: &Load) {
 
     replace(cluster, other, binary());
     cluster.wait(other);
-    assert_eq!(level(cluster, leader), Some(1));
+    assert_eq!(level(cluster, leader), Some(old_level));
     assert!(operate(cluster, &["doctor"]).1.contains("raise-level"));
     let (is_raised, said) = operate(cluster, &RAISE);
     assert!(is_raised, "{said}");
@@ -128,7 +132,7 @@ fn raise_level(cluster: &mut Cluster, released: &Path, load: &Load) {
         wait_until(
             "the level is raised",
             || level(cluster, number),
-            |it| *it == Some(3),
+            |it| *it == Some(FEATURE_LEVEL.into()),
         );
     }
     load.wait_for_more_writes();
@@ -136,7 +140,15 @@ fn raise_level(cluster: &mut Cluster, released: &Path, load: &Load) {
     replace(cluster, other, released);
     let log = || cluster.log(other);
     wait_until("the release is refused", log, |log| {
-        log.contains("feature level 3") || log.contains("upgrade this node")
+        // The identity follows the level within a tick, and the log has it before that.
+        [
+            "version 2",
+            "a newer version",
+            "feature level 4",
+            "upgrade this node",
+        ]
+        .iter()
+        .any(|it| log.contains(it))
     });
     cluster.kill(other);
     cluster.set_binary(binary());
@@ -151,7 +163,7 @@ fn a_new_cluster_starts_at_the_level_that_all_members_support() {
     for (third, expected) in [
         (release("0.1.1"), 1),
         (release("0.1.2"), 3),
-        (binary().to_owned(), 3),
+        (binary().to_owned(), FEATURE_LEVEL.into()),
     ] {
         let mut cluster = Cluster::prepare(3, &[]);
         (0..2).for_each(|number| cluster.run(number));
@@ -167,8 +179,8 @@ fn a_new_cluster_starts_at_the_level_that_all_members_support() {
     }
 }
 
-/// `newest_level` is the newest feature level that the release supports.
-fn serve_together_with(version: &str, newest_level: u32) {
+/// `old_level` is the feature level at which the release founds a cluster.
+fn serve_together_with(version: &str, old_level: u64) {
     let released = release(version);
     let mut cluster = Cluster::launch_as(&released, 3, &[]);
     cluster.wait_all();
@@ -182,9 +194,7 @@ fn serve_together_with(version: &str, newest_level: u32) {
     for binary in [binary(), &released, binary()] {
         replace_all(&mut cluster, binary, &load);
     }
-    if newest_level < FEATURE_LEVEL {
-        raise_level(&mut cluster, &released, &load);
-    }
+    raise_level(&mut cluster, &released, old_level, &load);
     load.stop.store(true, Ordering::Relaxed);
     writer.join().expect("nothing is lost");
 }
@@ -198,7 +208,7 @@ fn members_serve_together_with_0_1_0() {
 #[test]
 #[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
 fn members_serve_together_with_0_1_1() {
-    serve_together_with("0.1.1", 2);
+    serve_together_with("0.1.1", 1);
 }
 
 #[test]

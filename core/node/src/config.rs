@@ -36,7 +36,10 @@ pub const RESERVE_WAIT: Span = Span::from_ms(10);
 pub const APPLY_LATER_FROM: u32 = 32;
 
 /// The newest feature level that this version supports (docs/design-rules.md#feature-levels).
-pub const FEATURE_LEVEL: u32 = 3;
+pub const FEATURE_LEVEL: u32 = 4;
+
+/// The feature level from which a membership change lasts until it is met or cancelled.
+pub(crate) const LASTING_CHANGES_LEVEL: u32 = 4;
 
 /// The feature level from which members hold leases on sessions.
 #[doc(hidden)]
@@ -134,8 +137,10 @@ pub struct NodeConfig {
     pub inflight_messages: u32,
     /// Rounds of replication in which a learner must catch up; then the change of members that waits for it
     /// is given up. A learner has caught up after a round shorter than the shortest election timeout.
+    /// Not used from feature level 4 on.
     pub catch_up_rounds: u32,
-    /// Time after which an unfinished change of the members is given up.
+    /// Time after which an unfinished change of the members is given up. From feature level 4 on,
+    /// only a client's change is, and only time without progress counts.
     pub change_limit: Span,
     /// How long a leader keeps sending to a removed member, so that the member learns of its removal.
     pub farewell: Span,
@@ -338,6 +343,17 @@ impl NodeConfig {
         self.disk_stall_limit.max(STALL_LIMIT_MAX)
     }
 
+    /// For how long other members can rely on this one's promise not to vote, however its clock
+    /// drifts. Zero without lease reads. See [`NodeInput::PeerPromise`](crate::node::NodeInput).
+    #[must_use]
+    pub fn promise(&self) -> Span {
+        if self.lease_reads {
+            without_drift(self.election_min, self.clock_drift_per_mille)
+        } else {
+            Span(0)
+        }
+    }
+
     /// The longest election timeout, before any back-off.
     #[must_use]
     pub fn election_max(&self) -> Span {
@@ -351,6 +367,11 @@ impl NodeConfig {
     pub fn has(&self, bug: Flaw) -> bool {
         bug.is(self.planted) || bug.is(self.planted_later)
     }
+}
+
+/// The least time that passes while a fast clock measures `span`.
+pub(crate) fn without_drift(span: Span, drift_per_mille: u32) -> Span {
+    Span(span.0.saturating_mul(1_000) / (1_000 + u64::from(drift_per_mille)))
 }
 
 /// How much longer than `retry` the answer to a message of this length may take before the message counts as lost.

@@ -52,6 +52,10 @@ pub mod flow;
 // One member of a cluster, which joins Raft and the service.
 pub mod node;
 
+// Which cluster a server belongs to, and what it may serve.
+#[doc(hidden)]
+pub mod lifecycle;
+
 // Records of what a node did.
 pub mod flight;
 pub mod trace;

@@ -164,10 +164,7 @@ impl Configuration {
         if self == target {
             return None;
         }
-        let known = |member: &Member| {
-            self.member(member.id)
-                .is_some_and(|own| own.replica == member.replica)
-        };
+        let known = |member: &Member| self.has_replica(member);
         // A number that comes back with another replica leaves first.
         let replaced = |member: &&Member| {
             target
@@ -245,6 +242,17 @@ impl Configuration {
             true => Err(BadChange::UnknownReplica),
             false => Ok(changed),
         }
+    }
+
+    /// Whether this configuration has the member's replica, in any role.
+    pub(crate) fn has_replica(&self, member: &Member) -> bool {
+        self.member(member.id)
+            .is_some_and(|own| own.replica == member.replica)
+    }
+
+    /// Whether this configuration is as the change wants it.
+    pub(crate) fn meets(&self, change: &Change) -> bool {
+        self.changed(change).is_ok_and(|changed| changed == *self)
     }
 
     /// The text of `/zookeeper/config` as the znode holds it: a line for each member, then the version. Clients

@@ -34,6 +34,7 @@ pub use self::io::{
 };
 pub use self::leader::auto_join::Objection;
 pub use self::outage::Outage;
+pub use self::snapshots::CopyProgress;
 pub use self::view::View;
 pub use crate::raft::storage::Records;
 pub use crate::raft::view::{PeerState, PeerView, WithheldView};
@@ -43,7 +44,7 @@ pub use crate::service::command::Reconfigure;
 #[allow(deprecated)]
 pub use crate::compat::io::{Input, Notice, Output};
 
-use self::admin::{PendingAdmin, transfer_result};
+use self::admin::PendingAdmin;
 use self::clients::Clients;
 use self::consistency_check::ConsistencyCheck;
 use self::leader::cleaning::Cleaning;
@@ -173,7 +174,7 @@ impl Node {
                 deadlines: Deadlines::new(),
                 known_identities: KnownIdentities::default(),
                 lag: Lag::default(),
-                is_provisional: false,
+                barred: None,
                 halted: false,
                 out: Vec::new(),
                 config,
@@ -206,7 +207,8 @@ impl Node {
         self.applies_later = !self.applies_later && self.replica.has_much_to_apply();
         self.apply_committed();
         self.lead();
-        self.members.step(&mut self.replica, &mut effects);
+        self.members
+            .step(&mut self.replica, &self.snapshots, &mut effects);
         self.carry_out(&mut effects);
         self.levels.step(&mut self.replica);
         self.replica.lag.applied(self.replica.applied.index);
@@ -221,6 +223,7 @@ impl Node {
         self.carry_out(&mut effects);
         // A cluster of one member commits without a message.
         self.apply_committed();
+        self.admin.step(&mut self.clients, &mut self.replica);
         self.clients.serve_confirmed(&mut self.replica);
         while let Some((to, answer)) = self.renewals.next_answer(&self.replica) {
             self.send(to, answer, &mut effects);
@@ -367,12 +370,7 @@ impl Node {
                     }
                 }
                 Effect::Confirmed { number, index } => self.clients.confirmed(number, index),
-                Effect::Transferred { to, end } => {
-                    if let Some(tag) = self.admin.transfer.take() {
-                        let result = transfer_result(to, end, replica.config.election_max());
-                        replica.out.push(NodeOutput::Done { tag, result });
-                    }
-                }
+                Effect::Transferred { to, end } => self.admin.transfer_ended(to, end, replica),
             }
         }
     }

@@ -72,7 +72,7 @@ use membership::Membership;
 use message::{Entry, Message, Payload, SnapshotMeta, Vote};
 use note::{Note, RoleReason, TransferEnd};
 use read::ReadIndexRequests;
-use read::lease::Promise;
+use read::lease::{PeerPromise, Promise};
 use storage::Records;
 
 /// What a step of Raft asks its caller to do.
@@ -191,6 +191,9 @@ pub struct Raft {
     transfer: Option<LeadershipTransfer>,
     /// The leader that this node has promised not to replace.
     promise: Promise,
+    peer_promises: Vec<PeerPromise>,
+    /// Whether a slow but steady learner may become a voter, as it may from feature level 4 on.
+    pub(crate) promotes_slow_learners: bool,
     /// The read index requests of this node.
     read_index_requests: ReadIndexRequests,
     /// The last heartbeat round in any leadership of this node.
@@ -295,6 +298,8 @@ impl Raft {
             commit,
             transfer: None,
             promise: Promise::default(),
+            peer_promises: Vec::new(),
+            promotes_slow_learners: false,
             read_index_requests: ReadIndexRequests::new(seed),
             round: 0,
             ballot: 0,

@@ -13,6 +13,8 @@ pub struct Cluster {
     /// The state of the server that was asked.
     pub state: State,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub lifecycle: Option<crate::status::Lifecycle>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster: Option<String>,
     /// The server that was asked.
     pub id: u64,
@@ -62,6 +64,8 @@ pub struct ClusterMember {
 #[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Report {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lifecycle: Option<crate::status::Lifecycle>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Decimal;
 use crate::names::{MemberRole, State, Stream};
-use crate::status::{Summary, Warning};
+use crate::status::{Lifecycle, Summary, Warning};
 
 /// The status of a member. A [`WaitingStatus`] can be read as this too.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -34,6 +34,7 @@ pub struct Status {
 #[derive(Clone, Debug, Serialize)]
 pub struct WaitingStatus {
     pub state: State,
+    pub lifecycle: Option<Lifecycle>,
     pub waits_for: Option<String>,
     pub peers_reached: usize,
     pub other_members: Vec<Address>,

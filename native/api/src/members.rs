@@ -13,6 +13,40 @@ pub struct Members {
     /// The empty servers that have asked this member to be added.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub waiting: Vec<Applicant>,
+    /// The members that a change has yet to add, promote or remove, from feature level 4 on.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pending: Vec<PendingChange>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct PendingChange {
+    pub id: u64,
+    /// The role that the member is to get. Absent if it is being removed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub role: Option<MemberRole>,
+    /// From the leader: how many bytes of its snapshot and log the member has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub copied_bytes: Option<u64>,
+    /// From the leader: how many there are.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub total_bytes: Option<u64>,
+    /// From the leader: the last log entry that the member has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub matched: Option<Decimal>,
+}
+
+/// The words by which [`still_pending`] is told from a refusal.
+pub const STILL_PENDING: &str = "is still pending";
+
+/// Why a request has stopped waiting for a change that goes on.
+#[must_use]
+pub fn still_pending(id: u64) -> String {
+    format!(
+        "no progress was seen for a minute, and the change of member {id} {STILL_PENDING}: \
+         `otterkeeper doctor` shows what it waits for, and `otterkeeper cluster cancel {id}` ends it"
+    )
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ use crate::cluster::Cluster;
 use crate::figures::{Figures, FiguresQuery};
 use crate::members::{ForceQuery, Member, Members, NewMember, NextLeader};
 use crate::status::Status;
-use crate::take_over::TakeOver;
+use crate::take_over::{TakeOver, TakeOverQuery};
 use crate::znodes::{Changed, ExportQuery, GetQuery, PutQuery, Znode};
 
 const BYTES: &str = "application/octet-stream";
@@ -135,6 +135,14 @@ fn members(api: &mut Document) {
         .json::<Member>((200, "The member."))
         .errors(ADMINISTRATION)
         .errors(&[NO_MEMBER, NO_CHANGE]);
+    of_member(api.add(
+        "post /members/{id}/cancel",
+        "Cancel a member's pending change",
+    ))
+    .details("The member keeps the role that it has reached. Needs feature level 4.")
+    .empty((204, "The change was cancelled."))
+    .errors(ADMINISTRATION)
+    .errors(&[NO_CHANGE]);
     of_member(api.add("post /members/{id}/promote", "Promote a learner to voter"))
         .query::<ForceQuery>()
         .json::<Member>((200, "The member."))
@@ -183,7 +191,9 @@ fn take_over(api: &mut Document) {
         .details(
             "The mirror takes over once ZooKeeper's client ports are closed and it has every write. The response is sent immediately: repeat the request until the response contains `done`.",
         )
+        .query::<TakeOverQuery>()
         .json::<TakeOver>((200, "The progress of the take-over."))
+        .errors(&[INVALID])
         .errors(ADMINISTRATION)
         .errors(&[no_mirror]);
     api.add("delete /take-over", "Withdraw the request to take over")

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::Decimal;
-use crate::members::Member;
+use crate::members::{Member, PendingChange};
 use crate::names::{Role, State};
 
 /// The state of a server, with fewer fields until it is part of a cluster.
@@ -21,6 +21,8 @@ pub enum Status {
 #[serde(default)]
 pub struct WaitingStatus {
     pub state: State,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lifecycle: Option<Lifecycle>,
     pub version: String,
     /// What is missing before the cluster can be formed.
     pub waits_for: Option<String>,
@@ -50,6 +52,8 @@ pub struct MemberStatus {
 #[serde(default)]
 pub struct Summary {
     pub state: State,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lifecycle: Option<Lifecycle>,
     pub version: String,
     /// The cluster's feature level, as far as this member has applied the log.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -66,6 +70,9 @@ pub struct Summary {
     pub leader: Option<u64>,
     /// Whether a membership change is in progress.
     pub change_pending: bool,
+    /// What is left of that change, from feature level 4 on.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pending: Vec<PendingChange>,
     /// How many other members this server is connected to.
     pub peers_reached: usize,
     /// The index of the last entry applied to the state that clients see.
@@ -116,7 +123,29 @@ pub struct Warning {
     pub message: String,
 }
 
+/// Where a server is on its way into a cluster, or out of one.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct Lifecycle {
+    /// `listening`, `forming`, `comparing`, `waiting`, `filling`, `provisional`, `joining`,
+    /// `mirroring`, `switching`, `member`, `removed` or `yielded`.
+    pub state: String,
+    /// What the server waits for, and what to do.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waits_for: Option<String>,
+    /// The command that moves it on, without flags.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub command: Option<String>,
+}
+
 impl Warning {
+    /// With an empty disk, the server's settings could found a second cluster.
+    pub const COULD_FOUND_RIVAL: &str = "could_found_rival";
+    /// Another cluster counts the server as a member.
+    pub const RIVAL_CLUSTER: &str = "rival_cluster";
+    /// ZooKeeper has accepted a write after the take-over.
+    pub const LATE_WRITE: &str = "late_write";
     /// The kind of warning that a server has while it accepts unprotected connections.
     pub const ALLOW_PLAIN: &str = "allow_plain";
 

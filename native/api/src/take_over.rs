@@ -13,11 +13,23 @@ pub struct TakeOver {
     pub requested: bool,
     /// What prevented it at the last check.
     pub obstacles: Vec<String>,
+    /// What the mirror could not verify. This does not prevent the take-over.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub caveats: Vec<String>,
     /// Whether the mirror has everything and is switching, which cannot be cancelled.
     pub switching: bool,
     /// Present once the cluster has taken over from ZooKeeper.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub done: Option<Switch>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct TakeOverQuery {
+    /// Take over even if ZooKeeper cannot be reached. Its last writes may then be missing.
+    #[serde(default, deserialize_with = "crate::flag")]
+    pub zookeeper_lost: bool,
 }
 
 /// A completed take-over.

@@ -4,6 +4,7 @@
 mod flaws;
 #[cfg(feature = "tls")]
 pub mod pem;
+pub(crate) mod resolver;
 
 use core::fmt;
 use std::io;
@@ -81,7 +82,7 @@ impl Tls {
 /// # Errors
 /// If there is no connection, or the server and this client do not accept each other's certificates.
 pub async fn dial(server: &str, tls: Option<&Tls>) -> io::Result<MaybeTlsStream<TcpStream>> {
-    let stream = TcpStream::connect(server).await?;
+    let stream = resolver::connect_tcp(server).await?;
     stream.set_nodelay(true)?;
     match tls {
         None => Ok(MaybeTlsStream::Plain(stream)),

@@ -89,6 +89,8 @@ pub use self::dial::dial;
 #[doc(hidden)]
 pub use self::dial::pem;
 #[doc(hidden)]
+pub use self::dial::resolver::{connect_tcp, resolve};
+#[doc(hidden)]
 pub use self::error::{CLOSED, ConnectError, culprit, explain, why};
 pub use self::error::{ClientError, ErrorKind};
 pub use self::events::{Events, SessionEvent};

@@ -139,6 +139,10 @@ async fn carry(
 }
 
 async fn connect(server: &str, tls: Option<&Tls>) -> Result<Socket, NoConnection> {
+    // One retry of a name server takes longer than the limit.
+    crate::dial::resolver::resolve(server)
+        .await
+        .map_err(|error| NoConnection::Failed(innermost(&error)))?;
     let open = async {
         let stream = dial(server, tls).await?;
         let limits = WebSocketConfig::default()

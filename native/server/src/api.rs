@@ -2,7 +2,6 @@
 
 pub(crate) mod cluster_report;
 pub mod http;
-pub(crate) mod mirror_state;
 pub(crate) mod refusal_cause;
 pub(crate) mod warnings;
 pub mod websocket;

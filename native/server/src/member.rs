@@ -3,28 +3,24 @@
 mod bind;
 mod check;
 mod client_listeners;
-mod first_import;
 pub mod mirror;
 mod ports;
-mod rerun;
+mod start;
 mod stop;
 
 use core::cell::OnceCell;
 use core::net::SocketAddr;
-use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use anyhow::{Context, anyhow, bail};
-use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::members::{Configuration, Member, MemberRole};
+use anyhow::{Context, anyhow, bail, ensure};
+use otterkeeper_node::lifecycle::Intent;
 use otterkeeper_node::node::Node;
 use tokio::task::spawn_local;
 
-use self::client_listeners::ClientPorts;
-use self::first_import::Swap;
 use self::ports::{Ports, listed_settings};
+use self::start::{Start, unusable};
 use self::stop::{StopSignals, leave};
 use crate::api::http::{self, Site};
 use crate::api::zookeeper::Monitor;
@@ -70,9 +66,12 @@ impl Launch {
 
     /// Checks the member's files without changing them. Returns notes for the operator.
     pub fn check(mut self) -> anyhow::Result<Vec<String>> {
-        self.notes
-            .extend(check::files(&self.server, self.follower.is_some())?);
-        rerun::Guard::new(&self.server, &self.predecessor, self.follower.is_some()).check()?;
+        self.notes.extend(check::files(&self.server)?);
+        let intent = self
+            .follower
+            .as_ref()
+            .map_or(Intent::Serve, Follower::intent);
+        Start::check(&self.server, self.predecessor, &intent)?;
         Ok(self.notes)
     }
 
@@ -110,29 +109,17 @@ async fn serve(
     follower: Option<Follower>,
     peer_proxy: Option<SocketAddr>,
 ) -> anyhow::Result<()> {
-    let rerun = rerun::Guard::new(&server, &predecessor, follower.is_some());
-    rerun.check()?;
-    let mut swap = Swap::prepare(&server, predecessor.clone())?;
+    let intent = follower.as_ref().map_or(Intent::Serve, Follower::intent);
+    let mut start = Start::check(&server, predecessor, &intent)?;
+    start.read_zookeeper_files()?;
     let mut stop = StopSignals::listen()?;
     make_room_for_clients(server.node.connections);
     start_audit_log(&server)?;
     let ports = Ports::open(&server, follower.is_some(), peer_proxy).await?;
     let id = server.node.id;
-    let unusable = || {
-        format!(
-            "the data directory {} cannot be used",
-            server.data.display()
-        )
-    };
-    let data = DataDir::lock(&server.data).with_context(unusable)?;
-    let identity = data.identity(id).with_context(unusable)?;
+    let unusable = || unusable(&server);
     let patience = Patience::default();
-    let store = Store::open(&server.data, &identity, &patience).with_context(unusable)?;
-
-    let clients = ports.client_address(&server)?;
-    let clients = server.zk_config_entry.clone().unwrap_or(clients);
-    let peers = swap.peers(&server, identity, data, clients)?;
-    peers.set_learner(server.is_learner);
+    let (peers, store) = open_directory(&server, start, intent, &ports, &patience)?;
     let Ports {
         gate,
         http,
@@ -140,8 +127,6 @@ async fn serve(
         zookeeper,
     } = ports;
     peers.listens_at(http.local_addr()?);
-    let admin = server.security.admin_listen.clone().unwrap_or_default();
-    peers.protect(Rc::clone(&gate), admin);
     let site = Rc::new(Site {
         peers: peers.clone(),
         host_names: server.host_names.clone(),
@@ -155,13 +140,14 @@ async fn serve(
     tracing::info!(member = %id, http = server.listen, zookeeper = server.zk_listen, "started");
     service_manager::ready();
 
-    let (cluster, store) = tokio::select! {
+    let cluster = tokio::select! {
         biased;
         () = stop.next() => return Ok(()),
-        formed = swap.form(&server, &peers, (store, &patience)) => formed?,
+        formed = peers.formed() => formed.map_err(|why| anyhow!(why))?,
         never = zookeeper.serve_words(&server.words) => match never {},
     };
-    rerun.remember()?;
+    let reopen = || Store::open(&server.data, &peers.identity(), &patience);
+    let store = store.map_or_else(reopen, Ok).with_context(unusable)?;
     let (driver, hub) = start_node(&server, &cluster, store, &peers).with_context(unusable)?;
     patience.set(true);
     hub.set_limits(server.limits);
@@ -171,7 +157,6 @@ async fn serve(
         bytes: server.disk_reserve,
     };
     spawn_local(peers.clone().watch_room(hub.clone(), reserve));
-    spawn_local(peers.clone().complete_mirror(hub.clone()));
     spawn_local(http::config_acl::repair(hub.clone()));
     hub.set_peer_probe(Box::new(peers.clone()));
     // The cell is set here only, so this cannot fail.
@@ -180,18 +165,46 @@ async fn serve(
     let (words, users) = (server.words.clone(), server.users.clone());
     monitor.begin(hub.clone(), server.node.request_bytes, (words, conf), users);
     monitor.set_extensions(server.clickhouse_extensions);
-    match follower {
-        Some(follower) => spawn_local(take_over(
-            follower,
-            hub.clone(),
-            peers.clone(),
-            zookeeper,
-            monitor,
-        )),
-        None => spawn_local(zookeeper.serve(monitor)),
-    };
+    spawn_local(async move {
+        // On the same machine, ZooKeeper has the client ports until the take-over.
+        if let Some(follower) = follower {
+            follower.feed(&site.peers).await;
+        }
+        zookeeper.serve(monitor).await;
+    });
 
     drive(driver, &peers, &patience, (hub, stop)).await
+}
+
+/// Locks the data directory and starts the lifecycle. The log stays open unless an import may
+/// replace it.
+fn open_directory(
+    server: &Setup,
+    mut start: Start,
+    intent: Intent,
+    ports: &Ports,
+    patience: &Patience,
+) -> anyhow::Result<(Peers, Option<Store>)> {
+    let clients = ports.client_address(server)?;
+    start.settings.clients = server.zk_config_entry.clone().unwrap_or(clients);
+    let open = || {
+        let data = DataDir::lock(&server.data)?;
+        let started = data.start(start.settings.clone(), intent)?;
+        ensure!(
+            started.fill.is_none(),
+            "the mirror's copy has disappeared from it"
+        );
+        let store = Store::open(&server.data, &started.identity, patience)?;
+        Ok((data, started, store))
+    };
+    let (data, started, store) = open().with_context(|| unusable(server))?;
+    start.check_stopped()?;
+    let importer = start.into_importer();
+    let store = importer.is_none().then_some(store);
+    Ok((
+        Peers::of(started, data, Rc::clone(&ports.gate), importer),
+        store,
+    ))
 }
 
 fn start_audit_log(server: &Setup) -> anyhow::Result<()> {
@@ -210,8 +223,8 @@ fn start_node(
     peers: &Peers,
 ) -> anyhow::Result<(Driver<Disk, Links>, NodeHandle)> {
     let mut config = server.node.clone();
-    config.replica = peers.replica();
-    config.members = first_members(cluster, &server.members);
+    config.replica = peers.identity().replica.number();
+    config.members = peers.life(|life, _| life.founding_members());
     let mut clock = Clock::start();
     if config.lease_reads {
         clock.keep_within(config.clock_drift_per_mille);
@@ -227,20 +240,6 @@ fn start_node(
     spawn_local(memory::free_when_calm(hub.clone()));
     backup::start(&server.backups, &cluster.id, &hub);
     Ok((driver, hub))
-}
-
-/// Follows a ZooKeeper until this cluster has taken its place, and then opens the port for ZooKeeper's clients.
-async fn take_over(
-    follower: Follower,
-    hub: NodeHandle,
-    peers: Peers,
-    ports: ClientPorts,
-    monitor: Monitor,
-) {
-    if let Err(error) = follower.feed(&hub, &peers).await {
-        return tracing::error!("cannot follow ZooKeeper: {error:#}");
-    }
-    ports.serve(monitor).await;
 }
 
 /// Runs a member until it is to stop, until the other members refuse it, or until its disk fails.
@@ -293,16 +292,4 @@ fn make_room_for_clients(connections: u32) {
             open_files::limit()
         );
     }
-}
-
-/// The configuration of a new cluster.
-fn first_members(cluster: &Cluster, addresses: &BTreeMap<NodeId, String>) -> Configuration {
-    let members = cluster.members.iter().map(|member| Member {
-        id: member.node,
-        replica: member.replica.number(),
-        address: addresses.get(&member.node).cloned().unwrap_or_default(),
-        clients: member.clients.clone(),
-        standing: MemberRole::Voter,
-    });
-    Configuration::new(members.collect())
 }

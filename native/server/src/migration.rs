@@ -2,8 +2,10 @@
 //! the files of a server into a `tree`, and `snapshot` writes such a file. ZooKeeper's protocol for clients is in `api::zookeeper`.
 
 pub mod directory;
+mod feed;
 pub(crate) mod fence;
 pub mod follower;
+mod held;
 mod jute_stream;
 pub(crate) mod local_files;
 mod log;

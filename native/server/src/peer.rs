@@ -8,24 +8,8 @@
 //! The first frame each way is a handshake. All further frames are messages in the binary encoding of the
 //! core. A full queue drops messages and reports that to the node, which repeats what is needed.
 //!
-//! **Forming a cluster.** At the first start no member belongs to a cluster, and no node runs. The member
-//! with the lowest number waits until every other one on the list has connected, each with an empty data
-//! directory and the same list. It then draws the id of the cluster, stores it with the replica id of each
-//! member, and dials again. An empty member joins a cluster only if the cluster's list holds its replica id:
-//! such a member has never voted, so it cannot have forgotten a vote. A member that returns with a new data
-//! directory has another replica id and must be added anew.
-//!
-//! **Joining a cluster.** An empty server greets every server that it knows, twice a second. Once it has met a member of a
-//! cluster it remembers that, never forms one itself, and waits to be added. The members note it as an applicant. The one
-//! that is asked to add it, or a leader with `auto-join`, learns its replica id. Once the configuration holds that id, the
-//! members accept the new one, and it stores the cluster's id. From then on the configuration in the log decides which
-//! members are connected.
-//!
-//! **Provisional clusters.** A cluster that was made from existing data serves no clients until a majority of its peer list
-//! has joined it, because the same data may have been restored on several machines.
-//!
-//! **Feature levels.** Each handshake names the newest level that the sender supports, and the level of its cluster. The
-//! member that forms a cluster picks the newest that all support. A peer that does not support the cluster's is refused.
+//! **Founding and joining.** The core's lifecycle decides who is greeted, admitted and added.
+//! `lifecycle` drives it.
 //!
 //! **Recognition.** Anything that can reach this port can claim to be a member. `credentials` tells members from others,
 //! if the settings give them something to prove.
@@ -34,9 +18,9 @@
 //! turn. `relocation` brings the configuration up to date.
 
 mod disk_space;
-mod forming;
+mod greeting;
 mod health;
-mod import_agreement;
+mod lifecycle;
 mod link;
 mod log_limit;
 mod membership;
@@ -46,14 +30,17 @@ mod tests;
 mod wire;
 
 use core::cell::{Cell, OnceCell, RefCell};
-use core::time::Duration;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use otterkeeper_api::take_over::Switch;
 use otterkeeper_node::base::id::{Index, NodeId};
 use otterkeeper_node::flow::{Limits, is_bulk};
+#[doc(hidden)]
+pub use otterkeeper_node::lifecycle::KEEP_ONE_CLUSTER;
+use otterkeeper_node::lifecycle::{Input, Intent, Lifecycle, Process, Settings, Uid};
 use otterkeeper_node::members::{Configuration, Member as Configured};
-use otterkeeper_node::node::{NodeInput, View};
+use otterkeeper_node::node::View;
 use otterkeeper_node::wire::message::PeerMessage;
 use tokio::sync::Notify;
 use tokio::task::spawn_local;
@@ -61,20 +48,14 @@ use tokio_tungstenite::tungstenite::Message as Frame;
 
 pub(crate) use self::disk_space::Reserve;
 use self::disk_space::Room;
-pub(crate) use self::import_agreement::Contribution;
-use self::import_agreement::Swap;
+pub(crate) use self::lifecycle::Importer;
 pub use self::link::frame_limits;
 use self::log_limit::Warnings;
-pub(crate) use self::membership::applicants::Applicant;
-use self::membership::growth::Newcomer;
-#[doc(hidden)]
-pub use self::membership::provisional::KEEP_ONE_CLUSTER;
-use self::membership::provisional::Rivals;
 use self::membership::relocation::Said;
+pub(crate) use self::membership::relocation::own_address;
 pub(crate) use self::question::NotAsked;
 use self::question::{Answerer, Questions};
 pub(crate) use self::wire::credentials::{Channel, NONCE};
-use self::wire::handshake::Process;
 use self::wire::lane::{Lane, LaneKind};
 use self::wire::last_append::LastAppend;
 use self::wire::pulse::Mark;
@@ -82,13 +63,21 @@ pub(crate) use self::wire::traffic::LinkView;
 use self::wire::traffic::Traffic;
 use crate::driver::{NodeHandle, Transport};
 use crate::net::transport::Gate;
-use crate::storage::identity::{DataDir, Identity, Member, RandomId};
+use crate::os::clock::Clock;
+use crate::storage::identity::{DataDir, Identity, random};
+use crate::storage::record::Started;
 
 /// This member's connections to its peers. Clones share them; they stay on the driver's thread.
 #[derive(Clone)]
 pub struct Peers(Rc<Shared>);
 
 struct Shared {
+    life: RefCell<Lifecycle>,
+    clock: Clock,
+    importer: RefCell<Option<Importer>>,
+    /// Present once this process has begun a take-over, with its report once that is complete.
+    switch: RefCell<Option<Option<Switch>>>,
+    /// The file that holds the lifecycle's record, as it is on disk.
     identity: RefCell<Identity>,
     data: DataDir,
     /// HOST:PORT of all members in the settings, this one included.
@@ -102,22 +91,7 @@ struct Shared {
     warnings: Warnings,
     room: Room,
     /// How connections to and from peers are protected.
-    gate: RefCell<Rc<Gate>>,
-    /// Whether this member was started to join a cluster that exists.
-    joins: bool,
-    /// Why it was, if the operator did not ask for that.
-    why_it_joins: RefCell<Option<String>>,
-    newcomer: Newcomer,
-    /// With `auto-join`: how long a member must be silent before it is replaced.
-    auto_join: Cell<Option<Duration>>,
-    /// The empty servers that have greeted this member lately.
-    applicants: RefCell<Vec<Applicant>>,
-    /// The members of which a majority must join before clients are served; empty once the cluster is established.
-    awaited: RefCell<Vec<NodeId>>,
-    rivals: Rivals,
-    swap: Swap,
-    /// The feature level that the cluster was formed with, or that a peer has reported; 0 if it is unknown.
-    level: Cell<u32>,
+    gate: Rc<Gate>,
     peers: RefCell<BTreeMap<NodeId, Rc<Peer>>>,
     /// The configuration that the node applied last.
     members: RefCell<Configuration>,
@@ -129,8 +103,8 @@ struct Shared {
     /// The node that receives the messages. Absent until the cluster has been formed.
     hub: RefCell<Option<NodeHandle>>,
     /// Why this member cannot go on, for the operator.
-    refused: RefCell<Option<String>>,
-    /// Notified when `identity`, `refused` or a peer's `empty` changes.
+    refused: OnceCell<String>,
+    /// Notified when the node can start, or `refused` is set.
     news: Notify,
 }
 
@@ -146,12 +120,8 @@ struct Peer {
     lanes: [Lane; 2],
     traffic: Traffic,
     questions: Questions,
-    /// Description of the peer as a first member. Present while it is connected with an empty data directory.
-    empty: RefCell<Option<Member>>,
-    /// The newest feature level that the peer supports, from the handshake that set `empty`.
-    supports: Cell<u32>,
     /// Replica id of the peer, from its last handshake.
-    replica: RefCell<Option<RandomId>>,
+    replica: RefCell<Option<Uid>>,
     /// The peer's process, from the same handshake.
     process: RefCell<Option<Process>>,
     /// The peer's clock, in microseconds ahead of that of this member.
@@ -162,16 +132,14 @@ struct Peer {
     silent: Cell<u32>,
     /// Whether the loss of the peer is in the log of this member.
     is_reported: Cell<bool>,
-    /// Why the peer could not be reached at the first start; empty if it was not tried.
-    trouble: RefCell<String>,
     /// Whether the peer has been dropped, so that dialling ends.
     gone: Cell<bool>,
 }
 
 impl Peers {
-    /// Creates the connections of the member that `identity` describes; `dial` starts them. `members` holds
-    /// the HOST:PORT of every member, this one included, or only this one if it `joins` a cluster that
-    /// exists. `clients` is the HOST:PORT for ZooKeeper's clients, or empty.
+    /// Creates the connections of the member that `identity` describes; `dial` starts them.
+    /// `members` holds the HOST:PORT of every member, this one included, or only this one if it
+    /// `joins` a cluster that exists. `clients` is the HOST:PORT for ZooKeeper's clients, or empty.
     #[must_use]
     pub fn new(
         identity: Identity,
@@ -180,58 +148,81 @@ impl Peers {
         joins: bool,
         clients: String,
     ) -> Self {
-        let known = identity.contacts.iter().chain(members);
+        let settings = Settings {
+            listed: members.clone(),
+            address: own_address(identity.node, members),
+            clients,
+            joins,
+            ..Settings::offline(identity.node)
+        };
+        let read = identity
+            .record(data.path())
+            .and_then(|record| Ok((Some(record), random()?)));
+        let failure = read.as_ref().err().map(ToString::to_string);
+        let (record, entropy) = read.unwrap_or_default();
+        let life = Lifecycle::start(
+            settings,
+            Intent::Serve,
+            record,
+            entropy,
+            Clock::start().now(),
+        );
+        let peers = Self::of(
+            Started {
+                life,
+                identity,
+                fill: None,
+            },
+            data,
+            Gate::open(),
+            None,
+        );
+        if let Some(sentence) = failure {
+            peers.stop_refused(sentence);
+        }
+        peers
+    }
+
+    pub(crate) fn of(
+        Started { life, identity, .. }: Started,
+        data: DataDir,
+        gate: Rc<Gate>,
+        importer: Option<Importer>,
+    ) -> Self {
+        let members = life.settings().listed.clone();
+        let known = identity.contacts.iter().chain(&members);
         let listed = |id| members.get(id).map_or("", String::as_str);
         let peers = known
             .filter(|(id, _)| **id != identity.node)
             .map(|(id, address)| (*id, Peer::new(address, listed(id))))
             .collect();
-        let said = Said::new(listed(&identity.node), clients, &identity);
-        let awaited = match data.awaited() {
-            Some(awaited) if awaited.is_empty() => members.keys().copied().collect(),
-            awaited => awaited.unwrap_or_default(),
-        };
         Self(Rc::new(Shared {
+            said: RefCell::new(Said::new(life.settings(), &identity)),
+            life: RefCell::new(life),
+            clock: Clock::start(),
+            importer: RefCell::new(importer),
+            switch: RefCell::default(),
             peers: RefCell::new(peers),
             identity: RefCell::new(identity),
             data,
-            listed: members.clone(),
-            said: RefCell::new(said),
+            listed: members,
             process: RefCell::default(),
             acknowledged: RefCell::default(),
             warnings: Warnings::default(),
             room: Room::default(),
-            gate: RefCell::new(Gate::open()),
-            joins,
-            why_it_joins: RefCell::default(),
-            newcomer: Newcomer::default(),
-            auto_join: Cell::default(),
-            applicants: RefCell::default(),
-            awaited: RefCell::new(awaited),
-            rivals: Rivals::default(),
-            swap: Swap::default(),
-            level: Cell::default(),
+            gate,
             members: RefCell::default(),
             logged: RefCell::default(),
             encoded: LastAppend::default(),
             answerer: OnceCell::new(),
             hub: RefCell::default(),
-            refused: RefCell::default(),
+            refused: OnceCell::new(),
             news: Notify::new(),
         }))
     }
 
-    /// Protects the connections by this gate. `admin` is the HOST:PORT for administrators, or empty. Call it before
-    /// `dial`.
-    pub(crate) fn protect(&self, gate: Rc<Gate>, admin: String) {
-        self.0.gate.replace(gate);
-        self.0.said.borrow_mut().admin = admin;
-    }
-
-    /// Turns `auto-join` on with this period of silence, and sets why this server forms no cluster. Call it before `dial`.
-    pub(crate) fn set_joining(&self, auto_join: Option<Duration>, why_it_joins: Option<String>) {
-        self.0.auto_join.set(auto_join);
-        self.0.why_it_joins.replace(why_it_joins);
+    pub(crate) fn identity(&self) -> Identity {
+        self.0.identity.borrow().clone()
     }
 
     /// As `addresses`, but where administrators reach the members.
@@ -261,14 +252,6 @@ impl Peers {
         peer.map_or_else(|| member.address.clone(), |peer| peer.reached_at())
     }
 
-    /// Whether this member waits to be added to a cluster.
-    #[must_use]
-    pub fn is_joining(&self) -> bool {
-        let identity = self.0.identity.borrow();
-        identity.cluster.is_none()
-            && (self.0.joins || !identity.contacts.is_empty() || self.is_swapping())
-    }
-
     /// The id of the cluster that this member belongs to.
     #[must_use]
     pub fn cluster(&self) -> Option<String> {
@@ -282,8 +265,8 @@ impl Peers {
     /// Waits until the cluster refuses this member, and returns the reason.
     pub async fn refused(&self) -> String {
         loop {
-            if let Some(sentence) = self.0.refused.borrow_mut().take() {
-                return sentence;
+            if let Some(sentence) = self.0.refused.get() {
+                return sentence.clone();
             }
             self.0.news.notified().await;
         }
@@ -291,16 +274,13 @@ impl Peers {
 
     /// Sets the node that receives the messages.
     pub fn attach(&self, hub: NodeHandle) {
-        hub.notify(NodeInput::FoundingLevel(self.0.level.get()));
         spawn_local(self.clone().keep_addresses(hub.clone()));
         spawn_local(self.clone().watch_health(hub.clone()));
-        spawn_local(self.clone().add_ensemble(hub.clone()));
-        match self.0.auto_join.get() {
-            Some(silence) => spawn_local(self.clone().admit_applicants(hub.clone(), silence)),
-            None => spawn_local(self.clone().advise_on_growth(hub.clone())),
-        };
-        *self.0.hub.borrow_mut() = Some(hub.clone());
-        self.serve_once_established(hub);
+        if self.0.life.borrow().settings().auto_join.is_none() {
+            spawn_local(self.clone().advise_on_growth(hub.clone()));
+        }
+        self.0.hub.replace(Some(hub));
+        self.tell(Input::Booted);
     }
 
     /// Number of peers that are connected by both connections.
@@ -327,15 +307,19 @@ impl Peers {
 
     /// How connections to other members are protected.
     pub(crate) fn gate(&self) -> Rc<Gate> {
-        Rc::clone(&self.0.gate.borrow())
+        Rc::clone(&self.0.gate)
     }
 
     fn peer(&self, id: NodeId) -> Option<Rc<Peer>> {
         self.0.peers.borrow().get(&id).cloned()
     }
 
+    fn is_stopping(&self) -> bool {
+        self.0.refused.get().is_some()
+    }
+
     fn stop_refused(&self, sentence: String) {
-        *self.0.refused.borrow_mut() = Some(sentence);
+        self.0.refused.get_or_init(|| sentence);
         self.0.news.notify_one();
     }
 }
@@ -393,12 +377,9 @@ impl Peer {
             lacks_room: Cell::default(),
             silent: Cell::default(),
             is_reported: Cell::default(),
-            trouble: RefCell::default(),
             traffic: Traffic::default(),
             questions: Questions::default(),
             lanes: [limits.control_queue, limits.bulk_queue].map(Lane::new),
-            empty: RefCell::default(),
-            supports: Cell::default(),
             replica: RefCell::default(),
             gone: Cell::new(false),
         })

@@ -133,7 +133,7 @@ impl Settings {
         }
         let server = &mut setup;
         let id = server.node.id;
-        server.is_alone = server.members.is_empty() && !server.joins;
+        server.is_alone = server.members.is_empty() && !server.joins && server.cluster_id.is_none();
         server.joins |= !server.members.is_empty() && !server.members.contains_key(&id);
         let security = &mut server.security;
         security.find_unprotected(&server.listen, server.is_alone);

@@ -3,8 +3,9 @@
 pub mod export_format;
 pub mod files;
 pub mod identity;
-pub(crate) mod import_rules;
+mod markers;
 pub mod new_cluster;
+pub(crate) mod record;
 pub mod snapshots;
 pub mod store;
 pub mod wal;

@@ -190,6 +190,9 @@ export function live({ browser }) {
 
     test("a member is added as a learner, gets a vote, and is removed", async () => {
       await servers.start(4);
+      const own = await visit(4);
+      await own.getByTestId("live-state").filter({ hasText: /state “waiting”.*otterkeeper cluster add/ }).waitFor();
+      await own.context().close();
       const page = await visit(1);
       await leading(page);
       await unlock(page);

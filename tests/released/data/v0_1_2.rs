@@ -1,11 +1,13 @@
 //! The directories of 0.1.2 open in the state in which it left them.
 
 use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::process::Command;
 
 use otterkeeper_core::node::digest_id;
 use otterkeeper_tests::process::{
-    Cluster, Process, binary, free_address, http, wait_for_success, wait_until,
+    Cluster, PATIENCE, Process, binary, free_address, hello, http, wait_for_success, wait_until,
 };
 use serde_json::{Value, json};
 
@@ -16,22 +18,22 @@ use super::{
 };
 use crate::security::administrators::{TOKEN, assert_locked_down};
 
-const RESTORED: Fixture = Fixture {
+pub(crate) const RESTORED: Fixture = Fixture {
     folder: "0.1.2/restored",
     port: 29_100,
     ..RESTORED_0_1_1
 };
-const MIRRORED: Fixture = Fixture {
+pub(crate) const MIRRORED: Fixture = Fixture {
     folder: "0.1.2/mirrored",
     members: [1, 2, 3],
     founders: 3,
     port: 29_300,
 };
-const MIRRORING: Fixture = Fixture {
+pub(crate) const MIRRORING: Fixture = Fixture {
     folder: "0.1.2/mirroring",
     ..MIRRORED
 };
-const PROVISIONAL: Fixture = Fixture {
+pub(crate) const PROVISIONAL: Fixture = Fixture {
     folder: "0.1.2/provisional",
     port: 29_500,
     ..MIRRORED
@@ -130,6 +132,34 @@ fn a_mirror_stays_read_only_and_looks_for_zookeeper() {
     session.ask(&json!({ "op": "connect", "read_only": true }));
     let create = json!({ "op": "create", "path": "/new" });
     assert_eq!(session.ask(&create)["error"], "NOT_READ_ONLY");
+}
+
+/// ZooKeeper refuses a client that has seen a zxid above its own.
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_mirror_shows_its_readers_no_zxid() {
+    let (_ports, mut cluster) = MIRRORING.prepare();
+    cluster.run_all();
+    wait_for_success(&["get", "/app", "--server", &cluster.member(0).http]);
+    let mut stream = TcpStream::connect(&cluster.member(0).zk).expect("it listens");
+    stream.set_read_timeout(Some(PATIENCE)).expect("it is open");
+    let mut exchange = |request: &[u8]| {
+        let mut length = (request.len() as u32).to_be_bytes();
+        stream
+            .write_all(&[&length, request].concat())
+            .expect("it is open");
+        stream.read_exact(&mut length).expect("it replies");
+        let mut reply = vec![0; u32::from_be_bytes(length) as usize];
+        stream.read_exact(&mut reply).expect("it replies");
+        reply
+    };
+    let read_only = [&hello(0, 10_000)[4..], &[1]].concat();
+    exchange(&read_only);
+    let exists = [[1, 3, 4].map(i32::to_be_bytes).as_flattened(), b"/app\0"].concat();
+    let ping = [-2, 11].map(i32::to_be_bytes).concat();
+    for request in [exists, ping] {
+        assert_eq!(exchange(&request)[4..16], [0; 12], "the zxid and the error");
+    }
 }
 
 #[test]

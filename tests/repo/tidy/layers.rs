@@ -34,6 +34,8 @@ const ROOMS: &[(&str, &str)] = &[
     ("flow", "base config request raft::message service::tree wire::message"),
     // One member of a cluster, the only place where Raft and the service meet.
     ("node", "base config request members raft service wire flow"),
+    // Which cluster a server belongs to. It sees its node through the view.
+    ("lifecycle", "base config members node"),
     // Records of what a node did, as values and as bytes.
     ("trace", "base config node wire"),
     ("trace::wire", "base config request members raft::message node wire trace"),
@@ -41,6 +43,7 @@ const ROOMS: &[(&str, &str)] = &[
     ("flight::wire", "base flight wire"),
     // Whole clusters in virtual time. They see a node through step, read and view, and what goes over the wire.
     ("sim", "base config request members raft::halt raft::message raft::note raft::view wire flow node client recipe trace"),
+    ("sim::swarm::life", "base config request members service wire flow node lifecycle sim"),
     ("scenario", "base config request members raft::message raft::note raft::view service::command wire node client recipe trace sim"),
     // What a page shows of any cluster, and how a simulated or a recorded one gives it.
     ("cluster_view", "base request raft::message raft::note raft::view service::tree node recipe sim"),

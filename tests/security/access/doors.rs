@@ -68,7 +68,7 @@ pub(super) const ROUTES: &[(&str, Gives)] = &[
     ("PUT /api/v1/members/{id}", Administration),
     ("DELETE /api/v1/members/{id}", Administration),
     ("POST /api/v1/members/{id}/promote", Administration),
-    ("POST /api/v1/members/{id}/replace", Administration),
+    ("POST /api/v1/members/{id}/replace", Administration), ("POST /api/v1/members/{id}/cancel", Administration),
     ("POST /api/members/{id}", Administration),
     ("DELETE /api/members/{id}", Administration),
     ("POST /api/v1/leader", Administration),

@@ -274,6 +274,10 @@ impl Cluster {
                 command.env_remove(name);
             }
         }
+        if self.binary == binary() {
+            // Few tests lose a disk, and the others need not wait for a cluster to make contact.
+            command.env("OTTERKEEPER_DISCOVERY_MS", "0");
+        }
         command
             .envs(variables.map(|(name, value)| (name, fill(value))))
             .args(["serve", "--id", &id, "--data"])

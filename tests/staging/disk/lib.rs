@@ -1,7 +1,8 @@
-//! A disk with faults, for servers under test on Linux. A process that `LD_PRELOAD` gives this library calls the functions
-//! here instead of those of the C library. The file that `OTTERKEEPER_DISK` names says what its disk does meanwhile:
-//! `slow 50` for syncs that take 50 ms longer, `hung` for syncs that wait until the file changes, `full`, or `fails`; anything
-//! else means a healthy disk.
+//! A disk with faults, for servers under test on Linux. A process that `LD_PRELOAD` gives this
+//! library calls the functions here instead of those of the C library. The file that
+//! `OTTERKEEPER_DISK` names says what its disk does meanwhile: `slow 50` for syncs that take 50 ms
+//! longer, `hung` for syncs that wait until the file changes, `hung-data` for the same with
+//! `fdatasync` only, `full`, or `fails`; anything else means a healthy disk.
 #![cfg(target_os = "linux")]
 
 use core::time::Duration;
@@ -64,6 +65,9 @@ pub unsafe extern "C" fn fsync(file: c_int) -> c_int {
 /// As for the function of this name in the C library.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn fdatasync(file: c_int) -> c_int {
+    while state().trim() == "hung-data" {
+        std::thread::sleep(Duration::from_millis(10));
+    }
     // SAFETY: the kernel checks the number of the file.
     answer(while_syncing(), || unsafe {
         libc::syscall(libc::SYS_fdatasync, file)

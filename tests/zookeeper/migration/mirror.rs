@@ -1,5 +1,7 @@
 //! When a mirror takes over and when it must not, with stand-ins for ZooKeeper.
 
+mod evidence;
+
 use std::fs;
 use std::process::Command;
 
@@ -402,9 +404,20 @@ fn it_copies_into_a_directory_without_a_cluster_or_with_half_a_copy() {
         says(&mirror, "transactions behind");
     };
     copies();
-    // This is what a crash while writing the first snapshot leaves.
+    // A file in the way of the snapshots interrupts the copy.
     let data = site.folder.path().join("data-1");
-    fs::remove_file(data.join("provisional")).expect("the copy was complete");
+    fs::remove_dir_all(&data).expect("it has data");
+    says(&site.serve(1, &site.http, &[&one, &two]), "started");
+    let _ = fs::remove_dir_all(data.join("snapshots"));
+    fs::write(data.join("snapshots"), "").expect("there is room");
+    assert!(!site.mirror(&[&one, &two]).ends().success());
+    fs::remove_file(data.join("snapshots")).expect("it is there");
+    says(
+        &site.serve(1, &site.http, &[]),
+        "`otterkeeper mirror` was interrupted",
+    );
+    copies();
+    // This is what an interrupted copy of 0.1.2 leaves.
     fs::remove_dir_all(data.join("log")).expect("it has a log");
     fs::write(data.join("unfinished"), "").expect("there is room");
     copies();

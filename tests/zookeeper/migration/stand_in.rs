@@ -4,7 +4,7 @@ use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::thread::{JoinHandle, sleep, spawn};
 
 use otterkeeper_tests::process::free_address;
@@ -29,6 +29,8 @@ pub(super) struct History {
     pub(super) is_busy: bool,
     /// Whether open connections deliver only old pings, as they do to an observer that reads far behind.
     pub(super) has_backlog: bool,
+    /// Whether it closes every connection.
+    pub(super) is_lost: bool,
     packets: Vec<Vec<u8>>,
 }
 
@@ -38,6 +40,12 @@ impl History {
         // No data, no access control list, not ephemeral.
         let create = [&text(path)[..], &[0; 9]].concat();
         let transaction = self.transaction(1, &create);
+        self.packets.push(packet(INFORM, 0, &transaction));
+    }
+
+    /// Commits the end of a session.
+    pub(super) fn end_session(&mut self) {
+        let transaction = self.transaction(-11, &[0; 4]);
         self.packets.push(packet(INFORM, 0, &transaction));
     }
 
@@ -83,6 +91,9 @@ impl Leader {
 /// Sends an empty snapshot and all transactions, and then pings until the observer leaves.
 fn lead(mut observer: TcpStream, history: &Mutex<History>) -> io::Result<()> {
     let history = || history.lock().expect("no panic");
+    if history().is_lost {
+        return Ok(());
+    }
     let (epoch, mut sent) = {
         let history = history();
         let epoch = START + (history.elections << 32);
@@ -101,6 +112,9 @@ fn lead(mut observer: TcpStream, history: &Mutex<History>) -> io::Result<()> {
     loop {
         sleep(Duration::from_millis(30));
         let mut history = history();
+        if history.is_lost {
+            return Ok(());
+        }
         if history.is_busy {
             history.create(&format!("/busy-{sent}"));
         }
@@ -131,6 +145,8 @@ pub(super) struct Port {
     pub(super) address: String,
     is_open: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
+    /// Its sessions last as long as this does.
+    sessions: Arc<()>,
 }
 
 impl Port {
@@ -154,12 +170,21 @@ impl Port {
         let listener = TcpListener::bind(&address).expect("the port is free");
         let is_open = Arc::new(AtomicBool::new(true));
         let shared = Arc::clone(&is_open);
+        let sessions = Arc::new(());
+        let lifeline = Arc::downgrade(&sessions);
         let thread = spawn(move || {
             let clients = listener.incoming().flatten();
             for mut client in clients.take_while(|_| shared.load(Ordering::Relaxed)) {
                 // A probe of a secure port sends nothing.
-                if client.read_exact(&mut [0; 4]).is_ok() {
+                let mut first = [0; 4];
+                if client.read_exact(&mut first).is_err() {
+                    continue;
+                }
+                if first == *b"conf" {
                     let _ = client.write_all(conf.as_bytes());
+                } else {
+                    let lifeline = lifeline.clone();
+                    spawn(move || serve_session(client, u32::from_be_bytes(first), &lifeline));
                 }
             }
         });
@@ -167,12 +192,31 @@ impl Port {
             address,
             is_open,
             thread: Some(thread),
+            sessions,
         }
+    }
+
+    /// Refuses new connections, and serves the existing ones until the result is dropped.
+    pub(super) fn leak(self) -> Arc<()> {
+        Arc::clone(&self.sessions)
     }
 
     pub(super) fn number(&self) -> &str {
         self.address.rsplit(':').next().expect("it has a port")
     }
+}
+
+/// Answers a connect request of this length, and then pings.
+fn serve_session(mut client: TcpStream, length: u32, lifeline: &Weak<()>) -> io::Result<()> {
+    client.read_exact(&mut vec![0; length as usize])?;
+    let granted = [0, 10_000, 0, 7].map(i32::to_be_bytes);
+    client.write_all(&buffer(
+        &[granted.as_flattened(), &buffer(&[0; 16]), &[0]].concat(),
+    ))?;
+    while client.read_exact(&mut [0; 12]).is_ok() && lifeline.strong_count() > 0 {
+        client.write_all(&buffer([-2, 0, 0, 0].map(i32::to_be_bytes).as_flattened()))?;
+    }
+    Ok(())
 }
 
 impl Drop for Port {

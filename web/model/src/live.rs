@@ -14,7 +14,7 @@ pub use self::figures::{Chart, Figure, Figures};
 pub use self::json::{ApiError, Reply};
 pub use self::listing::Listing;
 pub use self::operation::Operation;
-pub use self::report::{Change, Member, Report, Reported, Settings};
+pub use self::report::{Change, Member, Report, Reported, Settings, Waits};
 pub use self::znodes::Znodes;
 pub use self::znodes::ask::{Ask, Purpose, lineage};
 pub use self::znodes::deletion::Doomed;

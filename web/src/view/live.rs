@@ -10,7 +10,8 @@ mod znodes;
 use otterkeeper_sim::base::time::Time;
 use otterkeeper_sim::raft::note::Role;
 use otterkeeper_sim::sim::{EventDetail, SimEvent};
-use otterkeeper_web_model::live::{Change, Live, Side};
+use otterkeeper_web_model::i18n::Words;
+use otterkeeper_web_model::live::{Change, Live, Side, Waits};
 use otterkeeper_web_model::sentence;
 use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
@@ -61,6 +62,9 @@ pub(crate) fn Cluster(props: &PanelProps) -> Html {
 fn state(model: &Model, live: &Live) -> Html {
     let (words, cluster) = (&model.words, &live.cluster);
     let by = ("node", cluster.by.into());
+    if let Some(waits) = cluster.waits.as_ref().filter(|_| !live.is_lost) {
+        return html! { <p class="hint waits" role="status" data-testid="live-state" data-lost="false">{ waiting(words, cluster.by, waits) }</p> };
+    }
     if !live.is_lost {
         let key = if cluster.members.is_empty() {
             "live-begins"
@@ -76,6 +80,22 @@ fn state(model: &Model, live: &Live) -> Html {
     });
     let others: Vec<Html> = others.collect();
     html! { <p class="hint bad" role="status" data-testid="live-state" data-lost="true"><span>{ words.with("live-lost", &[by]) }{ others }</span></p> }
+}
+
+/// A server's state, and its advice with the commands set as code.
+fn waiting(words: &Words, node: u64, waits: &Waits) -> Html {
+    let state = words.with(
+        "live-waits",
+        &[("node", node.into()), ("state", waits.state.clone().into())],
+    );
+    let advice = waits.advice.split('`').enumerate().map(|(at, part)| {
+        if at % 2 == 1 {
+            html! { <code>{ part.to_owned() }</code> }
+        } else {
+            part.to_owned().into()
+        }
+    });
+    html! { <span><b>{ state }</b>{ " " }<span lang="en">{ for advice }</span></span> }
 }
 
 /// The elections and changes of leader, with the reasons that the members give.

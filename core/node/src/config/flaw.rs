@@ -243,6 +243,28 @@ bugs! {
     CleansOnce = "cleans-once",
     /// A member that lost acknowledged entries continues with the rest (etcd-io/etcd#10166).
     LostLogUnnoticed = "lost-log-unnoticed",
+    /// A mirror skips its copy in any directory that a server has started in.
+    MirrorSkipsCopy = "mirror-skips-copy",
+    /// A mirror refuses a directory in which its own copy was interrupted.
+    CopyNotResumed = "copy-not-resumed",
+    /// A port that refuses new connections counts as closed, although old ones are alive.
+    OpenConnectionsIgnored = "open-connections-ignored",
+    /// A mirror takes over without its members, and then stops adding them.
+    TakesOverAlone = "takes-over-alone",
+    /// An empty server founds a cluster without listening for an existing one.
+    FoundsAtOnce = "founds-at-once",
+    /// A new cluster keeps serving beside the older one that its servers belong to.
+    NeverYields = "never-yields",
+    /// A restart forgets the feature level that the founders agreed on.
+    FoundingLevelForgotten = "founding-level-forgotten",
+    /// A learner is promoted only after a round that is shorter than an election timeout.
+    SlowDiskNeverVotes = "slow-disk-never-votes",
+    /// A membership change is abandoned after a fixed time, although it makes progress.
+    ChangeHasDeadline = "change-has-deadline",
+    /// A slow learner that is to stay a learner makes the leader abandon other changes.
+    LearnerBlocksChange = "learner-blocks-change",
+    /// A leader assumes that its followers have the same election timeout as itself.
+    PromisesAssumedEqual = "promises-assumed-equal",
 }
 
 impl Flaw {

@@ -2,6 +2,7 @@
 
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use litemap::LiteMap;
 
@@ -9,10 +10,13 @@ use super::clients::Clients;
 use super::io::NodeOutput;
 use super::replica::Replica;
 use crate::base::id::NodeId;
-use crate::base::time::Span;
+use crate::base::time::{Span, Time};
 use crate::config::{LONG_REQUEST_LEVEL, MAX_REQUEST_BYTES};
+use crate::members::Change;
 use crate::raft::note::TransferEnd;
 use crate::service::command::Mirror;
+
+const CANCELLED: &str = "the change was cancelled or overridden by another one";
 
 /// The tags of requests that wait for `NodeOutput::Done`.
 #[derive(Clone, Default)]
@@ -21,9 +25,102 @@ pub(super) struct PendingAdmin {
     pub(super) changes: LiteMap<u64, u64>,
     /// The leadership transfer under way.
     pub(super) transfer: Option<u64>,
+    /// What each change of the members asks for, by its ticket.
+    pub(super) wishes: LiteMap<u64, Change>,
+    late_transfers: Vec<LateTransfer>,
+}
+
+/// A transfer that timed out after its target was asked to campaign. On slow disks, it may yet win.
+#[derive(Clone)]
+struct LateTransfer {
+    tag: u64,
+    to: NodeId,
+    since: Time,
+}
+
+impl LateTransfer {
+    fn result(&self, replica: &Replica) -> Option<Result<(), String>> {
+        let (waited, limit) = (
+            replica.now.since(self.since),
+            replica.config.stall_limit_max(),
+        );
+        let end = match replica.raft.leader() {
+            Some(leader) if leader == self.to => TransferEnd::Done,
+            Some(leader) if leader != replica.config.id => TransferEnd::Overtaken(leader),
+            Some(_) if waited >= limit => TransferEnd::TimedOut,
+            // An election is under way, in which the voters sync too.
+            None if waited >= limit.times(3) => TransferEnd::TimedOut,
+            _ => return None,
+        };
+        Some(transfer_result(
+            self.to,
+            end,
+            waited + replica.config.election_max(),
+        ))
+    }
 }
 
 impl PendingAdmin {
+    /// Ends the requests whose outcome shows in the state. A node with peers steps often enough for
+    /// this to need no timer.
+    pub(super) fn step(&mut self, clients: &mut Clients, replica: &mut Replica) {
+        if self.wishes.is_empty() && self.late_transfers.is_empty() {
+            return;
+        }
+        self.late_transfers.retain(|late| {
+            let Some(result) = late.result(replica) else {
+                return true;
+            };
+            replica.out.push(NodeOutput::Done {
+                tag: late.tag,
+                result,
+            });
+            false
+        });
+        self.wishes
+            .retain(|ticket, _| self.changes.contains_key(ticket));
+        if !replica.machine.has_lasting_changes() {
+            return;
+        }
+        // Several requests can share the pending change, and each ends once its own part is met.
+        for (ticket, wish) in &self.wishes {
+            if !replica
+                .machine
+                .sessions
+                .is_ticket_taken(clients.origin(*ticket, replica))
+            {
+                continue;
+            }
+            clients.settle_admin(*ticket, replica);
+            let members = replica.machine.members();
+            let result = if !members.wanted().meets(wish) {
+                Err(CANCELLED.into())
+            } else if members.settled().meets(wish) {
+                Ok(())
+            } else {
+                continue;
+            };
+            let done = self
+                .changes
+                .remove(ticket)
+                .map(|tag| NodeOutput::Done { tag, result });
+            replica.out.extend(done);
+        }
+    }
+
+    pub(super) fn transfer_ended(&mut self, to: NodeId, end: TransferEnd, replica: &mut Replica) {
+        let Some(tag) = self.transfer.take() else {
+            return;
+        };
+        if end == TransferEnd::TimedOut && replica.raft.transfer_may_succeed() {
+            let since = replica.now;
+            self.late_transfers.push(LateTransfer { tag, to, since });
+        } else {
+            let result = transfer_result(to, end, replica.config.election_max());
+            replica.out.push(NodeOutput::Done { tag, result });
+        }
+    }
+
     /// Ends the changes whose entries a newly installed snapshot covers. Their results would never come.
     pub(super) fn end_covered_changes(&mut self, clients: &mut Clients, replica: &mut Replica) {
         const WHY: &str =
@@ -34,7 +131,9 @@ impl PendingAdmin {
                 return true;
             }
             clients.settle_admin(ticket, replica);
-            let is_pending = replica.machine.members().is_pending_for(origin);
+            let is_lasting =
+                replica.machine.has_lasting_changes() && self.wishes.contains_key(&ticket);
+            let is_pending = is_lasting || replica.machine.members().is_pending_for(origin);
             if !is_pending {
                 let result = Err(WHY.into());
                 replica.out.push(NodeOutput::Done { tag, result });
@@ -45,7 +144,7 @@ impl PendingAdmin {
 }
 
 /// The result of a leadership transfer to this member, for the operator that asked for it.
-pub(super) fn transfer_result(to: NodeId, end: TransferEnd, limit: Span) -> Result<(), String> {
+fn transfer_result(to: NodeId, end: TransferEnd, limit: Span) -> Result<(), String> {
     match end {
         TransferEnd::Done => Ok(()),
         TransferEnd::TimedOut => Err(format!(

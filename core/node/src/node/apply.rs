@@ -218,6 +218,8 @@ impl Node {
     fn change_ended(&mut self, asker: Asker, result: Result<Response, Error>) {
         let replica = &mut self.replica;
         match asker {
+            // The target may have changed, so `PendingAdmin::step` compares it with the request.
+            Asker::Operator(_) if result.is_ok() && replica.machine.has_lasting_changes() => {}
             Asker::Operator(origin) => self.admin_applied(origin, result.map(|_| ())),
             Asker::Client {
                 session,

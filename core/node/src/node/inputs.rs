@@ -6,6 +6,7 @@ use super::Node;
 use super::admin::too_large;
 use super::io::{Admin, NodeInput, NodeOutput};
 use super::leader::expiry;
+use super::outage::Outage;
 use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::config::Flaw;
@@ -64,6 +65,13 @@ impl Node {
             NodeInput::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
             NodeInput::ZooKeeperClient(conn) => self.clients.replay_nothing(conn, replica),
             NodeInput::Provisional(is) => expiry::set_provisional(is, replica),
+            NodeInput::Yield => replica.barred = Some(Outage::Yielded),
+            NodeInput::PeerPromise { peer, length } => {
+                replica.raft.set_peer_promise(replica.now, peer, length)
+            }
+            NodeInput::EarlierPromise(length) => {
+                replica.raft.keep_earlier_promise(replica.now + length)
+            }
             NodeInput::ProbeLeader => self.clients.probe_leader(replica),
             NodeInput::Plant(flaw) => {
                 replica.config.planted_later = Some(flaw);
@@ -181,7 +189,13 @@ impl Node {
     fn queue_admin(&mut self, tag: u64, command: impl FnOnce(Origin) -> LogCommand) {
         let origin = self.clients.next_origin(&self.replica);
         self.admin.changes.insert(origin.ticket, tag);
-        let command = wire::encode_log_command(&command(origin));
+        let command = command(origin);
+        if let LogCommand::Reconfigure { request, .. } = &command {
+            self.admin
+                .wishes
+                .insert(origin.ticket, request.change.clone());
+        }
+        let command = wire::encode_log_command(&command);
         self.clients.queue_admin(origin.ticket, command);
     }
 }

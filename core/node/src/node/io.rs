@@ -7,7 +7,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SaveId, SessionId, WriteId};
-use crate::base::time::Time;
+use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::members::Configuration;
 use crate::node::cause::{CloseCause, RefusalCause};
@@ -182,6 +182,19 @@ pub enum NodeInput {
     /// Whether this cluster was made from existing data, and may still turn out to be one of
     /// several. It then serves no clients, but its members can change.
     Provisional(bool),
+    /// This cluster gives way to an older one. The node serves no clients, and lets nothing expire.
+    Yield,
+    /// A peer's [`NodeConfig::promise`](crate::config::NodeConfig::promise), before any message on
+    /// a new connection. Without it, lease reads need the same election timeout on all members.
+    PeerPromise {
+        /// The peer.
+        peer: NodeId,
+        /// Zero if it is unknown.
+        length: Span,
+    },
+    /// For how long this member's previous process promised not to vote, if its settings differed.
+    /// It must come before any message.
+    EarlierPromise(Span),
 }
 
 impl NodeInput {
@@ -199,8 +212,8 @@ pub enum Admin {
     TakeSnapshot,
     /// Campaign at once, as if the election timeout had run out.
     Campaign,
-    /// Transfer the leadership. Only the leader can do this. `Done` comes at the end of the transfer, at the latest after
-    /// the longest election timeout.
+    /// Transfer the leadership. Only the leader can do this. `Done` comes once the outcome is
+    /// known.
     Transfer {
         /// The member that is to lead; `None` for the voter with the most complete log.
         to: Option<NodeId>,

@@ -22,14 +22,18 @@ pub enum Outage {
     Unconfirmed,
     /// The cluster was made from existing data, and too few of its intended members have joined it.
     Provisional,
+    /// The cluster was founded by mistake, and has given way to an older one.
+    Yielded,
 }
 
 impl Outage {
     pub(super) const fn close_reason(self) -> CloseReason {
         match self {
-            Self::NotMember | Self::NoLeader | Self::Unconfirmed | Self::Provisional => {
-                CloseReason::Leaderless
-            }
+            Self::NotMember
+            | Self::NoLeader
+            | Self::Unconfirmed
+            | Self::Provisional
+            | Self::Yielded => CloseReason::Leaderless,
             Self::DiskStalled | Self::Behind => CloseReason::Behind,
             Self::Snapshot => CloseReason::SnapshotInstalled,
         }
@@ -42,7 +46,8 @@ impl fmt::Display for Outage {
             Self::NotMember => "this server is not a member of the cluster",
             Self::DiskStalled => "the disk is not completing writes",
             Self::Snapshot => "this member is receiving a snapshot",
-            Self::NoLeader => "no leader is known",
+            Self::Yielded => "this cluster has yielded to an older one",
+Self::NoLeader => "no leader is known",
             Self::Behind => "this member has not caught up with the leader",
             Self::Unconfirmed => "the leader is not confirming this member's keepalives",
             Self::Provisional => {

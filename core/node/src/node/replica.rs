@@ -14,6 +14,7 @@ use self::lag::Lag;
 use self::recent_changes::RecentChanges;
 use super::cause::{Failure, reply_at};
 use super::io::{NodeOutput, Note};
+use super::outage::Outage;
 use crate::base::id::{ConnId, Index, LogId, NodeId, SessionId, Term};
 use crate::base::time::Time;
 use crate::config::{Flaw, LEASE_LEVEL, NodeConfig, SHORT_REQUEST_BYTES};
@@ -49,8 +50,8 @@ pub(super) struct Replica {
     pub(super) deadlines: Deadlines,
     pub(super) known_identities: KnownIdentities,
     pub(super) lag: Lag,
-    /// See [`NodeInput::Provisional`](super::NodeInput::Provisional).
-    pub(super) is_provisional: bool,
+    /// The outage that the driver has imposed: the cluster is provisional, or has yielded.
+    pub(super) barred: Option<Outage>,
     pub(super) halted: bool,
     /// The outputs of the step under way.
     pub(super) out: Vec<NodeOutput>,
@@ -80,7 +81,7 @@ impl Replica {
 
     /// Whether this node leads and may propose.
     pub(super) fn serves_as_leader(&self) -> bool {
-        self.leads.is_some() && self.raft.serving()
+        self.leads.is_some() && self.raft.serving() && self.barred != Some(Outage::Yielded)
     }
 
     /// Whether this node needs a lease to send anything to a session (docs/design-rules.md#session-leases).

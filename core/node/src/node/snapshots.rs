@@ -59,6 +59,26 @@ pub(super) struct Snapshots {
     bytes: u64,
 }
 
+/// How much of the leader's snapshot and log a member has.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct CopyProgress {
+    /// Bytes that it has.
+    pub copied: u64,
+    /// Bytes that the leader has.
+    pub total: u64,
+    /// The last entry that it has acknowledged.
+    pub matched: Index,
+}
+
+impl CopyProgress {
+    /// A value that changes when the member receives something, but not as the log grows.
+    #[must_use]
+    pub fn position(self) -> (Index, u64) {
+        (self.matched, self.copied)
+    }
+}
+
 /// A state and the entries that it replaces.
 #[derive(Clone)]
 struct Frozen {
@@ -384,7 +404,28 @@ impl Snapshots {
 
     /// The parts on their way to a peer may be lost.
     pub(super) fn peer_lost(&mut self, peer: NodeId) {
-        self.sending.remove(&peer);
+        if let Some(sending) = self.sending.get_mut(&peer) {
+            sending.interrupt();
+        }
+    }
+
+    /// How much of this leader's data a peer has.
+    pub(super) fn progress_of(&self, id: NodeId, replica: &Replica) -> Option<CopyProgress> {
+        let raft = &replica.raft;
+        let peer = raft.peers().into_iter().find(|peer| peer.id == id)?;
+        let covered = raft.snapshot().map_or(Index(0), |meta| meta.last.index);
+        let base = raft.first_index().prev();
+        let total = self.bytes + raft.log_bytes_after(covered.max(base));
+        let copied = if peer.matched < base {
+            self.sending.get(&id).map_or(0, |it| it.copied.min(total))
+        } else {
+            total.saturating_sub(raft.log_bytes_after(peer.matched))
+        };
+        Some(CopyProgress {
+            copied,
+            total,
+            matched: peer.matched,
+        })
     }
 
     /// A part of the leader's snapshot has come. It waits for a step of its own, because a whole window takes too long.

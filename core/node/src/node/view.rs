@@ -4,6 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::access::Identities;
+use super::snapshots::CopyProgress;
 use super::{ConnView, Node, Outage};
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, SessionId, Term};
 use crate::base::time::{Span, Time};
@@ -216,6 +217,12 @@ impl<'a> View<'a> {
     #[must_use]
     pub fn peers(&self) -> Vec<PeerView> {
         self.node.replica.raft.peers()
+    }
+
+    /// How much of this leader's data a member has; `None` if this member does not lead.
+    #[must_use]
+    pub fn copy_progress(&self, id: NodeId) -> Option<CopyProgress> {
+        self.node.snapshots.progress_of(id, &self.node.replica)
     }
 
     /// The member that is to take over the leadership, and when the transfer is given up.

@@ -201,12 +201,14 @@ impl Raft {
     /// knows.
     #[must_use]
     pub fn has_caught_up(&self, learner: NodeId) -> bool {
-        match &self.state {
-            State::Leader(leadership) => leadership
-                .peers
-                .iter()
-                .any(|peer| peer.id == learner && peer.has_caught_up()),
-            _ => learner == self.config.id,
+        let State::Leader(leadership) = &self.state else {
+            return learner == self.config.id;
+        };
+        let peer = leadership.peers.iter().find(|peer| peer.id == learner);
+        if self.promotes_slow_learners && !self.config.has(Flaw::SlowDiskNeverVotes) {
+            peer.is_some_and(|peer| peer.keeps_pace(self.now))
+        } else {
+            peer.is_some_and(|peer| peer.has_caught_up())
         }
     }
 
@@ -256,7 +258,7 @@ impl Raft {
             return None;
         };
         let peer = leadership.peers.iter().find(|peer| peer.id == id)?;
-        Some(self.now.since(peer.answered))
+        Some(self.now.since(peer.heard))
     }
 
     /// Whether this replica votes in the configuration in force.

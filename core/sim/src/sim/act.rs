@@ -122,7 +122,7 @@ impl Sim {
                 let request = Reconfigure {
                     version: self
                         .node(node)
-                        .map(|view| view.machine().members().version()),
+                        .map(|view| view.machine().members_revision()),
                     change: Change::Replace(all.collect()),
                 };
                 self.admin(node, Admin::Reconfigure(request));

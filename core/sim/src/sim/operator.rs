@@ -16,6 +16,9 @@ use crate::wire::message::PeerMessage;
 
 /// The feature level that version 0.1.1 supports.
 pub(crate) const OLD_LEVEL: u32 = 2;
+/// The level at which simulated clusters start. It is fixed, so that scripts and links keep their
+/// runs; the swarm raises it.
+const FOUNDING_LEVEL: u32 = 3;
 /// The offset from which servers consider a clock wrong.
 const WRONG_CLOCK: Span = Span::from_ms(60_000);
 
@@ -35,7 +38,7 @@ impl Sim {
         let notices = later.map(NodeInput::Plant).into_iter();
         let notices = notices.chain(clocks.map(NodeInput::WrongClocks));
         notices
-            .chain([NodeInput::FoundingLevel(FEATURE_LEVEL)])
+            .chain([NodeInput::FoundingLevel(FOUNDING_LEVEL)])
             .collect()
     }
 

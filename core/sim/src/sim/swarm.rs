@@ -1,9 +1,11 @@
-//! Runs one seed from beginning to end. The seed draws a cluster and its faults (`plan`), and the safety
-//! phase runs them under load. Then everything is healed, and the cluster must work again (`heal`). Half of
-//! the seeds end with a fault that is never repaired (`ordeal`). A quarter go on to overload a second cluster (`load`).
+//! Runs one seed from beginning to end. The seed draws a cluster and its faults (`plan`), and the
+//! safety phase runs them under load. Then everything is healed, and the cluster must work again
+//! (`heal`). Half of the seeds end with a fault that is never repaired (`ordeal`). A quarter go on
+//! to overload a second cluster (`load`), and a quarter follow one from empty disks on (`life`).
 //! `reached` counts the situations that came up.
 
 mod heal;
+mod life;
 mod load;
 mod ordeal;
 mod plan;
@@ -15,6 +17,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 pub use self::heal::{LIVENESS, recover};
+pub use self::life::{LifeOutcome, simulate_life};
 pub use self::plan::{Profile, plan_seed};
 pub use self::reached::Reached;
 
@@ -158,6 +161,9 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
     if upgrades && mix_versions(&mut sim, &mut rng) {
         plan += ", mixed versions";
     }
+    // Membership changes follow other rules at the newest level.
+    let is_plain = options.profile == Profile::Mixed && sim.flaw.is_none();
+    let raises = is_plain && sim.settings().voters.is_some() && Rng::stream(seed, 18).chance(500);
     let mut gathered = Gathered {
         keep: options.last,
         ..Gathered::default()
@@ -168,7 +174,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         let until = sim.now() + Span::from_ms(1_000);
         sim.run_until(until, SLICE);
         count(&mut sim, &mut gathered);
-        if upgrades && rng.chance(100) {
+        if upgrades && rng.chance(100) || raises {
             sim.raise_level();
         }
     }
@@ -188,6 +194,13 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         gathered.last.clear();
         failure = load::run(seed, sim.flaw, &mut plan);
     }
+    let lives = options.profile == Profile::Mixed && sim.flaw.is_none_or(needs_life);
+    if failure.is_none() && lives && options.checks && Rng::stream(seed, 19).chance(250) {
+        gathered.last.clear();
+        let life = simulate_life(seed, sim.flaw);
+        plan += &format!(", then a new cluster{}", life.plan);
+        failure = life.failure;
+    }
     SeedOutcome {
         seed,
         plan,
@@ -206,6 +219,11 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         forgotten,
         trace: options.record.then(|| sim.call_trace()),
     }
+}
+
+/// Whether a flaw shows only in a whole life.
+fn needs_life(flaw: Flaw) -> bool {
+    (Flaw::MirrorSkipsCopy..=Flaw::PromisesAssumedEqual).contains(&flaw)
 }
 
 /// Whether a flaw shows only when a cluster is overloaded.

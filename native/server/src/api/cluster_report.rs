@@ -28,7 +28,9 @@ use crate::driver::samples::{EVERY, Figures};
 use crate::peer::{NotAsked, Peers};
 
 pub(crate) use self::clients::{SessionFilter, WatchFilter, sessions, watches};
-pub(crate) use self::report::{role_name, standing_name, state_without_node, stream_name};
+pub(crate) use self::report::{
+    lifecycle, role_name, standing_name, state_without_node, stream_name,
+};
 pub(crate) use self::survey::{Survey, Viewer, Wish};
 pub(crate) use self::watch_place::WatchPlace;
 

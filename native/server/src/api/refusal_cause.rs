@@ -62,6 +62,9 @@ pub(crate) fn of_close(cause: CloseCause) -> Option<&'static str> {
         CloseCause::Outage(Outage::DiskStalled) => {
             Some("this server's disk is not completing writes")
         }
+        CloseCause::Outage(Outage::Yielded) => {
+            Some("this server's cluster has yielded to an older one")
+        }
         CloseCause::Mirror => Some(MIRROR),
         _ => None,
     }

@@ -17,6 +17,12 @@ pub(crate) fn current(peers: &Peers) -> Vec<Warning> {
             .map(of_kind("certificate")),
     );
     warnings.extend(backup::warning().map(of_kind("backup")));
+    peers.life(|life, node| {
+        let risk = node.and_then(|node| life.founding_risk(node));
+        warnings.extend(risk.map(of_kind(Warning::COULD_FOUND_RIVAL)));
+        warnings.extend(life.rival_alarm().map(of_kind(Warning::RIVAL_CLUSTER)));
+        warnings.extend(life.late_write_alarm().map(of_kind(Warning::LATE_WRITE)));
+    });
     // The leader speaks for all members, but a server with the leader's own number greets only the others.
     let leader = peers.with_view(|view| view.leader()).flatten();
     let mut applicants = peers.applicants();

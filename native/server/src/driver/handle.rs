@@ -530,7 +530,8 @@ impl NodeHandle {
         self.hear(NodeInput::PeerLost { peer });
     }
 
-    fn hear(&self, input: NodeInput) {
+    /// Queues an input in order with the messages of peers.
+    pub(crate) fn hear(&self, input: NodeInput) {
         self.0.queues.borrow_mut().peers.push(input);
         self.0.disk.bell.notify_one();
     }

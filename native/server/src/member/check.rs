@@ -9,7 +9,7 @@ use nix::unistd::{AccessFlags, access};
 use crate::net::tls::Tls;
 use crate::os::address::{host_of, is_any};
 use crate::settings::Setup;
-use crate::storage::identity::{Identity, is_unfinished};
+use crate::storage::identity::Identity;
 use crate::storage::store::Store;
 use crate::telemetry::certificate_expiry;
 
@@ -18,7 +18,7 @@ use crate::telemetry::certificate_expiry;
 ///
 /// # Errors
 /// A list of every file that cannot be used.
-pub(super) fn files(server: &Setup, is_mirror: bool) -> anyhow::Result<Vec<String>> {
+pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
     let (mut wrong, mut warnings) = (Vec::new(), Vec::new());
     match Tls::load(&server.security) {
         Ok(None) => {}
@@ -33,7 +33,7 @@ pub(super) fn files(server: &Setup, is_mirror: bool) -> anyhow::Result<Vec<Strin
     for (flag, outcome) in [
         (
             "--data",
-            Some(data(&server.data).and_then(|()| state(server, is_mirror))),
+            Some(data(&server.data).and_then(|()| state(server))),
         ),
         ("--audit-log", server.audit_log.as_deref().map(log)),
         ("--backup-dir", backups.map(directory)),
@@ -86,14 +86,11 @@ fn data(path: &Path) -> anyhow::Result<()> {
 }
 
 /// Reads the identity, and the log and the snapshot too unless a server is writing them.
-fn state(server: &Setup, is_mirror: bool) -> anyhow::Result<()> {
-    // A mirror starts an interrupted copy again.
-    if is_mirror && is_unfinished(&server.data) {
-        return Ok(());
-    }
+fn state(server: &Setup) -> anyhow::Result<()> {
     let read = || match Identity::for_start(&server.data, server.node.id)? {
         Some(identity)
-            if Identity::of_stopped(&server.data).is_ok() && identity.cluster.is_some() =>
+            if Identity::of_stopped(&server.data).is_ok()
+                && identity.record(&server.data)?.history().is_some() =>
         {
             Store::read(&server.data, &identity).map(drop)
         }

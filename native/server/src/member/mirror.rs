@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 
-use crate::api::mirror_state;
+use super::start::{settings, unusable};
 use crate::migration::fence::{Declared, Fence};
 use crate::migration::follower::{Follower, say};
 use crate::net::tls::QuorumConnector;
 use crate::settings::{ClientPorts, QuorumTls, Setup, ZooServer};
 use crate::storage::identity::{self, Identity};
 use crate::storage::new_cluster::{self, is_inherited};
+use crate::storage::record;
 use crate::storage::store::Store;
+use otterkeeper_node::lifecycle::{Intent, Origin, Record, State};
 
 /// The ensemble to mirror, as its operator describes it.
 pub struct Source {
@@ -36,23 +38,14 @@ impl Source {
         let tls = tls
             .transpose()
             .context("cannot load the key store or trust store for sslQuorum")?;
-        if self.take_over {
-            mirror_state::order();
-        }
-        mirror_state::order_on_signal()?;
         let declared = Declared {
             file: ClientPorts::read(&self.zoo_cfg)?,
             addresses: self.client_addresses,
             dead: self.dead,
         };
-        let mut follower = Follower::new(self.servers, Fence::load(declared, &server.data)?, tls);
-        let unusable = || {
-            format!(
-                "the data directory {} cannot be used",
-                server.data.display()
-            )
-        };
-        if needs_copy(server).with_context(unusable)? && !is_check {
+        let mut follower = Follower::new(self.servers, Fence::new(declared), tls, self.take_over)?;
+        let intent = follower.intent();
+        if needs_copy(server, &intent).with_context(|| unusable(server))? && !is_check {
             follower.copy()?;
             let tree = &mut follower.mirror.tree;
             say(&format!(
@@ -63,41 +56,32 @@ impl Source {
             tree.add_mark();
             let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
             let data = new_cluster::of_zookeeper(machine.into_mirror(), last, stamp);
-            new_cluster::write(&server.data, server.node.id, data)?;
+            new_cluster::write(&server.data, server.node.id, intent, data)?;
         }
         Ok(follower)
     }
 }
 
-/// Whether the data directory has no cluster yet. Without a copy, the server would form one.
-///
-/// # Errors
-/// If it belongs to a cluster that cannot have begun as a mirror.
-fn needs_copy(server: &Setup) -> anyhow::Result<bool> {
-    if identity::is_unfinished(&server.data) {
-        return Ok(true);
+fn needs_copy(server: &Setup, intent: &Intent) -> anyhow::Result<bool> {
+    let mut stored = record::read(&server.data, server.node.id)?;
+    if let Some(Record {
+        state: State::Member(history),
+        ..
+    }) = &mut stored
+        && history.origin == Origin::Unknown
+        && began_empty(server)?
+    {
+        history.origin = Origin::Empty;
     }
-    let Some(identity) = Identity::for_start(&server.data, server.node.id)? else {
-        return Ok(true);
-    };
-    let Some(cluster) = &identity.cluster else {
-        return Ok(true);
-    };
-    // A take-over leaves no record, so only a cluster that provably began otherwise is refused.
-    let was_formed = !cluster.members.is_empty() || has_joined_formed_cluster(server, &identity)?;
-    ensure!(
-        !was_formed && identity.swap.is_none(),
-        "its cluster has never mirrored ZooKeeper: specify an empty directory, or start this \
-         member with `otterkeeper serve`"
-    );
-    Ok(false)
+    Ok(record::would_fill(&settings(server), intent, stored)?)
 }
 
-/// Whether this member was added to a cluster that began empty, which only its log can tell.
-fn has_joined_formed_cluster(server: &Setup, identity: &Identity) -> anyhow::Result<bool> {
-    if identity.contacts.is_empty() || Identity::of_stopped(&server.data).is_err() {
+/// Whether an older release added this member to a cluster that began empty. Only its log can tell.
+fn began_empty(server: &Setup) -> anyhow::Result<bool> {
+    let stopped = Identity::of_stopped(&server.data).ok();
+    let Some(identity) = &stopped.filter(|it| !it.contacts.is_empty()) else {
         return Ok(false);
-    }
+    };
     let boot = Store::read(&server.data, identity)?;
     let known = boot.snapshot.map(|it| it.meta.last);
     let known = known.or(boot.log.first().map(|entry| entry.id));

@@ -1,25 +1,16 @@
-//! Decides whether clients are locked out of every server of a ZooKeeper ensemble, so that a mirror may take over.
-//!
-//! A wrong address refuses connections too, so a port counts as closed only after it was seen open.
+//! Finds and tests the client ports of a ZooKeeper ensemble. The lifecycle judges the results.
 
 use core::net::SocketAddr;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::thread;
 use std::time::Instant;
-use std::{fs, thread};
 
-use anyhow::Context;
-use serde::{Deserialize, Serialize};
-
+use super::held::Holder;
 use super::probe::{State, probe, resolve};
 use crate::os::address::host_port;
-use crate::os::atomic_file::AtomicFile;
-use crate::os::unreadable;
 use crate::settings::ClientPorts;
-
-/// The file in the data directory that holds [`Seen`].
-const FILE: &str = "zookeeper-ports";
+use otterkeeper_node::lifecycle::{Held, PortState, PortTest, Ports, Survey};
 
 /// What the operator says about the servers, by their ids.
 pub(crate) struct Declared {
@@ -28,14 +19,6 @@ pub(crate) struct Declared {
     pub(crate) addresses: Vec<(u64, String)>,
     /// The ports of these servers need no proof, but must not be open.
     pub(crate) dead: Vec<u64>,
-}
-
-/// What the mirror has observed, by server id. It is stored, because closed ports can tell nothing after a restart.
-#[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
-struct Seen {
-    open: BTreeMap<u64, BTreeSet<String>>,
-    /// The plain and the secure port in the last answer to `conf`.
-    reported: BTreeMap<u64, [Option<u16>; 2]>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,68 +34,68 @@ type Targets = BTreeMap<(u64, String), Kind>;
 
 pub(crate) struct Fence {
     declared: Declared,
-    path: PathBuf,
-    seen: Seen,
-    stored: Seen,
+    seen: Ports,
+    holders: BTreeMap<SocketAddr, Holder>,
     /// When this process last found a port open.
     pub(super) last_open: Option<Instant>,
 }
 
 impl Fence {
-    /// Loads what earlier runs on this data directory have seen.
-    pub(crate) fn load(declared: Declared, data: &Path) -> anyhow::Result<Self> {
-        let path = data.join(FILE);
-        let read = || match fs::read(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Seen::default()),
-            bytes => anyhow::Ok(serde_json::from_slice(&bytes?)?),
-        };
-        let seen = read().with_context(|| unreadable(&path))?;
-        Ok(Self {
+    pub(crate) fn new(declared: Declared) -> Self {
+        Self {
             declared,
-            path,
-            stored: seen.clone(),
-            seen,
+            seen: Ports::default(),
+            holders: BTreeMap::new(),
             last_open: None,
-        })
+        }
     }
 
-    /// Tests the ports, and returns what prevents a take-over. `live` is the leader's configuration. Until a take-over is
-    /// wanted, ports that were seen open are left alone, and are no obstacle.
-    pub(super) fn obstacles(&mut self, live: &str, is_wanted: bool) -> io::Result<Vec<String>> {
-        let live = match ClientPorts::parse(live) {
-            Ok(live) => live,
-            Err(error) => return Ok(vec![format!("in the leader's configuration, {error}")]),
-        };
-        let reported = self.seen.reported.clone();
-        let mut obstacles = self.survey(&live, is_wanted);
+    /// Tests the ports. `live` is the leader's configuration, and `seen` what earlier surveys
+    /// found. Unless the survey is to be complete, ports that are known and held are left alone.
+    pub(super) fn survey(&mut self, live: &str, seen: Ports, is_complete: bool) -> Survey {
+        let reported = seen.reported.clone();
+        self.seen = seen;
+        let parsed = ClientPorts::parse(live);
+        let unparsed = parsed
+            .as_ref()
+            .err()
+            .map(|error| format!("in the leader's configuration, {error}"));
+        let live = parsed.unwrap_or_default();
+        let (mut tests, mut doubts) = self.test_all(&live, is_complete);
         if reported != self.seen.reported {
             // The servers may have named more ports.
-            obstacles = self.survey(&live, is_wanted);
+            (tests, doubts) = self.test_all(&live, is_complete);
         }
         let unconfirmed = self
             .seen
             .open
             .keys()
             .filter(|id| !self.knows_ports_of(**id));
-        obstacles.extend(unconfirmed.map(|id| {
+        doubts.extend(unconfirmed.map(|id| {
             let why =
                 format!("server {id} does not answer `conf`, so it may have other client ports");
             unknown(*id, &why)
         }));
-        self.store().map_err(|error| {
-            let path = self.path.display();
-            io::Error::other(format!("{path} cannot be written: {error}"))
-        })?;
-        Ok(obstacles)
+        doubts.extend(unparsed);
+        Survey {
+            tests,
+            is_complete,
+            seen: self.seen.clone(),
+            doubts,
+        }
     }
 
-    fn survey(&mut self, live: &ClientPorts, is_wanted: bool) -> Vec<String> {
-        let (targets, mut obstacles) = self.targets(live);
+    fn test_all(&mut self, live: &ClientPorts, is_complete: bool) -> (Vec<PortTest>, Vec<String>) {
+        let (targets, mut doubts) = self.targets(live);
         let test = |((id, address), kind): (&(u64, String), &Kind)| {
             let sockets = resolve(address);
-            let is_due = is_wanted || !self.was_open(*id, address) || !self.knows_ports_of(*id);
+            let holders = || sockets.iter().filter_map(|it| self.holders.get(it));
+            let is_known = self.seen.was_open(*id, address) && self.knows_ports_of(*id);
+            let is_due =
+                is_complete || !is_known || *kind != Kind::Secure && holders().next().is_none();
             let state = is_due.then(|| probe(&sockets, *kind == Kind::Plain));
-            (sockets, state)
+            let held = holders().map(Holder::test).max();
+            (sockets, state, held)
         };
         // In parallel, because the mirror does not read from the leader meanwhile.
         let results: Vec<_> = thread::scope(|scope| {
@@ -120,53 +103,74 @@ impl Fence {
             let threads: Vec<_> = targets.iter().map(start).collect();
             threads.into_iter().map(|thread| thread.join()).collect()
         });
-        let mut owners = BTreeMap::<SocketAddr, u64>::new();
+        let (mut owners, mut tests) = (BTreeMap::<SocketAddr, u64>::new(), Vec::new());
         for (((id, address), kind), result) in targets.into_iter().zip(results) {
-            let (sockets, state) = result.unwrap_or((Vec::new(), Some(State::Silent)));
-            if kind != Kind::Former && !self.declared.dead.contains(&id) {
+            let (sockets, state, mut held) =
+                result.unwrap_or((Vec::new(), Some(State::Silent), None));
+            let is_dead = self.declared.dead.contains(&id);
+            if kind != Kind::Former && !is_dead {
                 let mut owners = sockets
                     .iter()
                     .map(|socket| *owners.entry(*socket).or_insert(id));
                 if let Some(other) = owners.find(|owner| *owner != id) {
                     let why = format!("servers {other} and {id} cannot both be at {address}");
-                    obstacles.push(unknown(id, &why));
+                    doubts.push(unknown(id, &why));
                     continue;
                 }
             }
-            obstacles.extend(state.and_then(|state| self.judge(id, address, state, is_wanted)));
+            let state = match state {
+                None => continue,
+                Some(State::Open(Some(conf))) if conf.id != id => {
+                    let why = format!("{address} is server {}, not server {id}", conf.id);
+                    doubts.push(unknown(id, &why));
+                    continue;
+                }
+                Some(State::Open(conf)) => {
+                    self.last_open = Some(Instant::now());
+                    self.seen.reported.extend(conf.map(|conf| (id, conf.ports)));
+                    self.seen
+                        .open
+                        .entry(id)
+                        .or_default()
+                        .insert(address.clone());
+                    // The mirror has no client certificate.
+                    if kind != Kind::Secure {
+                        held = held.max(self.hold(&sockets));
+                    }
+                    PortState::Open
+                }
+                Some(State::Refused) => PortState::Refused,
+                Some(State::Silent) => PortState::Silent,
+            };
+            let held = held.unwrap_or(Held::Never);
+            tests.push(PortTest {
+                server: id,
+                address,
+                state,
+                held,
+                is_dead,
+            });
         }
-        obstacles
+        (tests, doubts)
     }
 
-    /// Records the state of a port, and returns why it is an obstacle.
-    fn judge(&mut self, id: u64, address: String, state: State, is_wanted: bool) -> Option<String> {
-        match state {
-            State::Open(Some(conf)) if conf.id != id => {
-                let why = format!("{address} is server {}, not server {id}", conf.id);
-                Some(unknown(id, &why))
-            }
-            State::Open(conf) => {
-                self.last_open = Some(Instant::now());
-                let obstacle = is_wanted.then(|| format!("{address} not closed"));
-                self.seen.reported.extend(conf.map(|conf| (id, conf.ports)));
-                self.seen.open.entry(id).or_default().insert(address);
-                obstacle
-            }
-            _ if self.declared.dead.contains(&id) => None,
-            _ if !self.was_open(id, &address) => Some(format!(
-                "{address} was never seen open (let the mirror reach it once, or pass --client-address {id}=HOST:PORT or \
-                 --dead {id})"
-            )),
-            State::Silent => Some(format!(
-                "{address} does not respond (make it refuse connections, or pass --dead {id})"
-            )),
-            State::Refused => None,
-        }
+    /// Opens a session at each of these addresses that has none. Returns the best new outcome.
+    fn hold(&mut self, sockets: &[SocketAddr]) -> Option<Held> {
+        let outcomes = sockets
+            .iter()
+            .filter_map(|socket| match self.holders.entry(*socket) {
+                Entry::Vacant(entry) => Some(entry.insert(Holder::start(*socket)).test()),
+                Entry::Occupied(_) => None,
+            });
+        outcomes.max()
     }
 
-    fn was_open(&self, id: u64, address: &str) -> bool {
-        let open = self.seen.open.get(&id);
-        open.is_some_and(|open| open.contains(address))
+    /// Stops holding connections, and returns their sessions.
+    pub(super) fn release(&mut self) -> Vec<u64> {
+        core::mem::take(&mut self.holders)
+            .values()
+            .filter_map(Holder::session)
+            .collect()
     }
 
     /// The ports of all servers, and an obstacle for each server whose ports are unknown.
@@ -237,19 +241,6 @@ impl Fence {
         self.seen.reported.contains_key(&id)
             || self.declared.dead.contains(&id)
             || self.declared.addresses.iter().any(|(of, _)| *of == id)
-    }
-
-    fn store(&mut self) -> io::Result<()> {
-        if self.seen != self.stored {
-            let mut whole = match self.path.exists() {
-                true => AtomicFile::replace(&self.path)?,
-                false => AtomicFile::create(&self.path)?,
-            };
-            whole.file.write_all(&serde_json::to_vec(&self.seen)?)?;
-            whole.keep()?;
-            self.stored = self.seen.clone();
-        }
-        Ok(())
     }
 }
 

@@ -12,7 +12,7 @@ use indicatif::ProgressBar;
 use super::directory::Server;
 use super::tree::Tree;
 use crate::os::unreadable;
-use crate::storage::import_rules::{Fingerprint, Position, Report};
+use otterkeeper_node::lifecycle::{Fingerprint, Position, Report};
 
 /// A server's `dataDir`, and its `dataLogDir` if it has one.
 #[derive(Clone, Copy)]

@@ -6,7 +6,7 @@ use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 
 /// How long a port may take to accept a connection, and then to answer.
-const PATIENCE: Duration = Duration::from_secs(1);
+pub(super) const PATIENCE: Duration = Duration::from_secs(1);
 /// The fields that matter are at the start of the answer.
 const ANSWER_BYTES: u64 = 16 << 10;
 

@@ -57,6 +57,16 @@ pub(super) const CONTAINER: u64 = 1 << 63;
 pub(super) const TTL: u64 = 0xFF << 56;
 
 impl Transaction {
+    /// Whether ZooKeeper does this without any client: it ends sessions, and then deletes the
+    /// containers that they leave empty, as well as znodes whose TTL is over.
+    pub(super) const fn is_housekeeping(&self) -> bool {
+        match self.change {
+            Change::CloseSession { .. } => true,
+            Change::Delete { .. } | Change::Nothing => self.session == 0,
+            _ => false,
+        }
+    }
+
     pub(super) fn read(bytes: &[u8]) -> io::Result<Self> {
         let mut input = Input::new(bytes);
         let session = input.number()?;

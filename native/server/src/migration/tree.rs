@@ -8,7 +8,7 @@ use std::sync::Arc;
 use anyhow::bail;
 use otterkeeper_node::base::id::{Index, LogId, Term};
 use otterkeeper_node::base::time::{Span, Time};
-use otterkeeper_node::config::{MAX_REQUEST_BYTES, NodeConfig};
+use otterkeeper_node::config::{MAX_COUNTER, MAX_REQUEST_BYTES, NodeConfig};
 use otterkeeper_node::request::Acl;
 use otterkeeper_node::service::acl;
 use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
@@ -31,6 +31,8 @@ pub struct Tree {
     owned: BTreeMap<u64, BTreeSet<Box<str>>>,
     /// The last change.
     zxid: u64,
+    /// The last change that is known to come from a client. A snapshot shows no deletions.
+    pub(super) last_write: u64,
     time_ms: u64,
     /// The paths of the znodes that have changed since `take_changed`; `None` before the first call.
     changed: Option<BTreeSet<Box<str>>>,
@@ -88,6 +90,10 @@ impl Tree {
             parent.stat.num_children += 1;
         }
         self.time_ms = self.time_ms.max(znode.stat.mtime_ms);
+        // Elections rewrite the configuration without a transaction.
+        if path != path::CONFIG {
+            self.last_write = self.last_write.max(znode.stat.mzxid.0);
+        }
         self.insert(path, znode);
         true
     }
@@ -113,6 +119,9 @@ impl Tree {
     }
 
     pub(super) fn apply(&mut self, transaction: Transaction) {
+        if !transaction.is_housekeeping() {
+            self.last_write = self.last_write.max(transaction.zxid);
+        }
         let Transaction {
             session,
             zxid,
@@ -263,6 +272,13 @@ impl Tree {
     /// # Errors
     /// If an access control list is missing.
     pub fn build_machine(&mut self, secret: [u8; 32]) -> anyhow::Result<(Machine, LogId, Time)> {
+        // Members drop messages whose indexes come near an overflow.
+        if self.zxid >= MAX_COUNTER / 2 {
+            bail!(
+                "ZooKeeper's zxid {:#x} is too high to continue from",
+                self.zxid
+            );
+        }
         self.add_system();
         self.count_quotas();
         let stored = self.znodes.iter().map(|(path, znode)| znode.stored(path));

@@ -150,7 +150,7 @@ impl Gate {
         let open = async || {
             let stream = match self.proxy {
                 Some(proxy) => peer_proxy::connect(proxy, address).await?,
-                None => TcpStream::connect(address).await?,
+                None => otterkeeper_client::connect_tcp(address).await?,
             };
             stream.set_nodelay(true)?;
             Ok::<_, io::Error>(stream)

@@ -10,10 +10,10 @@ use futures_util::StreamExt;
 use futures_util::stream::SplitStream;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::flow::MAX_MESSAGE_BYTES;
+use otterkeeper_node::lifecycle::{Input, Refusal};
 use otterkeeper_node::wire::message::PeerMessage;
 use otterkeeper_node::wire::{self, WireError};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::task::spawn_local;
 use tokio::time::{sleep, timeout};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
@@ -24,7 +24,7 @@ use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
 use super::membership::relocation::Said;
 use super::wire::credentials::{Channel, End, NONCE};
-use super::wire::handshake::{Handshake, Hello, Refusal, receive_handshake, send_handshake};
+use super::wire::handshake::{Handshake, Hello, receive_handshake, send_handshake};
 use super::wire::lane::LaneKind;
 use super::wire::pulse::Pulse;
 use super::{Peer, Peers};
@@ -58,7 +58,7 @@ impl Peers {
                 self.dial_peer(*id, peer);
             }
         }
-        spawn_local(self.clone().keep_greeting());
+        spawn_local(self.clone().keep_ticking());
     }
 
     pub(super) fn dial_peer(&self, id: NodeId, peer: &Rc<Peer>) {
@@ -96,8 +96,11 @@ impl Peers {
         let hello = match handshake {
             Handshake::Hello(hello) => hello,
             Handshake::Meet(hello) => {
-                self.greeted(&hello);
-                let answer = self.hello(hello.from, hello.lane, proof);
+                self.tell(Input::Greeted(hello.greeting.clone()));
+                if self.is_stopping() {
+                    return;
+                }
+                let answer = self.hello(hello.from, "", hello.lane, proof);
                 // A server that misses the reply asks again.
                 let _ = send_handshake(&mut socket, &Handshake::Hello(answer)).await;
                 return;
@@ -108,7 +111,7 @@ impl Peers {
         let (from, lane) = (hello.from, hello.lane);
         match self.check(&hello) {
             Ok(()) => {
-                let answer = self.hello(from, lane, proof);
+                let answer = self.hello(from, "", lane, proof);
                 let we_were_empty = answer.cluster.is_none();
                 let sent = send_handshake(&mut socket, &Handshake::Hello(answer)).await;
                 // If a cluster was formed meanwhile, closing the connection makes the peer dial again and
@@ -148,12 +151,12 @@ impl Peers {
         while !peer.gone.get() {
             let address = peer.address_to_dial(failures);
             self.started().await;
-            if self.holds_back_from(to) {
+            if self.life(|life, node| life.holds_back_from(to, node)) {
                 sleep(BACK_OFF.0).await;
                 continue;
             }
-            match timeout(HANDSHAKE_LIMIT, self.dial_once(to, &address, lane)).await {
-                Ok(Some((hello, socket))) => {
+            match self.dial_once(to, &address, lane).await {
+                Some((hello, socket)) => {
                     (pause, failures) = (BACK_OFF.0, 0);
                     peer.dialled.replace(address);
                     self.carry(&hello, socket).await;
@@ -181,9 +184,7 @@ impl Peers {
             }
             let address = peer.address_to_dial(failures);
             failures += 1;
-            if let Ok(Some((hello, socket))) =
-                timeout(HANDSHAKE_LIMIT, self.dial_once(to, &address, lane)).await
-            {
+            if let Some((hello, socket)) = self.dial_once(to, &address, lane).await {
                 peer.dialled.replace(address);
                 self.carry(&hello, socket).await;
             }
@@ -197,9 +198,32 @@ impl Peers {
         address: &str,
         lane: LaneKind,
     ) -> Option<(Hello, WebSocketStream<Stream>)> {
-        let (mut socket, channel) = self.connect(to, address).await?;
+        self.resolve(to, address).await.ok()?;
+        timeout(HANDSHAKE_LIMIT, self.shake_hands(to, address, lane))
+            .await
+            .ok()?
+    }
+
+    /// Waits for a name server outside the handshake's time limit, which one retry would exceed.
+    pub(super) async fn resolve(&self, to: NodeId, address: &str) -> Result<(), String> {
+        let Err(error) = otterkeeper_client::resolve(address).await else {
+            return Ok(());
+        };
+        self.0.warnings.warn(&format!(
+            "no connection to member {to} at {address}: {error}"
+        ));
+        Err(error.to_string())
+    }
+
+    async fn shake_hands(
+        &self,
+        to: NodeId,
+        address: &str,
+        lane: LaneKind,
+    ) -> Option<(Hello, WebSocketStream<Stream>)> {
+        let (mut socket, channel) = self.connect(to, address).await.ok()?;
         let proof = self.prove(&channel, End::Dials);
-        let hello = Handshake::Hello(self.hello(to, lane, proof));
+        let hello = Handshake::Hello(self.hello(to, "", lane, proof));
         send_handshake(&mut socket, &hello).await?;
         match receive_handshake(&mut socket).await? {
             Handshake::Hello(hello) => match self
@@ -232,7 +256,7 @@ impl Peers {
         &self,
         to: NodeId,
         address: &str,
-    ) -> Option<(WebSocketStream<Stream>, Channel)> {
+    ) -> Result<(WebSocketStream<Stream>, Channel), String> {
         let gate = self.gate();
         let (stream, binding) = match gate.dial(address).await {
             Ok(connected) => connected,
@@ -242,21 +266,19 @@ impl Peers {
                     let why = format!("no connection to member {to} at {address}: {error}");
                     self.0.warnings.warn(&why);
                 }
-                return None;
+                return Err(error.to_string());
             }
         };
-        let request = format!("ws://{address}/peer").into_client_request().ok()?;
-        let key = request
-            .headers()
-            .get(SEC_WEBSOCKET_KEY)?
-            .as_bytes()
-            .to_vec();
+        let request = format!("ws://{address}/peer")
+            .into_client_request()
+            .map_err(|error| error.to_string())?;
+        let key = request.headers()[SEC_WEBSOCKET_KEY].as_bytes().to_vec();
         let config = Some(frame_limits());
         match client_async_with_config(request, stream, config).await {
             Ok((socket, answer)) => {
                 let nonce = answer.headers().get(NONCE);
                 let nonce = nonce.map_or(&[][..], |nonce| nonce.as_bytes());
-                Some((socket, Channel::dialled(&key, nonce, binding)))
+                Ok((socket, Channel::dialled(&key, nonce, binding)))
             }
             Err(Error::Http(answer)) => {
                 let body = answer.body().as_deref().unwrap_or_default();
@@ -266,9 +288,9 @@ impl Peers {
                     why.trim()
                 );
                 self.0.warnings.warn(&why);
-                None
+                Err("it is reachable: check its log".into())
             }
-            Err(_) => None,
+            Err(error) => Err(error.to_string()),
         }
     }
 
@@ -299,10 +321,17 @@ impl Peers {
         let lane = peer.lane(hello.lane);
         let link = lane.replace();
         lane.up.set(true);
-        *peer.replica.borrow_mut() = Some(hello.replica.clone());
+        *peer.replica.borrow_mut() = Some(hello.replica);
         peer.said.replace(Said::of(hello));
         peer.process.replace(hello.process.clone());
         peer.questions.are_answered.set(hello.answers);
+        let is_control = matches!(hello.lane, LaneKind::Control);
+        if is_control {
+            self.tell(Input::Linked {
+                peer: from,
+                promise: hello.promise,
+            });
+        }
         let ping = || match hello.lane {
             LaneKind::Control => {
                 let pulse = self.pulse().map_or_else(Bytes::new, |pulse| pulse.encode());
@@ -315,14 +344,16 @@ impl Peers {
         let received = Cell::new(true);
         tokio::select! {
             biased;
-            () = self.read((from, &peer), stream, &received) => {}
+            () = self.read((from, &peer), stream, || lane.link.get() == link, &received) => {}
             () = lane.write(link, sink, (&received, &peer.traffic), ping) => {}
         }
         if lane.link.get() == link {
             lane.up.set(false);
             lane.clear();
             peer.questions.drop_all();
-            *peer.empty.borrow_mut() = None;
+        }
+        if is_control && !lane.up.get() {
+            self.tell(Input::Unlinked(from));
         }
         if let Some(hub) = &*self.0.hub.borrow() {
             hub.peer_lost(from);
@@ -333,11 +364,15 @@ impl Peers {
         &self,
         (from, peer): (NodeId, &Peer),
         mut stream: SplitStream<WebSocketStream<S>>,
+        is_current: impl Fn() -> bool,
         received: &Cell<bool>,
     ) where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        while let Some(Ok(frame)) = stream.next().await {
+        // What is left on a replaced connection may come from a replica that is no longer admitted.
+        while let Some(Ok(frame)) = stream.next().await
+            && is_current()
+        {
             received.set(true);
             if matches!(frame, Frame::Binary(_) | Frame::Text(_)) {
                 peer.traffic.count_received(frame.len());
@@ -380,16 +415,4 @@ pub fn frame_limits() -> WebSocketConfig {
         .max_message_size(Some(MAX_MESSAGE_BYTES))
         .max_frame_size(Some(MAX_MESSAGE_BYTES))
         .read_buffer_size(READ_BYTES)
-}
-
-/// Whether a server takes connections at this address.
-///
-/// # Errors
-/// Why not, in the words of the operating system.
-pub(super) async fn listens(address: &str) -> Result<(), String> {
-    match timeout(HANDSHAKE_LIMIT, TcpStream::connect(address)).await {
-        Ok(Ok(_)) => Ok(()),
-        Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err("timed out waiting for a reply".to_owned()),
-    }
 }

@@ -4,7 +4,5 @@ pub(super) mod admission;
 pub(super) mod applicants;
 pub(super) mod duplicate;
 pub(super) mod growth;
-pub(super) mod listed;
-pub(super) mod provisional;
 pub(super) mod relocation;
 pub(super) mod roster;

@@ -151,7 +151,7 @@ fn the_first_start_says_what_is_wrong() {
             sleep(Duration::from_millis(5)).await;
         }
         let twin = member(&scratch.path().join("twin"), 2, other, &members);
-        let hello = twin.hello(NodeId(1), LaneKind::Control, Default::default());
+        let hello = twin.hello(NodeId(1), "", LaneKind::Control, Default::default());
         let refusal = one.check(&hello).unwrap_err();
         assert!(!refusal.r#final);
         assert!(
@@ -160,12 +160,13 @@ fn the_first_start_says_what_is_wrong() {
                 .contains("both claim to be member 2: start one")
         );
 
-        one.look_for_missing().await;
-        let waits = one.waits_for().unwrap();
-        assert!(
-            waits.contains("waiting for member 3 at 127.0.0.1:1 (Connection refused"),
-            "{waits}"
-        );
+        let is_named = async {
+            let missing = "waiting for member 3 at 127.0.0.1:1 (Connection refused";
+            while !one.waits_for().unwrap().contains(missing) {
+                sleep(Duration::from_millis(5)).await;
+            }
+        };
+        timeout(Duration::from_secs(10), is_named).await.unwrap();
     });
 }
 
@@ -183,7 +184,7 @@ fn a_copy_of_a_running_member_is_refused() {
         while one.reached() < 1 {
             sleep(Duration::from_millis(5)).await;
         }
-        let hello = two.hello(NodeId(1), LaneKind::Control, Default::default());
+        let hello = two.hello(NodeId(1), "", LaneKind::Control, Default::default());
         assert!(one.refuse_twin(&hello).is_ok());
         fs::create_dir(scratch.path().join("copy")).unwrap();
         fs::copy(
@@ -193,7 +194,7 @@ fn a_copy_of_a_running_member_is_refused() {
         .unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let copy = member(&scratch.path().join("copy"), 2, listener, &members);
-        let hello = copy.hello(NodeId(1), LaneKind::Control, Default::default());
+        let hello = copy.hello(NodeId(1), "", LaneKind::Control, Default::default());
         let refusal = one.refuse_twin(&hello).unwrap_err();
         assert!(
             refusal.sentence.contains("Stop the copy"),

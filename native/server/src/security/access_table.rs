@@ -102,6 +102,7 @@ const ROUTES: &[(&str, &str, Access)] = &[
     ("DELETE", "/api/v1/members/{id}",         Administration),
     ("POST",   "/api/v1/members/{id}/promote", Administration),
     ("POST",   "/api/v1/members/{id}/replace", Administration),
+    ("POST",   "/api/v1/members/{id}/cancel",  Administration),
     ("POST",   "/api/members/{id}",            Administration),
     ("DELETE", "/api/members/{id}",            Administration),
     ("POST",   "/api/v1/leader",               Administration),

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::base::time::Span;
 use otterkeeper_node::config::NodeConfig;
+use otterkeeper_node::lifecycle::Uid;
 use tracing::Level;
 
 use crate::api::zookeeper::{Users, four_letter_words};
@@ -69,6 +71,10 @@ pub struct Setup {
     pub(crate) auto_join: bool,
     /// How long a member must be silent before an empty server replaces it.
     pub(crate) replace_after: Duration,
+    /// The only cluster that this server may belong to.
+    pub(crate) cluster_id: Option<Uid>,
+    /// How long an empty server listens for an existing cluster.
+    pub(crate) discovery: Span,
     /// Whether ZooKeeper's port offers ClickHouse Keeper's extensions.
     pub(crate) clickhouse_extensions: bool,
     pub(crate) backups: Schedule,
@@ -103,6 +109,8 @@ impl Setup {
             metrics_listen: None,
             auto_join: false,
             replace_after: Duration::ZERO,
+            cluster_id: None,
+            discovery: Span(0),
             clickhouse_extensions: false,
             backups: Schedule::default(),
         }

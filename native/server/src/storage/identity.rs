@@ -7,24 +7,21 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
+use otterkeeper_node::lifecycle::{Fingerprint, Import, Record, Uid};
 use serde::{Deserialize, Serialize};
 
 use super::files::{create_directory, create_file};
-use super::import_rules::Record;
 
 /// Version of the file `identity`.
-const VERSION: u32 = 1;
+pub(super) const VERSION: u32 = 2;
+/// The version that releases up to 0.1.2 read. It is written for as long as they may start.
+pub(super) const OLD_VERSION: u32 = 1;
 
 /// What to do about a data directory that has lost something.
 pub(crate) const START_ANEW: &str = otterkeeper_node::raft::halt::REPLACE_MEMBER;
 
-/// The file that marks a directory which `restore` or an import has not finished writing. It is empty unless a
-/// server was importing by itself, and becomes the file `provisional`.
-const UNFINISHED: &str = "unfinished";
-
-/// The file that marks a provisional cluster. It lists the members of which a majority must join; if it is empty, the
-/// settings do.
-const PROVISIONAL: &str = "provisional";
+/// The file with which releases up to 0.1.2 mark a directory that they have not finished filling.
+pub(super) const UNFINISHED: &str = "unfinished";
 
 /// A random number that identifies a replica or a cluster. It is never used twice.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -45,6 +42,10 @@ impl RandomId {
     #[must_use]
     pub fn number(&self) -> ReplicaId {
         ReplicaId(u128::from_str_radix(&self.0, 16).unwrap_or(0))
+    }
+
+    pub(crate) fn uid(&self) -> Uid {
+        Uid(self.number().0)
     }
 
     /// A salt for checksums, derived from the id.
@@ -132,18 +133,8 @@ fn refuse_nested(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Whether a server stopped during its own import. No other server has heard of that cluster, so it can begin again.
-fn has_interrupted_swap(path: &Path) -> bool {
-    fs::metadata(path.join(UNFINISHED)).is_ok_and(|file| 0 < file.len())
-}
-
-/// Whether a restore, an import or a mirror's first copy into this directory was interrupted.
-pub(crate) fn is_unfinished(path: &Path) -> bool {
-    path.join(UNFINISHED).exists()
-}
-
 /// Names the file in an error of the operating system.
-fn of_file(name: &str) -> impl Fn(io::Error) -> io::Error {
+pub(super) fn of_file(name: &str) -> impl Fn(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("its {name} file: {error}"))
 }
 
@@ -160,7 +151,7 @@ fn in_use(error: fs::TryLockError) -> io::Error {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Identity {
     /// Version of the file's format.
-    format: u32,
+    pub(super) format: u32,
     /// Number of the member.
     pub node: NodeId,
     /// Replica id, drawn when the data directory was created.
@@ -176,20 +167,22 @@ pub struct Identity {
     pub clients: Option<String>,
     /// Present if the cluster began by swapping ZooKeeper's servers for these.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) swap: Option<Record>,
+    pub(super) swap: Option<Swap>,
+    /// The server's state, from which the other fields are derived. Older releases do not write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) record: Option<Record>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) struct Swap {
+    pub(super) import: Import,
+    pub(super) files: Fingerprint,
 }
 
 impl Identity {
     /// Reads the identity with which member `node` would start in a directory, and changes nothing there. `None` if the
     /// directory has none yet.
     pub(crate) fn for_start(path: &Path, node: NodeId) -> io::Result<Option<Self>> {
-        if has_interrupted_swap(path) {
-            return Ok(None);
-        }
-        if is_unfinished(path) {
-            let sentence = "a restore or an import into it was interrupted: run that command again";
-            return Err(io::Error::other(sentence));
-        }
         match Self::read(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 refuse_nested(path).map(|()| None)
@@ -214,7 +207,7 @@ impl Identity {
         Self::read(path)
     }
 
-    fn read(path: &Path) -> io::Result<Self> {
+    pub(super) fn read(path: &Path) -> io::Result<Self> {
         let text = fs::read_to_string(path.join("identity")).map_err(of_file("identity"))?;
         let damaged = |error: serde_json::Error| {
             io::Error::other(format!(
@@ -223,7 +216,7 @@ impl Identity {
         };
         // The version comes first, because another version may have other fields.
         let Version { format } = serde_json::from_str(&text).map_err(damaged)?;
-        if format != VERSION {
+        if !(OLD_VERSION..=VERSION).contains(&format) {
             return Err(io::Error::other(format!(
                 "its identity file has format version {format}, but this program reads version \
                  {VERSION}"
@@ -283,115 +276,24 @@ impl DataDir {
         &self.path
     }
 
-    /// Reads the identity. Draws a new one at the very first start.
-    ///
-    /// # Errors
-    /// If the file cannot be read or written, or if the directory belongs to another member.
-    pub fn identity(&self, node: NodeId) -> io::Result<Identity> {
-        if has_interrupted_swap(&self.path) {
-            self.clear(node)?;
-            fs::remove_file(self.path.join(UNFINISHED))?;
-        }
-        let Some(identity) = Identity::for_start(&self.path, node)? else {
-            return self.draw_identity(node);
-        };
-        // The last server may have ended between the change of the name and its sync.
-        File::open(&self.path)?.sync_all()?;
-        Ok(identity)
-    }
-
     /// Replaces the file `identity` durably.
     ///
     /// # Errors
     /// If the operating system reports an error.
     pub fn store(&self, identity: &Identity) -> io::Result<()> {
         let text = serde_json::to_string(identity).map_err(io::Error::other)?;
-        self.put("identity", &text)
+        put(&self.path, "identity", &text)
     }
+}
 
-    fn draw_identity(&self, node: NodeId) -> io::Result<Identity> {
-        let identity = Identity {
-            format: VERSION,
-            node,
-            replica: RandomId::draw()?,
-            cluster: None,
-            contacts: BTreeMap::new(),
-            clients: None,
-            swap: None,
-        };
-        self.store(&identity)?;
-        Ok(identity)
-    }
-
-    /// Begins to fill the directory with existing data, and returns a new identity for it. No server starts from it until
-    /// `finish`. What an interrupted attempt has left is deleted, and so are the files of a server that never joined a cluster.
-    pub(crate) fn begin(&self, node: NodeId) -> io::Result<Identity> {
-        self.begin_with(node, "")
-    }
-
-    /// As `begin`, for a server that imports by itself and then waits for these voters. If it is interrupted, the next start
-    /// finds an empty directory.
-    pub(crate) fn begin_swap(&self, node: NodeId, voters: &[NodeId]) -> io::Result<Identity> {
-        self.begin_with(node, &serde_json::to_string(voters)?)
-    }
-
-    fn begin_with(&self, node: NodeId, awaited: &str) -> io::Result<Identity> {
-        let is_used = !is_unfinished(&self.path) && self.path.join("identity").exists();
-        if is_used && Identity::read(&self.path)?.cluster.is_some() {
-            let sentence =
-                "it already belongs to a member: move it aside, or specify an empty directory";
-            return Err(io::Error::other(sentence));
-        }
-        self.put(UNFINISHED, awaited)?;
-        self.clear(node)
-    }
-
-    /// Deletes the log and the snapshots, and draws a new identity.
-    fn clear(&self, node: NodeId) -> io::Result<Identity> {
-        for name in ["log", "snapshots"] {
-            if self.path.join(name).exists() {
-                fs::remove_dir_all(self.path.join(name))?;
-            }
-        }
-        self.draw_identity(node)
-    }
-
-    /// Ends what `begin` began. The directory then holds a provisional cluster.
-    pub(crate) fn finish(&self) -> io::Result<()> {
-        fs::rename(self.path.join(UNFINISHED), self.path.join(PROVISIONAL))?;
-        File::open(&self.path)?.sync_all()
-    }
-
-    /// The members that a provisional cluster waits for, which is an empty list if the settings name them. `None` if the
-    /// cluster is established.
-    pub(crate) fn awaited(&self) -> Option<Vec<NodeId>> {
-        match fs::read(self.path.join(PROVISIONAL)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            read => Some(serde_json::from_slice(&read.unwrap_or_default()).unwrap_or_default()),
-        }
-    }
-
-    /// Stores what `awaited` returns.
-    #[doc(hidden)]
-    pub fn set_awaited(&self, awaited: Option<&[NodeId]>) -> io::Result<()> {
-        if let Some(awaited) = awaited {
-            return self.put(PROVISIONAL, &serde_json::to_string(awaited)?);
-        }
-        match fs::remove_file(self.path.join(PROVISIONAL)) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            _ => File::open(&self.path)?.sync_all(),
-        }
-    }
-
-    /// Replaces a small file durably.
-    fn put(&self, name: &str, text: &str) -> io::Result<()> {
-        let temporary = self.path.join("identity.tmp");
-        let mut file = create_file(&temporary).map_err(of_file("identity.tmp"))?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&temporary, self.path.join(name))?;
-        File::open(&self.path)?.sync_all()
-    }
+/// Replaces a small file durably.
+pub(super) fn put(path: &Path, name: &str, text: &str) -> io::Result<()> {
+    let temporary = path.join("identity.tmp");
+    let mut file = create_file(&temporary).map_err(of_file("identity.tmp"))?;
+    file.write_all(text.as_bytes())?;
+    file.sync_all()?;
+    fs::rename(&temporary, path.join(name))?;
+    File::open(path)?.sync_all()
 }
 
 #[cfg(test)]
@@ -429,33 +331,6 @@ mod tests {
         }
         assert!(!used.join("inner").exists());
         assert!(DataDir::lock(&temporary.path().join("beside")).is_ok());
-    }
-
-    #[test]
-    fn an_interrupted_restore_serves_nothing_and_can_be_repeated() {
-        let temporary = tempfile::tempdir().unwrap();
-        let open = || DataDir::lock(temporary.path()).unwrap();
-        let begin = || {
-            let data = open();
-            let mut identity = data.begin(NodeId(1))?;
-            let (id, members) = (RandomId::draw()?, Vec::new());
-            identity.cluster = Some(Cluster { id, members });
-            data.store(&identity)?;
-            fs::create_dir(temporary.path().join("log"))
-        };
-        begin().unwrap();
-        let refusal = open().identity(NodeId(1)).unwrap_err().to_string();
-        assert!(refusal.contains("interrupted"), "{refusal}");
-        begin().unwrap();
-        open().finish().unwrap();
-        assert!(open().identity(NodeId(1)).is_ok());
-        assert_eq!(open().awaited(), Some(Vec::new()));
-        assert!(
-            begin()
-                .unwrap_err()
-                .to_string()
-                .contains("already belongs to a member")
-        );
     }
 
     #[test]

@@ -4,18 +4,19 @@
 use std::io;
 use std::path::Path;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use otterkeeper_node::base::id::{Index, LogId, NodeId, Term};
 use otterkeeper_node::base::time::Time;
+use otterkeeper_node::lifecycle::{Input, Intent, Settings, Uid};
 use otterkeeper_node::members::{Member, MemberRole};
 use otterkeeper_node::node::{Inheritance, Records, SavePart};
 use otterkeeper_node::raft::message::{SnapshotMeta, Vote};
 use otterkeeper_node::service::machine::Machine;
 
-use super::files::Dir;
-use super::identity::{self, Cluster, DataDir, Identity, RandomId};
-use super::import_rules::Record;
+use super::files::{Dir, Patience};
+use super::identity::{self, DataDir, Identity};
 use super::snapshots::Snapshots;
+use super::store::Store;
 use super::wal::{SEGMENT_BYTES, Wal};
 use crate::os::clock::Clock;
 
@@ -38,48 +39,71 @@ pub(crate) fn is_inherited(index: Index) -> bool {
 }
 
 /// What an operator does once a new cluster of one has its directory.
-pub const NEXT_STEPS: &str = "Start this server, then start the others with empty data directories, all with their usual \
-    settings. Then run `otterkeeper cluster add`. Clients are served once a majority of the peer \
-    list has joined.";
+#[must_use]
+pub fn next_steps(cluster: Uid) -> String {
+    format!(
+        "Start this server, then start the others with empty data directories, all with their usual \
+         settings. Then run `otterkeeper cluster add`. Clients are served once a majority of the \
+         peer list has joined.\n\
+         If the settings have a cluster ID, first change it on every server: \
+         cluster-id = \"{cluster}\""
+    )
+}
 
-/// Writes the directory of member `id` at `path`, which must hold no member's data.
-pub fn write(path: &Path, id: NodeId, inheritance: Inheritance) -> anyhow::Result<()> {
-    let unusable = || format!("{} cannot be written", path.display());
-    let data = DataDir::lock(path).with_context(unusable)?;
-    let identity = data.begin(id).with_context(unusable)?;
+/// Fills the directory of member `id`, which must hold no member's data. Returns the cluster's ID.
+pub fn write(path: &Path, id: NodeId, intent: Intent, data: Inheritance) -> anyhow::Result<Uid> {
     // The server fills in its addresses when it leads.
-    fill(&data, identity, Default::default(), inheritance).with_context(unusable)?;
-    Ok(())
-}
-
-/// As `write`, for a running server without a cluster that imports its ZooKeeper's data. Returns its new identity.
-pub(crate) fn write_swapped(
-    data: &DataDir,
-    id: NodeId,
-    addresses: (String, String),
-    record: Record,
-    inheritance: Inheritance,
-) -> anyhow::Result<Identity> {
-    let unusable = || format!("{} cannot be written", data.path().display());
-    let voters: Vec<_> = record.import.voters.keys().copied().collect();
-    let mut identity = data.begin_swap(id, &voters).with_context(unusable)?;
-    identity.swap = Some(record);
-    fill(data, identity, addresses, inheritance).with_context(unusable)
-}
-
-/// Writes a directory that has been begun. The addresses are those for members and for clients.
-fn fill(
-    data: &DataDir,
-    mut identity: Identity,
-    (address, clients): (String, String),
-    inheritance: Inheritance,
-) -> anyhow::Result<Identity> {
-    identity.cluster = Some(Cluster {
-        id: RandomId::draw()?,
-        members: Vec::new(),
+    let written = run(path, id, intent, |identity, level| {
+        fill(path, identity, Default::default(), data.at_level(level))
     });
-    data.store(&identity)?;
+    let (cluster, _) = written.with_context(|| format!("{} cannot be written", path.display()))?;
+    Ok(cluster)
+}
 
+/// Turns a stopped member's directory into that of a new cluster. Returns its ID and its state.
+pub fn recover(path: &Path, own: Member) -> anyhow::Result<(Uid, Machine)> {
+    run(path, own.id, Intent::Recover, |identity, level| {
+        let mut store = Store::open(path, identity, &Patience::default())?;
+        let term = store.boot.vote.term.next();
+        let data = Inheritance::of_disk(store.boot).map_err(|error| anyhow!(error.0))?;
+        let (meta, state) =
+            data.at_level(level)
+                .found(own, identity::random()?, Clock::start().now());
+        save(&state, &meta, &mut store.snapshots)?;
+        store.wal.append([first_records(meta, term)])?;
+        store.wal.seal()?;
+        Ok(state)
+    })
+}
+
+/// Runs the lifecycle of a command that fills a directory.
+fn run(
+    path: &Path,
+    id: NodeId,
+    intent: Intent,
+    fill: impl FnOnce(&Identity, u32) -> anyhow::Result<Machine>,
+) -> anyhow::Result<(Uid, Machine)> {
+    let data = DataDir::lock(path)?;
+    let mut started = data.start(Settings::offline(id), intent)?;
+    let level = started
+        .fill
+        .context("another process has filled it meanwhile")?;
+    let state = fill(&started.identity, level)?;
+    let is_mirror = state.is_mirror();
+    started
+        .life
+        .handle(Clock::start().now(), Input::Filled { is_mirror }, None);
+    data.carry_out(&mut started)?;
+    Ok((started.life.cluster().context("it has no cluster")?, state))
+}
+
+/// Writes the first snapshot and the log. The addresses are those for members and for clients.
+pub(crate) fn fill(
+    path: &Path,
+    identity: &Identity,
+    (address, clients): (String, String),
+    data: Inheritance,
+) -> anyhow::Result<Machine> {
     let own = Member {
         id: identity.node,
         replica: identity.replica.number(),
@@ -87,20 +111,15 @@ fn fill(
         clients,
         standing: MemberRole::Voter,
     };
-    let (meta, state) = inheritance.found(own, identity::random()?, Clock::start().now());
-    let files = Dir::new(&data.path().join("snapshots"))?;
+    let (meta, state) = data.found(own, identity::random()?, Clock::start().now());
+    let files = Dir::new(&path.join("snapshots"))?;
     save(&state, &meta, &mut Snapshots::open(files, None)?)?;
-    begin_log(data.path(), identity.replica.salt(), meta)?;
-    data.finish()?;
-    Ok(identity)
+    begin_log(path, identity.replica.salt(), meta)?;
+    Ok(state)
 }
 
 /// Saves the first snapshot of a new cluster.
-pub fn save(
-    state: &Machine,
-    meta: &SnapshotMeta,
-    snapshots: &mut Snapshots<Dir>,
-) -> io::Result<()> {
+fn save(state: &Machine, meta: &SnapshotMeta, snapshots: &mut Snapshots<Dir>) -> io::Result<()> {
     for (number, (bytes, last)) in (0..).zip(state.parts(PART_BYTES)) {
         let meta = meta.clone();
         snapshots.save(&SavePart {
@@ -114,7 +133,7 @@ pub fn save(
 }
 
 /// The write that replaces a log by the first snapshot of a new cluster, in a term that is at least `term`.
-pub fn first_records(meta: SnapshotMeta, term: Term) -> Records {
+fn first_records(meta: SnapshotMeta, term: Term) -> Records {
     Records {
         vote: Some(Vote {
             term: term.max(meta.last.term),

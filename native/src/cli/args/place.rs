@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use clap::error::ErrorKind;
 use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::lifecycle::{Intent, Uid};
 use otterkeeper_node::node::Inheritance;
 use otterkeeper_server::os;
 use otterkeeper_server::settings::{Settings, Surroundings, ZooCfg};
@@ -108,7 +109,7 @@ impl PlaceArgs {
 
 impl Place {
     /// Writes a new cluster of this one member.
-    pub(crate) fn found(&self, inheritance: Inheritance) -> anyhow::Result<()> {
+    pub(crate) fn found(&self, intent: Intent, inheritance: Inheritance) -> anyhow::Result<Uid> {
         let owner = || {
             format!(
                 "cannot switch to the user that owns {}",
@@ -116,7 +117,7 @@ impl Place {
             )
         };
         os::become_owner_of(&self.data).with_context(owner)?;
-        new_cluster::write(&self.data, self.id, inheritance)
+        new_cluster::write(&self.data, self.id, intent, inheritance)
     }
 }
 

@@ -4,6 +4,7 @@ mod leader;
 mod level;
 mod members;
 mod operator;
+mod pending;
 pub(super) mod survey;
 mod take_over;
 mod transfer;
@@ -12,6 +13,8 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use comfy_table::{Table, presets};
+use indicatif::HumanBytes;
+use otterkeeper_api::members::PendingChange;
 use otterkeeper_api::names::{MemberRole, State};
 use serde_json::{Value, json};
 
@@ -44,7 +47,9 @@ enum Command {
     /// Add one or all of the empty servers waiting to join. Each becomes a voter once it has caught up with the log.
     Add(members::Add),
     /// Replace a member that lost its disk with the empty server waiting under the same ID.
-    Replace(members::Replace),
+    Replace(members::ById),
+    /// Cancel a member's pending change. A server that was catching up stays a learner.
+    Cancel(members::ById),
     /// Promote a learner to voter.
     Promote(members::One),
     /// Remove a member. If it is the leader, it completes the change before stepping down.
@@ -73,6 +78,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Command::Transfer(args) => transfer::run(args),
         Command::Add(args) => members::add(args),
         Command::Replace(args) => members::replace(&args),
+        Command::Cancel(args) => members::cancel(&args),
         Command::Promote(args) => members::promote(args),
         Command::Remove(args) => members::remove(args),
         Command::RaiseLevel(operator) => level::raise(&operator),
@@ -92,6 +98,9 @@ pub(crate) fn status(Status { servers, json }: Status) -> anyhow::Result<ExitCod
         writeln!(io::stdout(), "{}", json!({ "members": members }))?;
     } else if 0 < reached {
         writeln!(io::stdout(), "{}", table(&answers))?;
+        for sentence in pending_changes(&answers) {
+            writeln!(io::stdout(), "{sentence}")?;
+        }
         if let Some(sentence) = verdict(&answers) {
             print_error(&sentence);
         }
@@ -145,6 +154,8 @@ fn table(answers: &Answers) -> Table {
             .iter()
             .find(|member| Some(member.id) == summary.id);
         let role = match (summary.state, own.map(|member| member.standing)) {
+            (State::Running, _) if survey::is_in(status, "yielded") => "yielded",
+            (State::Running, _) if survey::is_in(status, "joining") => "learner",
             (State::Running, Some(learner @ MemberRole::Learner)) => learner.as_str(),
             (State::Running, _) => summary.role.as_str(),
             (state, _) => state.as_str(),
@@ -169,6 +180,28 @@ fn table(answers: &Answers) -> Table {
         ]);
     }
     table
+}
+
+/// The membership changes that the leader is working on.
+pub(super) fn pending_changes(answers: &Answers) -> Vec<String> {
+    let leader = answers.values().flatten().find(|it| it.leads());
+    let describe = |change: &PendingChange| {
+        let id = change.id;
+        let what = match change.role {
+            Some(role) => format!("becomes a {role} once it has caught up"),
+            None => "is removed once the members that are joining have caught up".into(),
+        };
+        let copied = change.copied_bytes.zip(change.total_bytes);
+        let copied = copied.map_or_else(String::new, |(copied, total)| {
+            format!(" ({} of {} copied)", HumanBytes(copied), HumanBytes(total))
+        });
+        format!("member {id} {what}{copied}; `otterkeeper cluster cancel {id}` cancels that")
+    };
+    leader
+        .iter()
+        .flat_map(|it| &it.status.summary.pending)
+        .map(describe)
+        .collect()
 }
 
 /// What is wrong with the cluster, if anything.

@@ -8,8 +8,10 @@ use std::process::ExitCode;
 
 use otterkeeper_api::legacy::{Member, Status};
 use otterkeeper_api::names::{Role, State};
+use otterkeeper_api::status::Warning;
 use serde_json::json;
 
+use super::admin::pending_changes;
 use super::admin::survey::{Answers, NoStatus, refusals, several_clusters, statuses, survey};
 use super::admin::verdict;
 use crate::cli::console::failure::UNREACHABLE;
@@ -83,7 +85,8 @@ fn examine(answers: &Answers) -> Vec<Finding> {
     }
     // Comparing the members of two clusters would only mislead.
     if let Some(text) = several_clusters(answers) {
-        return vec![(Level::Problem, text)];
+        let states = statuses(answers).filter_map(state);
+        return [(Level::Problem, text)].into_iter().chain(states).collect();
     }
     let mut findings = Vec::new();
     findings.extend(verdict(answers).map(|text| (Level::Problem, text)));
@@ -126,8 +129,32 @@ fn examine(answers: &Answers) -> Vec<Finding> {
     findings.extend(leader.and_then(|(_, status)| quotas(status)));
     findings.extend(config_writers(&running));
     findings.extend(mirror(&running));
+    findings.extend(statuses(answers).filter_map(state));
+    findings.extend(
+        pending_changes(answers)
+            .into_iter()
+            .map(|text| (Level::Warning, text)),
+    );
     findings.extend(statuses(answers).flat_map(warnings));
     findings
+}
+
+/// The state of a server that waits for something, unless another finding covers it.
+fn state((server, status): (&String, &Status)) -> Option<Finding> {
+    let lifecycle = status.summary.lifecycle.as_ref()?;
+    let level = match &*lifecycle.state {
+        "removed" => return None,
+        "mirroring" => Level::Good,
+        _ => Level::Warning,
+    };
+    Some((
+        level,
+        format!(
+            "{server} is in state {}: {}",
+            lifecycle.state,
+            lifecycle.waits_for.as_ref()?
+        ),
+    ))
 }
 
 /// Whether a member of a cluster that has a leader does not follow it.
@@ -281,9 +308,18 @@ fn config_writers(running: &[(&String, &Status)]) -> Option<Finding> {
 
 /// What a server itself warns of.
 fn warnings((server, status): (&String, &Status)) -> Vec<Finding> {
+    let level = |kind: &str| match kind {
+        Warning::RIVAL_CLUSTER | Warning::LATE_WRITE => Level::Problem,
+        _ => Level::Warning,
+    };
     let warnings = status.summary.warnings.iter();
     warnings
-        .map(|warning| (Level::Warning, format!("{server}: {}", warning.message)))
+        .map(|warning| {
+            (
+                level(&warning.kind),
+                format!("{server}: {}", warning.message),
+            )
+        })
         .collect()
 }
 

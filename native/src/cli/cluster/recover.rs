@@ -18,11 +18,8 @@ use otterkeeper_server::driver::Clock;
 use otterkeeper_server::os;
 use otterkeeper_server::os::atomic_file::AtomicFile;
 use otterkeeper_server::storage::export_format::writer::Frozen;
-use otterkeeper_server::storage::files::Patience;
-use otterkeeper_server::storage::identity::{self, Cluster, DataDir, RandomId};
-use otterkeeper_server::storage::new_cluster::{self, NEXT_STEPS};
-use otterkeeper_server::storage::store::Store;
-use tokio::net::TcpStream;
+use otterkeeper_server::storage::identity::{self};
+use otterkeeper_server::storage::new_cluster::{self, next_steps};
 use tokio::time::timeout;
 
 use self::survivor::{Survivor, unusable};
@@ -86,11 +83,13 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     }
     let (own, last) = (alone(&survivor), survivor.last_entry());
     drop(survivor);
-    let znodes = found(path, own).with_context(|| unusable(path))?;
+    os::become_owner_of(path).with_context(|| unusable(path))?;
+    let (cluster, state) = new_cluster::recover(path, own).with_context(|| unusable(path))?;
+    let (znodes, next) = (state.tree().count(), next_steps(cluster));
     writeln!(
         io::stdout(),
         "member {id} is now a new single-member cluster with {znodes} znodes, as of {last}. Writes that the others \
-         acknowledged without this member are missing.\n{NEXT_STEPS}"
+         acknowledged without this member are missing.\n{next}"
     )?;
     Ok(ExitCode::SUCCESS)
 }
@@ -106,30 +105,6 @@ fn alone(survivor: &Survivor) -> Member {
         clients: old.map(|old| old.clients.clone()).unwrap_or_default(),
         standing: MemberRole::Voter,
     }
-}
-
-/// Turns the directory into that of a new cluster. Returns the number of its znodes.
-fn found(path: &Path, own: Member) -> anyhow::Result<u64> {
-    os::become_owner_of(path)?;
-    let data = DataDir::lock(path)?;
-    let mut identity = data.identity(own.id)?;
-    let mut store = Store::open(path, &identity, &Patience::default())?;
-    let term = store.boot.vote.term.next();
-    let inheritance = Inheritance::of_disk(store.boot).map_err(|error| anyhow!(error.0))?;
-    let (meta, state) = inheritance.found(own, identity::random()?, Clock::start().now());
-    new_cluster::save(&state, &meta, &mut store.snapshots)?;
-
-    // With the new cluster's id first, an interruption leaves a member that serves nothing, and can be recovered again.
-    identity.cluster = Some(Cluster {
-        id: RandomId::draw()?,
-        members: Vec::new(),
-    });
-    identity.contacts.clear();
-    data.store(&identity)?;
-    data.set_awaited(Some(&[]))?;
-    store.wal.append([new_cluster::first_records(meta, term)])?;
-    store.wal.seal()?;
-    Ok(state.tree().count())
 }
 
 /// Describes each directory, and names the one with the most recent log.
@@ -217,7 +192,9 @@ fn refuse_if_others_answer(access: &Access, survivor: &Survivor) -> anyhow::Resu
 
 /// Whatever accepts a connection counts as alive, unless it says that it is empty. Returns a remark on its answer.
 async fn sign_of_life(access: &Access, address: &str) -> Option<String> {
-    let connected = timeout(CONNECT_LIMIT, TcpStream::connect(address)).await;
+    // A slow name server must not make a running member look lost.
+    otterkeeper_client::resolve(address).await.ok()?;
+    let connected = timeout(CONNECT_LIMIT, otterkeeper_client::connect_tcp(address)).await;
     drop(connected.ok()?.ok()?);
     match status_of(access, address).await {
         Ok(status) if status["state"] == "joining" || status["state"] == "forming" => None,

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, bail};
 use indicatif::ProgressBar;
+use otterkeeper_node::lifecycle::Intent;
 use otterkeeper_server::migration::directory::{self, Found, Server};
 use otterkeeper_server::settings::ClientPorts;
 use otterkeeper_server::storage::{identity, new_cluster};
@@ -80,8 +81,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     }
     if let Some(place) = place {
         let data = new_cluster::of_zookeeper(machine, last, stamp);
-        place.found(data.with_sessions(tree.sessions()))?;
-        writeln!(out, "{}", new_cluster::NEXT_STEPS)?;
+        let cluster = place.found(Intent::Import, data.with_sessions(tree.sessions()))?;
+        writeln!(out, "{}", new_cluster::next_steps(cluster))?;
     }
     Ok(ExitCode::SUCCESS)
 }

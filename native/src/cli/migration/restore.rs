@@ -4,8 +4,9 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use otterkeeper_node::lifecycle::Intent;
 use otterkeeper_node::node::Inheritance;
-use otterkeeper_server::storage::new_cluster::NEXT_STEPS;
+use otterkeeper_server::storage::new_cluster::next_steps;
 
 use super::backup::{contents, read};
 use crate::cli::args::place::PlaceArgs;
@@ -27,11 +28,15 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let place = args.place.place()?;
     let (meta, machine) = read(&args.file)?;
     let restored = contents(&meta, &machine);
-    place.found(Inheritance::new(machine, meta.last, meta.stamp))?;
+    let cluster = place.found(
+        Intent::Restore,
+        Inheritance::new(machine, meta.last, meta.stamp),
+    )?;
     let data = place.data.display();
     writeln!(
         io::stdout(),
-        "restored {restored} into {data}.\n{NEXT_STEPS}"
+        "restored {restored} into {data}.\n{}",
+        next_steps(cluster)
     )?;
     Ok(ExitCode::SUCCESS)
 }

@@ -47,6 +47,9 @@ pub(crate) async fn exchange_within(
         .header(header::CONTENT_LENGTH, "0")
         .header(header::CONNECTION, "close");
     let request = authorize(request, access, users.iter().map(String::as_str))?;
+    otterkeeper_client::resolve(server)
+        .await
+        .map_err(|error| error.to_string())?;
     let tls = access.tls();
     let connect = dial(server, tls.as_ref());
     let reply = fetch(connect, server, request, Body::empty(), limit).await;

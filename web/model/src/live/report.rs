@@ -1,6 +1,7 @@
 //! The real cluster as its members report it. Nothing here is guessed: what no member says stays unknown.
 
 use otterkeeper_api::names::{self, MemberRole, Reason, Stream};
+use otterkeeper_api::status::Lifecycle;
 use otterkeeper_api::{Decimal, cluster as api};
 use otterkeeper_sim::base::id::{Index, LogId, NodeId, Term};
 use otterkeeper_sim::base::time::Time;
@@ -16,8 +17,26 @@ pub struct Reported {
     /// The member that has gathered it.
     pub by: u64,
     pub at_ms: u64,
+    /// The state of that server, unless it is an ordinary member.
+    pub waits: Option<Waits>,
     pub settings: Settings,
     pub members: Vec<Member>,
+}
+
+/// A state that a server has yet to leave.
+pub struct Waits {
+    pub state: String,
+    /// What it waits for and what to do, in the server's words.
+    pub advice: String,
+}
+
+impl Waits {
+    fn new(lifecycle: Lifecycle) -> Option<Self> {
+        Some(Self {
+            state: lifecycle.state,
+            advice: lifecycle.waits_for?,
+        })
+    }
 }
 
 /// The timeouts of the cluster, in ms.
@@ -44,6 +63,7 @@ pub struct Member {
 }
 
 pub struct Report {
+    pub waits: Option<Waits>,
     pub view: MemberView,
     pub service: ServiceView,
     pub version: String,
@@ -89,6 +109,7 @@ impl Reported {
         let settings = cluster.settings.unwrap_or_default();
         Self {
             by: cluster.id,
+            waits: cluster.lifecycle.and_then(Waits::new),
             at_ms: cluster.at_ms,
             settings: Settings {
                 election: settings.election_timeout_ms.into(),
@@ -210,6 +231,7 @@ impl Report {
                 digest: digest.unwrap_or_default(),
             },
             version: report.version.unwrap_or_default(),
+            waits: report.lifecycle.and_then(Waits::new),
             data_bytes: count(report.data_bytes),
             memory_bytes: report.memory_bytes,
             disk_nearly_full: report.disk_nearly_full == Some(true),

@@ -192,7 +192,11 @@ fn one(props: &PanelProps, model: &Model, member: &Member) -> Html {
     let warnings = warnings.into_iter().filter(|(is_so, _)| *is_so);
     let warnings =
         warnings.map(|(_, key)| html! { <p {key} class="quote bad">{ words.get(key) }</p> });
-    let warnings: Vec<Html> = warnings.collect();
+    let waits = report
+        .waits
+        .iter()
+        .map(|it| html! { <p key="waits" class="quote">{ super::waiting(words, id.0, it) }</p> });
+    let warnings: Vec<Html> = warnings.chain(waits).collect();
     html! {
         <><div class="title">{ title }{ term_chip(words, view.term.0) }<small>{ role(words, member, report) }</small>{ close }</div>{ warnings }<dl class="facts">{ facts }</dl>{ links(words, report) }</>
     }

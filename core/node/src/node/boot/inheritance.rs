@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use crate::base::id::{Index, LogId, NodeId, Term};
 use crate::base::time::Time;
-use crate::config::{FEATURE_LEVEL, Flaw, NodeConfig};
+use crate::config::{FEATURE_LEVEL, Flaw, IMPORTED_SESSIONS_LEVEL, NodeConfig};
 use crate::members::{Configuration, Member};
 use crate::node::{Boot, BootError, Node};
 use crate::raft::message::SnapshotMeta;
@@ -20,6 +20,7 @@ pub struct Inheritance {
     last: LogId,
     stamp: Time,
     sessions: Vec<ImportedSession>,
+    level: u32,
 }
 
 impl Inheritance {
@@ -31,6 +32,7 @@ impl Inheritance {
             last,
             stamp,
             sessions: Vec::new(),
+            level: FEATURE_LEVEL,
         }
     }
 
@@ -38,6 +40,15 @@ impl Inheritance {
     #[must_use]
     pub fn with_sessions(self, sessions: Vec<ImportedSession>) -> Self {
         Self { sessions, ..self }
+    }
+
+    /// Raises the state only to this feature level, so that members of an older release can join.
+    #[must_use]
+    pub fn at_level(self, level: u32) -> Self {
+        Self {
+            level: level.clamp(IMPORTED_SESSIONS_LEVEL, FEATURE_LEVEL),
+            ..self
+        }
     }
 
     /// The state at the end of a member's log, committed or not: the lost members may have committed all of it.
@@ -78,8 +89,9 @@ impl Inheritance {
         if !Flaw::SessionsSurviveRestore.is(flaw) {
             self.state.replace_secret(secret);
         }
-        let level = FEATURE_LEVEL;
-        self.state.raise_level(level);
+        self.state.raise_level(self.level);
+        // Timestamps never fall, so one date in the future would stop the new cluster's time.
+        self.stamp = self.stamp.min(now);
         for session in self.sessions {
             self.state.import_session(session);
         }
@@ -108,6 +120,17 @@ fn first_index(last: Index, stamp: Time, now: Time) -> Index {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_date_in_the_future_does_not_set_the_new_clock() {
+        let own = Configuration::of_voters([NodeId(1)]).members()[0].clone();
+        let data = Inheritance::new(
+            Machine::of_stored([1; 32], 10, []),
+            LogId::default(),
+            Time(9_000),
+        );
+        assert_eq!(data.found(own, [0; 32], Time(1_000)).0.stamp, Time(1_000));
+    }
 
     #[test]
     fn the_first_index_grows_with_the_date() {

@@ -154,7 +154,7 @@ pub(super) fn why_no_writes(outage: Option<Outage>, replica: &Replica) -> CloseC
 /// Whether clients that are content with reads are served when this node can do no more. Those of a mirror always are, so
 /// that its znodes can be compared with ZooKeeper's.
 pub(super) fn serves_readers(replica: &Replica) -> bool {
-    (replica.config.read_only_mode || replica.machine.is_mirror()) && !replica.is_provisional
+    (replica.config.read_only_mode || replica.machine.is_mirror()) && replica.barred.is_none()
 }
 
 #[cfg(test)]

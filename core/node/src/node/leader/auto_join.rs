@@ -54,10 +54,10 @@ impl View<'_> {
     pub fn auto_join(&self, applicant: &Member, silence: Span) -> Result<Reconfigure, Objection> {
         let replica = &self.node.replica;
         let (raft, members) = (&replica.raft, replica.machine.members());
-        if !replica.serves_as_leader() || members.pending().is_some() {
+        if !replica.serves_as_leader() || replica.machine.blocks_additions() {
             return Err(Objection::Busy);
         }
-        let standing = match members.settled().member(applicant.id) {
+        let standing = match members.wanted().member(applicant.id) {
             Some(old) if old.replica == applicant.replica => return Err(Objection::Member),
             Some(old) => {
                 let is_silent = raft.silence_of(old.id).is_some_and(|span| silence <= span);
@@ -68,6 +68,9 @@ impl View<'_> {
             }
             None if replica.machine.features() < REMOVALS_LEVEL => {
                 return Err(Objection::FeatureLevel);
+            }
+            None if members.settled().member(applicant.id).is_some() => {
+                return Err(Objection::Busy);
             }
             None if members.was_removed(applicant.id)
                 && !self.settings().has(Flaw::RemovalForgotten) =>
@@ -83,7 +86,7 @@ impl View<'_> {
         let joining = Vec::from([applicant.with_role(standing)]);
         let leaving = Vec::new();
         Ok(Reconfigure {
-            version: Some(members.version()),
+            version: Some(replica.machine.members_revision()),
             change: Change::Incremental { joining, leaving },
         })
     }

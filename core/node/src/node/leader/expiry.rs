@@ -8,6 +8,7 @@ use crate::base::id::{Index, SessionId};
 use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::node::io::Note;
+use crate::node::outage::Outage;
 use crate::node::replica::Replica;
 use crate::service::command::LogCommand;
 
@@ -51,7 +52,7 @@ impl Expiry {
             }
             return None;
         }
-        if replica.is_provisional {
+        if replica.barred.is_some() {
             return None;
         }
         let due = replica.deadlines.due(replica.now);
@@ -74,7 +75,7 @@ impl Expiry {
     /// event that allows it causes a step anyway.
     pub(in crate::node) fn deadline(&self, replica: &Replica) -> Time {
         match self.confirming {
-            None if replica.serves_as_leader() && !replica.is_provisional => {
+            None if replica.serves_as_leader() && replica.barred.is_none() => {
                 replica.deadlines.next()
             }
             _ => Time::NEVER,
@@ -100,10 +101,10 @@ pub(in crate::node) fn extend_deadlines(stall: Span, replica: &mut Replica) {
 
 /// No client can reach a provisional cluster, so the timeouts of its sessions start when it begins to serve.
 pub(in crate::node) fn set_provisional(is_provisional: bool, replica: &mut Replica) {
-    if replica.is_provisional && !is_provisional {
+    if replica.barred.is_some() && !is_provisional {
         for (session, _) in replica.machine.sessions() {
             replica.deadlines.touch(replica.now, session);
         }
     }
-    replica.is_provisional = is_provisional;
+    replica.barred = is_provisional.then_some(Outage::Provisional);
 }

@@ -4,10 +4,13 @@
 use alloc::vec::Vec;
 
 use crate::base::id::Index;
-use crate::base::time::Time;
-use crate::members::Step;
+use crate::base::time::{Span, Time};
+use crate::config::Flaw;
+use crate::members::{Configuration, MemberRole, Step};
 use crate::node::replica::Replica;
+use crate::node::snapshots::{CopyProgress, Snapshots};
 use crate::raft::Effect;
+use crate::raft::Unready;
 use crate::raft::halt::Halt;
 use crate::service::command::LogCommand;
 
@@ -20,11 +23,18 @@ pub(in crate::node) struct Members {
     refused: Option<Index>,
     /// When the change is given up, if its present step cannot be taken by then.
     give_up_at: Option<Time>,
+    /// How far the learner that the change waits for had got at the last step.
+    progress: Option<(Index, u64)>,
 }
 
 impl Members {
-    /// Takes the next step of the pending change. A change that makes no progress is given up.
-    pub(in crate::node) fn step(&mut self, replica: &mut Replica, effects: &mut Vec<Effect>) {
+    /// Takes the next step of the pending change.
+    pub(in crate::node) fn step(
+        &mut self,
+        replica: &mut Replica,
+        snapshots: &Snapshots,
+        effects: &mut Vec<Effect>,
+    ) {
         // Only a step that cannot be taken needs a timer.
         self.give_up_at = None;
         if replica.leads.is_none() || !replica.machine.initialised() {
@@ -35,13 +45,18 @@ impl Members {
         if self.begun.map(|(at, _)| at) != pending {
             self.begun = pending.map(|at| (at, replica.now));
         }
-        let target = members.pending().map_or(members.settled(), |p| &p.target);
+        let target = members.wanted();
         if target.voters().next().is_none() {
             // A cluster without voters could commit nothing, not even its way back.
             return replica.halt(Halt::NobodyVotes);
         }
         if replica.raft.configuration().is_joint() {
             return; // Raft leaves the joint configuration by itself.
+        }
+        let lasts = replica.machine.has_lasting_changes();
+        replica.raft.promotes_slow_learners = lasts;
+        if lasts && replica.applied.index < replica.raft.configuration_index() {
+            return; // Applying the last step can change the target.
         }
         let step = match replica.raft.configuration().towards(target) {
             Some(step) => step,
@@ -61,9 +76,25 @@ impl Members {
         {
             return self.refuse(pending.at, replica);
         }
-        if replica.raft.reconfigure(step, effects).is_err()
-            && let Some((change, since)) = self.begun
+        let Err(unready) = replica.raft.reconfigure(step, effects) else {
+            return;
+        };
+        if let Unready::Behind(learner) = unready
+            && lasts
         {
+            let progress = snapshots
+                .progress_of(learner, replica)
+                .map(CopyProgress::position);
+            if progress != self.progress && !replica.config.has(Flaw::ChangeHasDeadline) {
+                self.begun = pending.map(|at| (at, replica.now));
+            }
+            self.progress = progress;
+            if let Some(step) = step_without_waiting(replica) {
+                // If this fails too, the next step tries again.
+                let _ = replica.raft.reconfigure(step, effects);
+            }
+        }
+        if let Some((change, since)) = self.begun {
             self.give_up(change, since, replica);
         }
     }
@@ -77,12 +108,26 @@ impl Members {
 
     /// Gives up a change whose next step cannot be taken, once its time is over or a new member is too slow.
     fn give_up(&mut self, change: Index, since: Time, replica: &mut Replica) {
-        let limit = replica.config.change_limit;
+        // A client cannot cancel its change, and its session waits for the reply.
+        let expires =
+            replica.machine.blocks_additions() || replica.config.has(Flaw::ChangeHasDeadline);
+        let limit = if expires {
+            replica.config.change_limit
+        } else {
+            Span(u64::MAX)
+        };
         let mut due = since + limit;
         // A learner that is to stay one, perhaps in a remote region, may lag as much as it likes.
         let pending = replica.machine.members().pending();
         let is_to_vote = |id| pending.is_some_and(|it| it.target.voters().any(|voter| voter == id));
-        let is_over = due <= replica.now || replica.raft.too_slow_among(is_to_vote).is_some();
+        let is_limited = |id| {
+            if is_to_vote(id) {
+                !replica.machine.has_lasting_changes()
+            } else {
+                replica.config.has(Flaw::LearnerBlocksChange)
+            }
+        };
+        let is_over = due <= replica.now || replica.raft.too_slow_among(is_limited).is_some();
         // One proposal is enough: it stays in this leader's log, and another leader starts its own clock.
         if is_over && replica.propose(&LogCommand::Abandon { change }) {
             self.begun = Some((change, replica.now));
@@ -99,6 +144,32 @@ impl Members {
             _ => Time::NEVER,
         }
     }
+}
+
+/// The part of an operator's change that need not wait for the learners that are behind.
+fn step_without_waiting(replica: &Replica) -> Option<Step> {
+    if replica.machine.blocks_additions() {
+        return None;
+    }
+    let (raft, target) = (&replica.raft, replica.machine.members().wanted());
+    let present = raft.configuration();
+    let votes_in = |of: &Configuration, id| of.voters().any(|voter| voter == id);
+    let is_dead = |id| raft.silence_of(id) > Some(replica.config.election_max().times(2));
+    // A live voter stays until its successors vote, so the cluster tolerates as many failures.
+    let staying = present
+        .members()
+        .iter()
+        .filter(|it| it.standing.votes() && !votes_in(target, it.id) && !is_dead(it.id));
+    let ready = target.members().iter().map(|it| {
+        if votes_in(present, it.id) || raft.has_caught_up(it.id) {
+            it.clone()
+        } else {
+            it.with_role(MemberRole::Learner)
+        }
+    });
+    let next = Configuration::new(staying.cloned().chain(ready).collect());
+    let has_quorum = raft.reaches_majority_of(&Vec::from_iter(next.voters()));
+    present.towards(&next).filter(|_| has_quorum)
 }
 
 #[cfg(test)]

@@ -10,8 +10,8 @@ impl Replica {
     pub(in crate::node) fn own_outage(&self) -> Option<Outage> {
         if self.config.has(Flaw::StalledMemberServes) {
             None
-        } else if self.is_provisional {
-            Some(Outage::Provisional)
+        } else if self.barred.is_some() {
+            self.barred
         } else if self.is_outsider() {
             Some(Outage::NotMember)
         } else if self.stalls_at() <= self.now {

@@ -28,6 +28,8 @@ pub(super) struct Sending {
     window: usize,
     /// When the last part was acknowledged, or the first one sent.
     moved_at: Time,
+    /// Bytes of the parts that the peer has acknowledged.
+    pub(super) copied: u64,
 }
 
 impl Sending {
@@ -41,13 +43,19 @@ impl Sending {
         let received = sent.chain(&self.next).position(|at| *at == cursor);
         match received.filter(|_| last == self.last) {
             Some(received @ 1..) => {
-                self.in_flight.drain(..received);
+                self.copied += self
+                    .in_flight
+                    .drain(..received)
+                    .map(|(_, bytes)| bytes)
+                    .sum::<u64>();
                 self.window = WINDOW.min(self.window + received);
                 self.moved_at = now;
             }
             Some(0) if is_on_the_wire => {}
             _ => {
+                let resumes = last == self.last && !cursor.is_empty();
                 *self = Self {
+                    copied: if resumes { self.copied } else { 0 },
                     last,
                     in_flight: VecDeque::new(),
                     next: Some(cursor),
@@ -56,6 +64,12 @@ impl Sending {
                 }
             }
         }
+    }
+
+    /// Forgets the parts in flight, so that the next request starts a new window.
+    pub(super) fn interrupt(&mut self) {
+        self.in_flight.clear();
+        self.next = None;
     }
 
     /// The next part, if the window has room for it.

@@ -94,6 +94,14 @@ impl Raft {
         successor.is_some()
     }
 
+    /// Whether the target of a transfer that has timed out may still win its election.
+    pub(crate) fn transfer_may_succeed(&self) -> bool {
+        match &self.state {
+            State::Leader(leadership) => leadership.sent_timeout_now,
+            _ => true,
+        }
+    }
+
     pub(in crate::raft) fn transfer_due(&self) -> Time {
         self.transfer.map_or(Time::NEVER, |transfer| transfer.until)
     }

@@ -12,8 +12,10 @@
 
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
+use crate::config::{Flaw, without_drift};
 use crate::raft::config::RaftConfig;
 use crate::raft::note::VoteRefusal;
+use crate::raft::replication::progress::Progress;
 use crate::raft::{Raft, State};
 
 /// The promise to vote for no other candidate than this leader for a while. Unlike leader
@@ -38,11 +40,13 @@ impl Promise {
     }
 }
 
-/// The length of a lease: the shortest election timeout, as a clock measures it that runs slower than the
-/// follower's.
-fn length(config: &RaftConfig) -> Span {
-    let by_then = 1_000 + u64::from(config.clock_drift_per_mille);
-    Span(config.election_min.0.saturating_mul(1_000) / by_then)
+/// How long a peer's promises last, according to its own settings.
+#[derive(Clone, Copy)]
+pub(in crate::raft) struct PeerPromise {
+    peer: NodeId,
+    length: Span,
+    /// Replies to earlier rounds may come from a process with other settings.
+    since: Time,
 }
 
 impl Raft {
@@ -56,14 +60,47 @@ impl Raft {
         if !self.config.lease_reads || self.transfer.is_some() || leadership.sent_timeout_now {
             return None;
         }
-        let of = leadership.reached((self.config.id, Time::NEVER), |peer| peer.promised);
-        let until = self.quorum().reached(of) + length(&self.config);
+        let end = |peer: &Progress| peer.promised + self.lease_from(peer);
+        let until = self
+            .quorum()
+            .reached(leadership.reached((self.config.id, Time::NEVER), end));
         (self.now < until).then_some(until)
+    }
+
+    /// For how long this leader relies on a peer's last promise.
+    fn lease_from(&self, peer: &Progress) -> Span {
+        let own = self.config.election_min;
+        let length = match self.peer_promises.iter().find(|it| it.peer == peer.id) {
+            _ if self.config.has(Flaw::PromisesAssumedEqual) => own,
+            Some(told) if peer.promised < told.since => Span(0),
+            Some(told) => told.length.min(own),
+            None => own,
+        };
+        without_drift(length, self.config.clock_drift_per_mille)
+    }
+
+    /// Notes how long a peer's promises last from now on.
+    pub(crate) fn set_peer_promise(&mut self, since: Time, peer: NodeId, length: Span) {
+        self.peer_promises.retain(|it| it.peer != peer);
+        self.peer_promises.push(PeerPromise {
+            peer,
+            length,
+            since,
+        });
+    }
+
+    /// Keeps a promise that the previous process may have given under other settings.
+    pub(crate) fn keep_earlier_promise(&mut self, until: Time) {
+        if self.promise.until < until {
+            self.promise = Promise { to: None, until };
+        }
     }
 
     /// Renews the promise to the leader of this term. False if leases are off.
     pub(in crate::raft) fn promise(&mut self, leader: NodeId) -> bool {
+        let earlier = self.promise.until;
         self.promise = Promise::given(&self.config, Some(leader), self.now);
+        self.promise.until = self.promise.until.max(earlier);
         self.config.lease_reads
     }
 

@@ -87,6 +87,7 @@ impl Raft {
             peer.round = self.round;
         }
         peer.answered = peer.answered.max(sent);
+        peer.heard = self.now;
         if promised {
             // The lease counts from the sending of the round, so it ends before the follower's
             // promise, which counts from its arrival (dissertation, section 6.4.1).

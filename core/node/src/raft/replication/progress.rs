@@ -13,6 +13,10 @@ use crate::raft::view::PeerView;
 /// leader lets pass between two appends.
 pub(in crate::raft) const COMMIT_DELAY: Span = Span::from_ms(1);
 
+/// The longest round of a learner on the slowest supported disk: a sync of 2 s that is under way,
+/// and then its own.
+const SLOW_ROUND: Span = Span::from_ms(4_500);
+
 /// The progress of one peer, as its leader knows it.
 ///
 /// ```text
@@ -44,6 +48,8 @@ pub(in crate::raft) struct Progress {
     pub(in crate::raft) round: u64,
     /// When the latest round was sent that the peer has answered.
     pub(in crate::raft) answered: Time,
+    /// When its last reply arrived. Unlike `answered`, this advances however long a round trip is.
+    pub(in crate::raft) heard: Time,
     /// When the latest round was sent that the peer has answered with a promise, which leases rest on.
     pub(in crate::raft) promised: Time,
     /// The last entry of the snapshot that the peer catches up from, until it has been sent all committed entries.
@@ -63,6 +69,8 @@ struct CatchUp {
     goal: Index,
     begun: Time,
     is_done: bool,
+    /// The latest rounds in a row that took no longer than [`SLOW_ROUND`].
+    steady: u32,
 }
 
 /// How entries go to a peer.
@@ -129,6 +137,7 @@ impl Progress {
             wins: 0,
             round: 0,
             answered: now,
+            heard: now,
             promised: Time(0),
             resumes_after: None,
             learner: None,
@@ -191,6 +200,7 @@ impl Progress {
                 goal: last,
                 begun: now,
                 is_done: false,
+                steady: 0,
             });
         }
     }
@@ -198,6 +208,13 @@ impl Progress {
     /// Whether the peer is a voter, or a learner that may become one.
     pub(in crate::raft) fn has_caught_up(&self) -> bool {
         self.learner.is_none_or(|catch_up| catch_up.is_done)
+    }
+
+    /// Whether the peer is a voter, or a learner whose lag is bounded even if its disk is slow.
+    pub(in crate::raft) fn keeps_pace(&self, now: Time) -> bool {
+        let is_copying = matches!(self.stream, Stream::Snapshot { .. });
+        self.learner
+            .is_none_or(|it| it.steady >= 2 && now.since(it.begun) <= SLOW_ROUND && !is_copying)
     }
 
     /// Whether the peer is a learner that has not caught up in this many rounds.
@@ -211,11 +228,20 @@ impl Progress {
     pub(in crate::raft) fn advance_catch_up(&mut self, last: Index, limit: Span, now: Time) {
         let matched = self.matched;
         if let Some(catch_up) = &mut self.learner
-            && !catch_up.is_done
             && catch_up.goal <= matched
         {
-            catch_up.is_done = now.since(catch_up.begun) < limit;
-            (catch_up.round, catch_up.goal, catch_up.begun) = (catch_up.round + 1, last, now);
+            let took = now.since(catch_up.begun);
+            *catch_up = CatchUp {
+                round: catch_up.round.saturating_add(1),
+                goal: last,
+                begun: now,
+                is_done: catch_up.is_done || took < limit,
+                steady: if took <= SLOW_ROUND {
+                    catch_up.steady.saturating_add(1)
+                } else {
+                    0
+                },
+            };
         }
     }
 

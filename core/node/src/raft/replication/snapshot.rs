@@ -63,7 +63,7 @@ impl Raft {
                 .resumes_after
                 .or(is_streaming.then_some(peer.matched))?;
             let after = after.max(peer.matched);
-            let is_there = self.now < peer.answered + self.config.stall_limit_max;
+            let is_there = self.now < peer.heard + self.config.stall_limit_max;
             let is_in_log = (self.log.base().index..=self.log.last().index).contains(&after);
             (is_there && is_in_log && self.log.bytes_after(after) <= limit_bytes).then_some(after)
         };

@@ -80,6 +80,12 @@ impl Members {
         self.pending.as_ref()
     }
 
+    /// The members once the pending change is complete.
+    #[must_use]
+    pub fn wanted(&self) -> &Configuration {
+        self.pending().map_or(&self.settled, |it| &it.target)
+    }
+
     /// Whether the unfinished change is the one that an operator asked for with this origin.
     pub(crate) fn is_pending_for(&self, origin: Origin) -> bool {
         self.pending()
@@ -98,6 +104,7 @@ impl Members {
         self.removed.extend(present);
         self.removed.retain(|id| next.member(*id).is_none());
         self.removed.sort_unstable();
+        self.removed.dedup();
     }
 
     /// The new members of a request, with their addresses. The caller finds out their replica ids.

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::Machine;
 use super::members::{Members, Pending};
 use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
-use crate::config::{ANY_ID_LEVEL, REMOVALS_LEVEL};
+use crate::config::{ANY_ID_LEVEL, LASTING_CHANGES_LEVEL, REMOVALS_LEVEL};
 use crate::members::{self, BadChange, Configuration, Member};
 use crate::request::{Acl, Error, Identity, Reconfig, Response};
 use crate::service::command::{Applied, Asker, Change};
@@ -19,6 +19,60 @@ impl Machine {
         &self.members
     }
 
+    /// Whether an operator's change lasts until it is met or cancelled, and can be amended.
+    #[must_use]
+    pub fn has_lasting_changes(&self) -> bool {
+        self.features() >= LASTING_CHANGES_LEVEL
+    }
+
+    /// The version that an operator's next change must name. Naming that of a pending change
+    /// amends it, or cancels it if it is a client's.
+    #[must_use]
+    pub fn members_revision(&self) -> Index {
+        let pending = self
+            .members
+            .pending()
+            .filter(|_| self.has_lasting_changes());
+        pending.map_or(self.members.version, |it| it.at)
+    }
+
+    /// Whether a change is pending that must end before members can be added.
+    #[must_use]
+    pub fn blocks_additions(&self) -> bool {
+        self.members
+            .pending()
+            .is_some_and(|it| it.is_by_client() || !self.has_lasting_changes())
+    }
+
+    /// Records a finished step of a lasting change, so that all views of the members agree.
+    fn settle_step(
+        &mut self,
+        moment: (Index, u64),
+        step: &Configuration,
+        changes: &mut Vec<Change>,
+    ) {
+        let members = Arc::make_mut(&mut self.members);
+        let Some(pending) = &mut members.pending else {
+            return;
+        };
+        // A cancellation can come too late for a removal. That replica may be lost, so it stays
+        // out.
+        let mut wanted = pending.target.members().to_vec();
+        wanted.retain(|it| step.has_replica(it) || !members.settled.has_replica(it));
+        let wanted = Configuration::new(wanted);
+        let wanted = if wanted.is_sound() {
+            wanted
+        } else {
+            step.clone()
+        };
+        pending.target = wanted.clone();
+        if wanted != *step {
+            members.note_removals(&wanted);
+            // No client waits for this result.
+            let _ = self.settle_members(moment, step.clone(), changes);
+        }
+    }
+
     /// Notes that the configuration in the entry at `index` is committed. This finishes the pending change if
     /// the configuration is its target.
     pub fn configured(
@@ -27,6 +81,9 @@ impl Machine {
         configuration: &Configuration,
         changes: &mut Vec<Change>,
     ) -> Applied {
+        if !self.blocks_additions() && !configuration.is_joint() {
+            self.settle_step(moment, configuration, changes);
+        }
         let reached = |pending: &mut Pending| pending.target == *configuration;
         let remembers_removals = REMOVALS_LEVEL <= self.features();
         let members = Arc::make_mut(&mut self.members);
@@ -87,10 +144,13 @@ impl Machine {
             asker,
             result: Err(error),
         };
-        if self.members.pending.is_some() {
+        let is_current = version.is_none_or(|version| version == self.members_revision());
+        let amends =
+            self.has_lasting_changes() && matches!(asker, Asker::Operator(_)) && is_current;
+        if self.members.pending.is_some() && !amends {
             return refused(Error::ReconfigInProgress);
         }
-        if version.is_some_and(|version| version != self.members.version) {
+        if !is_current {
             return refused(Error::BadVersion);
         }
         let change = change.filter(|change| {
@@ -98,7 +158,17 @@ impl Machine {
                 change;
             joining.iter().all(|member| self.allows_member(member.id))
         });
-        let target = change.map(|change| self.members.settled.changed(change));
+        let client = self
+            .members
+            .pending()
+            .filter(|it| it.is_by_client())
+            .map(|it| it.asker);
+        let base = if client.is_some() {
+            self.members.settled()
+        } else {
+            self.members.wanted()
+        };
+        let target = change.map(|change| base.changed(change));
         let target = match target {
             None | Some(Err(BadChange::Invalid)) => return refused(Error::BadArguments),
             Some(_) if !may => return refused(Error::NoAuth),
@@ -110,7 +180,13 @@ impl Machine {
             target,
             asker,
         });
-        Applied::Pending(asker)
+        match client {
+            Some(asker) => Applied::Reconfigured {
+                asker,
+                result: Err(Error::NewConfigNoQuorum),
+            },
+            None => Applied::Pending(asker),
+        }
     }
 
     pub(super) fn abandon(&mut self, change: Index) -> Applied {

@@ -9,6 +9,7 @@ use otterkeeper_protocol::wire::modifier::{self, Modifier};
 use serde::{Deserialize, Serialize};
 
 use crate::base::id::{ConnId, NodeId, ReplicaId, SaveId, WriteId};
+use crate::base::time::Span;
 use crate::config::Flaw;
 use crate::node::{Admin, NodeInput};
 use crate::request::{CloseReason, Identity, NodeRequest, Request};
@@ -50,6 +51,9 @@ enum Enclosed {
     LongRequest,
     Provisional(bool),
     Client(ConnId, u64, Request, Vec<Modifier>),
+    Yield,
+    PeerPromise(NodeId, Span),
+    EarlierPromise(Span),
 }
 
 impl StoredInput {
@@ -91,6 +95,9 @@ impl StoredInput {
             NodeInput::ProbeLeader => Enclosed::ProbeLeader.seal(),
             NodeInput::Plant(flaw) => Enclosed::Plant(flaw).seal(),
             NodeInput::DeferRepliesFrom(bytes) => Enclosed::DeferRepliesFrom(bytes).seal(),
+            NodeInput::Yield => Enclosed::Yield.seal(),
+            NodeInput::PeerPromise { peer, length } => Enclosed::PeerPromise(peer, length).seal(),
+            NodeInput::EarlierPromise(length) => Enclosed::EarlierPromise(length).seal(),
             NodeInput::LongRequest => Enclosed::LongRequest.seal(),
             NodeInput::Provisional(is_on) => Enclosed::Provisional(is_on).seal(),
         }
@@ -160,6 +167,9 @@ pub(crate) fn open(commands: Vec<Bytes>) -> NodeInput {
         Enclosed::ProbeLeader => NodeInput::ProbeLeader,
         Enclosed::Plant(flaw) => NodeInput::Plant(flaw),
         Enclosed::DeferRepliesFrom(bytes) => NodeInput::DeferRepliesFrom(bytes),
+        Enclosed::Yield => NodeInput::Yield,
+        Enclosed::PeerPromise(peer, length) => NodeInput::PeerPromise { peer, length },
+        Enclosed::EarlierPromise(length) => NodeInput::EarlierPromise(length),
         Enclosed::LongRequest => NodeInput::LongRequest,
         Enclosed::Provisional(is_on) => NodeInput::Provisional(is_on),
         Enclosed::Client(conn, tag, request, modifiers) => {

@@ -95,6 +95,14 @@ pub enum Property {
     /// Empty servers join by themselves, but never in place of a live member, under a removed
     /// number or without a quorum.
     AutoJoinIsSafe,
+    /// At most one cluster among the same servers, ZooKeeper included, accepts writes.
+    OneHistory,
+    /// A cluster that replaces ZooKeeper accepts writes only with all that ZooKeeper acknowledged.
+    MirrorHasData,
+    /// The command that a waiting server names gets it out of that state.
+    AdviceWorks,
+    /// A reachable server that is wanted as a member becomes one, in the wanted role.
+    WantedServerJoins,
 }
 
 /// Names that scripts of earlier versions use, beside the present ones.
@@ -152,6 +160,10 @@ impl Property {
         Self::LoadHarmsNoOne,
         Self::FollowerCatchesUp,
         Self::AutoJoinIsSafe,
+        Self::OneHistory,
+        Self::MirrorHasData,
+        Self::AdviceWorks,
+        Self::WantedServerJoins,
     ];
 
     /// The stable name in scripts, JSON and page texts, such as `election-safety`.
@@ -196,6 +208,10 @@ impl Property {
             Self::LoadHarmsNoOne => "load-harms-no-one",
             Self::FollowerCatchesUp => "follower-catches-up",
             Self::AutoJoinIsSafe => "auto-join-is-safe",
+            Self::OneHistory => "one-history",
+            Self::MirrorHasData => "mirror-has-data",
+            Self::AdviceWorks => "advice-works",
+            Self::WantedServerJoins => "wanted-server-joins",
         }
     }
 
@@ -214,6 +230,10 @@ impl Property {
                 | Self::LoadHarmsNoOne
                 | Self::FollowerCatchesUp
                 | Self::AutoJoinIsSafe
+                | Self::OneHistory
+                | Self::MirrorHasData
+                | Self::AdviceWorks
+                | Self::WantedServerJoins
         )
     }
 

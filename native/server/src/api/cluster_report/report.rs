@@ -3,6 +3,7 @@
 use otterkeeper_api::Decimal;
 use otterkeeper_api::cluster::{Link, Report, RoleChange};
 use otterkeeper_api::names::{self, Reason, State, Stream};
+use otterkeeper_api::status::Lifecycle;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::members::MemberRole;
 use otterkeeper_node::node::{PeerState, View};
@@ -39,7 +40,9 @@ fn of_node(peers: &Peers, hub: &NodeHandle) -> Report {
     let (totals, usage) = (Totals::read(hub), Usage::read());
     let (disk_nearly_full, only_deletes) = peers.lacks_room();
     let (connections, changes) = (hub.connections(), changes(&hub.role_changes()));
+    let lifecycle = Some(lifecycle(peers));
     hub.with_view(|view| Report {
+        lifecycle,
         version: Some(env!("CARGO_PKG_VERSION").to_owned()),
         role: Some(role_name(view.role())),
         halted: Some(view.is_halted()),
@@ -109,6 +112,15 @@ fn changes(changes: &RoleChanges) -> Vec<RoleChange> {
         why: change.why.map(reason_name),
     });
     changes.collect()
+}
+
+pub(crate) fn lifecycle(peers: &Peers) -> Lifecycle {
+    let status = peers.status();
+    Lifecycle {
+        state: status.phase.name().to_owned(),
+        waits_for: status.waits_for,
+        command: status.remedy.and_then(|it| it.command()),
+    }
 }
 
 pub(crate) fn state_without_node(peers: &Peers) -> State {

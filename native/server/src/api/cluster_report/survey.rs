@@ -130,6 +130,7 @@ impl Survey {
     fn without_members(&self, state: State) -> Cluster {
         Cluster {
             state,
+            lifecycle: Some(report::lifecycle(&self.peers)),
             id: self.peers.own_id().server_id(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             at_ms: ms_since_1970(SystemTime::now()),
@@ -147,15 +148,15 @@ impl Survey {
             asked.ask(&self.peers, member);
         }
         join_all(self.asked.values_mut().map(Asked::hear)).await;
-        let is_member = members.iter().any(|member| member.id == own);
         let members = members.iter().map(|member| match member.id == own {
             true => shown(member, report::of_member(&self.peers), Some(Duration::ZERO)),
             false => self.of_other(member),
         });
         let members: Vec<ClusterMember> = members.collect();
-        let state = match is_member || members.is_empty() {
-            true => State::Running,
-            false => State::Removed,
+        let state = if self.peers.is_removed() {
+            State::Removed
+        } else {
+            State::Running
         };
         Cluster {
             cluster: self.peers.cluster(),

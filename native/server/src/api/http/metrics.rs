@@ -45,7 +45,7 @@ pub(super) fn metrics_of(site: &Site, monitor: &Monitor, security: &Security) ->
         counters(hub, &mut metrics);
         hub.with_view(|view| {
             state(view, &mut metrics);
-            upkeep::put_mirror(view, &mut metrics);
+            upkeep::put_history(&site.peers, view, &mut metrics);
             quotas(view, &mut metrics);
         });
     }

@@ -11,7 +11,6 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use otterkeeper_node::node::View;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_local;
 
@@ -145,18 +144,12 @@ pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
     if hub.is_leaving() {
         return Err(stopping());
     }
-    match hub.with_view(is_removed) {
-        true => Err(Refusal::unavailable(
-            "this server was removed from its cluster: stop it, or move its data directory aside to add it again",
-        )),
-        false => Ok(hub),
+    if site.peers.is_removed() {
+        return Err(Refusal::unavailable(
+            site.peers.status().waits_for.unwrap_or_default(),
+        ));
     }
-}
-
-/// Whether this server was removed from its cluster. One whose log holds no configuration yet was not.
-pub(super) fn is_removed(view: View<'_>) -> bool {
-    let configuration = view.configuration();
-    !configuration.members().is_empty() && configuration.member(view.id()).is_none()
+    Ok(hub)
 }
 
 /// What a member without a cluster waits for.

@@ -48,7 +48,7 @@ pub(super) fn router(request_bytes: u32) -> Router<SiteHandle> {
 }
 
 /// The routes that the description has, by their paths there. Each needs a row in `access_table.rs`.
-fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 18] {
+fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 19] {
     [
         ("/api/v1", get(describe)),
         ("/api/v1/openapi.json", get(describe)),
@@ -64,6 +64,7 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 18] {
         ),
         ("/api/v1/members/{id}/promote", post(members::promote)),
         ("/api/v1/members/{id}/replace", post(members::replace)),
+        ("/api/v1/members/{id}/cancel", post(members::cancel)),
         (
             "/api/v1/leader",
             get(leader::show)

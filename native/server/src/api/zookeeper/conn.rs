@@ -400,6 +400,10 @@ impl Connection {
         }
         RESUMED.add((hello.connect.session.0 != 0).into());
         self.seen = hello.connect.last_zxid;
+        self.out.borrow_mut().hides_zxids = self
+            .server
+            .hub
+            .with_view(|view| view.machine().is_mirror() || !view.machine().initialised());
         if self.server.hub.is_crowded(&self.address) {
             let why = "its address has reached the --connections-per-address limit";
             return Err(End::CutOff(Incident::CrowdedAddress, why.into()));

@@ -191,6 +191,13 @@ pub(super) fn event(out: &mut Vec<u8>, event: &WatchEvent) {
     });
 }
 
+/// Sets the zxid of an encoded reply to 0, which clients ignore.
+pub(super) fn erase_zxid(reply: &mut [u8]) {
+    if let Some(zxid) = reply.get_mut(8..16) {
+        zxid.fill(0);
+    }
+}
+
 fn head(out: &mut Vec<u8>, xid: i32, zxid: Index, code: i32) {
     out.int(xid);
     out.long(zxid.0.cast_signed());

@@ -6,15 +6,48 @@ use bytes::Bytes;
 use otterkeeper_node::service::command::{Mirror, MirroredChange, MirroredZnode};
 use otterkeeper_node::service::machine::Machine;
 use otterkeeper_node::service::path;
+use otterkeeper_node::service::stored::StoredStat;
 
-use super::{List, Tree};
+use super::{List, Tree, Znode, is_ephemeral};
 
 /// About how many bytes one request has, so that it holds up no others.
 const REQUEST_BYTES: usize = 256 << 10;
 /// Estimated bytes of a change beside its path and data.
 const BESIDE_DATA: usize = 64;
 
+/// The timeout of a session of which only the znodes are known: ZooKeeper's default maximum.
+const ASSUMED_TIMEOUT_MS: u32 = 40_000;
+
 impl Tree {
+    /// What a mirror still has of a ZooKeeper that is lost.
+    pub(crate) fn of_mirror(mirror: &Machine) -> Self {
+        let mut tree = Self::default();
+        for znode in mirror.stored() {
+            let acl = tree.list(znode.acl.unwrap_or_default().to_vec());
+            let stat = StoredStat {
+                num_children: 0,
+                ..znode.stat
+            };
+            tree.add(
+                znode.path,
+                Znode {
+                    data: znode.data.map(Box::from),
+                    acl,
+                    stat,
+                },
+            );
+            if is_ephemeral(mirror, &znode) {
+                tree.add_session(stat.owner, ASSUMED_TIMEOUT_MS);
+            }
+        }
+        let mark = mirror
+            .stored_at(path::MIRROR)
+            .and_then(|it| str::from_utf8(it.data?).ok());
+        let marked = mark.and_then(|text| u64::from_str_radix(text.strip_prefix("0x")?, 16).ok());
+        tree.zxid = marked.unwrap_or(tree.last_write);
+        tree
+    }
+
     /// Adds the znode that marks a mirror.
     pub(crate) fn add_mark(&mut self) {
         self.add_system();

@@ -25,6 +25,10 @@ impl Tree {
         self.sessions.insert(session, timeout_ms);
     }
 
+    pub(in crate::migration) fn remove_session(&mut self, session: u64) {
+        self.sessions.remove(&session);
+    }
+
     pub fn sessions(&self) -> Vec<ImportedSession> {
         let sessions = self.sessions.iter();
         sessions.map(|(id, ms)| (SessionId(*id), *ms)).collect()

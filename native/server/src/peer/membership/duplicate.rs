@@ -3,9 +3,10 @@
 
 use core::net::SocketAddr;
 
-use crate::peer::wire::handshake::{Hello, Process, Refusal};
+use crate::peer::wire::handshake::Hello;
 use crate::peer::{Peer, Peers};
 use crate::storage::identity::RandomId;
+use otterkeeper_node::lifecycle::{Process, Refusal};
 
 impl Peers {
     /// Sets the address at which this process listens. Peers name it when another process claims to be the same
@@ -18,7 +19,10 @@ impl Peers {
         };
         let place = format!("{address} (process {})", std::process::id());
         // Without random bytes, this process is not told from others.
-        let process = RandomId::draw().ok().map(|id| Process { id, place });
+        let process = RandomId::draw().ok().map(|id| Process {
+            id: id.uid(),
+            place,
+        });
         self.0.process.replace(process);
     }
 

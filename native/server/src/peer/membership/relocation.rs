@@ -10,6 +10,7 @@ use core::time::Duration;
 use std::rc::Rc;
 
 use otterkeeper_node::base::id::{Index, NodeId, ReplicaId};
+use otterkeeper_node::lifecycle::{Addresses, Settings, Uid};
 use otterkeeper_node::members::{Change, Configuration, Member, is_named};
 use otterkeeper_node::node::{Admin, Reconfigure, View};
 use tokio::time::sleep;
@@ -17,7 +18,7 @@ use tokio::time::sleep;
 use crate::driver::NodeHandle;
 use crate::peer::wire::handshake::Hello;
 use crate::peer::{Peer, Peers};
-use crate::storage::identity::{Identity, RandomId};
+use crate::storage::identity::Identity;
 
 /// Time between two comparisons of the configuration with what the members say.
 const COMPARE_EVERY: Duration = Duration::from_secs(1);
@@ -37,12 +38,24 @@ pub(in crate::peer) struct Said {
     confirmed: String,
 }
 
+/// The address that a server announces. It is empty for 0.0.0.0, which is every machine's own.
+pub(crate) fn own_address(id: NodeId, listed: &Addresses) -> String {
+    let is_any = |address: &str| {
+        address
+            .parse::<SocketAddr>()
+            .is_ok_and(|it| it.ip().is_unspecified())
+    };
+    listed
+        .get(&id)
+        .filter(|it| !is_any(it))
+        .cloned()
+        .unwrap_or_default()
+}
+
 impl Said {
     /// What this member says.
-    pub(in crate::peer) fn new(address: &str, clients: String, identity: &Identity) -> Self {
-        let socket = address.parse::<SocketAddr>();
-        // 0.0.0.0 is every machine's own.
-        let is_any = socket.is_ok_and(|socket| socket.ip().is_unspecified());
+    pub(in crate::peer) fn new(settings: &Settings, identity: &Identity) -> Self {
+        let clients = settings.clients.clone();
         let has_new_clients = match &identity.clients {
             Some(settled) => *settled != clients,
             // The first address that an operator names is new to a cluster that formed without one. An empty server
@@ -50,10 +63,10 @@ impl Said {
             None => identity.cluster.is_some() && is_named(&clients),
         };
         Self {
-            address: if is_any { "" } else { address }.to_owned(),
+            address: settings.address.clone(),
             has_new_clients,
             clients,
-            admin: String::new(),
+            admin: settings.admin.clone(),
             confirmed: String::new(),
         }
     }
@@ -187,7 +200,7 @@ impl Peers {
         let is_own = member.id == self.own_id();
         let is_it = |peer: &Rc<Peer>| {
             let replica = peer.replica.borrow();
-            let replica = replica.as_ref().map(RandomId::number);
+            let replica = replica.map(Uid::number);
             peer.lanes[0].up.get() && replica == Some(member.replica)
         };
         if !is_own && !peer.as_ref().is_some_and(is_it) {
@@ -247,15 +260,18 @@ impl Peers {
 fn entrusted(view: &View<'_>) -> Option<(Index, Vec<Member>)> {
     let (own, leader) = (view.id(), view.leader()?);
     let members = view.machine().members();
-    if members.pending().is_some() {
+    if view.machine().blocks_additions() {
         return None;
     }
-    let settled = members.settled();
-    let is_alone = settled.members().len() == 1;
+    let wanted = members.wanted();
+    let is_alone = wanted.members().len() == 1;
     let sees_to = |id: NodeId| match own == leader {
         true => id != own || is_alone,
         false => id == leader,
     };
-    let entrusted = settled.members().iter().filter(|member| sees_to(member.id));
-    Some((members.version(), entrusted.cloned().collect()))
+    let entrusted = wanted.members().iter().filter(|member| sees_to(member.id));
+    Some((
+        view.machine().members_revision(),
+        entrusted.cloned().collect(),
+    ))
 }

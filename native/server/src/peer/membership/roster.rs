@@ -5,22 +5,21 @@ use core::time::Duration;
 use std::rc::Rc;
 
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
+use otterkeeper_node::lifecycle::{Addresses, Uid};
 use otterkeeper_node::members::{Configuration, Member, MemberRole};
 use tokio::task::spawn_local;
 use tokio::time::sleep;
 
-use crate::peer::wire::handshake::Hello;
 use crate::peer::{Peer, Peers};
-use crate::storage::identity::RandomId;
 
 /// Time for which a removed member stays connected, so that the node can tell it of its removal.
 const REMOVED_GRACE: Duration = Duration::from_secs(3);
 
 impl Peers {
     /// Adds the members that a handshake names, which may be newer than this member's log.
-    pub(in crate::peer) fn add_members_of(&self, hello: &Hello) {
+    pub(in crate::peer) fn reach_all(&self, members: &Addresses) {
         let own = self.own_id();
-        for (id, address) in &hello.members {
+        for (id, address) in members {
             if *id != own && !address.is_empty() {
                 self.reach(*id, address);
             }
@@ -50,7 +49,6 @@ impl Peers {
             return; // The log holds no configuration yet.
         }
         let before = self.0.members.replace(configuration.clone());
-        self.forget_old_applicants();
         self.compare_addresses(&before, configuration);
         if !configuration.is_joint() {
             let logged = self.0.logged.replace(configuration.clone());
@@ -64,7 +62,7 @@ impl Peers {
                 self.reach(member.id, &member.address);
             }
             // The number may belong to another replica than before.
-            let is_other = |replica: &RandomId| {
+            let is_other = |replica: &Uid| {
                 member.replica != ReplicaId(0) && replica.number() != member.replica
             };
             if let Some(peer) = self.peer(member.id)

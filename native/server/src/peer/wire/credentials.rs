@@ -8,10 +8,11 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
-use super::handshake::{Hello, Refusal, SecretProof};
+use super::handshake::{Hello, SecretProof, VERSION};
 use crate::net::stream::{Binding, Proof};
 use crate::peer::Peers;
 use crate::security::Secret;
+use otterkeeper_node::lifecycle::Refusal;
 
 /// The header in which the end that answers a connection sends its random text.
 pub(crate) const NONCE: &str = "x-otterkeeper-nonce";
@@ -92,7 +93,7 @@ impl Channel {
 impl Peers {
     /// Proves the secret, if there is one. `end` is this server's.
     pub(in crate::peer) fn prove(&self, channel: &Channel, end: End) -> SecretProof {
-        let gate = self.0.gate.borrow();
+        let gate = &self.0.gate;
         let secret = gate.security().member_secret.as_ref();
         secret.map_or_else(SecretProof::default, |secret| channel.proof(secret, end))
     }
@@ -104,9 +105,19 @@ impl Peers {
         channel: &Channel,
         end: End,
     ) -> Result<(), Refusal> {
-        let gate = self.0.gate.borrow();
+        let gate = &self.0.gate;
         let security = gate.security();
         let refuse = |sentence: &str| Err(Refusal::temporary(sentence));
+        if hello.version != VERSION {
+            let (from, theirs, own) = (hello.from, hello.version, self.own_id());
+            return refuse(&format!(
+                "member {from} speaks version {theirs} of the peer protocol, member {own} version {VERSION}"
+            ));
+        }
+        // Its state may be ahead of its disk.
+        if self.is_stopping() {
+            return refuse("the server is stopping");
+        }
         let mut lacks_secret = false;
         match (&security.member_secret, &hello.proof.untrimmed) {
             (None, _) => {}

@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::base::time::Span;
 use otterkeeper_node::members::named_with_election_port;
 
 use super::DAY_MS;
@@ -146,6 +147,35 @@ pub(super) const SETTINGS: &[Setting] = &[
         caution: "Without --peer, the server cannot announce itself, so `cluster add` needs its \
                   address.",
         value: Value::Switch(|server, joins| server.joins = joins),
+    },
+    Setting {
+        name: "cluster-id",
+        placeholder: "ID",
+        default: Preset::Off,
+        purpose: "ID of the only cluster that this server may belong to. With it, an empty server \
+                  never founds a cluster. `otterkeeper cluster add` prints the ID.",
+        caution: "A restore, a recovery or an import creates a cluster with a new ID, so the \
+                  setting must then be changed on every server.",
+        value: Value::Text(|server, text| {
+            let id = text
+                .to_owned()
+                .try_into()
+                .map_err(|why| format!("{text} is not a cluster ID: {why}"))?;
+            server.cluster_id = Some(id);
+            Ok(())
+        }),
+    },
+    Setting {
+        name: "discovery-ms",
+        placeholder: "MS",
+        default: Preset::Is("1000"),
+        purpose: "How long an empty server listens for an existing cluster before it founds a new \
+                  one, in milliseconds. With --auto-join, it is at least 2000.",
+        caution: "If it is too short, a member that has lost its disk can briefly serve an empty \
+                  tree, unless --cluster-id is set.",
+        value: Value::Number(&(0..=DAY_MS), |server, ms| {
+            server.discovery = Span::from_ms(ms);
+        }),
     },
     Setting {
         name: "learner",

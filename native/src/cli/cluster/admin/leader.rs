@@ -8,19 +8,24 @@ use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use tokio::time::{Instant, sleep};
 
 use super::operator::{Failed, Operator};
-use super::survey::{leader_of, no_leader, said, several_clusters, statuses, survey};
+use super::survey::{Answers, leader_of, no_leader, said, several_clusters, statuses, survey};
 use crate::cli::console::failure::UNREACHABLE;
+use crate::cli::remote::Servers;
 use crate::cli::remote::http::exchange_within;
 use crate::cli::remote::protection::Access;
 
-/// Time limit for a change. The leader gives up a change after a minute.
+/// Time limit for a request that copies no data.
 const LIMIT: Duration = Duration::from_secs(90);
 /// How long running servers have to elect a leader. They may have been started a moment ago.
 const ELECTION: Duration = Duration::from_secs(6);
 
+#[derive(Clone)]
 pub(super) struct Leader<'a> {
     access: &'a Access,
     server: String,
+    pub(super) id: Option<u64>,
+    /// All servers that were found with it.
+    known: Vec<String>,
     /// What its cluster waits for before it serves.
     pub(super) waits_for: Option<String>,
 }
@@ -38,13 +43,8 @@ impl<'a> Leader<'a> {
         let until = Instant::now() + ELECTION;
         loop {
             let answers = survey(&operator.servers).await;
-            if let Some(server) = leader_of(&answers) {
-                let status = statuses(&answers).find(|(other, _)| *other == server);
-                return Ok(Self {
-                    access: &operator.servers.access,
-                    server: server.clone(),
-                    waits_for: status.and_then(|(_, status)| status.waits_for.clone()),
-                });
+            if let Some(leader) = Self::among(&answers, &operator.servers.access) {
+                return Ok(leader);
             }
             if let Some(why) = several_clusters(&answers) {
                 return Err(Failed(1, why));
@@ -56,10 +56,43 @@ impl<'a> Leader<'a> {
         }
     }
 
+    fn among(answers: &Answers, access: &'a Access) -> Option<Self> {
+        let server = leader_of(answers)?;
+        let status = &answers[server].as_ref().ok()?.status;
+        Some(Self {
+            access,
+            server: server.clone(),
+            id: status.summary.id,
+            known: answers.keys().cloned().collect(),
+            waits_for: status.waits_for.clone(),
+        })
+    }
+
+    pub(super) async fn survey(&self) -> Answers {
+        survey(&Servers {
+            server: self.known.clone(),
+            access: self.access.clone(),
+        })
+        .await
+    }
+
+    pub(super) async fn successor(&self) -> Option<Self> {
+        Self::among(&self.survey().await, self.access)
+    }
+
     /// Sends a request, and returns the body of a reply that means success.
     pub(super) async fn ask(&self, method: &str, path: &str) -> Result<String, Failed> {
-        match exchange_within(LIMIT, self.access, &self.server, (method, path), &[]).await {
-            Ok((200, body)) => Ok(body),
+        self.ask_within(LIMIT, method, path).await
+    }
+
+    pub(super) async fn ask_within(
+        &self,
+        limit: Duration,
+        method: &str,
+        path: &str,
+    ) -> Result<String, Failed> {
+        match exchange_within(limit, self.access, &self.server, (method, path), &[]).await {
+            Ok((200 | 204, body)) => Ok(body),
             Ok((_, why)) => Err(Failed(1, said(&why))),
             Err(why) => Err(Failed(
                 UNREACHABLE,

@@ -4,10 +4,13 @@ use core::time::Duration;
 use std::process::ExitCode;
 
 use otterkeeper_api::members::Applicant;
+use otterkeeper_api::status::Warning;
 use tokio::time::{Instant, sleep};
 
 use super::leader::{Leader, at_leader};
 use super::operator::{Failed, Operator};
+use super::pending;
+use super::survey::statuses;
 use crate::cli::console::failure::MISUSED;
 
 /// An empty server greets the members twice a second, so those that run have been noticed after this time.
@@ -53,7 +56,7 @@ pub(super) struct One {
 }
 
 #[derive(clap::Args)]
-pub(super) struct Replace {
+pub(super) struct ById {
     #[command(flatten)]
     operator: Operator,
     /// Member ID.
@@ -72,18 +75,49 @@ pub(super) fn add(args: Add) -> anyhow::Result<ExitCode> {
             .operator
             .failed(MISUSED, &format!("{url} is not of the form ws://HOST:PORT"));
     }
-    at_leader(&args.operator, async |leader| match (args.id, &args.url) {
-        (Some(id), Some(url)) => {
-            let waiting = leader.members().await.map(|it| it.waiting);
-            // The leader may be of a version that lists no servers that wait.
-            let learner = waiting.is_ok_and(|all| all.iter().any(|it| it.id == id && it.learner));
-            args.add_one(leader, id, url, learner).await
-        }
-        _ => args.add_waiting(leader).await,
+    at_leader(&args.operator, async |leader| {
+        let done = args.add(leader).await?;
+        advise_on_cluster_id(leader).await;
+        Ok(done)
     })
 }
 
+/// A cluster that has outgrown a peer list needs its ID in the settings.
+async fn advise_on_cluster_id(leader: &Leader<'_>) {
+    let answers = leader.survey().await;
+    if let Some(id) = statuses(&answers).find_map(|(_, it)| {
+        it.summary
+            .lifecycle
+            .as_ref()
+            .and(it.summary.cluster.as_ref())
+    }) {
+        eprintln!(
+            "So that a lost disk never founds a second cluster, give every member this setting:"
+        );
+        eprintln!("cluster-id = \"{id}\"");
+    }
+    let warnings = statuses(&answers).flat_map(|(_, it)| &it.summary.warnings);
+    for warning in warnings.filter(|it| it.kind == Warning::COULD_FOUND_RIVAL) {
+        eprintln!("warning: {}", warning.message);
+    }
+}
+
 impl Add {
+    async fn add(&self, leader: &Leader<'_>) -> Result<String, Failed> {
+        if let Some(id) = self.id.filter(|_| !self.learner)
+            && let Some(outcome) = pending::resume(leader, id).await
+        {
+            return outcome.map(|()| format!("member {id} is a voter"));
+        }
+        let (Some(id), Some(url)) = (self.id, &self.url) else {
+            return self.add_waiting(leader).await;
+        };
+        let waiting = leader.members().await.map(|it| it.waiting);
+        // The leader may be of a version that lists no servers that wait.
+        let learner = waiting.is_ok_and(|all| all.iter().any(|it| it.id == id && it.learner));
+        self.add_one(leader, id, url, learner).await
+    }
+
     async fn add_one(
         &self,
         leader: &Leader<'_>,
@@ -93,7 +127,7 @@ impl Add {
     ) -> Result<String, Failed> {
         let (learner, force) = (self.learner || learner, self.force.force);
         let path = format!("/api/members/{id}?url={url}&learner={learner}&force={force}");
-        leader.ask("POST", &path).await?;
+        pending::change(leader, id, "POST", &path).await?;
         let role = if learner { "learner" } else { "voter" };
         Ok(format!("member {id} is a {role}"))
     }
@@ -101,6 +135,7 @@ impl Add {
     /// Adds the servers that wait, one at a time.
     async fn add_waiting(&self, leader: &Leader<'_>) -> Result<String, Failed> {
         let (begun, mut done) = (Instant::now(), Vec::new());
+        let leader = &mut leader.clone();
         let with_done = |done: &[String], why: String| [done, &[why]].concat().join("\n");
         loop {
             let mut waiting = leader.members().await?.waiting;
@@ -117,7 +152,15 @@ impl Add {
                     )
                     .await
                 {
-                    Ok(added) => done.push(added),
+                    Ok(added) => {
+                        done.push(added);
+                        // A long copy can outlast its leader.
+                        if leader.members().await.is_err()
+                            && let Some(next) = leader.successor().await
+                        {
+                            *leader = next;
+                        }
+                    }
                     Err(Failed(code, why)) => return Err(Failed(code, with_done(&done, why))),
                 },
                 None if !has_heard_all => sleep(ASK_EVERY).await,
@@ -170,7 +213,7 @@ fn obstacle(
     }
 }
 
-pub(super) fn replace(Replace { operator, id }: &Replace) -> anyhow::Result<ExitCode> {
+pub(super) fn replace(ById { operator, id }: &ById) -> anyhow::Result<ExitCode> {
     at_leader(operator, async |leader| {
         // The new server may have another address, which the leader knows only from its greeting.
         let begun = Instant::now();
@@ -184,10 +227,33 @@ pub(super) fn replace(Replace { operator, id }: &Replace) -> anyhow::Result<Exit
         {
             sleep(ASK_EVERY).await;
         }
-        leader
-            .ask("POST", &format!("/api/v1/members/{id}/replace"))
-            .await?;
+        match pending::resume(leader, *id).await {
+            Some(outcome) => outcome?,
+            None => {
+                pending::change(
+                    leader,
+                    *id,
+                    "POST",
+                    &format!("/api/v1/members/{id}/replace"),
+                )
+                .await?
+            }
+        }
         Ok(format!("member {id} is replaced"))
+    })
+}
+
+pub(super) fn cancel(ById { operator, id }: &ById) -> anyhow::Result<ExitCode> {
+    at_leader(operator, async |leader| {
+        leader
+            .ask("POST", &format!("/api/v1/members/{id}/cancel"))
+            .await?;
+        let members = leader.members().await?.members;
+        let role = members
+            .iter()
+            .find(|it| it.id == *id)
+            .map_or("not a member".into(), |it| format!("a {}", it.role));
+        Ok(format!("cancelled: server {id} is {role}"))
     })
 }
 
@@ -199,9 +265,13 @@ pub(super) fn promote(
     }: One,
 ) -> anyhow::Result<ExitCode> {
     at_leader(&operator, async |leader| {
-        leader
-            .ask("POST", &format!("/api/members/{id}?force={}", force.force))
-            .await?;
+        pending::change(
+            leader,
+            id,
+            "POST",
+            &format!("/api/members/{id}?force={}", force.force),
+        )
+        .await?;
         Ok(format!("member {id} is a voter"))
     })
 }
@@ -214,12 +284,13 @@ pub(super) fn remove(
     }: One,
 ) -> anyhow::Result<ExitCode> {
     at_leader(&operator, async |leader| {
-        leader
-            .ask(
-                "DELETE",
-                &format!("/api/members/{id}?force={}", force.force),
-            )
-            .await?;
+        pending::change(
+            leader,
+            id,
+            "DELETE",
+            &format!("/api/members/{id}?force={}", force.force),
+        )
+        .await?;
         Ok(format!("member {id} is removed"))
     })
 }

@@ -11,7 +11,6 @@ use otterkeeper_server::net::http_client::NOT_OTTERKEEPER;
 use otterkeeper_server::peer::KEEP_ONE_CLUSTER;
 use serde::Deserialize;
 use serde_json::Value;
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::cli::remote::Servers;
@@ -95,11 +94,16 @@ pub(crate) async fn survey(Servers { server, access }: &Servers) -> Answers {
 
 /// Status of one member.
 pub(crate) async fn status_of(access: &Access, server: &str) -> Result<Value, NoStatus> {
+    otterkeeper_client::resolve(server)
+        .await
+        .map_err(|error| NoStatus::Down(error.to_string()))?;
     let ask = async {
         match exchange_within(2 * LIMIT, access, server, ("GET", "/api/status"), &[]).await {
             Ok(reply) => Ok(reply),
             // If the port is open, what failed came after that, such as the TLS handshake.
-            Err(why) if TcpStream::connect(server).await.is_ok() => Err(NoStatus::Refused(why)),
+            Err(why) if otterkeeper_client::connect_tcp(server).await.is_ok() => {
+                Err(NoStatus::Refused(why))
+            }
             Err(why) => Err(NoStatus::Down(why)),
         }
     };
@@ -146,7 +150,9 @@ pub(crate) fn several_clusters(answers: &Answers) -> Option<String> {
     let describe = |members: &Vec<(&String, &Status)>| {
         let servers: Vec<&str> = members.iter().map(|(server, _)| server.as_str()).collect();
         let any = |holds: fn(&Status) -> bool| members.iter().any(|(_, status)| holds(status));
-        let state = if any(|it| it.waits_for.is_some()) {
+        let state = if any(|it| is_in(it, "yielded")) {
+            "has yielded, and serves nothing"
+        } else if any(|it| it.waits_for.is_some()) {
             "restored or recovered, has never served"
         } else if any(|it| it.summary.leader.is_some()) {
             "serving clients"
@@ -172,6 +178,15 @@ pub(crate) fn said(body: &str) -> String {
         .as_ref()
         .map_or(body.trim(), |refusal| &refusal.message);
     text.chars().take(300).collect()
+}
+
+/// Whether a server reports this state of its lifecycle.
+pub(crate) fn is_in(status: &Status, state: &str) -> bool {
+    status
+        .summary
+        .lifecycle
+        .as_ref()
+        .is_some_and(|it| it.state == state)
 }
 
 /// The servers that have sent their status.

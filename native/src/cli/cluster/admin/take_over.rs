@@ -1,6 +1,7 @@
 //! `otterkeeper cluster take-over`: has a mirror take ZooKeeper's place, and waits until it has.
 
 use core::time::Duration;
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use otterkeeper_api::take_over::{Switch, TakeOver};
@@ -21,6 +22,9 @@ pub(super) struct Args {
     /// How long to wait before withdrawing the request, such as 90s.
     #[arg(long, value_name = "TIME", default_value = "5m", value_parser = time_spans::or_seconds)]
     timeout: Duration,
+    /// Take over although ZooKeeper is permanently lost. Its last writes may be missing.
+    #[arg(long)]
+    zookeeper_lost: bool,
 }
 
 pub(super) fn run(args: &Args) -> anyhow::Result<ExitCode> {
@@ -31,15 +35,21 @@ impl Args {
     async fn take_over(&self) -> Result<String, Failed> {
         let begun = Instant::now();
         let mirror = self.find_mirror().await?;
-        let mut told = Vec::new();
+        let (mut told, mut caveats) = (Vec::new(), BTreeSet::new());
         loop {
             let is_late = self.timeout <= begun.elapsed();
             let method = if is_late { "DELETE" } else { "POST" };
             let report = self.ask(&mirror, method).await?;
+            for caveat in report.caveats {
+                if caveats.insert(caveat.clone()) {
+                    eprintln!("warning: {caveat}");
+                }
+            }
             if let Some(switch) = report.done {
                 return Ok(summary(&switch));
             }
-            if is_late && !report.switching {
+            // A switch that was interrupted may be waiting for its evidence again.
+            if is_late && !(report.switching && report.obstacles.is_empty()) {
                 return Err(Failed(1, self.timed_out(&told, report.requested)));
             }
             if told != report.obstacles && !report.obstacles.is_empty() {
@@ -69,7 +79,12 @@ impl Args {
     async fn ask(&self, server: &str, method: &str) -> Result<TakeOver, Failed> {
         let access = &self.operator.servers.access;
         let failed = |code, why: &str| Failed(code, format!("{server}: {why}"));
-        match exchange(access, server, method, "/api/v1/take-over").await {
+        let query = if self.zookeeper_lost && method == "POST" {
+            "?zookeeper_lost"
+        } else {
+            ""
+        };
+        match exchange(access, server, method, &format!("/api/v1/take-over{query}")).await {
             Ok((200, body)) => serde_json::from_str(&body).map_err(|_| failed(1, &said(&body))),
             Ok((_, body)) => Err(failed(1, &said(&body))),
             Err(why) => Err(failed(
@@ -85,7 +100,9 @@ impl Args {
             _ => obstacles.join("; "),
         };
         let outcome = match is_requested {
-            true => "The mirror keeps trying because of --take-over or SIGUSR1",
+            true => {
+                "The mirror keeps trying because of --take-over or SIGUSR1, or because it had begun to switch"
+            }
             false => "The request was withdrawn, so ZooKeeper's ports may be opened again",
         };
         format!("no take-over within {:?}: {cause}. {outcome}", self.timeout)

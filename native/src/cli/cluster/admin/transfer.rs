@@ -1,12 +1,16 @@
 //! `otterkeeper cluster transfer`: transfers the leadership to another member, or cancels such a transfer.
 //! The request goes to the leader.
 
+use core::time::Duration;
 use std::process::ExitCode;
 
 use super::operator::{Failed, Operator};
 use super::survey::{leader_of, no_leader, said, survey};
 use crate::cli::console::failure::UNREACHABLE;
-use crate::cli::remote::http::exchange;
+use crate::cli::remote::http::exchange_within;
+
+/// More than the leader waits for the outcome of an election on slow disks.
+const LIMIT: Duration = Duration::from_secs(60);
 
 #[derive(clap::Args)]
 pub(super) struct Args {
@@ -43,7 +47,15 @@ async fn ask(operator: &Operator, to: Option<u64>, cancel: bool) -> Result<Strin
         true => ("DELETE", "cancelled"),
         false => ("POST", "transferred"),
     };
-    match exchange(&operator.servers.access, leader, method, &path).await {
+    match exchange_within(
+        LIMIT,
+        &operator.servers.access,
+        leader,
+        (method, &path),
+        &[],
+    )
+    .await
+    {
         Ok((200, _)) => Ok(done.to_owned()),
         Ok((_, why)) => Err(Failed(1, said(&why))),
         Err(why) => Err(Failed(UNREACHABLE, format!("{leader}: {why}"))),

@@ -78,6 +78,8 @@ impl Processes {
         command.arg(self.data.join(format!("node-{id}")));
         command.args(["--listen", &node.http.to_string()]);
         command.args(["--zk-listen", &node.zk.to_string()]);
+        // All members are started together, so there is no other cluster to listen for.
+        command.env("OTTERKEEPER_DISCOVERY_MS", "0");
         command.args(["--peer-proxy", &self.proxies[id - 1].to_string()]);
         for peer in &cluster.nodes {
             let peer = format!("{}=ws://{}", peer.status.id, peer.address());

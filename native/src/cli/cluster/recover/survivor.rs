@@ -7,6 +7,7 @@ use std::time::UNIX_EPOCH;
 use anyhow::{Context, bail};
 use otterkeeper_node::base::id::LogId;
 use otterkeeper_node::base::time::Time;
+use otterkeeper_node::lifecycle::State;
 use otterkeeper_node::members::Configuration;
 use otterkeeper_node::node::Boot;
 use otterkeeper_node::raft::message::Payload;
@@ -20,6 +21,8 @@ pub(super) struct Survivor {
     pub(super) boot: Boot,
     /// The last members that it knew.
     pub(super) members: Configuration,
+    /// Whether a server would serve from it. It would not after an interrupted recovery.
+    can_serve: bool,
 }
 
 pub(super) fn unusable(path: &Path) -> String {
@@ -37,6 +40,7 @@ impl Survivor {
             let members = configuration_of(&boot)
                 .context("its cluster never had a leader, so there is nothing to recover")?;
             Ok(Self {
+                can_serve: matches!(identity.record(path)?.state, State::Member(_)),
                 identity,
                 boot,
                 members,
@@ -50,7 +54,7 @@ impl Survivor {
         if self.members.member(id).is_none() {
             bail!("member {id} was removed from its cluster: recover from a current member");
         }
-        if self.members.members().len() == 1 {
+        if self.members.members().len() == 1 && self.can_serve {
             bail!(
                 "member {id} is already a single-member cluster: start it with `otterkeeper serve`"
             );

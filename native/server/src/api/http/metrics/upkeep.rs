@@ -5,8 +5,8 @@ use std::time::SystemTime;
 use otterkeeper_node::node::View;
 
 use super::Metrics;
-use crate::api::mirror_state::is_feeding;
 use crate::driver::backup;
+use crate::peer::Peers;
 use crate::telemetry::certificate_expiry;
 
 pub(super) fn put(metrics: &mut Metrics) {
@@ -35,7 +35,10 @@ pub(super) fn put(metrics: &mut Metrics) {
     metrics.put("counter", "backup_failures_total", help, progress.failures);
 }
 
-pub(super) fn put_mirror(view: View<'_>, metrics: &mut Metrics) {
+pub(super) fn put_history(peers: &Peers, view: View<'_>, metrics: &mut Metrics) {
+    let alarm = peers.life(|life, _| life.rival_alarm().or(life.late_write_alarm()));
+    let help = "1 if another cluster claims this server, or ZooKeeper wrote after the take-over.";
+    metrics.put("gauge", "second_history", help, u8::from(alarm.is_some()));
     let is_mirror = view.machine().is_mirror();
     let help = "1 while the cluster mirrors a ZooKeeper ensemble and accepts no writes.";
     metrics.put("gauge", "mirror", help, u8::from(is_mirror));
@@ -44,6 +47,6 @@ pub(super) fn put_mirror(view: View<'_>, metrics: &mut Metrics) {
         "gauge",
         "mirror_feeding",
         help,
-        u8::from(is_mirror && is_feeding()),
+        u8::from(is_mirror && peers.is_feeding()),
     );
 }

@@ -2,6 +2,7 @@
 //! members that this member knows; the leader decides about the change.
 
 use core::time::Duration;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use axum::Json;
@@ -9,10 +10,12 @@ use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
+use otterkeeper_api::Decimal;
 use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
-use otterkeeper_node::members::{Change, Member, MemberRole};
+use otterkeeper_node::members::{Change, Configuration, Member, MemberRole};
 use otterkeeper_node::node::{Admin, Reconfigure, View};
+use otterkeeper_node::request::Error;
 use tokio::time::{Instant, sleep};
 
 use crate::api::cluster_report::standing_name;
@@ -25,6 +28,8 @@ use crate::os::address::host_port_of;
 /// Time for which a change is tried again if it meets another entry that leaves the roles as they are.
 const RETRY_FOR: Duration = Duration::from_secs(10);
 const RETRY_EVERY: Duration = Duration::from_millis(50);
+/// A request stops waiting for a lasting change after this many seconds without progress.
+const NO_PROGRESS_S: u32 = 60;
 
 /// `GET /api/v1/members` lists the members.
 pub(in crate::api::http) async fn list(
@@ -43,14 +48,18 @@ pub(in crate::api::http) async fn list(
                     replaces: view
                         .machine()
                         .members()
-                        .settled()
+                        .wanted()
                         .member(it.member.id)
                         .is_some(),
                     learner: it.member.standing == MemberRole::Learner,
                     address: it.member.address,
                 });
             let waiting = waiting.collect();
-            Ok(Json(Members { members, waiting }))
+            Ok(Json(Members {
+                members,
+                waiting,
+                pending: pending(view),
+            }))
         })
     })
     .await?
@@ -69,6 +78,35 @@ pub(in crate::api::http) async fn show(
         })
     })
     .await?
+}
+
+/// The members that a lasting change has yet to add, promote or remove.
+pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
+    let members = view.machine().members();
+    let (settled, wanted) = (members.settled(), members.wanted());
+    let seat = |member: &Member| (member.replica, member.standing);
+    let mut ids = BTreeSet::from_iter(
+        settled
+            .members()
+            .iter()
+            .chain(wanted.members())
+            .map(|it| it.id),
+    );
+    ids.retain(|id| {
+        view.machine().has_lasting_changes()
+            && settled.member(*id).map(seat) != wanted.member(*id).map(seat)
+    });
+    let describe = |id: NodeId| {
+        let progress = wanted.member(id).and(view.copy_progress(id));
+        api::PendingChange {
+            id: id.server_id(),
+            role: wanted.member(id).map(|it| standing_name(it.standing)),
+            copied_bytes: progress.map(|it| it.copied),
+            total_bytes: progress.map(|it| it.total),
+            matched: progress.map(|it| Decimal(it.matched.0)),
+        }
+    };
+    ids.into_iter().map(describe).collect()
 }
 
 /// A member, as the API shows it.
@@ -135,6 +173,44 @@ pub(in crate::api::http) async fn replace(
     show(state, Path(id)).await
 }
 
+/// `POST /api/v1/members/4/cancel` drops what is left of a member's pending change.
+pub(in crate::api::http) async fn cancel(
+    State(site): State<SiteHandle>,
+    Path(id): Path<u64>,
+    headers: HeaderMap,
+) -> Result<StatusCode, Refusal> {
+    let id = NodeId::of_server(id);
+    on_node(&site, &headers, async move |_, hub| {
+        let request = hub
+            .with_view(|view| cancellation(view, id))
+            .map_err(Refusal::conflict)?;
+        outcome(&hub, id, request).await.map_err(Refusal::conflict)
+    })
+    .await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// The change that keeps a member as it is now.
+fn cancellation(view: View<'_>, id: NodeId) -> Result<Reconfigure, String> {
+    let machine = view.machine();
+    if !machine.has_lasting_changes() {
+        return Err(
+            "cancelling needs feature level 4; until then, a change is abandoned after a \
+                    minute"
+                .into(),
+        );
+    }
+    if pending(view).iter().all(|it| it.id != id.server_id()) {
+        return Err(format!("no change of member {id} is pending"));
+    }
+    let joining = Vec::from_iter(machine.members().settled().member(id).cloned());
+    let leaving = Vec::from_iter(joining.is_empty().then_some(id));
+    Ok(Reconfigure {
+        version: Some(machine.members_revision()),
+        change: Change::Incremental { joining, leaving },
+    })
+}
+
 /// `DELETE /api/v1/members/4` removes a member. A leader that is removed leads until the change is complete.
 pub(in crate::api::http) async fn delete(
     State(site): State<SiteHandle>,
@@ -192,17 +268,17 @@ async fn set_member(
     };
     let (joining, leaving) = (vec![member], Vec::new());
     let request = Change::Incremental { joining, leaving };
-    let changed = change(&site, &hub, request, wanted.force).await;
+    let changed = change(&site, &hub, id, request, wanted.force).await;
     changed.map_err(Refusal::conflict)
 }
 
 async fn replace_member(site: Rc<Site>, hub: NodeHandle, id: NodeId) -> Result<(), Refusal> {
-    let old = hub.with_view(|view| view.machine().members().settled().member(id).cloned());
+    let old = hub.with_view(|view| view.machine().members().wanted().member(id).cloned());
     let old = old.ok_or_else(|| Refusal::no_member(id))?;
     let new = site.peers.successor_of(&old).await;
     let (joining, leaving) = (vec![new.map_err(Refusal::conflict)?], Vec::new());
     let request = Change::Incremental { joining, leaving };
-    let changed = change(&site, &hub, request, false).await;
+    let changed = change(&site, &hub, id, request, false).await;
     changed.map_err(Refusal::conflict)
 }
 
@@ -215,19 +291,34 @@ async fn remove_member(
     hub.with_view(|view| may_leave(&view, id))?;
     let (joining, leaving) = (Vec::new(), vec![id]);
     let request = Change::Incremental { joining, leaving };
-    let changed = change(&site, &hub, request, force).await;
+    let changed = change(&site, &hub, id, request, force).await;
     changed.map_err(Refusal::conflict)
 }
 
 /// Makes a change. It fails if another one comes first, which the operator has not seen; but it is tried again
 /// after the entry with which a cluster begins, and after changes of addresses.
-async fn change(site: &Site, hub: &NodeHandle, change: Change, force: bool) -> Result<(), String> {
+async fn change(
+    site: &Site,
+    hub: &NodeHandle,
+    id: NodeId,
+    change: Change,
+    force: bool,
+) -> Result<(), String> {
     let seen = hub.with_view(|view| roles(&view));
     let until = Instant::now() + RETRY_FOR;
     loop {
         let (version, target) = hub.with_view(|view| {
             let members = view.machine().members();
-            (members.version(), members.settled().changed(&change))
+            let target = members.settled().changed(&change);
+            // Only retiring a replica justifies overriding a client's `reconfig`.
+            let replica = |of: &Configuration| of.member(id).map(|it| it.replica);
+            let retires = replica(members.settled())
+                .is_some_and(|old| target.as_ref().is_ok_and(|it| replica(it) != Some(old)));
+            if view.machine().blocks_additions() && !retires {
+                (members.version(), target)
+            } else {
+                (view.machine().members_revision(), target)
+            }
         });
         if let (Ok(target), false) = (target, force) {
             site.peers.check_quorum(&target)?;
@@ -236,9 +327,16 @@ async fn change(site: &Site, hub: &NodeHandle, change: Change, force: bool) -> R
             version: Some(version),
             change: change.clone(),
         };
-        let Err(why) = hub.admin(Admin::Reconfigure(request)).await else {
+        let Err(why) = outcome(hub, id, request).await else {
             return Ok(());
         };
+        let met_another = [Error::BadVersion, Error::ReconfigInProgress]
+            .iter()
+            .any(|it| why == it.to_string());
+        // Trying again would undo a cancellation.
+        if !met_another && hub.with_view(|view| view.machine().has_lasting_changes()) {
+            return Err(why);
+        }
         let (is_same, is_newer) = hub.with_view(|view| {
             let members = view.machine().members();
             let is_newer = members.version() != version || members.pending().is_some();
@@ -253,6 +351,30 @@ async fn change(site: &Site, hub: &NodeHandle, change: Change, force: bool) -> R
             return Err(why);
         }
         sleep(RETRY_EVERY).await;
+    }
+}
+
+/// Waits for a change of member `id` while it makes progress, which only a leader can see.
+async fn outcome(hub: &NodeHandle, id: NodeId, request: Reconfigure) -> Result<(), String> {
+    let stalled = async {
+        let (mut last, mut idle_s) = (None, 0);
+        while idle_s < NO_PROGRESS_S {
+            sleep(Duration::from_secs(1)).await;
+            let mut all = hub.with_view(pending).into_iter();
+            let now = all
+                .find(|it| it.id == id.server_id())
+                .map(|it| (it.matched, it.copied_bytes));
+            idle_s = if now.is_some() && now == last {
+                idle_s + 1
+            } else {
+                0
+            };
+            last = now;
+        }
+    };
+    tokio::select! {
+        outcome = hub.admin(Admin::Reconfigure(request)) => outcome,
+        () = stalled => Err(api::still_pending(id.server_id())),
     }
 }
 

@@ -9,17 +9,19 @@ use otterkeeper_api::status::{MemberStatus, Mirror, Status, Summary, WaitingStat
 use otterkeeper_api::{Decimal, legacy};
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::config::FEATURE_LEVEL;
+use otterkeeper_node::lifecycle::Phase;
 use otterkeeper_node::node::View;
 use otterkeeper_node::service::tree::Tree;
 
 use super::members;
-use crate::api::cluster_report::{role_name, standing_name, state_without_node, stream_name};
+use crate::api::cluster_report::{
+    lifecycle, role_name, standing_name, state_without_node, stream_name,
+};
 use crate::api::http::config_acl;
 use crate::api::http::guard::is_administrator;
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{Site, SiteHandle, is_removed, running};
-use crate::api::mirror_state::is_feeding;
+use crate::api::http::site::{Site, SiteHandle, running};
 use crate::api::warnings;
 use crate::driver::NodeHandle;
 
@@ -29,12 +31,19 @@ const SUBTREES_LISTED: usize = 100;
 /// `GET /readyz` says whether clients can use this server.
 pub(in crate::api::http) async fn ready(State(site): State<SiteHandle>) -> Response {
     let leader = site.get(|site| {
-        let hub = running(site)?;
-        let state = match outage(hub) {
-            Some(why) => Err(why),
-            None => Ok(hub.with_view(|view| view.leader().unwrap_or_default())),
+        let status = site.peers.status();
+        let why = match running(site).map(|hub| (hub, outage(hub))) {
+            Ok((hub, None)) => return Ok(hub.with_view(|view| view.leader().unwrap_or_default())),
+            Ok((_, Some(why))) if status.phase == Phase::Member => {
+                return Err(Refusal::unavailable(why));
+            }
+            Ok((_, Some(why))) => site.peers.waits_for().unwrap_or(why),
+            Err(refusal) => refusal.message,
         };
-        state.map_err(Refusal::unavailable)
+        Err(Refusal::unavailable(format!(
+            "{why} (state: {})",
+            status.phase.name()
+        )))
     });
     match leader.await.flatten() {
         Ok(leader) => format!("ready, member {leader} leads\n").into_response(),
@@ -71,6 +80,7 @@ pub(in crate::api::http) async fn show(
             )),
             None => Status::Waiting(WaitingStatus {
                 state: state_without_node(&site.peers),
+                lifecycle: Some(lifecycle(&site.peers)),
                 version: env!("CARGO_PKG_VERSION").to_owned(),
                 waits_for: site.peers.waits_for(),
                 peers_reached: site.peers.reached(),
@@ -103,10 +113,12 @@ fn summary(site: &Site, hub: &NodeHandle, view: View<'_>, is_admin: bool) -> Sum
     let machine = view.machine();
     let (disk_nearly_full, only_deletes) = site.peers.lacks_room();
     Summary {
-        state: match is_removed(view) {
-            true => ServerState::Removed,
-            false => ServerState::Running,
+        state: if site.peers.is_removed() {
+            ServerState::Removed
+        } else {
+            ServerState::Running
         },
+        lifecycle: Some(lifecycle(&site.peers)),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         feature_level: Some(machine.features()),
         newest_feature_level: Some(FEATURE_LEVEL),
@@ -116,6 +128,7 @@ fn summary(site: &Site, hub: &NodeHandle, view: View<'_>, is_admin: bool) -> Sum
         role: role_name(view.role()),
         leader: view.leader().map(NodeId::server_id),
         change_pending: machine.members().pending().is_some(),
+        pending: members::pending(view),
         peers_reached: site.peers.reached(),
         applied: Decimal(view.applied().0),
         durable: Decimal(view.durable().0),
@@ -129,7 +142,7 @@ fn summary(site: &Site, hub: &NodeHandle, view: View<'_>, is_admin: bool) -> Sum
         disk_nearly_full,
         only_deletes,
         mirror: machine.is_mirror().then(|| Mirror {
-            feeding: is_feeding(),
+            feeding: site.peers.is_feeding(),
         }),
         warnings: warnings::current(&site.peers),
     }
@@ -171,6 +184,7 @@ pub(in crate::api::http) async fn show_older(
             }
             None => Json(legacy::WaitingStatus {
                 state: state_without_node(&site.peers),
+                lifecycle: Some(lifecycle(&site.peers)),
                 waits_for: site.peers.waits_for(),
                 peers_reached: site.peers.reached(),
                 warnings: warnings::current(&site.peers),

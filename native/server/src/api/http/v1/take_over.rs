@@ -3,19 +3,27 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
-use otterkeeper_api::take_over::TakeOver;
+use otterkeeper_api::take_over::{TakeOver, TakeOverQuery};
+use otterkeeper_node::lifecycle::{Input, Wish};
 
+use crate::api::http::input::Params;
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, on_node};
-use crate::api::mirror_state;
 
 /// `POST /api/v1/take-over` requests the take-over, and says how far it is.
 pub(in crate::api::http) async fn request(
     State(site): State<SiteHandle>,
+    Params(TakeOverQuery { zookeeper_lost }): Params<TakeOverQuery>,
     headers: HeaderMap,
 ) -> Result<Json<TakeOver>, Refusal> {
-    on_node(&site, &headers, async |_, _| {
-        reply(mirror_state::request(true))
+    on_node(&site, &headers, async move |site, _| {
+        let wish = if zookeeper_lost {
+            Wish::Forced
+        } else {
+            Wish::Requested
+        };
+        site.peers.tell(Input::Wish(wish));
+        reply(site.peers.take_over())
     })
     .await
 }
@@ -26,7 +34,8 @@ pub(in crate::api::http) async fn withdraw(
     headers: HeaderMap,
 ) -> Result<Json<TakeOver>, Refusal> {
     on_node(&site, &headers, async |site, hub| {
-        let report = mirror_state::request(false);
+        site.peers.tell(Input::Wish(Wish::Withdrawn));
+let report = site.peers.take_over();
         // A provisional cluster has never taken over.
         let outage = hub.with_view(|view| view.outage());
         let outage = outage.filter(|_| site.peers.waits_for().is_none());

@@ -34,6 +34,9 @@ pub(in crate::api::zookeeper) struct Outbox {
     pub(in crate::api::zookeeper) sent: u64,
     /// The highest zxid that the client has been sent.
     zxid: Index,
+    /// Whether the client reads from a mirror. ZooKeeper would refuse it once it had seen one of
+    /// this cluster's zxids, which are higher than its own.
+    pub(super) hides_zxids: bool,
     /// Id and timeout in milliseconds of the session; zeroes before the handshake.
     session: (u64, u32),
     established: SystemTime,
@@ -70,6 +73,7 @@ impl Outbox {
             window: Window::new(limits),
             sent: 0,
             zxid: Index(0),
+            hides_zxids: false,
             session: (0, 0),
             established: SystemTime::now(),
             last: None,
@@ -127,6 +131,10 @@ impl Outbox {
 
     /// Counts the reply that begins at this place in the buffer, and wakes the connection's task to write it.
     fn answered(&mut self, from: usize) {
+        // The reply to the handshake has no header.
+        if self.hides_zxids && self.sent > 0 {
+            encode::erase_zxid(&mut self.buffer.bytes[from..]);
+        }
         self.window.answer(self.buffer.bytes.len() - from);
         self.sent += 1;
         self.wake();
@@ -150,6 +158,7 @@ impl Outbox {
                 let out = &mut self.buffer.bytes;
                 encode::connected(out, session.0, &password, timeout_ms, read_only, long);
                 self.phase = Phase::Open;
+                self.hides_zxids &= read_only;
                 self.session = (session.0, timeout_ms);
             }
             // A client that asked for a new session would take the zeroes for one.
@@ -241,10 +250,13 @@ impl ClientSink for Sink {
         out.answered(before);
     }
 
-    fn event(&mut self, event: WatchEvent) {
+    fn event(&mut self, mut event: WatchEvent) {
         let mut out = self.0.borrow_mut();
         if out.phase == Phase::Closing {
             return;
+        }
+        if out.hides_zxids {
+            event.zxid = Index(0);
         }
         encode::event(&mut out.buffer.bytes, &event);
         out.zxid = out.zxid.max(event.zxid);

@@ -1,13 +1,17 @@
-//! The rules by which servers that were started in place of ZooKeeper's agree on whose data to import. `migration::local_files`
-//! reads the files, and `peer::import_agreement` carries the reports between the servers.
+//! The rules by which servers that were started in place of ZooKeeper's agree on whose data to
+//! import.
 
-use std::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
 
-use otterkeeper_node::base::id::NodeId;
 use serde::{Deserialize, Serialize};
 
+use crate::base::id::NodeId;
+
 /// The two ways on after ZooKeeper has run again.
-pub(crate) const AFTER_A_RERUN: &str = "To keep Otterkeeper's data and discard what ZooKeeper has written since, move version-2 out \
+pub(super) const AFTER_A_RERUN: &str = "To keep Otterkeeper's data and discard what ZooKeeper has written since, move version-2 out \
     of dataDir and dataLogDir on this server. To keep ZooKeeper's data and discard what \
     Otterkeeper has written since, stop all servers, move Otterkeeper's data directory aside on \
     each one, and restart them";
@@ -15,17 +19,18 @@ pub(crate) const AFTER_A_RERUN: &str = "To keep Otterkeeper's data and discard w
 const IMPORT_BY_HAND: &str = "stop this server, import with `otterkeeper import-zookeeper --allow-incomplete`, and \
     follow the steps that it prints";
 
-/// How far a ZooKeeper server got. The order is that of ZooKeeper's elections: the epoch comes first, because the log of
-/// an older epoch may end in transactions that a later leader has dropped.
+/// How far a ZooKeeper server got. The order is that of ZooKeeper's elections: the epoch comes
+/// first, because the log of an older epoch may end in transactions that a later leader has
+/// dropped.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub(crate) struct Position {
-    pub(crate) epoch: u64,
-    pub(crate) zxid: u64,
+pub struct Position {
+    pub epoch: u64,
+    pub zxid: u64,
 }
 
 impl Position {
-    /// Whether ZooKeeper has gone on after `earlier`. Servers in an epoch without transactions have the same state, although
-    /// only some of them have a snapshot that is named after the epoch.
+    /// Whether ZooKeeper has gone on after `earlier`. Servers in an epoch without transactions have
+    /// the same state, although only some of them have a snapshot that is named after the epoch.
     fn is_beyond(self, earlier: Self) -> bool {
         let progress = |at: Self| at.zxid.max(at.epoch << 32);
         progress(earlier) < progress(self)
@@ -35,7 +40,7 @@ impl Position {
 /// What a server has found in ZooKeeper's directories.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Report {
+pub enum Report {
     Empty,
     Data {
         position: Position,
@@ -49,7 +54,7 @@ pub(crate) enum Report {
 }
 
 impl Report {
-    pub(crate) const fn position(&self) -> Option<Position> {
+    pub const fn position(&self) -> Option<Position> {
         match self {
             Self::Data { position, .. } => Some(*position),
             Self::Empty | Self::Unknown(_) => None,
@@ -57,39 +62,41 @@ impl Report {
     }
 }
 
-/// The import that a cluster began with. Every member keeps it, so that any leader can add the servers that are still missing.
+/// The import that a cluster began with. Every member keeps it, so that any leader can add the
+/// servers that are still missing.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Import {
-    pub(crate) position: Position,
+pub struct Import {
+    pub position: Position,
     /// HOST:PORT of the ensemble's servers.
-    pub(crate) voters: BTreeMap<NodeId, String>,
-    pub(crate) observers: BTreeMap<NodeId, String>,
+    pub voters: BTreeMap<NodeId, String>,
+    pub observers: BTreeMap<NodeId, String>,
 }
 
 impl Import {
-    pub(crate) fn includes(&self, id: NodeId) -> bool {
+    pub(super) fn includes(&self, id: NodeId) -> bool {
         self.voters.contains_key(&id) || self.observers.contains_key(&id)
     }
 
     /// Whether a server has transactions that came after the import.
-    pub(crate) fn is_behind(&self, report: &Report) -> bool {
+    pub(super) fn is_behind(&self, report: &Report) -> bool {
         let position = report.position();
         position.is_some_and(|position| position.is_beyond(self.position))
     }
 }
 
-/// Enough about ZooKeeper's files to notice that it has run again. It has no dates or paths, so the files may be moved.
+/// Enough about ZooKeeper's files to notice that it has run again. It has no dates or paths, so the
+/// files may be moved.
 #[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Fingerprint {
+pub struct Fingerprint {
     /// Name and size of each snapshot and log.
-    pub(crate) files: BTreeSet<(String, u64)>,
+    pub files: BTreeSet<(String, u64)>,
     /// Logs are preallocated, so they grow without a change in size.
-    pub(crate) position: Option<Position>,
+    pub position: Option<Position>,
 }
 
 impl Fingerprint {
     /// What has been written since `earlier`. Deleted files do not count.
-    pub(crate) fn change_since(&self, earlier: &Self) -> Option<String> {
+    pub(super) fn change_since(&self, earlier: &Self) -> Option<String> {
         if let Some((name, _)) = self.files.difference(&earlier.files).next() {
             return Some(format!("{name} is new or has changed size"));
         }
@@ -101,19 +108,11 @@ impl Fingerprint {
     }
 }
 
-/// What a member remembers of the swap.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Record {
-    pub(crate) import: Import,
-    /// This member's own ZooKeeper files when it joined.
-    pub(crate) files: Fingerprint,
-}
-
 /// Picks the voter that imports, given the reports of all voters.
 ///
 /// # Errors
 /// Why acknowledged writes may be missing, and the remedy.
-pub(crate) fn choose(reports: &BTreeMap<NodeId, &Report>) -> Result<(NodeId, Position), String> {
+pub(super) fn choose(reports: &BTreeMap<NodeId, &Report>) -> Result<(NodeId, Position), String> {
     let (mut candidates, mut doubtful) = (Vec::new(), Vec::new());
     for (id, report) in reports {
         match report {
@@ -144,7 +143,8 @@ pub(crate) fn choose(reports: &BTreeMap<NodeId, &Report>) -> Result<(NodeId, Pos
             }
         }
     }
-    // A write is acknowledged once a majority has logged it, so only a minority may have lost its logs.
+    // A write is acknowledged once a majority has logged it, so only a minority may have lost its
+    // logs.
     let newest = candidates.into_iter().max();
     match newest.filter(|_| doubtful.len() <= reports.len() / 2) {
         Some((position, _, id, None)) => Ok((id, position)),

@@ -1,0 +1,142 @@
+//! Which servers may exchange the node's messages with this one, and which may be added.
+
+use alloc::format;
+use alloc::string::String;
+
+use super::greeting::{Greeting, Refusal};
+use super::record::State;
+use super::rivals::KEEP_ONE_CLUSTER;
+use super::{Lifecycle, Output};
+use crate::base::id::{Index, ReplicaId};
+use crate::base::time::Time;
+use crate::config::FEATURE_LEVEL;
+use crate::node::View;
+
+/// The feature level of releases that announce none.
+const UNANNOUNCED_LEVEL: u32 = 2;
+
+impl Lifecycle {
+    /// Takes the handshake of a connection. An empty server learns here which cluster it is in.
+    ///
+    /// # Errors
+    /// Why the connection must be closed.
+    pub fn admit(
+        &mut self,
+        now: Time,
+        peer: &Greeting,
+        node: Option<View<'_>>,
+    ) -> Result<(), Refusal> {
+        self.now = self.now.max(now);
+        let (from, own) = (peer.from, self.settings.id);
+        if peer.to != own {
+            return Err(Refusal::temporary(format!(
+                "member {from} expects member {} at this address, but this is member {own}: check \
+                 --peer",
+                peer.to
+            )));
+        }
+        self.note_rival(peer, node);
+        self.compare_levels(peer, node)
+            .map_err(Refusal::temporary)?;
+        let outcome = match (&self.record.state, &peer.cluster) {
+            _ if self.has_stopped => Err(format!("member {own} is stopping")),
+            (State::Empty | State::Waiting(_), None) => self.meet_empty(peer),
+            (State::Empty | State::Waiting(_), Some(theirs)) => self.meet_cluster(theirs, peer),
+            (State::Member(ours), Some(theirs)) if ours.cluster.id != theirs.id => Err(format!(
+                "members {from} and {own} belong to different clusters: {KEEP_ONE_CLUSTER}"
+            )),
+            (State::Member(_), _) => return self.admit_member(peer, node),
+            (State::Yielded { .. }, _) => Err(format!(
+                "member {own} has yielded to an older cluster: see its log"
+            )),
+            (State::Filling(_) | State::Recovering(_), _) => {
+                Err(format!("member {own} has not started yet"))
+            }
+        };
+        outcome.map_err(Refusal::temporary)
+    }
+
+    fn admit_member(&mut self, peer: &Greeting, node: Option<View<'_>>) -> Result<(), Refusal> {
+        let (from, since) = (peer.from, Index(peer.since));
+        let Some(node) = node else {
+            if self
+                .record
+                .history()
+                .is_some_and(|it| it.cluster.has(from, peer.replica))
+            {
+                return Ok(());
+            }
+            return Err(Refusal::temporary(format!(
+                "member {} has not started yet",
+                peer.to
+            )));
+        };
+        if let Err(sentence) = node.admits(from, peer.replica.number(), since) {
+            let member = node.configuration().member(from);
+            let had_data = member.is_some_and(|it| it.replica != ReplicaId::NOT_STARTED);
+            if !had_data || peer.cluster.is_some() {
+                return Err(Refusal::temporary(sentence));
+            }
+            let sentence = format!(
+                "member {from} has an empty data directory, so it has forgotten its votes and \
+                 entries: run `otterkeeper cluster replace {from}` (a server of version 0.1.1 or \
+                 earlier must run with --join for that)"
+            );
+            return Err(Refusal {
+                sentence,
+                r#final: true,
+            });
+        }
+        if node.configuration_index() < since {
+            self.emit(Output::Reach(peer.members.clone()));
+        }
+        self.establish_if_joined(node, Some(peer));
+        Ok(())
+    }
+
+    /// Checks the reply of a server that is to become a member.
+    ///
+    /// # Errors
+    /// Why it cannot.
+    pub fn vet(&self, peer: &Greeting, node: Option<View<'_>>) -> Result<(), String> {
+        self.compare_levels(peer, node)?;
+        let id = peer.from;
+        match (peer.belongs_to(), self.cluster()) {
+            (None, _) if !peer.joins => Err(format!(
+                "member {id} was started to form a new cluster: start it with --join"
+            )),
+            (None, Some(ours)) if peer.cluster_id.is_some_and(|wanted| wanted != ours) => {
+                Err(format!(
+                    "the `cluster-id` of server {id} names another cluster: set it to \"{ours}\", and \
+                 restart that server"
+                ))
+            }
+            (theirs @ Some(_), ours) if theirs != ours => Err(format!(
+                "member {id} belongs to another cluster: stop it, move its data directory aside, \
+                 and start it again"
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// The cluster's feature level, or 0 if it is unknown.
+    pub(super) fn level(&self, node: Option<View<'_>>) -> u32 {
+        let stored = self.record.history().map_or(0, |it| it.level);
+        stored.max(node.map_or(0, |it| it.machine().features()))
+    }
+
+    fn compare_levels(&self, peer: &Greeting, node: Option<View<'_>>) -> Result<(), String> {
+        let level = self.level(node).max(peer.level);
+        let both = [
+            (peer.from, peer.supports.max(UNANNOUNCED_LEVEL)),
+            (self.settings.id, FEATURE_LEVEL),
+        ];
+        match both.into_iter().find(|(_, supports)| *supports < level) {
+            None => Ok(()),
+            Some((id, _)) => Err(format!(
+                "the cluster is at feature level {level}, which the version of member {id} does not \
+                 support: upgrade member {id}"
+            )),
+        }
+    }
+}

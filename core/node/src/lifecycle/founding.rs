@@ -1,0 +1,226 @@
+//! An empty server founds a cluster with other empty ones, or joins one that names its replica.
+//! Such a replica has never voted, so it cannot have forgotten a vote.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::greeting::Greeting;
+use super::record::{Cluster, Founder, History, Origin, State};
+use super::{Lifecycle, Output};
+use crate::base::id::Index;
+use crate::base::time::Span;
+use crate::config::{FEATURE_LEVEL, Flaw};
+use crate::members::{Configuration, Member, MemberRole};
+
+/// The shortest discovery with `auto-join`, whose clusters outgrow their peer lists unattended.
+const AUTO_JOIN_DISCOVERY: Span = Span::from_ms(2_000);
+const ADVISER_LOST_AFTER: Span = Span::from_ms(3_000);
+
+impl Lifecycle {
+    /// Whether this server has no cluster, and may not found an empty one.
+    #[must_use]
+    pub fn is_joining(&self) -> bool {
+        let may_found = self.record.state == State::Empty
+            && self.settings_allow_founding()
+            && self.stray_data().is_none()
+            && !self.is_swapping();
+        self.record.history().is_none() && !may_found
+    }
+
+    pub(super) const fn settings_allow_founding(&self) -> bool {
+        !self.settings.joins && self.settings.cluster_id.is_none()
+    }
+
+    /// If all listed servers have lost their disks, only an unlisted member can tell them that
+    /// their cluster exists.
+    pub(super) fn is_listening(&self) -> bool {
+        let least = self
+            .settings
+            .auto_join
+            .map_or(Span(0), |_| AUTO_JOIN_DISCOVERY);
+        self.now < self.started + self.settings.discovery.max(least)
+            && !self.has(Flaw::FoundsAtOnce)
+    }
+
+    /// All founders, if this server has the lowest ID and every other listed one is connected and
+    /// empty. A silent server may have data.
+    fn founders(&self) -> Option<Vec<Founder>> {
+        if self.record.history().is_some() || self.is_joining() || self.is_listening() {
+            return None;
+        }
+        let own = Founder {
+            node: self.settings.id,
+            replica: self.record.replica,
+            clients: self.settings.clients.clone(),
+        };
+        let others = self.settings.others().map(|(id, _)| {
+            let peer = self.empty_peers.get(id).filter(|_| *id > self.settings.id);
+            peer.map(|(founder, _)| founder.clone())
+        });
+        [Some(own)].into_iter().chain(others).collect()
+    }
+
+    pub(super) fn found_if_all_empty(&mut self) {
+        let Some(members) = self.founders() else {
+            return;
+        };
+        if self.settings.is_alone {
+            self.emit(Output::Warn(
+                "this server forms a single-member cluster because neither --peer nor --join is \
+                 set. For a larger cluster, stop it, remove its data directory, and start every \
+                 member with the same --peer list"
+                    .into(),
+            ));
+        }
+        let supported = self.empty_peers.values().map(|(_, level)| *level);
+        self.become_member(History {
+            cluster: Cluster {
+                id: self.spare_cluster,
+                members,
+            },
+            origin: Origin::Empty,
+            founded_at: Some(self.now),
+            level: supported.fold(FEATURE_LEVEL, u32::min),
+            ..History::default()
+        });
+    }
+
+    /// Takes the handshake of a peer that is empty too.
+    pub(super) fn meet_empty(&mut self, peer: &Greeting) -> Result<(), String> {
+        let (from, own) = (peer.from, self.settings.id);
+        if self.is_joining() || peer.joins {
+            let waiting = if peer.joins { from } else { own };
+            return Err(format!(
+                "member {waiting} is waiting to be added to an existing cluster"
+            ));
+        }
+        if !peer.listed.iter().eq(self.settings.listed.keys()) {
+            return Err(format!(
+                "members {from} and {own} have different member lists: check --peer"
+            ));
+        }
+        if self.settings.others().all(|(id, _)| *id != from) {
+            return Err(format!(
+                "member {from} is not in the member list of member {own}: check --peer"
+            ));
+        }
+        let founder = Founder {
+            node: from,
+            replica: peer.replica,
+            clients: peer.clients.clone(),
+        };
+        self.empty_peers.insert(from, (founder, peer.supports));
+        Ok(())
+    }
+
+    /// Joins a member's cluster if it names this replica, and otherwise remembers that it exists.
+    pub(super) fn meet_cluster(&mut self, theirs: &Cluster, peer: &Greeting) -> Result<(), String> {
+        let (own, replica) = (self.settings.id, self.record.replica);
+        self.note_adviser(peer);
+        if self
+            .settings
+            .cluster_id
+            .is_some_and(|wanted| wanted != theirs.id)
+        {
+            return Err(format!(
+                "the `cluster-id` of member {own} names another cluster"
+            ));
+        }
+        let import = self.import_of(peer)?;
+        self.emit(Output::Reach(peer.members.clone()));
+        let mut contacts = self.record.contacts();
+        contacts
+            .entry(peer.from)
+            .or_insert_with(|| peer.address.clone());
+        let known = self.settings.listed.iter().chain(&peer.members);
+        contacts.extend(
+            known
+                .filter(|(id, at)| **id != own && !at.is_empty())
+                .map(|(id, at)| (*id, at.clone())),
+        );
+
+        let is_founder = theirs.has(own, replica);
+        if peer.yielded_to.is_none() && (is_founder || peer.expected == Some(replica)) {
+            let mut history = History {
+                cluster: theirs.clone(),
+                origin: if theirs.members.is_empty() {
+                    peer.origin
+                } else {
+                    Origin::Empty
+                },
+                founded_at: peer.age.map(|age| self.now - age),
+                level: peer.level,
+                awaited: Some(peer.awaited.clone()).filter(|it| !it.is_empty()),
+                import,
+                ..History::default()
+            };
+            if !is_founder {
+                history.cluster.members.clear();
+                (history.contacts, history.joined_at) = (contacts, Index(peer.since));
+            }
+            self.become_member(history);
+            return Ok(());
+        }
+        // The leader adds the servers of a swapped ensemble, unless they have lost their disks.
+        let is_invited = peer.expected.is_none() && import.is_some_and(|it| it.includes(own));
+        if self.record.state == State::Empty && !is_invited {
+            self.enter(State::Waiting(contacts));
+            self.announce();
+        }
+        Err(format!(
+            "member {own} is waiting to be added to the cluster"
+        ))
+    }
+
+    /// Picks the member whose view the advice to the operator rests on. It stays the same while it
+    /// answers, so that the advice does.
+    fn note_adviser(&mut self, peer: &Greeting) {
+        let rank = |it: &Greeting| (it.belongs_to() == self.settings.cluster_id, it.serves);
+        let is_better = self.met.as_ref().is_none_or(|(last, at)| {
+            last.from == peer.from || rank(peer) > rank(last) || self.now > *at + ADVISER_LOST_AFTER
+        });
+        // The sender's node may not have started yet, or it may have been removed.
+        if is_better && peer.members.contains_key(&peer.from) && peer.yielded_to.is_none() {
+            self.met = Some((peer.clone(), self.now));
+        }
+    }
+
+    pub(super) fn become_member(&mut self, mut history: History) {
+        if let Some(zookeeper) = &self.settings.zookeeper
+            && history.import.is_some()
+        {
+            history.files = Some(zookeeper.fingerprint.clone());
+        }
+        let id = history.cluster.id;
+        self.enter(State::Member(history));
+        self.emit(Output::Info(format!(
+            "this member now belongs to a cluster, whose ID is {id}"
+        )));
+        self.announce();
+        self.emit(Output::Boot);
+    }
+
+    /// The configuration that the node starts with if its log has none.
+    #[must_use]
+    pub fn founding_members(&self) -> Configuration {
+        let founders = self
+            .record
+            .history()
+            .into_iter()
+            .flat_map(|it| &it.cluster.members);
+        let members = founders.map(|it| Member {
+            id: it.node,
+            replica: it.replica.number(),
+            address: self
+                .settings
+                .listed
+                .get(&it.node)
+                .cloned()
+                .unwrap_or_default(),
+            clients: it.clients.clone(),
+            standing: MemberRole::Voter,
+        });
+        Configuration::new(members.collect())
+    }
+}

@@ -1,0 +1,163 @@
+//! What a server says about itself in a handshake. Older releases ignore the fields that they do
+//! not know, so the default of each must mean "unknown".
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use serde::{Deserialize, Serialize};
+
+use super::import_rules::{Import, Report};
+use super::record::{Cluster, Origin, State, Uid};
+use super::{Addresses, Lifecycle};
+use crate::base::id::{NodeId, ReplicaId};
+use crate::base::time::Span;
+use crate::config::FEATURE_LEVEL;
+use crate::node::View;
+
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Greeting {
+    pub from: NodeId,
+    pub to: NodeId,
+    /// The address at which the sender has dialled the receiver for an `Output::Greet`.
+    pub via: String,
+    pub replica: Uid,
+    /// The receiver's replica according to the sender's log.
+    #[serde(rename = "whom")]
+    pub expected: Option<Uid>,
+    /// The driver fills this in.
+    pub process: Option<Process>,
+
+    // From the sender's settings.
+    pub address: String,
+    pub clients: String,
+    pub admin: String,
+    pub listed: Vec<NodeId>,
+    pub learner: bool,
+    pub auto_join: bool,
+    pub cluster_id: Option<Uid>,
+    pub promise: Span,
+    /// The newest feature level that it supports; 0 from releases before 0.1.2.
+    pub supports: u32,
+
+    // While it has no cluster.
+    /// Whether it waits to be added, and founds no cluster.
+    pub joins: bool,
+    pub report: Option<Report>,
+
+    // Once it has one.
+    pub cluster: Option<Cluster>,
+    pub origin: Origin,
+    /// Ages can be compared even if the servers' clocks disagree.
+    pub age: Option<Span>,
+    pub level: u32,
+    pub serves: bool,
+    pub yielded_to: Option<Uid>,
+    /// The servers that a provisional cluster waits for.
+    pub awaited: Vec<NodeId>,
+    pub import: Option<Import>,
+    /// The index of the newest configuration in its log, and the members in it.
+    pub since: u64,
+    pub members: Addresses,
+}
+
+/// A running server.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Process {
+    /// Drawn when the process starts, so that the clone of a machine has another one.
+    pub id: Uid,
+    /// Where it is, for the operator.
+    pub place: String,
+}
+
+/// Why a greeting was not returned.
+#[derive(Clone, Debug)]
+pub enum NoReply {
+    /// Nothing answers in this protocol.
+    Silent(String),
+    Refused(String),
+}
+
+/// Why a handshake is refused.
+#[derive(Debug)]
+pub struct Refusal {
+    pub sentence: String,
+    /// Releases up to 0.1.1 exit after a final refusal. Later ones keep trying.
+    pub r#final: bool,
+}
+
+impl NoReply {
+    #[must_use]
+    pub fn explain(&self, address: &str) -> String {
+        match self {
+            Self::Silent(_) => format!(
+                "no server answers at {address}: check the address, and that the server is running"
+            ),
+            Self::Refused(why) => why.clone(),
+        }
+    }
+}
+
+impl Refusal {
+    pub fn temporary(sentence: impl Into<String>) -> Self {
+        Self {
+            sentence: sentence.into(),
+            r#final: false,
+        }
+    }
+}
+
+impl Greeting {
+    pub(super) fn belongs_to(&self) -> Option<Uid> {
+        self.cluster.as_ref().map(|it| it.id)
+    }
+}
+
+impl Lifecycle {
+    #[must_use]
+    pub fn greeting(&self, to: NodeId, via: &str, node: Option<View<'_>>) -> Greeting {
+        let (settings, history) = (&self.settings, self.record.history());
+        let members = node.map_or(&[][..], |it| it.configuration().members());
+        let expected = members
+            .iter()
+            .find(|it| it.id == to && it.replica != ReplicaId(0));
+        let yielded_to = match self.record.state {
+            State::Yielded { to, .. } => Some(to),
+            _ => None,
+        };
+        let is_ready = node.is_some_and(|it| it.outage().is_none());
+        Greeting {
+            from: settings.id,
+            to,
+            via: via.into(),
+            replica: self.record.replica,
+            expected: expected.map(|it| Uid(it.replica.0)),
+            process: None,
+            address: settings.address.clone(),
+            clients: settings.clients.clone(),
+            admin: settings.admin.clone(),
+            listed: settings.listed.keys().copied().collect(),
+            learner: settings.is_learner,
+            auto_join: settings.auto_join.is_some(),
+            cluster_id: settings.cluster_id,
+            promise: settings.promise,
+            supports: FEATURE_LEVEL,
+            joins: self.is_joining(),
+            report: self.contribution().cloned(),
+            cluster: history.map(|it| it.cluster.clone()),
+            origin: history.map(|it| it.origin).unwrap_or_default(),
+            age: self.age(),
+            level: self.level(node),
+            serves: is_ready && !self.is_provisional() && yielded_to.is_none(),
+            yielded_to,
+            awaited: self.awaited(),
+            import: history.and_then(|it| it.import.clone()),
+            since: node.map_or(0, |it| it.configuration_index().0),
+            members: members
+                .iter()
+                .map(|it| (it.id, it.address.clone()))
+                .collect(),
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Keeps a member's record and its node in step.
+//!
+//! A cluster that was made from existing data is provisional until a majority of its peer list has
+//! joined it. Each server belongs to one cluster, so of several with the same list at most one ever
+//! serves.
+
+use alloc::vec::Vec;
+
+use super::greeting::Greeting;
+use super::record::State;
+use super::{Lifecycle, Output};
+use crate::base::id::NodeId;
+use crate::base::time::Span;
+use crate::node::{NodeInput, View};
+
+impl Lifecycle {
+    pub(super) fn booted(&mut self) {
+        let earlier = self.record.promise;
+        if self.settings.promise > earlier {
+            self.record.promise = self.settings.promise;
+            self.emit(Output::Store(self.record.clone()));
+        }
+        if self.minds_zookeeper_files()
+            && let Some(zookeeper) = self.settings.zookeeper.clone()
+        {
+            self.amend(Output::Store, |own| {
+                own.files.get_or_insert(zookeeper.fingerprint);
+            });
+        }
+        let mut inputs = Vec::from([NodeInput::FoundingLevel(self.level(None))]);
+        if earlier > self.settings.promise {
+            inputs.push(NodeInput::EarlierPromise(with_margin(earlier)));
+        }
+        let links = self.contacts.linked.iter();
+        inputs.extend(links.map(|(&peer, &length)| NodeInput::PeerPromise { peer, length }));
+        if matches!(self.record.state, State::Yielded { .. }) {
+            inputs.push(NodeInput::Yield);
+        } else if self.is_provisional() {
+            inputs.push(NodeInput::Provisional(true));
+        }
+        self.out.extend(inputs.into_iter().map(Output::Tell));
+    }
+
+    pub(super) fn follow_node(&mut self, node: View<'_>) {
+        self.establish_if_joined(node, None);
+        self.follow_mirror(node);
+        let level = self.level(Some(node));
+        self.amend(Output::Remember, |own| own.level = level);
+        let earlier = self.record.promise;
+        if earlier > self.settings.promise && self.now > self.started + with_margin(earlier) {
+            self.record.promise = self.settings.promise;
+            self.emit(Output::Remember(self.record.clone()));
+        }
+    }
+
+    /// Ends the provisional state for good, so that no later peer list can stop this cluster.
+    /// `peer` is an admitted member, which may know more.
+    pub(super) fn establish_if_joined(&mut self, node: View<'_>, peer: Option<&Greeting>) {
+        if !self.is_provisional() {
+            return;
+        }
+        let awaited = self.awaited();
+        let joined = node
+            .machine()
+            .members()
+            .settled()
+            .voters()
+            .filter(|id| awaited.contains(id));
+        let is_known = peer.is_some_and(|it| it.cluster.is_some() && it.awaited.is_empty());
+        if is_known || 2 * joined.count() > awaited.len() {
+            self.amend(Output::Remember, |own| own.awaited = None);
+            let sentence = "a majority of the peer list has joined: the cluster is established";
+            self.emit(Output::Info(sentence.into()));
+            self.emit(Output::Tell(NodeInput::Provisional(false)));
+        }
+    }
+
+    #[must_use]
+    pub fn is_provisional(&self) -> bool {
+        self.record.history().is_some_and(|it| it.awaited.is_some())
+    }
+
+    /// The servers of which a majority must join; empty once the cluster is established.
+    pub(super) fn awaited(&self) -> Vec<NodeId> {
+        match self.record.history().and_then(|it| it.awaited.clone()) {
+            Some(awaited) if awaited.is_empty() => self.settings.listed.keys().copied().collect(),
+            awaited => awaited.unwrap_or_default(),
+        }
+    }
+
+    /// Whether this server was removed. One that is still replaying older configurations was not.
+    #[must_use]
+    pub fn is_removed(&self, node: View<'_>) -> bool {
+        let is_later = self
+            .record
+            .history()
+            .is_some_and(|it| node.configuration_index() > it.joined_at);
+        is_later && node.configuration().member(node.id()).is_none()
+    }
+}
+
+/// Without lease reads, nothing limits this process's clock to the earlier bound on drift.
+const fn with_margin(promise: Span) -> Span {
+    promise.times(2)
+}

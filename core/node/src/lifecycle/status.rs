@@ -1,0 +1,342 @@
+//! A server's state in words: its name, what it waits for, and the command that moves it on.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::greeting::NoReply;
+use super::record::{Origin, State};
+use super::rivals::{KEEP_ONE_CLUSTER, list};
+use super::{Lifecycle, Output};
+use crate::base::id::NodeId;
+use crate::base::time::Span;
+use crate::node::View;
+
+/// How long the log waits before it says again what the server waits for, and if that has changed.
+const REPEAT_AFTER: Span = Span::from_ms(60_000);
+const NEWS_AFTER: Span = Span::from_ms(1_000);
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Phase {
+    Listening,
+    Forming,
+    Comparing,
+    Waiting,
+    Filling,
+    Provisional,
+    Joining,
+    Mirroring,
+    Switching,
+    Member,
+    Removed,
+    Yielded,
+}
+
+/// What an operator does to move a server on.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Remedy {
+    StartOthers,
+    Add,
+    Replace(NodeId),
+    /// Restart the server with an empty data directory.
+    MoveAside,
+    /// Run the command with this origin again.
+    Repeat(Origin),
+    SetClusterId,
+    TakeOver,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Status {
+    pub phase: Phase,
+    /// A sentence that includes the remedy.
+    pub waits_for: Option<String>,
+    /// Absent if the server moves on by itself.
+    pub remedy: Option<Remedy>,
+}
+
+impl Phase {
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Listening => "listening",
+            Self::Forming => "forming",
+            Self::Comparing => "comparing",
+            Self::Waiting => "waiting",
+            Self::Filling => "filling",
+            Self::Provisional => "provisional",
+            Self::Joining => "joining",
+            Self::Mirroring => "mirroring",
+            Self::Switching => "switching",
+            Self::Member => "member",
+            Self::Removed => "removed",
+            Self::Yielded => "yielded",
+        }
+    }
+
+    fn until(self, sentence: impl Into<String>, remedy: impl Into<Option<Remedy>>) -> Status {
+        Status {
+            phase: self,
+            waits_for: Some(sentence.into()),
+            remedy: remedy.into(),
+        }
+    }
+}
+
+impl Remedy {
+    /// The command without its flags, if one command does it.
+    #[must_use]
+    pub fn command(self) -> Option<String> {
+        let verb = match self {
+            Self::Add => "cluster add",
+            Self::Replace(id) => &format!("cluster replace {id}"),
+            Self::TakeOver => "cluster take-over",
+            Self::Repeat(Origin::Restore) => "restore",
+            Self::Repeat(Origin::Recovery) => "recover",
+            Self::Repeat(Origin::Import) => "import-zookeeper",
+            Self::Repeat(Origin::Mirror) => "mirror",
+            Self::Repeat(Origin::Swap) => "serve",
+            Self::Repeat(_) | Self::StartOthers | Self::MoveAside | Self::SetClusterId => {
+                return None;
+            }
+        };
+        Some(format!("otterkeeper {verb}"))
+    }
+}
+
+/// The command that adds a server, without `--server`. `address` is empty if it is unknown.
+#[must_use]
+pub fn add_command(id: NodeId, address: &str, is_learner: bool) -> String {
+    let address = if address.is_empty() {
+        "HOST:PORT"
+    } else {
+        address
+    };
+    let role = if is_learner { " --learner" } else { "" };
+    format!("otterkeeper cluster add {id} ws://{address}{role}")
+}
+
+fn filling(origin: Origin) -> Status {
+    let remedy = Remedy::Repeat(origin);
+    let command = remedy
+        .command()
+        .map_or("a restore or an import".into(), |it| format!("`{it}`"));
+    Phase::Filling.until(
+        format!("{command} was interrupted in it: run that command again"),
+        remedy,
+    )
+}
+
+impl Lifecycle {
+    #[must_use]
+    pub fn status(&self, node: Option<View<'_>>) -> Status {
+        match &self.record.state {
+            State::Empty if self.is_swapping() || self.is_observer() => self.comparing(),
+            State::Empty if !self.is_joining() => self.forming(),
+            State::Empty | State::Waiting(_) => self.waiting(),
+            State::Filling(_) if !self.has_stopped => Phase::Filling.until("this server is writing its first snapshot", None),
+            State::Filling(origin) => filling(*origin),
+            State::Recovering(_) => filling(Origin::Recovery),
+            State::Yielded { to, .. } => Phase::Yielded.until(format!(
+                "this server's cluster was founded on empty disks, and has yielded to the older \
+                 cluster {to}. Nothing was deleted. Stop the server, save any writes that you need \
+                 with `otterkeeper recover --export`, move its data directory aside, and start it \
+                 with cluster-id = \"{to}\""), Remedy::MoveAside),
+            State::Member(_) => self.of_member(node),
+        }
+    }
+
+    /// Why a server does not start in a directory that was being filled.
+    pub(super) fn interrupted(&self) -> String {
+        let origin = match self.record.state {
+            State::Filling(origin) => origin,
+            _ => Origin::Recovery,
+        };
+        filling(origin).waits_for.unwrap_or_default()
+    }
+
+    fn forming(&self) -> Status {
+        let missing = self
+            .settings
+            .others()
+            .filter(|(id, _)| !self.empty_peers.contains_key(id));
+        let missing = Vec::from_iter(missing.map(|(id, address)| match self.reply_of(*id) {
+            None => format!("member {id} at {address}"),
+            Some(Ok(_)) => format!("member {id} at {address} (it is reachable: check its log)"),
+            Some(Err(NoReply::Silent(why) | NoReply::Refused(why))) => {
+                format!("member {id} at {address} ({why})")
+            }
+        }));
+        if missing.is_empty() {
+            return Phase::Listening.until(
+                "a new cluster is founded in a moment, unless an existing one makes contact",
+                None,
+            );
+        }
+        let missing = missing.join(" and ");
+        Phase::Forming.until(
+            format!("all members must be running to form the cluster: waiting for {missing}"),
+            Remedy::StartOthers,
+        )
+    }
+
+    fn comparing(&self) -> Status {
+        let phase = Phase::Comparing;
+        match (self.inviter(), self.importer()) {
+            _ if self.is_observer() => phase.until(
+                "this observer waits until the voters have imported ZooKeeper's data and add it. In \
+                 any other cluster, run `otterkeeper cluster add --learner`", None),
+            (Some(id), _) => phase.until(format!(
+                "ZooKeeper's data has been imported, and this server waits until the cluster of \
+                 member {id} adds it. If it was removed from that cluster, run `otterkeeper cluster \
+                 add`"), Remedy::Add),
+            (None, Ok((id, _))) => phase.until(format!("member {id} is importing ZooKeeper's data"), None),
+            (None, Err(why)) => phase.until(why, Remedy::StartOthers),
+        }
+    }
+
+    fn waiting(&self) -> Status {
+        let (phase, settings, own) = (Phase::Waiting, &self.settings, self.settings.id);
+        let Some((peer, _)) = &self.met else {
+            return match self.stray_data() {
+                Some(advice) if self.record.state == State::Empty => phase.until(advice, None),
+                _ => phase.until(
+                    format!(
+                        "waiting to be added to a cluster by `otterkeeper cluster add`, or by \
+                     `otterkeeper cluster replace {own}` after a lost disk. If a majority of the \
+                     members have lost their disks, see `otterkeeper recover`"
+                    ),
+                    Remedy::Add,
+                ),
+            };
+        };
+        if let Some((wanted, theirs)) = settings.cluster_id.zip(peer.belongs_to())
+            && wanted != theirs
+        {
+            return phase.until(format!(
+                "this server joins only cluster {wanted}, but member {} belongs to {theirs}: correct \
+                 `cluster-id`, which a restore, a recovery or an import changes", peer.from), Remedy::SetClusterId);
+        }
+        if peer.members.contains_key(&own) {
+            return phase.until(format!(
+                "this server is empty and its cluster exists, so it waits for `otterkeeper cluster \
+                 replace {own}`. If a majority of the members have lost their disks, see \
+                 `otterkeeper recover`"), Remedy::Replace(own));
+        }
+        let command = add_command(own, &settings.address, settings.is_learner);
+        let mut known = [&peer.admin, &peer.address]
+            .into_iter()
+            .chain(peer.members.get(&peer.from));
+        let server = known
+            .find(|it| !it.is_empty())
+            .map_or("HOST:PORT", String::as_str);
+        phase.until(format!(
+            "the cluster is running, and server {own} is not a member yet: add it with `{command} \
+             --server {server}`, or with ZooKeeper's reconfig"), Remedy::Add)
+    }
+
+    fn provisional(&self) -> Status {
+        let is_automatic = self.record.history().is_some_and(|it| {
+            matches!(it.origin, Origin::Swap | Origin::Mirror)
+                || it.origin == Origin::Unknown && it.mirror.is_some()
+        });
+        let (advice, remedy) = if !self.rivals.is_empty() {
+            let rivals = list(self.rivals.keys());
+            (
+                format!("Some servers ({rivals}) belong to another cluster: {KEEP_ONE_CLUSTER}"),
+                Remedy::MoveAside,
+            )
+        } else if is_automatic {
+            (
+                "They are added automatically once they are running".into(),
+                Remedy::StartOthers,
+            )
+        } else {
+            let advice = "Start the others with empty data directories, and run `otterkeeper \
+                          cluster add`";
+            (advice.into(), Remedy::Add)
+        };
+        let awaited = self.awaited();
+        let (majority, all) = (awaited.len() / 2 + 1, list(&awaited));
+        Phase::Provisional.until(format!(
+            "this new cluster serves no clients until {majority} of the servers {all} have joined \
+             it. {advice}"), remedy)
+    }
+
+    fn of_member(&self, node: Option<View<'_>>) -> Status {
+        let own = self.settings.id;
+        let is_joining = |node: View<'_>| {
+            let is_to_vote = node
+                .machine()
+                .members()
+                .wanted()
+                .voters()
+                .any(|id| id == own);
+            let listed = node.configuration().member(own);
+            listed.is_none_or(|it| it.replica != node.replica()) || is_to_vote && !node.is_voter()
+        };
+        if node.is_some_and(|it| self.is_removed(it)) {
+            Phase::Removed.until(
+                "this server was removed from its cluster: stop it, or move its data directory aside \
+                 to add it again", Remedy::MoveAside)
+        } else if self.is_provisional() {
+            self.provisional()
+        } else if node.is_some_and(is_joining) {
+            Phase::Joining.until(
+                "this server has been added, and is copying the cluster's data",
+                None,
+            )
+        } else if self.is_switching() {
+            Phase::Switching.until(
+                "the take-over has begun, and `otterkeeper mirror` completes it on this member: keep \
+                 ZooKeeper's ports closed", Remedy::Repeat(Origin::Mirror))
+        } else if node.is_some_and(|it| it.machine().is_mirror()) {
+            Phase::Mirroring.until(
+                "the cluster serves only reads until `otterkeeper cluster take-over`, for which one \
+                 member must run `otterkeeper mirror`", Remedy::TakeOver)
+        } else {
+            Status {
+                phase: Phase::Member,
+                waits_for: None,
+                remedy: None,
+            }
+        }
+    }
+
+    pub(super) fn log_status(&mut self, node: Option<View<'_>>) {
+        for alarm in [self.rival_alarm(), self.late_write_alarm()]
+            .into_iter()
+            .flatten()
+        {
+            self.emit(Output::Warn(alarm));
+        }
+        let status = self.status(node);
+        let is_due = self.logged.as_ref().is_none_or(|(last, at)| {
+            let pause = if *last == status {
+                REPEAT_AFTER
+            } else {
+                NEWS_AFTER
+            };
+            last.phase != status.phase || status.waits_for.is_some() && self.now >= *at + pause
+        });
+        // Until the node has started, a member's phase is a guess.
+        if !is_due || node.is_none() && self.cluster().is_some() {
+            return;
+        }
+        let detail = status
+            .waits_for
+            .as_ref()
+            .map_or_else(String::new, |it| format!(": {it}"));
+        let line = format!("state {}{detail}", status.phase.name());
+        let is_trouble = matches!(
+            status.remedy,
+            Some(Remedy::Replace(_) | Remedy::MoveAside | Remedy::SetClusterId)
+        );
+        self.emit(if is_trouble {
+            Output::Warn(line)
+        } else {
+            Output::Info(line)
+        });
+        self.logged = Some((status, self.now));
+    }
+}

@@ -1,0 +1,189 @@
+//! The whole life of a few servers, from empty disks on. Each runs the real lifecycle and the real
+//! node. Unlike in a [`Sim`](crate::sim::Sim), there can be several clusters at once.
+//!
+//! A run is a birth and a few episodes (`story`). After each, an operator who only follows the
+//! servers' advice must end up with the cluster that was wanted (`operator`).
+
+mod clients;
+mod network;
+mod operator;
+mod server;
+mod story;
+mod zookeeper;
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use otterkeeper_node::lifecycle::{Phase, Uid};
+
+use self::clients::Writes;
+use self::network::Network;
+use self::server::Server;
+use self::zookeeper::ZooKeeper;
+use super::{Failure, Flow, Over};
+use crate::base::id::NodeId;
+use crate::base::rng::Rng;
+use crate::base::time::{Span, Time};
+use crate::config::Flaw;
+use crate::members::MemberRole;
+use crate::node::Inheritance;
+use crate::sim::Property;
+
+const TICK: Span = Span::from_ms(10);
+/// 2026-01-01 00:00 UTC.
+const START: Time = Time(1_767_225_600_000_000);
+const SERVERS: [NodeId; 6] = [
+    NodeId(1),
+    NodeId(2),
+    NodeId(3),
+    NodeId(4),
+    NodeId(5),
+    NodeId(6),
+];
+
+/// The result of [`simulate_life`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct LifeOutcome {
+    /// The birth and the episodes, for people.
+    pub plan: String,
+    /// The first failure, if there was one.
+    pub failure: Option<Failure>,
+    /// The names of the states that any server was in.
+    pub states: BTreeSet<&'static str>,
+    /// What the servers logged, and what was done to them.
+    pub log: Vec<String>,
+}
+
+struct World {
+    now: Time,
+    rng: Rng,
+    flaw: Option<Flaw>,
+    servers: Vec<Server>,
+    network: Network,
+    zookeeper: Option<ZooKeeper>,
+
+    // What the operator has set up, and wants.
+    auto_join: bool,
+    authenticates: bool,
+    /// Every peer list that was ever in use.
+    lists: Vec<Vec<NodeId>>,
+    wanted: BTreeMap<NodeId, MemberRole>,
+    /// The cluster that clients are meant to use, once it is known.
+    main: Option<Uid>,
+    /// The data for `restore` or an import.
+    backup: Option<Inheritance>,
+
+    /// Servers crash and are cut off until then.
+    chaos_until: Time,
+    /// Since when the conditions of `one-history` have been broken on purpose.
+    may_split: Option<Time>,
+    writes: BTreeMap<Uid, Writes>,
+    outcome: LifeOutcome,
+}
+
+/// Runs the life of a cluster that this seed draws. A quarter of the swarm's seeds include it.
+#[must_use]
+pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
+    let mut rng = Rng::stream(seed, 20);
+    let auto_join = rng.chance(300);
+    let mut world = World {
+        now: START,
+        flaw,
+        servers: SERVERS.map(|_| Server::new()).into(),
+        network: Network::default(),
+        zookeeper: None,
+        auto_join,
+        authenticates: auto_join || rng.chance(300),
+        lists: Vec::new(),
+        wanted: BTreeMap::new(),
+        main: None,
+        backup: None,
+        chaos_until: START,
+        may_split: None,
+        writes: BTreeMap::new(),
+        outcome: LifeOutcome {
+            plan: String::new(),
+            failure: None,
+            states: BTreeSet::new(),
+            log: Vec::new(),
+        },
+        rng,
+    };
+    let (Ok(()) | Err(Over)) = world.live();
+    world.outcome
+}
+
+impl World {
+    fn pass(&mut self, span: Span) -> Flow {
+        for _ in 0..span.0.div_ceil(TICK.0) {
+            self.now += TICK;
+            self.deliver();
+            self.run_zookeeper();
+            for id in SERVERS {
+                self.run_server(id);
+            }
+            if self.outcome.failure.is_some() {
+                return Err(Over);
+            }
+        }
+        Ok(())
+    }
+
+    fn server(&self, id: NodeId) -> &Server {
+        &self.servers[id.0 as usize - 1]
+    }
+
+    fn server_mut(&mut self, id: NodeId) -> &mut Server {
+        &mut self.servers[id.0 as usize - 1]
+    }
+
+    fn pick<T: Clone>(&mut self, items: &[T]) -> T {
+        items[self.rng.below(items.len() as u64) as usize].clone()
+    }
+
+    fn span(&mut self, least_ms: u64, most_ms: u64) -> Span {
+        Span::from_ms(self.rng.between(least_ms, most_ms))
+    }
+
+    fn entropy(&mut self) -> [u8; 32] {
+        core::array::from_fn(|_| self.rng.next_u64() as u8)
+    }
+
+    fn is_chaotic(&self) -> bool {
+        self.now < self.chaos_until
+    }
+
+    fn reach(&mut self, phase: Phase) {
+        self.outcome.states.insert(phase.name());
+    }
+
+    fn log(&mut self, id: NodeId, text: &str) {
+        let (log, line) = (&mut self.outcome.log, format!("server {id}: {text}"));
+        if !log
+            .iter()
+            .rev()
+            .take(SERVERS.len())
+            .any(|it| it.ends_with(&line))
+        {
+            log.push(format!("{:>6} ms  {line}", self.now.since(START).as_ms()));
+        }
+    }
+
+    fn breach(&mut self, property: Property, text: String) {
+        let after = self.now.since(START);
+        let (name, event) = (property.name(), after.0 / TICK.0);
+        self.outcome.failure.get_or_insert(Failure {
+            name,
+            event,
+            after,
+            text,
+        });
+    }
+}
+
+fn address(id: NodeId) -> String {
+    format!("server-{id}:8080")
+}

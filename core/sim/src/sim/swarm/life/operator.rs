@@ -1,0 +1,300 @@
+//! An operator who does only what the servers advise, and the chaos that gets in the way.
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::vec::Vec;
+
+use otterkeeper_node::lifecycle::{Intent, Origin, Phase, Remedy, State, Status};
+
+use super::{Flow, Over, SERVERS, World, address};
+use crate::base::id::NodeId;
+use crate::base::time::Span;
+use crate::members::{Change, Member};
+use crate::node::{Admin, Reconfigure, View};
+use crate::sim::Property;
+
+const LOOK_EVERY: Span = Span::from_ms(200);
+/// The time that the operator has once the chaos is over, and with a narrow or distant link.
+const LIMIT: Span = Span::from_ms(90_000);
+const LONG_COPY_LIMIT: Span = Span::from_ms(400_000);
+
+pub(super) fn mirror() -> Intent {
+    Intent::Mirror(BTreeSet::from(["zookeeper:2888".into()]))
+}
+
+impl World {
+    /// The leader of the main cluster, or of any while that is unknown.
+    pub(super) fn leader(&self) -> Option<View<'_>> {
+        let servers = self
+            .servers
+            .iter()
+            .filter(|it| self.main.is_none() || it.cluster() == self.main);
+        let leaders = servers
+            .filter_map(|it| it.view())
+            .filter(|it| it.leader() == Some(it.id()));
+        leaders.max_by_key(View::term)
+    }
+
+    pub(super) fn work_for(&mut self, span: Span) -> Flow {
+        let until = self.now + span;
+        self.work_until(|world| world.now >= until)
+    }
+
+    /// Follows the servers' advice until `is_done`, which may act too.
+    pub(super) fn work_until(&mut self, mut is_done: impl FnMut(&mut Self) -> bool) -> Flow {
+        let limit = if self.network.narrow.is_empty() && self.network.delays.is_empty() {
+            LIMIT
+        } else {
+            LONG_COPY_LIMIT
+        };
+        let until = self.now.max(self.chaos_until) + limit;
+        while !is_done(self) {
+            if self.now > until {
+                return self.give_up();
+            }
+            self.disturb();
+            for id in Vec::from_iter(self.wanted.keys().copied()) {
+                if self.rng.chance(400) {
+                    self.attend_to(id);
+                }
+            }
+            self.pass(LOOK_EVERY)?;
+        }
+        Ok(())
+    }
+
+    /// Works until the cluster is as wanted and takes writes, and checks that it has lost none.
+    pub(super) fn settle(&mut self) -> Flow {
+        let begun = self.now.max(self.chaos_until);
+        let writes = |world: &Self| {
+            world
+                .main
+                .and_then(|it| world.writes.get(&it).copied())
+                .unwrap_or_default()
+        };
+        self.work_until(|world| {
+            let is_quiet = world.leader().is_some_and(|it| {
+                it.machine().members().pending().is_none()
+                    && it.configuration().members().len() == world.wanted.len()
+            });
+            is_quiet
+                && writes(world).last_at > begun + LOOK_EVERY
+                && world.wanted.keys().all(|id| world.is_in_place(*id))
+        })?;
+        let versions = self.wanted.keys().filter_map(|id| {
+            Some(
+                self.server(*id)
+                    .view()?
+                    .machine()
+                    .stored_at("/")?
+                    .stat
+                    .version,
+            )
+        });
+        let (kept, acknowledged) = (versions.max().unwrap_or(0), writes(self).count);
+        if kept < acknowledged {
+            self.breach(
+                Property::NoLostWrite,
+                format!("{kept} of {acknowledged} writes are left"),
+            );
+        }
+        self.may_split = None;
+        Ok(())
+    }
+
+    /// Whether a server serves in its wanted role, according to all of its views.
+    pub(super) fn is_in_place(&self, id: NodeId) -> bool {
+        let server = self.server(id);
+        let has_role = |view: View<'_>| {
+            let views = [view.configuration(), view.machine().members().settled()];
+            view.outage().is_none()
+                && views
+                    .iter()
+                    .all(|it| it.member(id).map(|own| &own.standing) == self.wanted.get(&id))
+        };
+        server.cluster() == self.main
+            && server.view().is_some_and(has_role)
+            && server.status().is_some_and(|it| it.phase == Phase::Member)
+    }
+
+    fn give_up(&mut self) -> Flow {
+        let stuck = self.wanted.keys().filter(|id| !self.is_in_place(**id));
+        let stuck = Vec::from_iter(stuck.map(|id| (*id, self.server(*id).status())));
+        let is_split = self
+            .writes
+            .values()
+            .filter(|it| self.now < it.last_at + LOOK_EVERY.times(10))
+            .count()
+            > 1;
+        let property = if is_split {
+            Property::OneHistory
+        } else if stuck
+            .iter()
+            .any(|(_, it)| it.as_ref().is_some_and(|it| it.remedy.is_some()))
+        {
+            Property::AdviceWorks
+        } else {
+            Property::WantedServerJoins
+        };
+        let states = stuck.iter().map(|(id, it)| {
+            format!(
+                "{id} ({})",
+                it.as_ref().map_or("down", |it| it.phase.name())
+            )
+        });
+        let text = format!(
+            "these servers never got their roles: {}",
+            Vec::from_iter(states).join(", ")
+        );
+        self.breach(property, text);
+        Err(Over)
+    }
+
+    fn disturb(&mut self) {
+        if !self.is_chaotic() {
+            if self.chaos_until + LOOK_EVERY > self.now {
+                self.network.cut_off.clear();
+            }
+            self.servers.iter_mut().for_each(|it| it.fuse = None);
+            return;
+        }
+        let id = self.pick(&SERVERS);
+        match self.rng.below(12) {
+            0 => self.kill(id),
+            1 | 2 => self.server_mut(id).fuse = Some(self.rng.between(1, 4)),
+            3 => drop(self.network.cut_off.insert(id)),
+            4 | 5 => self.network.cut_off.clear(),
+            6 => self.slip(id),
+            _ => {}
+        }
+    }
+
+    /// Runs a command that was meant for another directory, or goes back to an earlier peer list.
+    fn slip(&mut self, id: NodeId) {
+        let intent = match self.server(id).record.as_ref().map(|it| it.state.clone()) {
+            Some(State::Member(own)) if own.awaited.is_none() && self.rng.chance(500) => {
+                self.server_mut(id).listed = self.pick(&self.lists.clone());
+                Intent::Serve
+            }
+            Some(State::Member(_) | State::Recovering(_) | State::Yielded { .. }) => {
+                self.pick(&[Intent::Serve, Intent::Restore, Intent::Import, mirror()])
+            }
+            Some(State::Filling(_)) => Intent::Serve,
+            _ => return,
+        };
+        self.kill(id);
+        self.start(id, intent);
+        self.kill(id);
+        self.server_mut(id).refused = None;
+    }
+
+    fn attend_to(&mut self, id: NodeId) {
+        let server = self.server(id);
+        let Some(Status {
+            phase,
+            waits_for,
+            remedy,
+        }) = server.status()
+        else {
+            return self.start(id, server.command.clone());
+        };
+        let (is_up, is_main) = (
+            server.run.is_some(),
+            self.main.is_none() || server.cluster() == self.main,
+        );
+        self.reach(phase);
+        if let Some(command) = remedy.and_then(Remedy::command)
+            && !waits_for.is_some_and(|it| it.contains(&command))
+        {
+            self.breach(
+                Property::AdviceWorks,
+                format!("{} does not name `{command}`", phase.name()),
+            );
+        }
+        match remedy {
+            Some(Remedy::Repeat(origin)) if !is_up => self.start(
+                id,
+                match origin {
+                    Origin::Restore => Intent::Restore,
+                    Origin::Import => Intent::Import,
+                    Origin::Recovery => Intent::Recover,
+                    _ => mirror(),
+                },
+            ),
+            Some(Remedy::MoveAside) if !is_main || phase == Phase::Removed => self.wipe(id),
+            Some(remedy @ (Remedy::Add | Remedy::Replace(_))) if is_up => {
+                self.add(id, remedy);
+            }
+            _ if remedy == Some(Remedy::SetClusterId) || !is_up && is_main => {
+                self.kill(id);
+                let main = self.main;
+                let server = self.server_mut(id);
+                (server.cluster_id, server.refused) = (main, None);
+            }
+            _ if !is_main && self.has_due_alarm(id) => self.wipe(id),
+            _ => {}
+        }
+    }
+
+    /// Whether a second cluster raises its alarm in a case in which it need not yield.
+    fn has_due_alarm(&self, id: NodeId) -> bool {
+        let Some(run) = &self.server(id).run else {
+            return false;
+        };
+        let has_changed = run
+            .view()
+            .is_some_and(|it| *it.configuration() != run.life.founding_members());
+        let is_late = self
+            .may_split
+            .is_some_and(|since| self.now > since + Span::from_ms(60_000));
+        run.life.rival_alarm().is_some() && (has_changed || is_late && !self.authenticates)
+    }
+
+    /// Runs `cluster add` or `cluster replace`, unless the leader is meant to do that by itself.
+    fn add(&mut self, id: NodeId, remedy: Remedy) -> Option<()> {
+        let view = self.leader()?;
+        let (leader, members) = (
+            self.server(view.id()).run.as_ref()?,
+            view.machine().members(),
+        );
+        let origin = leader.life.record().history()?.origin;
+        let is_invited = matches!(origin, Origin::Swap | Origin::Mirror)
+            && self.lists.len() == 1
+            && self.lists[0].contains(&id)
+            && remedy == Remedy::Add;
+        let is_automatic = (self.auto_join || is_invited) && !members.was_removed(id);
+        let reply = self.server(id).run.as_ref()?.greeting(view.id(), "");
+        let known = members.wanted().member(id).map(|it| it.replica);
+        let fits =
+            known.is_some() == (remedy != Remedy::Add) && known != Some(reply.replica.number());
+        if is_automatic || !fits || !leader.life.has_looked_for_rivals() {
+            return None;
+        }
+        leader
+            .life
+            .check_no_rival()
+            .and(leader.life.vet(&reply, Some(view)))
+            .ok()?;
+        let member = Member {
+            id,
+            replica: reply.replica.number(),
+            address: address(id),
+            clients: reply.clients,
+            standing: *self.wanted.get(&id)?,
+        };
+        self.change(Vec::from([member]), Vec::new())
+    }
+
+    pub(super) fn change(&mut self, joining: Vec<Member>, leaving: Vec<NodeId>) -> Option<()> {
+        let view = self.leader()?;
+        let (leader, version) = (view.id(), Some(view.machine().members_revision()));
+        let ids = Vec::from_iter(joining.iter().map(|it| (it.id, it.standing)));
+        self.log(
+            leader,
+            &format!("is asked to add {ids:?} and remove {leaving:?}"),
+        );
+        let change = Change::Incremental { joining, leaving };
+        self.admin(leader, Admin::Reconfigure(Reconfigure { version, change }));
+        Some(())
+    }
+}

@@ -1,0 +1,411 @@
+//! How a cluster comes to be, and what happens to it afterwards.
+
+use alloc::format;
+use alloc::vec::Vec;
+use core::mem;
+
+use otterkeeper_node::lifecycle::{Input, Intent, Phase, Wish};
+
+use super::operator::mirror;
+use super::server::FAST_DISK;
+use super::zookeeper::{self, Fence, ZooKeeper};
+use super::{Flow, Over, SERVERS, World};
+use crate::base::id::NodeId;
+use crate::base::time::Span;
+use crate::members::MemberRole;
+use crate::node::{Admin, Inheritance};
+use crate::sim::{DiskProfile, Property};
+
+const EPISODES: usize = 4;
+
+impl World {
+    pub(super) fn live(&mut self) -> Flow {
+        let founders = &SERVERS[..self.pick(&[1, 1, 2, 3, 3])];
+        self.wanted
+            .extend(founders.iter().map(|id| (*id, MemberRole::Voter)));
+        self.renew_lists();
+        self.risk_chaos();
+        match self.rng.below(8) {
+            0 => self.swap(founders),
+            1 => self.import(founders)?,
+            2..5 => self.mirror(founders)?,
+            _ => self.name("founded"),
+        }
+        self.settle()?;
+        for _ in 0..EPISODES {
+            let (voters, has_room) = (self.voters().len(), self.wanted.len() < SERVERS.len());
+            match self.rng.below(9) {
+                _ if voters < 3 && has_room => self.grow(2)?,
+                0 | 1 if has_room => self.grow(1)?,
+                2 if has_room => self.lose_member_during_change()?,
+                3 if voters > 3 => self.shrink()?,
+                4 => self.cut_off_leader()?,
+                5 => self.disaster()?,
+                _ => self.lose_disks()?,
+            }
+            self.settle()?;
+            self.network.narrow.clear();
+            self.servers
+                .iter_mut()
+                .for_each(|it| it.disk.profile = FAST_DISK);
+        }
+        Ok(())
+    }
+
+    fn name(&mut self, episode: &str) {
+        self.outcome.plan += &format!(", {episode}");
+        self.outcome.log.push(format!("--- {episode}"));
+    }
+
+    fn risk_chaos(&mut self) {
+        if self.rng.chance(600) {
+            self.chaos_until = self.now + self.span(2_000, 10_000);
+        }
+    }
+
+    fn voters(&self) -> Vec<NodeId> {
+        self.wanted
+            .iter()
+            .filter(|(_, role)| role.votes())
+            .map(|(id, _)| *id)
+            .collect()
+    }
+
+    /// Lists all voters in every settings file.
+    fn renew_lists(&mut self) {
+        let voters = self.voters();
+        self.servers
+            .iter_mut()
+            .for_each(|it| it.listed.clone_from(&voters));
+        self.lists.push(voters);
+    }
+
+    fn swap(&mut self, founders: &[NodeId]) {
+        self.name("swapped");
+        let mut zookeeper = ZooKeeper::new(Fence::Lost);
+        zookeeper
+            .files
+            .extend(founders.iter().map(|id| (*id, zookeeper.zxid)));
+        if founders.len() == 3 {
+            zookeeper
+                .files
+                .insert(self.pick(founders), self.pick(&[0, zookeeper.zxid - 1]));
+        }
+        self.zookeeper = Some(zookeeper);
+    }
+
+    fn import(&mut self, founders: &[NodeId]) -> Flow {
+        self.name("imported");
+        let zxid = self.zookeeper.insert(ZooKeeper::new(Fence::Lost)).zxid;
+        self.backup = Some(zookeeper::data(zxid, false));
+        let home = self.pick(founders);
+        self.fill_directory(home, &Intent::Import)
+    }
+
+    /// Runs a command until it has touched the directory, and then leaves it to the operator.
+    fn fill_directory(&mut self, id: NodeId, intent: &Intent) -> Flow {
+        let before = self.server(id).record.clone();
+        while self.server(id).record == before && self.server(id).refused.is_none() {
+            self.start(id, intent.clone());
+        }
+        let lost = self.main;
+        self.work_until(|world| {
+            world
+                .server(id)
+                .cluster()
+                .is_some_and(|it| Some(it) != lost)
+        })?;
+        self.main = self.server(id).cluster();
+        Ok(())
+    }
+
+    fn mirror(&mut self, founders: &[NodeId]) -> Flow {
+        self.name("mirrored");
+        self.zookeeper = Some(ZooKeeper::new(Fence::Open));
+        let home = self.pick(founders);
+        if founders.len() > 1 && self.rng.chance(400) {
+            // Someone tries `serve` first.
+            self.start(home, Intent::Serve);
+            self.pass(Span::from_ms(1_500))?;
+            self.kill(home);
+        }
+        self.server_mut(home).command = mirror();
+        let all = self.wanted.clone();
+        let are_late = self.rng.chance(300);
+        self.wanted.retain(|id, _| *id == home || !are_late);
+        self.work_until(|world| {
+            let mirror = world
+                .server(home)
+                .record
+                .as_ref()
+                .and_then(|it| it.mirror());
+            mirror.is_some_and(|it| !it.ports.open.is_empty())
+        })?;
+        self.risk_chaos();
+        let end = if self.rng.chance(200) {
+            Fence::Lost
+        } else {
+            Fence::Closed
+        };
+        let wish = self.pick(&[Wish::Requested, Wish::Ordered]);
+        for fence in [Fence::Open, self.pick(&[Fence::Leaky, end]), end] {
+            self.zookeeper.as_mut().ok_or(Over)?.fence = fence;
+            let until = self.now + self.span(1_000, 5_000);
+            self.work_until(|world| {
+                world.tell(home, Input::Wish(wish));
+                world.now > until
+            })?;
+        }
+        self.wanted = all;
+        let wish = if end == Fence::Lost {
+            Wish::Forced
+        } else {
+            wish
+        };
+        self.work_until(|world| {
+            world.tell(home, Input::Wish(wish));
+            !world.writes.is_empty()
+        })?;
+        self.settle()?;
+        self.pass(Span::from_ms(500))?;
+        self.check_alarm(home);
+        self.server_mut(home).command = Intent::Serve;
+        Ok(())
+    }
+
+    /// The mirror raises its alarm if and only if it can see that ZooKeeper has gone on.
+    fn check_alarm(&mut self, id: NodeId) {
+        let Some((zookeeper, run)) = self.zookeeper.as_ref().zip(self.server(id).run.as_ref())
+        else {
+            return;
+        };
+        let has_gone_on = run
+            .view()
+            .is_some_and(|it| zookeeper::copied(it) < zookeeper.zxid);
+        if zookeeper.fence != Fence::Lost && has_gone_on != run.life.late_write_alarm().is_some() {
+            let text = format!("the alarm is wrong: ZooKeeper has later writes: {has_gone_on}");
+            self.breach(Property::MirrorHasData, text);
+        }
+    }
+
+    /// Wants one more server, whose disk is empty.
+    fn want(&mut self, role: MemberRole) -> Option<NodeId> {
+        let id = SERVERS
+            .into_iter()
+            .find(|id| !self.wanted.contains_key(id))?;
+        // An ID that was removed may be in an old list, which its server must not act on.
+        self.server_mut(id).listed = self.voters();
+        self.wanted.insert(id, role);
+        Some(id)
+    }
+
+    fn grow(&mut self, count: usize) -> Flow {
+        self.name("grown");
+        if self.network.delays.is_empty()
+            && self.rng.chance(250)
+            && let Some(id) = self.want(MemberRole::Learner)
+        {
+            self.name("a distant learner");
+            self.network.delays.insert(id, Span::from_ms(250));
+            self.settle()?;
+            self.pass(Span::from_ms(6_000))?;
+        }
+        let new = Vec::from_iter((0..count).filter_map(|_| self.want(MemberRole::Voter)));
+        if let Some(id) = new.last() {
+            self.handicap(*id)?;
+        }
+        if self.rng.chance(300) {
+            self.lists.push(self.voters());
+        }
+        if self.rng.chance(200) {
+            self.name("cluster-id");
+            self.servers
+                .iter_mut()
+                .for_each(|it| it.cluster_id = self.main);
+        }
+        self.risk_chaos();
+        Ok(())
+    }
+
+    /// Sometimes gives a server that is about to join a slow disk or a narrow link.
+    fn handicap(&mut self, id: NodeId) -> Flow {
+        if self.rng.chance(250) {
+            self.name("a slow disk");
+            let sync = self.span(250, 2_000);
+            self.server_mut(id).disk.profile = DiskProfile {
+                min: sync,
+                max: sync,
+            };
+        } else if self.rng.chance(80)
+            && let Some(leader) = self.leader()
+        {
+            self.add_ballast(leader.id())?;
+            self.name("a long copy");
+            self.network.narrow.insert(id, self.now);
+        }
+        Ok(())
+    }
+
+    fn remove(&mut self, id: NodeId) -> Flow {
+        self.wanted.remove(&id);
+        self.work_until(|world| {
+            let Some(members) = world.leader().map(|it| it.machine().members().clone()) else {
+                return false;
+            };
+            if members.wanted().member(id).is_some() {
+                world.change(Vec::new(), Vec::from([id]));
+            }
+            members
+                .wanted()
+                .member(id)
+                .or(members.settled().member(id))
+                .is_none()
+        })
+    }
+
+    fn shrink(&mut self) -> Flow {
+        self.name("shrunk");
+        let id = self.pick(&self.voters());
+        self.risk_chaos();
+        self.remove(id)?;
+        self.settle()?;
+        if let Some(status) = self.server(id).status() {
+            self.reach(status.phase);
+        }
+        self.wipe(id);
+        Ok(())
+    }
+
+    /// A voter is lost while a new server is stuck. It must be removed or replaced all the same.
+    fn lose_member_during_change(&mut self) -> Flow {
+        self.name("a loss during a change");
+        let lost = self.pick(&self.voters());
+        let Some(stuck) = self.want(MemberRole::Voter) else {
+            return Ok(());
+        };
+        self.server_mut(stuck).disk.freeze();
+        self.work_until(|world| {
+            world
+                .server(stuck)
+                .status()
+                .is_some_and(|it| it.phase == Phase::Joining)
+        })?;
+        self.wipe(lost);
+        if self.rng.chance(500) {
+            self.remove(lost)?;
+        } else {
+            self.work_until(|world| world.is_in_place(lost))?;
+        }
+        match self.rng.below(3) {
+            0 => self.wipe(stuck),
+            1 => {
+                self.remove(stuck)?;
+                self.wipe(stuck);
+            }
+            _ => self.servers[stuck.0 as usize - 1]
+                .disk
+                .thaw(self.now, &mut self.rng),
+        }
+        Ok(())
+    }
+
+    /// Any voter leads and is cut off, while its clients keep reading.
+    fn cut_off_leader(&mut self) -> Flow {
+        self.name("a leader cut off");
+        let id = self.pick(&self.voters());
+        if let Some(leader) = self.leader() {
+            self.admin(leader.id(), Admin::Transfer { to: Some(id) });
+        }
+        self.pass(Span::from_ms(1_500))?;
+        self.network.cut_off.insert(id);
+        if self.rng.chance(500) {
+            // The others come back with other settings, and must still keep their promises.
+            for other in self.voters().into_iter().filter(|it| *it != id) {
+                self.kill(other);
+                self.start(other, Intent::Serve);
+            }
+        }
+        self.pass(Span::from_ms(3_000))?;
+        self.network.cut_off.clear();
+        Ok(())
+    }
+
+    /// A minority loses its disks, and restarts with any peer list that was ever in use.
+    fn lose_disks(&mut self) -> Flow {
+        self.name("lost disks");
+        let (voters, list) = (self.voters(), self.pick(&self.lists.clone()));
+        if voters.len() < 3 {
+            return Ok(());
+        }
+        let mut lost = Vec::from_iter(list.iter().copied().filter(|id| voters.contains(id)));
+        if lost.is_empty() || 2 * lost.len() >= voters.len() {
+            lost = Vec::from([self.pick(&voters)]);
+        }
+        for id in &lost {
+            self.wipe(*id);
+            self.server_mut(*id).listed.clone_from(&list);
+            // Listening may fail below, and an import never yields. The manual asks for this.
+            if let Some(zookeeper) = &mut self.zookeeper {
+                zookeeper.files.remove(id);
+            }
+        }
+        self.handicap(lost[0])?;
+        // Listening works only if a member gets through. Otherwise, the new cluster must yield.
+        let may_split = self
+            .server(lost[0])
+            .cluster_id
+            .is_none()
+            .then_some(self.now);
+        match self.rng.below(5) {
+            0 => {
+                self.name("nobody gets through");
+                self.may_split = may_split;
+                self.network.cut_off.extend(lost);
+                let silence = Span::from_ms(self.pick(&[6_000, 6_000, 65_000]));
+                self.work_for(silence)?;
+                self.network.cut_off.clear();
+            }
+            1 => {
+                self.may_split = may_split;
+                self.risk_chaos();
+            }
+            2 if list.len() > 2 * lost.len() && may_split.is_some() => {
+                self.name("a needless restore");
+                self.back_up();
+                self.start(lost[0], Intent::Restore);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn back_up(&mut self) {
+        let views = self.wanted.keys().filter_map(|id| self.server(*id).view());
+        let frozen = views.max_by_key(|it| it.applied()).map(|it| it.frozen());
+        self.backup = frozen.map(|(meta, state)| Inheritance::new(state, meta.last, meta.stamp));
+    }
+
+    fn disaster(&mut self) -> Flow {
+        let (intent, name) = self.pick(&[
+            (Intent::Restore, "restored"),
+            (Intent::Recover, "recovered"),
+        ]);
+        self.name(name);
+        self.back_up();
+        let home = self.pick(&self.voters());
+        self.kill(home);
+        for id in SERVERS
+            .into_iter()
+            .filter(|id| *id != home || intent == Intent::Restore)
+        {
+            self.wipe(id);
+        }
+        self.zookeeper.iter_mut().for_each(|it| it.files.clear());
+        self.renew_lists();
+        self.risk_chaos();
+        let all = mem::replace(&mut self.wanted, [(home, MemberRole::Voter)].into());
+        self.fill_directory(home, &intent)?;
+        self.wanted = all;
+        Ok(())
+    }
+}

@@ -1,0 +1,172 @@
+//! Gathers what the lifecycle needs to start: the settings, and the files of a ZooKeeper server
+//! that this one replaces.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use anyhow::{Context, ensure};
+use otterkeeper_node::base::time::Span;
+use otterkeeper_node::lifecycle::{Intent, Report, Settings, ZooKeeperFiles};
+use otterkeeper_node::node::Inheritance;
+
+use crate::migration::local_files::{Directories, Survey};
+use crate::peer::{Importer, own_address};
+use crate::settings::{Predecessor, Setup};
+use crate::storage::{identity, new_cluster, record};
+
+pub(super) fn unusable(server: &Setup) -> String {
+    format!(
+        "the data directory {} cannot be used",
+        server.data.display()
+    )
+}
+
+/// The lifecycle's settings, except for those that need open ports or ZooKeeper's files.
+pub(super) fn settings(server: &Setup) -> Settings {
+    let (id, security) = (server.node.id, &server.security);
+    Settings {
+        listed: server.members.clone(),
+        is_alone: server.is_alone,
+        address: own_address(id, &server.members),
+        admin: security.admin_listen.clone().unwrap_or_default(),
+        joins: server.joins,
+        is_learner: server.is_learner,
+        cluster_id: server.cluster_id,
+        discovery: server.discovery,
+        auto_join: server
+            .auto_join
+            .then_some(Span(server.replace_after.as_micros() as u64)),
+        authenticates: security.guards_members() && !security.allows_plain_members,
+        promise: server.node.promise(),
+        ..Settings::offline(id)
+    }
+}
+
+/// A start that the lifecycle does not refuse, as far as that can be told without changing
+/// anything.
+pub(super) struct Start {
+    pub(super) settings: Settings,
+    has_cluster: bool,
+    predecessor: Predecessor,
+    /// The dates of ZooKeeper's files before they were read for a swap.
+    dates: Option<BTreeMap<PathBuf, SystemTime>>,
+    data: Option<(Inheritance, u64)>,
+}
+
+impl Start {
+    pub(super) fn check(
+        server: &Setup,
+        predecessor: Predecessor,
+        intent: &Intent,
+    ) -> anyhow::Result<Self> {
+        let mut settings = settings(server);
+        // If the directory is unreadable, locking it gives the better message.
+        let stored = record::read(&server.data, settings.id).ok().flatten();
+        let history = stored.as_ref().and_then(|it| it.history());
+        let has_cluster = history.is_some();
+        if let Some(directories) = directories(&predecessor)
+            && has_cluster
+            && settings.minds_zookeeper_files(intent, history)
+        {
+            let fingerprint = directories.fingerprint()?;
+            settings.zookeeper = Some(ZooKeeperFiles {
+                fingerprint,
+                ..ZooKeeperFiles::default()
+            });
+        }
+        record::would_fill(&settings, intent, stored).with_context(|| unusable(server))?;
+        settings.stray_data = advice_beside_zookeeper(&server.data);
+        Ok(Self {
+            settings,
+            has_cluster,
+            predecessor,
+            dates: None,
+            data: None,
+        })
+    }
+
+    /// Reads ZooKeeper's files if the server has no cluster. That can take long, so it comes before
+    /// the ports are opened: clients are then refused at once, and try another server.
+    pub(super) fn read_zookeeper_files(&mut self) -> anyhow::Result<()> {
+        let observers = self.predecessor.observers.clone();
+        let takes_part = !self.has_cluster
+            && (!self.settings.joins || observers.contains_key(&self.settings.id));
+        let Some(directories) = directories(&self.predecessor).filter(|_| takes_part) else {
+            return Ok(());
+        };
+        self.dates = Some(directories.dates());
+        let Survey {
+            mut report,
+            files,
+            tree,
+        } = directories.survey()?;
+        if let (
+            Some(mut tree),
+            Report::Data {
+                position, damage, ..
+            },
+        ) = (tree, &mut report)
+        {
+            let (znodes, zxid, epoch) = (tree.count(), position.zxid, position.epoch);
+            let sessions = tree.keep_sessions();
+            tracing::info!(
+                "ZooKeeper's files hold {znodes} znodes as of zxid {zxid:#x} in epoch {epoch}. {sessions}"
+            );
+            match tree.build_machine(identity::random()?) {
+                Ok((machine, last, stamp)) => {
+                    let data = new_cluster::of_zookeeper(machine, last, stamp);
+                    self.data = Some((data.with_sessions(tree.sessions()), zxid));
+                }
+                Err(error) => *damage = Some(format!("{error:#}")),
+            }
+        }
+        self.settings.zookeeper = Some(ZooKeeperFiles {
+            fingerprint: files,
+            report: Some(report),
+            observers,
+        });
+        Ok(())
+    }
+
+    /// Call it once the ports are open, which shows that ZooKeeper has stopped.
+    pub(super) fn check_stopped(&self) -> anyhow::Result<()> {
+        let both = directories(&self.predecessor).zip(self.dates.as_ref());
+        ensure!(
+            both.is_none_or(|(now, then)| now.dates() == *then),
+            "ZooKeeper's files changed after this server read them: stop ZooKeeper, then start this \
+             server again. To join a mirror beside a running ZooKeeper, set --join"
+        );
+        Ok(())
+    }
+
+    pub(super) fn into_importer(mut self) -> Option<Importer> {
+        let data = self.data.take()?;
+        Some(Box::new(move || self.check_stopped().map(|()| data)))
+    }
+}
+
+fn directories(predecessor: &Predecessor) -> Option<Directories<'_>> {
+    Some(Directories {
+        data: predecessor.data_dir.as_deref()?,
+        logs: predecessor.log_dir.as_deref(),
+    })
+}
+
+/// What to do if `data` is inside a `dataDir` that no `zoo.cfg` names. Its logs may be elsewhere,
+/// so it is not imported.
+fn advice_beside_zookeeper(data: &Path) -> Option<String> {
+    let above = data.parent()?;
+    let files = fs::read_dir(above.join("version-2")).ok()?.flatten();
+    let mut names = files.map(|file| file.file_name().to_string_lossy().into_owned());
+    let has_data = names.any(|name| name.starts_with("snapshot.") || name.starts_with("log."));
+    has_data.then(|| {
+        format!(
+            "{0} holds ZooKeeper's data, but this server is empty: start it with --zoo-cfg, \
+             import the data on one machine with `otterkeeper import-zookeeper {0}`, or move \
+             {0}/version-2 elsewhere",
+            above.display()
+        )
+    })
+}

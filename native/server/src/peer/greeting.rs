@@ -1,0 +1,91 @@
+//! Greetings: one handshake each way, on a connection that is then closed.
+
+use core::future::Future;
+use core::pin::Pin;
+
+use otterkeeper_node::base::id::{NodeId, ReplicaId};
+use otterkeeper_node::lifecycle::{Greeting, NoReply};
+use tokio::time::timeout;
+
+use super::Peers;
+use super::link::HANDSHAKE_LIMIT;
+use super::wire::credentials::End;
+use super::wire::handshake::{Handshake, receive_handshake, send_handshake};
+use super::wire::lane::LaneKind;
+use crate::driver::PeerProbe;
+use crate::storage::identity::Member;
+
+impl Peers {
+    /// Connects to the server at `address`, which is to become member `id`. Returns its replica ID
+    /// and its address for clients, and tells it the addresses of the members.
+    ///
+    /// # Errors
+    /// Why the server cannot become a member.
+    pub async fn meet(&self, id: NodeId, address: &str) -> Result<Member, String> {
+        let reply = self
+            .greet(id, address)
+            .await
+            .map_err(|why| why.explain(address))?;
+        self.life(|life, node| life.vet(&reply, node))?;
+        Ok(Member {
+            node: id,
+            replica: reply.replica.number().into(),
+            clients: reply.clients,
+        })
+    }
+
+    /// Exchanges handshakes with the server at `address`, which must be member `id`.
+    pub(super) async fn greet(&self, id: NodeId, address: &str) -> Result<Greeting, NoReply> {
+        self.resolve(id, address).await.map_err(NoReply::Silent)?;
+        let exchange = async {
+            let (mut socket, channel) = self.connect(id, address).await.map_err(NoReply::Silent)?;
+            let hello = self.hello(
+                id,
+                address,
+                LaneKind::Control,
+                self.prove(&channel, End::Dials),
+            );
+            // If this fails, so does the next line.
+            send_handshake(&mut socket, &Handshake::Meet(hello)).await;
+            let hello = match receive_handshake(&mut socket).await {
+                Some(Handshake::Hello(hello)) => hello,
+                Some(Handshake::Refused { sentence, .. }) => {
+                    return Err(NoReply::Refused(sentence));
+                }
+                _ => return Err(NoReply::Silent("it closed the connection".into())),
+            };
+            let recognised = self.recognise(&hello, &channel, End::Answers);
+            recognised.map_err(|refusal| NoReply::Refused(refusal.sentence))?;
+            if hello.from != id {
+                return Err(NoReply::Refused(format!(
+                    "member {} answers at {address}, not member {id}",
+                    hello.from
+                )));
+            }
+            Ok(hello.greeting)
+        };
+        let late = |_| Err(NoReply::Silent("timed out waiting for a reply".into()));
+        timeout(HANDSHAKE_LIMIT, exchange)
+            .await
+            .unwrap_or_else(late)
+    }
+}
+
+impl PeerProbe for Peers {
+    fn meet(
+        &self,
+        id: NodeId,
+        address: String,
+    ) -> Pin<Box<dyn Future<Output = Option<ReplicaId>>>> {
+        let peers = self.clone();
+        Box::pin(async move {
+            match Self::meet(&peers, id, &address).await {
+                Ok(member) => Some(member.replica.number()),
+                Err(sentence) => {
+                    tracing::warn!(member = %id, "the server cannot become a member: {sentence}");
+                    None
+                }
+            }
+        })
+    }
+}

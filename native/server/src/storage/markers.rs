@@ -1,0 +1,84 @@
+//! The marker files in which releases up to 0.1.2 keep part of a server's state. While such a
+//! release can open the directory, they are written too, and take precedence over the record.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::Path;
+
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::lifecycle::{History, Origin};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::identity::{UNFINISHED, of_file, put};
+
+/// Lists the servers that a provisional cluster waits for.
+const PROVISIONAL: &str = "provisional";
+/// ZooKeeper's files beside a member that took part in no swap.
+const FILES: &str = "zookeeper-files";
+/// The client ports that a mirror has seen.
+const PORTS: &str = "zookeeper-ports";
+
+/// What an older release was filling the directory with. Only a swap writes into the file.
+pub(super) fn unfinished(path: &Path) -> Option<Origin> {
+    let length = fs::metadata(path.join(UNFINISHED)).ok()?.len();
+    Some(if length > 0 {
+        Origin::Swap
+    } else {
+        Origin::Unknown
+    })
+}
+
+pub(super) fn remove_unfinished(path: &Path) -> io::Result<()> {
+    set(path, UNFINISHED, None::<()>)
+}
+
+/// A marker that is empty or unreadable still keeps the cluster provisional.
+pub(super) fn awaited(path: &Path) -> Option<Vec<NodeId>> {
+    get(path, PROVISIONAL).unwrap_or(Some(Vec::new()))
+}
+
+pub(super) fn set_awaited(path: &Path, awaited: Option<&[NodeId]>) -> io::Result<()> {
+    set(path, PROVISIONAL, awaited)
+}
+
+pub(super) fn read_into(path: &Path, history: &mut History) -> io::Result<()> {
+    history.awaited = awaited(path);
+    if history.import.is_none() {
+        history.files = get(path, FILES)?;
+    }
+    if let Some(ports) = get(path, PORTS)? {
+        history.mirror.get_or_insert_default().ports = ports;
+    }
+    Ok(())
+}
+
+/// Makes the markers say this, or removes them.
+pub(super) fn write(path: &Path, history: Option<&History>) -> io::Result<()> {
+    set_awaited(path, history.and_then(|it| it.awaited.as_deref()))?;
+    let unswapped = history.filter(|it| it.import.is_none());
+    set(path, FILES, unswapped.and_then(|it| it.files.as_ref()))?;
+    set(
+        path,
+        PORTS,
+        history.and_then(|it| Some(&it.mirror.as_ref()?.ports)),
+    )
+}
+
+fn get<T: DeserializeOwned>(path: &Path, name: &str) -> io::Result<Option<T>> {
+    let read = || match fs::read(path.join(name)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        bytes => Ok(Some(serde_json::from_slice(&bytes?)?)),
+    };
+    read().map_err(of_file(name))
+}
+
+fn set(path: &Path, name: &str, value: Option<impl Serialize>) -> io::Result<()> {
+    if let Some(value) = value {
+        return put(path, name, &serde_json::to_string(&value)?);
+    }
+    match fs::remove_file(path.join(name)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed.and_then(|()| File::open(path)?.sync_all()),
+    }
+}

@@ -1,0 +1,171 @@
+//! Waits for a membership change for as long as it makes progress, even across leaders.
+
+use core::time::Duration;
+
+use indicatif::{HumanBytes, HumanDuration};
+use otterkeeper_api::members::{Members, PendingChange, STILL_PENDING, still_pending};
+use otterkeeper_api::names::MemberRole;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::leader::Leader;
+use super::operator::Failed;
+use crate::cli::console::failure::UNREACHABLE;
+
+const ASK_EVERY: Duration = Duration::from_millis(500);
+const ASK_LIMIT: Duration = Duration::from_secs(2);
+const PRINT_EVERY: Duration = Duration::from_secs(2);
+/// A little more than the minute after which a server stops waiting, so that its reason is shown.
+const NO_PROGRESS: Duration = Duration::from_secs(65);
+
+struct Watch<'a> {
+    leader: Leader<'a>,
+    id: u64,
+    last: Option<PendingChange>,
+    moved_at: Instant,
+    /// When the last line was printed.
+    printed_at: Instant,
+    /// When the present copy was first seen, and how many bytes it lacked then.
+    first: Option<(Instant, u64)>,
+}
+
+/// Sends the request for a change of member `id`, and waits until it is made.
+pub(super) async fn change(
+    leader: &Leader<'_>,
+    id: u64,
+    method: &str,
+    path: &str,
+) -> Result<(), Failed> {
+    let mut watch = Watch::new(leader, id);
+    let failed = tokio::select! {
+        reply = leader.ask_within(Duration::MAX, method, path) => match reply {
+            Ok(_) => return Ok(()),
+            Err(failed) => failed,
+        },
+        outcome = watch.follow() => return outcome,
+    };
+    // The change outlives the leader that was asked.
+    if watch.last.is_some() && (failed.0 == UNREACHABLE || failed.1.contains(STILL_PENDING)) {
+        return watch.follow().await;
+    }
+    Err(failed)
+}
+
+/// Waits for the change that an earlier command began, if it is still making `id` a voter.
+pub(super) async fn resume(leader: &Leader<'_>, id: u64) -> Option<Result<(), Failed>> {
+    let Members {
+        pending, waiting, ..
+    } = leader.members().await.ok()?;
+    let is_new = waiting.iter().any(|it| it.id == id);
+    let mut watch = Watch::new(leader, id);
+    watch.last = Some(
+        pending
+            .into_iter()
+            .find(|it| it.id == id && it.role == Some(MemberRole::Voter) && !is_new)?,
+    );
+    Some(watch.follow().await)
+}
+
+impl<'a> Watch<'a> {
+    fn new(leader: &Leader<'a>, id: u64) -> Self {
+        let now = Instant::now();
+        Self {
+            leader: leader.clone(),
+            id,
+            last: None,
+            moved_at: now,
+            printed_at: now,
+            first: None,
+        }
+    }
+
+    async fn follow(&mut self) -> Result<(), Failed> {
+        let (id, mut has_leader) = (self.id, false);
+        while self.moved_at.elapsed() < NO_PROGRESS {
+            sleep(ASK_EVERY).await;
+            let members = self.ask().await;
+            has_leader = members.is_some();
+            let Some(Members {
+                members, pending, ..
+            }) = members
+            else {
+                continue;
+            };
+            let role = members.iter().find(|it| it.id == id).map(|it| it.role);
+            match (pending.into_iter().find(|it| it.id == id), &self.last) {
+                (None, None) => {}
+                (Some(now), last) if last.as_ref().is_none_or(|it| it.role == now.role) => {
+                    self.note(now)
+                }
+                (None, Some(last)) if last.role == role => return Ok(()),
+                _ => {
+                    return Err(Failed(
+                        1,
+                        format!("the change of member {id} was cancelled"),
+                    ));
+                }
+            }
+        }
+        Err(if has_leader && self.last.is_some() {
+            Failed(1, still_pending(id))
+        } else {
+            let why = "timed out; `otterkeeper cluster status` shows whether the change was made";
+            Failed(UNREACHABLE, why.into())
+        })
+    }
+
+    /// The members according to the leader. If it no longer leads, the next call asks its
+    /// successor.
+    async fn ask(&mut self) -> Option<Members> {
+        let reply = timeout(ASK_LIMIT, self.leader.members())
+            .await
+            .ok()
+            .and_then(Result::ok);
+        let reply = reply.filter(|all| {
+            all.members
+                .iter()
+                .any(|it| it.leads && Some(it.id) == self.leader.id)
+        });
+        if reply.is_none()
+            && let Some(next) = self.leader.successor().await
+        {
+            self.leader = next;
+        }
+        reply
+    }
+
+    fn note(&mut self, now: PendingChange) {
+        let position = |it: &PendingChange| (it.matched, it.copied_bytes);
+        if self.last.as_ref().map(position) != Some(position(&now)) {
+            self.moved_at = Instant::now();
+        }
+        if let Some((copied, total)) = now.copied_bytes.zip(now.total_bytes) {
+            self.print(copied, total);
+        }
+        self.last = Some(now);
+    }
+
+    fn print(&mut self, copied: u64, total: u64) {
+        // The rate at which the gap closes allows for the writes that go on meanwhile.
+        let missing = total.saturating_sub(copied);
+        self.first.take_if(|(_, then)| missing > *then);
+        let (since, then) = *self.first.get_or_insert((Instant::now(), missing));
+        if self.printed_at.elapsed() < PRINT_EVERY {
+            return;
+        }
+        self.printed_at = Instant::now();
+        let left = (then > missing).then(|| {
+            since
+                .elapsed()
+                .mul_f64(missing as f64 / (then - missing) as f64)
+        });
+        let left = left.map_or_else(String::new, |it| {
+            format!(", about {} left", HumanDuration(it))
+        });
+        eprintln!(
+            "member {} has copied {} of {}{left}",
+            self.id,
+            HumanBytes(copied),
+            HumanBytes(total)
+        );
+    }
+}
