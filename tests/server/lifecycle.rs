@@ -148,9 +148,8 @@ fn an_accidental_cluster_yields_for_good_and_keeps_its_writes() {
     );
 }
 
-#[test]
-#[ignore = "needs a built server: cargo xtask test"]
-fn a_restored_cluster_raises_the_alarm_and_keeps_serving() {
+/// Server 1 has been restored while the cluster that lists it is still running.
+pub(crate) fn needlessly_restored() -> Cluster {
     let (mut cluster, _) = grown_and_wiped();
     let backup = cluster.folder().join("backup").display().to_string();
     wait_for_success(&["backup", &backup, "--server", &cluster.member(1).http]);
@@ -161,6 +160,14 @@ fn a_restored_cluster_raises_the_alarm_and_keeps_serving() {
         &format!("--data={}", cluster.data(0).display()),
     ]);
     cluster.run(0);
+    cluster.wait(0);
+    cluster
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_restored_cluster_raises_the_alarm_and_keeps_serving() {
+    let cluster = needlessly_restored();
     wait_until(
         "the alarm is raised",
         || metric(&cluster.member(0).http, "second_history"),

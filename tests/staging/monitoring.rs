@@ -426,3 +426,10 @@ fn the_audit_log_has_each_change_and_its_author() {
     });
     assert_eq!(word(&cluster.member(0).zk, "ruok"), "imok");
 }
+
+#[test]
+#[ignore = "needs a built server and Prometheus: cargo xtask test --full"]
+fn a_second_cluster_alerts() {
+    let cluster = crate::server::lifecycle::needlessly_restored();
+    Prometheus::start(&cluster).wait_for("OtterkeeperSecondHistory");
+}

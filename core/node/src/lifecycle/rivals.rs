@@ -13,8 +13,9 @@ use crate::config::Flaw;
 use crate::node::{NodeInput, View};
 
 /// The way out of two clusters that were meant to be one.
-pub const KEEP_ONE_CLUSTER: &str = "keep one of them. Stop all other servers, move their data \
-    directories aside, start them again, and run `otterkeeper cluster add`";
+pub const KEEP_ONE_CLUSTER: &str = "keep one of them, normally the older one, even if it has no \
+    leader now. Stop all other servers, move their data directories aside, start them again, and \
+    run `otterkeeper cluster add`, or `cluster replace` for a member's ID";
 
 /// A rival is forgotten after this time without a handshake. One of 0.1.2 dials every 3 s.
 const FORGET_AFTER: Span = Span::from_ms(4_000);
@@ -29,6 +30,7 @@ pub(super) struct Rival {
     has_served: bool,
     /// Whether its cluster lists this server's ID and address.
     claims_us: bool,
+    is_older: bool,
     met_at: Time,
 }
 
@@ -58,6 +60,10 @@ impl Lifecycle {
             let has_served = peer.awaited.is_empty() && peer.yielded_to.is_none();
             let claims_us =
                 has_served && peer.to == id && peer.members.get(&id).is_some_and(is_ours);
+            // A cluster without an age was founded by a release that recorded none.
+            let is_older = self
+                .age()
+                .is_some_and(|ours| peer.age.is_none_or(|theirs| theirs > ours));
             if self.rivals.len() < LIMIT {
                 self.rivals.insert(
                     peer.from,
@@ -65,14 +71,11 @@ impl Lifecycle {
                         cluster,
                         has_served,
                         claims_us,
+                        is_older,
                         met_at: self.now,
                     },
                 );
             }
-            // A cluster without an age was founded by a release that recorded none.
-            let is_older = self
-                .age()
-                .is_some_and(|ours| peer.age.is_none_or(|theirs| theirs > ours));
             (claims_us && peer.serves && is_older).then_some(cluster)
         };
         if let Some(to) = older
@@ -125,18 +128,26 @@ impl Lifecycle {
     }
 
     /// Keeps a provisional cluster from growing beside an established one, which may have outgrown
-    /// the peer list and so keep its quorum.
+    /// the peer list and so keep its quorum. Likewise, an accidental cluster must not grow, or it
+    /// could no longer yield.
     ///
     /// # Errors
     /// Which members of the other cluster still run.
     pub fn check_no_rival(&self) -> Result<(), String> {
+        let began_empty = self
+            .record
+            .history()
+            .is_some_and(|it| it.origin == Origin::Empty);
+        let is_in_the_way = |it: &Rival| {
+            it.has_served && self.is_provisional() || began_empty && it.claims_us && it.is_older
+        };
         let running = list(
             self.rivals
                 .iter()
-                .filter(|(_, it)| it.has_served)
+                .filter(|(_, it)| is_in_the_way(it))
                 .map(|(id, _)| id),
         );
-        if running.is_empty() || !self.is_provisional() {
+        if running.is_empty() {
             return Ok(());
         }
         Err(format!(

@@ -279,7 +279,7 @@ impl Lifecycle {
         let caveat = |it: &PortTest| {
             format!(
                 "the mirror could hold no connection to {}, so it cannot tell whether existing \
-             connections there are cut",
+             connections there are cut: stop ZooKeeper now, or their clients keep their locks",
                 it.address
             )
         };

@@ -131,9 +131,12 @@ impl PendingAdmin {
                 return true;
             }
             clients.settle_admin(ticket, replica);
-            let is_lasting =
-                replica.machine.has_lasting_changes() && self.wishes.contains_key(&ticket);
-            let is_pending = is_lasting || replica.machine.members().is_pending_for(origin);
+            let members = replica.machine.members();
+            // Another request may have amended the change since.
+            let both = members.pending().zip(self.wishes.get(&ticket));
+            let is_lasting = replica.machine.has_lasting_changes()
+                && both.is_some_and(|(it, wish)| it.target.meets(wish));
+            let is_pending = is_lasting || members.is_pending_for(origin);
             if !is_pending {
                 let result = Err(WHY.into());
                 replica.out.push(NodeOutput::Done { tag, result });

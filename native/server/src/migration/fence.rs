@@ -36,7 +36,7 @@ pub(crate) struct Fence {
     declared: Declared,
     seen: Ports,
     holders: BTreeMap<SocketAddr, Holder>,
-    /// When this process last found a port open.
+    /// When this process last found a port open, or a connection to it alive.
     pub(super) last_open: Option<Instant>,
 }
 
@@ -107,6 +107,9 @@ impl Fence {
         for (((id, address), kind), result) in targets.into_iter().zip(results) {
             let (sockets, state, mut held) =
                 result.unwrap_or((Vec::new(), Some(State::Silent), None));
+            if held == Some(Held::Alive) {
+                self.last_open = Some(Instant::now());
+            }
             let is_dead = self.declared.dead.contains(&id);
             if kind != Kind::Former && !is_dead {
                 let mut owners = sockets

@@ -263,7 +263,10 @@ mod tests {
         check(&[of("a"), of("a")], None);
         check(
             &[of("a"), of("b"), of("a")],
-            Some("2 separate clusters (h:1, h:3: serving clients; h:2: serving clients)"),
+            Some(
+                "2 separate clusters (h:1, h:3: serving clients, 0 znodes; h:2: serving \
+                 clients, 0 znodes)",
+            ),
         );
         check(&[of("a"), Value::Null], Some("cannot be reached (h:2)"));
         check(

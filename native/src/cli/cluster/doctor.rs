@@ -287,7 +287,9 @@ fn mirror(running: &[(&String, &Status)]) -> Option<Finding> {
         true => (
             Level::Warning,
             format!(
-                "{text}, and no reachable member is feeding it: run one with `otterkeeper mirror`, and check that it reaches ZooKeeper's leader"
+                "{text}, and no reachable member is feeding it: run one with `otterkeeper \
+                 mirror`, and check that it reaches ZooKeeper's leader. If ZooKeeper is gone \
+                 for good, run `otterkeeper cluster take-over --zookeeper-lost`"
             ),
         ),
     })

@@ -17,6 +17,9 @@ use crate::raft::message::Message;
 /// The most parts in flight. With the default size, that is 50 MB/s to a peer 80 ms away.
 pub(super) const WINDOW: usize = 16;
 
+/// The timeout of a part grows fourfold with each of this many resends, to 51 s by default.
+const BACK_OFF_STEPS: u32 = 5;
+
 #[derive(Clone, Default)]
 pub(super) struct Sending {
     last: LogId,
@@ -28,6 +31,8 @@ pub(super) struct Sending {
     window: usize,
     /// When the last part was acknowledged, or the first one sent.
     moved_at: Time,
+    /// How often parts were sent again since the link was last seen to be fast.
+    resends: u32,
     /// Bytes of the parts that the peer has acknowledged.
     pub(super) copied: u64,
 }
@@ -38,7 +43,9 @@ impl Sending {
     pub(super) fn pulled(&mut self, last: LogId, cursor: Bytes, replica: &Replica) {
         let now = replica.now;
         let oldest = self.in_flight.front().map_or(0, |(_, bytes)| *bytes);
-        let is_on_the_wire = now < self.moved_at + transfer_time(replica.config.retry, oldest);
+        // On a slow link, every needless copy delays the parts behind it and causes more copies.
+        let timeout = transfer_time(replica.config.retry, oldest << (2 * self.resends));
+        let is_on_the_wire = now < self.moved_at + timeout;
         let sent = self.in_flight.iter().map(|(at, _)| at);
         let received = sent.chain(&self.next).position(|at| *at == cursor);
         match received.filter(|_| last == self.last) {
@@ -49,6 +56,9 @@ impl Sending {
                     .map(|(_, bytes)| bytes)
                     .sum::<u64>();
                 self.window = WINDOW.min(self.window + received);
+                if self.window == WINDOW && now < self.moved_at + replica.config.retry {
+                    self.resends = self.resends.saturating_sub(1);
+                }
                 self.moved_at = now;
             }
             Some(0) if is_on_the_wire => {}
@@ -61,6 +71,7 @@ impl Sending {
                     next: Some(cursor),
                     window: 1,
                     moved_at: now,
+                    resends: BACK_OFF_STEPS.min(self.resends + u32::from(received == Some(0))),
                 }
             }
         }

@@ -30,6 +30,8 @@ struct Trio {
     forwarded_bytes: usize,
     /// The bytes of the long messages for the far member.
     far_bytes: u64,
+    /// If set, snapshot parts queue on a link of 250 KB/s, which is busy until then.
+    narrow_link: Option<Time>,
     /// The snapshots of which a first part was sent.
     snapshots_sent: Vec<LogId>,
     replies: usize,
@@ -55,6 +57,7 @@ impl Trio {
             lose_forwards: 0,
             forwarded_bytes: 0,
             far_bytes: 0,
+            narrow_link: None,
             snapshots_sent: Vec::new(),
             replies: 0,
             done: Vec::new(),
@@ -162,7 +165,13 @@ impl Trio {
                 delay += message.encoded_bytes() / 10_000;
             }
             let from = NodeId(from as u64 + 1);
-            let arrives = self.now + Span::from_ms(delay);
+            let mut arrives = self.now + Span::from_ms(delay);
+            if let (Some(busy), PeerMessage::Raft(RaftMessage::SnapshotPart { bytes, .. })) =
+                (&mut self.narrow_link, &message)
+            {
+                arrives = arrives.max(*busy) + Span(4 * bytes.len() as u64);
+                *busy = arrives;
+            }
             let place = self.inputs[to].partition_point(|(at, _)| *at <= arrives);
             self.inputs[to].insert(place, (arrives, NodeInput::Peer { from, message }));
         }
@@ -271,6 +280,26 @@ fn one_snapshot_is_enough_although_the_log_grows_meanwhile() {
     }
     assert_eq!(trio.snapshots_sent.len(), 1, "{:?}", trio.snapshots_sent);
     assert!(trio.last(LEADER) - trio.last(FAR) < 40);
+}
+
+#[test]
+fn a_narrow_link_is_not_clogged_with_copies_of_snapshot_parts() {
+    let mut trio = Trio::new(|config| (config.compact_bytes, config.keep_bytes) = (5_000_000, 0));
+    trio.delay_ms[FAR] = None;
+    for number in 0..110 {
+        trio.ask(write(&format!("create /{number}")));
+        trio.ask(write(&format!("set /{number} {}", "x".repeat(50_000))));
+        trio.pass(5);
+    }
+    trio.pass(500);
+    (trio.delay_ms[FAR], trio.narrow_link) = (Some(1), Some(trio.now));
+    // The snapshot alone takes 20 s.
+    for _ in 0..1_600 {
+        trio.now += Span::from_ms(19);
+        trio.pass(1);
+    }
+    assert!(!trio.snapshots_sent.is_empty());
+    assert_eq!(trio.last(FAR), trio.last(LEADER));
 }
 
 #[test]

@@ -65,6 +65,12 @@ impl Peers {
     /// If the member still runs, or no such server answers.
     pub(crate) async fn successor_of(&self, old: &Member) -> Result<Member, String> {
         let id = old.id;
+        if self.runs(old) && self.applicants().iter().all(|it| it.member.id != id) {
+            return Err(format!(
+                "member {id} is still running, and no empty server has its ID: there is \
+                 nothing to replace"
+            ));
+        }
         if self.runs(old) {
             return Err(still_runs(id));
         }

@@ -104,7 +104,15 @@ async fn advise_on_cluster_id(leader: &Leader<'_>) {
 
 impl Add {
     async fn add(&self, leader: &Leader<'_>) -> Result<String, Failed> {
-        if let Some(id) = self.id.filter(|_| !self.learner)
+        let members = leader.members().await.unwrap_or_default();
+        let pending = members
+            .pending
+            .iter()
+            .find(|it| it.role.is_some() && members.waiting.is_empty());
+        if let Some(id) = self
+            .id
+            .or(pending.map(|it| it.id))
+            .filter(|_| !self.learner)
             && let Some(outcome) = pending::resume(leader, id).await
         {
             return outcome.map(|()| format!("member {id} is a voter"));
@@ -179,7 +187,8 @@ impl Add {
             .id
             .map_or_else(String::new, |id| format!(" with ID {id}"));
         let advice = leader.waits_for.as_deref().unwrap_or(
-            "start one with an empty data directory and this cluster's --peer list, or specify its ID and address",
+            "start one with an empty data directory and this cluster's --peer list, or \
+             specify its ID and address. To make a learner a voter, use `cluster promote`",
         );
         format!("no server{who} is waiting to be added: {advice}")
     }

@@ -134,6 +134,12 @@ impl<'a> Watch<'a> {
     }
 
     fn note(&mut self, now: PendingChange) {
+        if now.role.is_none() && self.last.is_none() {
+            eprintln!(
+                "member {} is removed once all pending promotions are complete or cancelled",
+                self.id
+            );
+        }
         let position = |it: &PendingChange| (it.matched, it.copied_bytes);
         if self.last.as_ref().map(position) != Some(position(&now)) {
             self.moved_at = Instant::now();

@@ -159,7 +159,12 @@ pub(crate) fn several_clusters(answers: &Answers) -> Option<String> {
         } else {
             "without a leader"
         };
-        format!("{}: {state}", servers.join(", "))
+        let znodes = members
+            .iter()
+            .map(|(_, it)| it.summary.znodes)
+            .max()
+            .unwrap_or(0);
+        format!("{}: {state}, {znodes} znodes", servers.join(", "))
     };
     let clusters: Vec<String> = clusters.values().map(describe).collect();
     (1 < clusters.len()).then(|| {

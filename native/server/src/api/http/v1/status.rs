@@ -176,7 +176,20 @@ pub(in crate::api::http) async fn show_older(
             id: id.server_id(),
             http,
         };
-        let other_members = addresses.into_iter().map(address).collect();
+        // A removed member may still be in the peer list.
+        let was_removed = |id| {
+            site.hub.get().is_some_and(|hub| {
+                hub.with_view(|view| {
+                    view.machine().members().was_removed(id)
+                        && view.configuration().member(id).is_none()
+                })
+            })
+        };
+        let other_members = addresses
+            .into_iter()
+            .filter(|(id, _)| !was_removed(*id))
+            .map(address)
+            .collect();
         match site.hub.get() {
             Some(hub) => {
                 Json(hub.with_view(|view| in_older_shape(site, hub, view, is_admin, other_members)))
