@@ -11,4 +11,5 @@ mod nemesis;
 mod packages;
 mod rolling;
 mod slow_members;
+mod swap;
 mod wasm;

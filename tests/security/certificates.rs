@@ -191,7 +191,7 @@ fn what_openssl_makes_is_refused_with_a_remedy_that_works() {
     };
     self_sign("1", "");
     self_sign("bob", "");
-    shell(&credentials, "cat 1.pem bob.pem >>authority.pem");
+    shell(&credentials, "cat 1.pem >>authority.pem");
     let cluster = launch(&credentials);
     let server = &cluster.member(0).http;
     wait_for_line(&cluster, &["WARN", "1.pem", "CA:FALSE"]);

@@ -4,7 +4,7 @@
 mod incomplete;
 mod mirror;
 mod sessions;
-mod stand_in;
+pub(super) mod stand_in;
 
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
@@ -200,7 +200,7 @@ fn files_of_settings_are_taken_over() {
         let parts = parts.map(|part| fs::read(credentials.path(&part)).expect("it is there"));
         fs::write(&own, parts.concat()).expect("there is room");
         let text = format!(
-            "\u{FEFF}# three servers\r\ntickTime = 2000 # ms\r\ndataDir={}\r\nsslQuorum=TRUE\r\nsecureClientPort={}\r\n\
+            "\u{FEFF}# three servers\r\ntickTime = 2000 \r\ndataDir={}\r\nsslQuorum=TRUE\r\nsecureClientPort={}\r\n\
              secureClientPortAddress=127.0.0.1\r\nssl.clientAuth=want\r\nautopurge.purgeInterval=1\r\n\
              ssl.keyStore.location={own}\r\nssl.trustStore.location={trusted}\r\n\
              ssl.quorum.keyStore.location={own}\r\nssl.quorum.trustStore.location={trusted}\r\n\

@@ -4,6 +4,7 @@ mod site;
 
 use std::fs;
 
+use super::migration::stand_in::Port;
 use otterkeeper_tests::process::{Process, otterkeeper, wait_until, word};
 
 use self::site::{Site, zxid};
@@ -289,4 +290,31 @@ fn a_server_whose_zookeeper_went_on_does_not_join() {
     let observer = servers.pop().expect("it was started");
     refuses(observer, "has run on member 4 after its data was imported");
     site.has_members(1, 3, 0);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn the_check_compares_the_files_with_the_running_server() {
+    let site = Site::new(1, 0);
+    site.log(1, 1, &["/a", "/b"]);
+    let cfg = format!("--zoo-cfg={}", site.cfg(1).display());
+    for (zxid, count, passes) in [(2, 7, true), (3, 7, false), (2, 70, false)] {
+        let _zookeeper = Port::answering(
+            site.clients(1),
+            format!("Zxid: {zxid:#x}\nNode count: {count}\n"),
+        );
+        let check = otterkeeper(&["serve", "--check", &cfg]);
+        assert_eq!(check.status.success(), passes, "{check:?}");
+        let said = String::from_utf8_lossy(if passes { &check.stdout } else { &check.stderr });
+        assert!(
+            said.contains("znodes as of zxid 0x2") && said.contains("the running ZooKeeper"),
+            "{said}"
+        );
+    }
+    let import = otterkeeper(&["import-zookeeper", "--check", &cfg]);
+    assert!(
+        String::from_utf8_lossy(&import.stdout).contains("as of zxid 0x2,"),
+        "{import:?}"
+    );
+    assert!(!site.own_dir(1).exists());
 }

@@ -64,6 +64,9 @@ pub(crate) struct Options {
     /// Only this: the same 100,000 requests to ZooKeeper 3.9.5 and to three nodes, and all answers compared
     #[arg(long, group = "extent")]
     against_zookeeper: bool,
+    /// Only this: each deployment in the table of swaps, first on ZooKeeper 3.9.5 and then swapped
+    #[arg(long, group = "extent")]
+    swap: bool,
     /// Adds the results to those in this file, so that the last line covers several runs and counts each test once
     #[arg(long, value_name = "FILE")]
     tally: Option<PathBuf>,
@@ -71,7 +74,7 @@ pub(crate) struct Options {
 
 impl Options {
     fn has_main(&self) -> bool {
-        !self.quick && !self.rest && !self.against_zookeeper
+        !self.quick && !self.rest && !self.against_zookeeper && !self.swap
     }
 
     fn has_rest(&self) -> bool {
@@ -108,6 +111,9 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
     if options.against_zookeeper {
         let run = |runner| against_zookeeper(&runner, &versus::build_server()?);
         report.prepare(Runner::build(&report).and_then(run));
+    }
+    if options.swap {
+        report.prepare(swap(&report));
     }
     if let Some(file) = &options.tally {
         report.save(file)?;
@@ -280,6 +286,22 @@ fn swarm(runner: &Runner, seeds: Range<u64>) {
                 .limit(LONG_LIMIT)
         },
     );
+}
+
+/// Without Java, the same tests use what it was recorded to do.
+fn swap(report: &Report) -> Result<()> {
+    let runner = Runner::build(report)?;
+    let (python, zookeeper) = (install::python_with_kazoo()?, versus::zookeeper()?);
+    for (kind, what, filter) in [
+        (Kind::Plain, "properties files", "test(java_properties)"),
+        (Kind::Ignored, "swaps", "test(every_deployment)"),
+    ] {
+        runner.run(kind, what, filter, |step| {
+            step.env("OTTERKEEPER_PYTHON", &python)
+                .env("OTTERKEEPER_ZOOKEEPER", &zookeeper)
+        });
+    }
+    Ok(())
 }
 
 /// ZooKeeper and Otterkeeper get the same requests. It takes minutes and needs Java, so CI leaves it out.

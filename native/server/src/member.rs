@@ -5,6 +5,7 @@ mod check;
 mod client_listeners;
 pub mod mirror;
 mod ports;
+mod preview;
 mod start;
 mod stop;
 
@@ -56,6 +57,7 @@ impl Launch {
     ) -> anyhow::Result<Self> {
         let mut server = settings.into_setup()?;
         server.security.logins.load()?;
+        server.dual_stack.clone_from(&cfg.predecessor.dual_stack);
         Ok(Self {
             server,
             predecessor: cfg.predecessor,
@@ -64,15 +66,21 @@ impl Launch {
         })
     }
 
-    /// Checks the member's files without changing them. Returns notes for the operator.
+    /// Checks the member's files without changing them. Returns the plan and notes for the
+    /// operator.
     pub fn check(mut self) -> anyhow::Result<Vec<String>> {
         self.notes.extend(check::files(&self.server)?);
         let intent = self
             .follower
             .as_ref()
             .map_or(Intent::Serve, Follower::intent);
-        Start::check(&self.server, self.predecessor, &intent)?;
-        Ok(self.notes)
+        let start = Start::check(&self.server, self.predecessor, &intent)?;
+        let plan = if intent == Intent::Serve {
+            preview::lines(&self.server, start)?
+        } else {
+            Vec::new()
+        };
+        Ok([plan, self.notes].concat())
     }
 
     /// Runs the member until it is stopped. The log starts with `warnings`, and also receives the error of a failed run.
@@ -111,7 +119,9 @@ async fn serve(
 ) -> anyhow::Result<()> {
     let intent = follower.as_ref().map_or(Intent::Serve, Follower::intent);
     let mut start = Start::check(&server, predecessor, &intent)?;
-    start.read_zookeeper_files()?;
+    if let Some(survey) = start.survey(&server)? {
+        start.take_part(survey);
+    }
     let mut stop = StopSignals::listen()?;
     make_room_for_clients(server.node.connections);
     start_audit_log(&server)?;

@@ -52,6 +52,8 @@ pub struct Security {
     pub(crate) local_clients_only: bool,
     /// Whether a member's certificate must name its host.
     pub(crate) verifies_member_hosts: bool,
+    /// Whether that applies only to the members that this server dials.
+    pub(crate) skips_incoming_hosts: bool,
     #[cfg_attr(not(feature = "tls"), allow(dead_code))]
     pub(crate) passwords: Passwords,
     pub(crate) logins: Logins,

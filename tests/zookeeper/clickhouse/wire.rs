@@ -353,3 +353,20 @@ fn writes_through_a_follower_fire_watches_are_audited_and_survive_a_restart() {
         client.expect([(call(8, "/", &[0]), "[b c zookeeper]")]);
     }
 }
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_batch_of_reads_may_exceed_the_request_limit_but_no_write() {
+    let cluster = Cluster::start_with(1, &EXTENSIONS_ON);
+    let mut client = Client::connect(&cluster, 0);
+    client.expect([(get(FLAGS), "\\xf8")]);
+    let paths = || (0..10_000).map(|key| format!("/{key:0120}"));
+    client.expect([(
+        multi(22, paths().map(|it| get(&it))),
+        &["4 NoNode"; 10_000].join(", "),
+    )]);
+    client.expect([(
+        create(&format!("/{}", "x".repeat(2 << 20)), PERSISTENT),
+        "MarshallingError",
+    )]);
+}

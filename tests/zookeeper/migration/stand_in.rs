@@ -141,7 +141,7 @@ fn packet(kind: i32, zxid: u64, data: &[u8]) -> Vec<u8> {
 }
 
 /// A client port that is open until it is dropped.
-pub(super) struct Port {
+pub(crate) struct Port {
     pub(super) address: String,
     is_open: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
@@ -166,7 +166,7 @@ impl Port {
         Self::answering(free_address(), "conf is not in the whitelist.\n".into())
     }
 
-    pub(super) fn answering(address: String, conf: String) -> Self {
+    pub(crate) fn answering(address: String, conf: String) -> Self {
         let listener = TcpListener::bind(&address).expect("the port is free");
         let is_open = Arc::new(AtomicBool::new(true));
         let shared = Arc::clone(&is_open);
@@ -180,7 +180,7 @@ impl Port {
                 if client.read_exact(&mut first).is_err() {
                     continue;
                 }
-                if first == *b"conf" {
+                if first[0].is_ascii_lowercase() {
                     let _ = client.write_all(conf.as_bytes());
                 } else {
                     let lifeline = lifeline.clone();

@@ -129,6 +129,22 @@ pub(crate) const KERBEROS: Need = Need {
     packages: ["krb5-kdc krb5-admin-server", "krb5-server", ""],
 };
 
+pub(crate) const BUBBLEWRAP: Need = Need {
+    name: "bubblewrap",
+    is_met: || has("bwrap"),
+    packages: ["bubblewrap", "bubblewrap", ""],
+};
+
+pub(crate) const JETTY: Need = Need {
+    name: "the libraries of ZooKeeper's AdminServer",
+    is_met: || {
+        ["jetty9-server", "jackson-databind"]
+            .iter()
+            .all(|it| std::path::Path::new(&format!("/usr/share/java/{it}.jar")).exists())
+    },
+    packages: ["libjetty9-java libjackson2-databind-java", "", ""],
+};
+
 /// With apt, it is unpacked below `target/`, which needs no root.
 pub(crate) const PROMETHEUS: Need = Need {
     name: "Prometheus",

@@ -77,7 +77,11 @@ fn ruff(what: &str) -> Result<()> {
 }
 
 fn shellcheck(what: &str) -> Result<()> {
-    let scripts = ["deploy/zkServer.sh", "tests/security/key_stores/make.sh"];
+    let scripts = [
+        "deploy/zkServer.sh",
+        "tests/staging/swap/pki.sh",
+        "tests/security/key_stores/make.sh",
+    ];
     Step::new(what, "shellcheck")
         .args(&scripts.map(|script| crate::root().join(script)))
         .run()

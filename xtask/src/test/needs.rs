@@ -4,8 +4,8 @@ use anyhow::{Result, ensure};
 
 use super::Options;
 use crate::install::system::{
-    self, CHROMIUM, CURL, FAKETIME, GIT, JAVA, KERBEROS, KOREAN_FONT, NODE, OPENSSL, PROMETHEUS,
-    PYTHON, SHELLCHECK, TIMEOUT,
+    self, BUBBLEWRAP, CHROMIUM, CURL, FAKETIME, GIT, JAVA, JETTY, KERBEROS, KOREAN_FONT, NODE,
+    OPENSSL, PROMETHEUS, PYTHON, SHELLCHECK, TIMEOUT,
 };
 use crate::toolchain::{self, Toolchain};
 
@@ -13,7 +13,7 @@ use crate::toolchain::{self, Toolchain};
 pub(super) fn check(options: &Options) -> Result<()> {
     let has_page = options.has_main() || options.has_rest();
     let has_lints = options.quick || options.has_rest();
-    let has_zookeeper = options.long || options.against_zookeeper;
+    let has_zookeeper = options.long || options.against_zookeeper || options.swap;
     let needs_linux = options.has_rest() || has_zookeeper;
     ensure!(
         cfg!(target_os = "linux") || !needs_linux,
@@ -27,6 +27,8 @@ pub(super) fn check(options: &Options) -> Result<()> {
         (needs_linux, &[KERBEROS]),
         (options.has_rest(), &[PROMETHEUS, FAKETIME]),
         (has_zookeeper, &[JAVA]),
+        (options.has_rest() || options.swap, &[BUBBLEWRAP]),
+        (options.swap, &[JETTY]),
     ];
     let wanted = table.into_iter().filter(|(is_wanted, _)| *is_wanted);
     let needs = Vec::from_iter(wanted.flat_map(|(_, needs)| needs).copied());

@@ -44,7 +44,7 @@ pub enum Report {
     Empty,
     Data {
         position: Position,
-        /// Whether the logs end before the newest snapshot, so that later ones may have been lost.
+        /// Whether writes that the server has acknowledged may be missing from its files.
         lacks_log: bool,
         /// Why the state at `position` cannot be imported.
         damage: Option<String>,
@@ -54,6 +54,17 @@ pub enum Report {
 }
 
 impl Report {
+    /// The report of a voter whose files prove nothing. A sound majority has all acknowledged
+    /// writes, so it claims none.
+    #[must_use]
+    pub const fn doubtful(why: String) -> Self {
+        Self::Data {
+            position: Position { epoch: 0, zxid: 0 },
+            lacks_log: true,
+            damage: Some(why),
+        }
+    }
+
     pub const fn position(&self) -> Option<Position> {
         match self {
             Self::Data { position, .. } => Some(*position),
@@ -135,9 +146,10 @@ pub(super) fn choose(reports: &BTreeMap<NodeId, &Report>) -> Result<(NodeId, Pos
                 damage,
             } => {
                 if *lacks_log {
-                    doubtful.push(format!(
-                        "the logs of member {id} end before its newest snapshot"
-                    ));
+                    let why = damage
+                        .as_deref()
+                        .unwrap_or("the logs end before the newest snapshot");
+                    doubtful.push(format!("on member {id}, {why}"));
                 }
                 candidates.push((*position, damage.is_none(), *id, damage));
             }

@@ -57,6 +57,9 @@ pub struct History {
     /// ZooKeeper's files beside this server when it became a member.
     pub files: Option<Fingerprint>,
     pub mirror: Option<Mirror>,
+    /// Whether a release up to 0.1.2 set this member up. Those read ZooKeeper's files differently.
+    #[serde(default)]
+    pub is_inherited: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]

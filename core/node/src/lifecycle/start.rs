@@ -206,6 +206,7 @@ impl Lifecycle {
                 } = old.clone();
                 new = History {
                     origin: Origin::Recovery,
+                    is_inherited: old.is_inherited,
                     import,
                     files,
                     mirror,

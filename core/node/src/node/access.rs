@@ -73,6 +73,8 @@ impl Identities {
             }
             // Every connection has its IP address already.
             "ip" => Ok(()),
+            // The handshake has proved it, and ZooKeeper confirms that.
+            "x509" if self.all().iter().any(|it| it.scheme == scheme) => Ok(()),
             _ => Err(Error::AuthFailed),
         }
     }

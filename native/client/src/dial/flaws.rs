@@ -48,10 +48,21 @@ pub fn explain(error: &Error) -> Option<&'static str> {
         CertificateError::NotValidForNameContext { presented, .. } if presented.is_empty() => {
             NAMELESS
         }
+        CertificateError::UnsupportedSignatureAlgorithmContext { .. } => {
+            "is signed with SHA-1 or another unsupported algorithm: sign it again with SHA-256"
+        }
+        CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
+            "has the wrong extended key usage: clients need clientAuth, servers need serverAuth, and \
+             anyExtendedKeyUsage does not count"
+        }
         // rustls has no variants for these, and does not export their type.
         CertificateError::Other(other) => match &*other.to_string() {
             "UnsupportedCertVersion" => VERSION_1,
             "CaUsedAsEndEntity" => AUTHORITY,
+            "UnsupportedCriticalExtension" => {
+                "has an unsupported critical extension, such as certificatePolicies: issue it again \
+                 without `critical`"
+            }
             _ => return None,
         },
         _ => return None,

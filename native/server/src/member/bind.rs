@@ -1,12 +1,37 @@
 //! Opens the port of a setting.
 
-use anyhow::Context;
-use tokio::net::TcpListener;
+use core::net::{Ipv6Addr, SocketAddr};
+use std::io;
 
-pub(super) async fn bind(flag: &str, address: &str) -> anyhow::Result<TcpListener> {
+use anyhow::Context;
+use tokio::net::{TcpListener, TcpSocket};
+
+/// `dual_stack` lists the settings in which 0.0.0.0 stands for IPv6 too.
+pub(super) async fn bind(
+    flag: &str,
+    address: &str,
+    dual_stack: &[&str],
+) -> anyhow::Result<TcpListener> {
+    if dual_stack.contains(&flag.trim_start_matches('-'))
+        && let Ok(wildcard) = address.parse::<SocketAddr>()
+    {
+        match both_families(wildcard.port()) {
+            // IPv6 is off on this machine.
+            Err(error) if error.kind() != io::ErrorKind::AddrInUse => {}
+            bound => return bound.with_context(|| format!("cannot listen on {flag} {address}")),
+        }
+    }
     TcpListener::bind(address)
         .await
         .with_context(|| format!("cannot listen on {flag} {address}"))
+}
+
+fn both_families(port: u16) -> io::Result<TcpListener> {
+    let socket = TcpSocket::new_v6()?;
+    socket2::SockRef::from(&socket).set_only_v6(false)?;
+    socket.set_reuseaddr(true)?;
+    socket.bind((Ipv6Addr::UNSPECIFIED, port).into())?;
+    socket.listen(1024)
 }
 
 /// Opens a port that need not be set. With `may_fail`, the server warns and does without one that cannot be opened.
@@ -14,11 +39,12 @@ pub(super) async fn bind_optional(
     flag: &str,
     address: Option<&str>,
     may_fail: bool,
+    dual_stack: &[&str],
 ) -> anyhow::Result<Option<TcpListener>> {
     let Some(address) = address else {
         return Ok(None);
     };
-    match bind(flag, address).await {
+    match bind(flag, address, dual_stack).await {
         Err(error) if may_fail => {
             tracing::warn!("{error:#}; continuing without this port");
             Ok(None)

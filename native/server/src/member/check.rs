@@ -1,5 +1,6 @@
 //! The part of `serve --check` that looks at files. It changes nothing, so it can run beside the server.
 
+use std::net::{ToSocketAddrs, UdpSocket};
 use std::path::{Path, absolute};
 use std::{fs, io};
 
@@ -46,6 +47,55 @@ pub(super) fn files(server: &Setup) -> anyhow::Result<Vec<String>> {
         bail!("some files cannot be used:\n  {}", wrong.join("\n  "));
     }
     Ok(warnings)
+}
+
+/// Before a swap, checks that the other members will accept this server, because ZooKeeper has
+/// stopped by the time they can say so.
+pub(super) fn member_certificate(server: &Setup) -> anyhow::Result<()> {
+    let security = &server.security;
+    if security.member_authorities.is_none() || server.members.len() == 1 {
+        return Ok(());
+    }
+    let Some(tls) = Tls::load(security)? else {
+        return Ok(());
+    };
+    if let Some(why) = misnamed(server, &tls) {
+        bail!(why);
+    }
+    if !tls.can_dial() && !security.allows_plain_members {
+        bail!(
+            "--tls-cert is valid only for servers, but members also present it when they \
+             connect: issue one with the extended key usage clientAuth too"
+        );
+    }
+    let is_checked = security.verifies_member_hosts && !security.skips_incoming_hosts;
+    for (id, address) in server
+        .members
+        .iter()
+        .filter(|(id, _)| is_checked && **id != server.node.id)
+    {
+        if let Some(source) = source_towards(address).filter(|it| !tls.is_for(it)) {
+            bail!(
+                "connections to member {id} come from {source}, for which --tls-cert is not \
+                 valid: add that address to the certificate, or set \
+                 ssl.quorum.clientHostnameVerification=false on all servers"
+            );
+        }
+    }
+    Ok(())
+}
+
+/// This machine's address on the route to another. Connecting a UDP socket sends nothing.
+fn source_towards(address: &str) -> Option<String> {
+    let target = address.to_socket_addrs().ok()?.next()?;
+    let socket = UdpSocket::bind(if target.is_ipv4() {
+        "0.0.0.0:0"
+    } else {
+        "[::]:0"
+    })
+    .ok()?;
+    socket.connect(target).ok()?;
+    Some(socket.local_addr().ok()?.ip().to_string())
 }
 
 /// Why the other members will reject this server's certificate.

@@ -22,6 +22,7 @@ pub(super) struct ClientPorts(Vec<Port>);
 struct Port {
     flag: &'static str,
     address: String,
+    dual_stack: Vec<&'static str>,
     gate: Rc<Gate>,
     listener: Option<TcpListener>,
 }
@@ -40,6 +41,7 @@ impl ClientPorts {
             Some(Port {
                 flag,
                 address: address.clone()?,
+                dual_stack: server.dual_stack.clone(),
                 gate: gate.for_zookeeper(tls),
                 listener: None,
             })
@@ -49,7 +51,7 @@ impl ClientPorts {
 
     pub(super) async fn open(&mut self) -> anyhow::Result<()> {
         for port in &mut self.0 {
-            port.listener = Some(bind(port.flag, &port.address).await?);
+            port.listener = Some(bind(port.flag, &port.address, &port.dual_stack).await?);
         }
         Ok(())
     }
@@ -84,7 +86,7 @@ impl Port {
             if let Some(listener) = self.listener {
                 break listener;
             }
-            match bind(self.flag, &self.address).await {
+            match bind(self.flag, &self.address, &self.dual_stack).await {
                 Ok(listener) => self.listener = Some(listener),
                 Err(error) => {
                     tracing::warn!("{error:#}; retrying");

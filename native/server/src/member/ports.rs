@@ -40,10 +40,10 @@ impl Ports {
         for warning in warnings::of_settings(&server.security) {
             tracing::warn!("{}", warning.message);
         }
-        let shared = shared_port(server);
+        let (shared, dual_stack) = (shared_port(server), &server.dual_stack);
         let http = match shared {
-            Some((_, everywhere)) => bind("--commands-listen", everywhere).await?,
-            None => bind("--listen", &server.listen).await?,
+            Some((_, everywhere)) => bind("--commands-listen", everywhere, dual_stack).await?,
+            None => bind("--listen", &server.listen, dual_stack).await?,
         };
         if server.listen.ends_with(":0") {
             tracing::info!(
@@ -64,10 +64,10 @@ impl Ports {
                 .filter(|_| shared.is_none()),
         );
         let side = SidePorts {
-            administration: bind_optional("--admin-listen", admin, false).await?,
-            metrics: bind_optional("--metrics-listen", metrics, is_mirror).await?,
+            administration: bind_optional("--admin-listen", admin, false, dual_stack).await?,
+            metrics: bind_optional("--metrics-listen", metrics, is_mirror, dual_stack).await?,
             // A member of a ZooKeeper ensemble starts although its AdminServer's port is taken.
-            commands: bind_optional("--commands-listen", commands, true).await?,
+            commands: bind_optional("--commands-listen", commands, true, dual_stack).await?,
             main_address: shared.map(|(address, _)| address),
         };
         Ok(Self {

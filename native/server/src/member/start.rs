@@ -6,15 +6,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use otterkeeper_node::base::time::Span;
 use otterkeeper_node::lifecycle::{Intent, Report, Settings, ZooKeeperFiles};
 use otterkeeper_node::node::Inheritance;
 
+use super::check;
 use crate::migration::local_files::{Directories, Survey};
 use crate::peer::{Importer, own_address};
 use crate::settings::{Predecessor, Setup};
-use crate::storage::{identity, new_cluster, record};
+use crate::storage::record;
 
 pub(super) fn unusable(server: &Setup) -> String {
     format!(
@@ -48,8 +49,8 @@ pub(super) fn settings(server: &Setup) -> Settings {
 /// anything.
 pub(super) struct Start {
     pub(super) settings: Settings,
-    has_cluster: bool,
-    predecessor: Predecessor,
+    pub(super) has_cluster: bool,
+    pub(super) predecessor: Predecessor,
     /// The dates of ZooKeeper's files before they were read for a swap.
     dates: Option<BTreeMap<PathBuf, SystemTime>>,
     data: Option<(Inheritance, u64)>,
@@ -76,6 +77,18 @@ impl Start {
                 ..ZooKeeperFiles::default()
             });
         }
+        if let Some((cause, data)) = predecessor
+            .needs_directory
+            .as_ref()
+            .zip(predecessor.data_dir.as_ref())
+        {
+            ensure!(
+                has_cluster || server.allows_incomplete || data.join("version-2").is_dir(),
+                "{} holds no data, and {cause}: mount its volume, or pass --allow-incomplete \
+                 to start empty",
+                data.display()
+            );
+        }
         record::would_fill(&settings, intent, stored).with_context(|| unusable(server))?;
         settings.stray_data = advice_beside_zookeeper(&server.data);
         Ok(Self {
@@ -89,45 +102,43 @@ impl Start {
 
     /// Reads ZooKeeper's files if the server has no cluster. That can take long, so it comes before
     /// the ports are opened: clients are then refused at once, and try another server.
-    pub(super) fn read_zookeeper_files(&mut self) -> anyhow::Result<()> {
-        let observers = self.predecessor.observers.clone();
-        let takes_part = !self.has_cluster
-            && (!self.settings.joins || observers.contains_key(&self.settings.id));
+    pub(super) fn survey(&mut self, server: &Setup) -> anyhow::Result<Option<Survey>> {
+        let is_observer = self.predecessor.observers.contains_key(&self.settings.id);
+        let takes_part = !self.has_cluster && (!self.settings.joins || is_observer);
         let Some(directories) = directories(&self.predecessor).filter(|_| takes_part) else {
-            return Ok(());
+            return Ok(None);
         };
+        check::member_certificate(server)?;
         self.dates = Some(directories.dates());
-        let Survey {
-            mut report,
-            files,
-            tree,
-        } = directories.survey()?;
-        if let (
-            Some(mut tree),
-            Report::Data {
-                position, damage, ..
-            },
-        ) = (tree, &mut report)
+        let survey = directories.survey(server.allows_incomplete)?;
+        // In an ensemble, the other voters may make up for these files.
+        if let Report::Unknown(why)
+        | Report::Data {
+            damage: Some(why), ..
+        } = &survey.report
+            && server.members.len() == 1
+            && server.cluster_id.is_none()
         {
-            let (znodes, zxid, epoch) = (tree.count(), position.zxid, position.epoch);
-            let sessions = tree.keep_sessions();
-            tracing::info!(
-                "ZooKeeper's files hold {znodes} znodes as of zxid {zxid:#x} in epoch {epoch}. {sessions}"
-            );
-            match tree.build_machine(identity::random()?) {
-                Ok((machine, last, stamp)) => {
-                    let data = new_cluster::of_zookeeper(machine, last, stamp);
-                    self.data = Some((data.with_sessions(tree.sessions()), zxid));
-                }
-                Err(error) => *damage = Some(format!("{error:#}")),
-            }
+            bail!("ZooKeeper's data cannot be imported: {why}");
         }
+        Ok(Some(survey))
+    }
+
+    /// Logs the plan, and offers these files for the swap.
+    pub(super) fn take_part(&mut self, survey: Survey) {
+        for note in &survey.notes {
+            tracing::warn!("{note}");
+        }
+        tracing::info!("{}", survey.summary);
+        for difference in &self.predecessor.differences {
+            tracing::info!("unlike in ZooKeeper, {difference}");
+        }
+        self.data = survey.data.map(|data| (data, survey.state.zxid));
         self.settings.zookeeper = Some(ZooKeeperFiles {
-            fingerprint: files,
-            report: Some(report),
-            observers,
+            fingerprint: survey.files,
+            report: Some(survey.report),
+            observers: self.predecessor.observers.clone(),
         });
-        Ok(())
     }
 
     /// Call it once the ports are open, which shows that ZooKeeper has stopped.
@@ -148,10 +159,10 @@ impl Start {
 }
 
 fn directories(predecessor: &Predecessor) -> Option<Directories<'_>> {
-    Some(Directories {
-        data: predecessor.data_dir.as_deref()?,
-        logs: predecessor.log_dir.as_deref(),
-    })
+    predecessor
+        .data_dir
+        .as_ref()
+        .map(|_| Directories(predecessor))
 }
 
 /// What to do if `data` is inside a `dataDir` that no `zoo.cfg` names. Its logs may be elsewhere,

@@ -7,11 +7,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use indicatif::ProgressBar;
+use otterkeeper_node::lifecycle::Position;
 
 use super::log::Log;
 use super::snapshot;
 use super::tree::Tree;
 use crate::os::unreadable;
+use crate::settings::{Predecessor, ZooCfg};
 
 /// The files of one server, with the zxids in their names, in this order.
 #[derive(Default, Debug)]
@@ -21,15 +23,9 @@ pub struct Server {
     logs: Vec<(u64, PathBuf)>,
     /// Whether the directory has a file that only a `dataDir` has.
     is_data_dir: bool,
-}
-
-/// How far the files of a server go.
-#[derive(Clone, Copy)]
-pub struct Reach {
-    /// The last zxid. It says which server has the newest state, as in ZooKeeper's elections.
-    pub zxid: u64,
-    /// Whether the logs go as far as the newest snapshot. If not, the current ones are probably elsewhere.
-    pub has_current_log: bool,
+    epoch_file: PathBuf,
+    /// What is wrong with its directories.
+    doubt: Option<String>,
 }
 
 /// What was read, for the report.
@@ -39,7 +35,9 @@ pub struct Found {
     pub snapshot: Option<PathBuf>,
     pub transactions: u64,
     /// What an operator should know.
-    pub remarks: Vec<String>,
+    pub(super) remarks: Vec<String>,
+    /// Why earlier transactions may be missing, although no gap shows.
+    pub(super) doubt: Option<String>,
 }
 
 /// The servers whose files are in these directories. A directory with logs alone is the `dataLogDir` of the server before
@@ -50,7 +48,7 @@ pub fn servers(directories: &[PathBuf]) -> anyhow::Result<Vec<Server>> {
         let found = Server::find(directory).with_context(|| unreadable(directory))?;
         match servers.last_mut() {
             Some(before) if found.is_log_dir_of(before) => before.add_logs_of(found),
-            _ if found.snapshots.is_empty() && found.logs.is_empty() => bail!(
+            _ if found.is_empty() => bail!(
                 "{} contains no ZooKeeper snapshots or logs: pass the dataDir from zoo.cfg, \
                  followed by the dataLogDir",
                 directory.display()
@@ -63,17 +61,54 @@ pub fn servers(directories: &[PathBuf]) -> anyhow::Result<Vec<Server>> {
 
 impl Server {
     /// The files in the directories that `zoo.cfg` names, which need not exist.
-    pub(super) fn of(data: &Path, logs: Option<&Path>) -> anyhow::Result<Self> {
-        let find = |directory: &Path| match Self::find(&directory.join("version-2")) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
-            found => found.with_context(|| unreadable(directory)),
+    pub fn of_cfg(cfg: &ZooCfg) -> anyhow::Result<Self> {
+        Self::of(&cfg.predecessor)
+    }
+
+    pub(super) fn of(predecessor: &Predecessor) -> anyhow::Result<Self> {
+        let data = predecessor
+            .data_dir
+            .as_ref()
+            .context("zoo.cfg has no dataDir")?;
+        let find = |directory: &Path| {
+            let mut place = directory.join("version-2");
+            // The fingerprint that 0.1.2 stored is that of a copy inside, if there is one.
+            if predecessor.is_inherited && place.join("version-2").is_dir() {
+                place.push("version-2");
+            }
+            match Self::list(directory, place) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self {
+                    directory: directory.into(),
+                    ..Self::default()
+                }),
+                found => found.with_context(|| unreadable(directory)),
+            }
         };
         let mut server = find(data)?;
-        let is_apart = |logs: &&Path| fs::canonicalize(logs).ok() != fs::canonicalize(data).ok();
-        if let Some(logs) = logs.filter(is_apart) {
-            server.add_logs_of(find(logs)?);
+        let is_apart = |logs: &&PathBuf| fs::canonicalize(logs).ok() != fs::canonicalize(data).ok();
+        if let Some(logs) = predecessor.log_dir.as_ref().filter(is_apart) {
+            let found = find(logs)?;
+            let newest = |it: &Self| it.snapshots.last().map(|(zxid, _)| *zxid);
+            if newest(&found) > newest(&server) {
+                server.doubt = Some(format!(
+                    "the newest snapshot is in the dataLogDir {}, so the two directories may \
+                     be mixed up",
+                    logs.display()
+                ));
+            } else if !logs.join("version-2").is_dir() {
+                // ZooKeeper creates it at every start.
+                server.doubt = Some(format!(
+                    "the dataLogDir {} has no version-2",
+                    logs.display()
+                ));
+            }
+            server.add_logs_of(found);
         }
         Ok(server)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.snapshots.is_empty() && self.logs.is_empty()
     }
 
     fn add_logs_of(&mut self, log_dir: Self) {
@@ -92,10 +127,16 @@ impl Server {
         self.snapshots.iter().chain(&self.logs).map(size).collect()
     }
 
-    fn find(directory: &Path) -> io::Result<Self> {
+    /// Takes a `dataDir` or its `version-2`.
+    pub(super) fn find(directory: &Path) -> io::Result<Self> {
         let inner = directory.join("version-2");
-        let place = if inner.is_dir() { &inner } else { directory };
+        let is_outer = inner.is_dir() && !directory.ends_with("version-2");
+        Self::list(directory, if is_outer { inner } else { directory.into() })
+    }
+
+    fn list(directory: &Path, place: PathBuf) -> io::Result<Self> {
         let mut server = Self {
+            epoch_file: place.join("currentEpoch"),
             directory: directory.to_owned(),
             is_data_dir: directory.join("myid").exists() || place.join("currentEpoch").exists(),
             ..Self::default()
@@ -126,7 +167,12 @@ impl Server {
         self.snapshots.is_empty() && (before.logs.is_empty() || has_only_logs)
     }
 
-    pub fn reach(&self, bar: &ProgressBar) -> anyhow::Result<Reach> {
+    /// How far the files go. Adds to `doubts` why the server may have gone further.
+    pub(super) fn position(
+        &self,
+        bar: &ProgressBar,
+        doubts: &mut Vec<String>,
+    ) -> anyhow::Result<Position> {
         let by_directory = self.logs.iter().map(|log| (log.1.parent(), log));
         let last_logs: BTreeMap<_, _> = by_directory.collect();
         let mut logged = None;
@@ -138,24 +184,50 @@ impl Server {
             logged = logged.max(Some(last));
         }
         let snapshot = self.snapshots.last().map_or(0, |(zxid, _)| *zxid);
-        Ok(Reach {
-            zxid: snapshot.max(logged.unwrap_or(0)),
-            // An election without later writes leaves a snapshot that is named after its epoch, and no log has that zxid.
-            has_current_log: logged
-                .is_some_and(|logged| snapshot <= logged || snapshot as u32 == 0),
+        doubts.extend(self.doubt.clone());
+        // An election without later writes leaves a snapshot that is named after its epoch, and no log has that zxid.
+        if !logged.is_some_and(|logged| logged >= snapshot || snapshot as u32 == 0) {
+            doubts.push(format!(
+                "{} has no transaction log that reaches its newest snapshot (check the dataLogDir)",
+                self.directory.display()
+            ));
+        }
+        let epoch = match fs::read_to_string(&self.epoch_file) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Some(0),
+            text => text.ok().and_then(|it| it.trim().parse::<u64>().ok()),
+        };
+        if epoch.is_none() {
+            doubts.push(format!(
+                "{} holds no readable epoch",
+                self.epoch_file.display()
+            ));
+        }
+        let zxid = snapshot.max(logged.unwrap_or(0));
+        Ok(Position {
+            epoch: epoch.unwrap_or(0).max(zxid >> 32),
+            zxid,
         })
     }
 
     /// Reads the newest intact snapshot and the transactions after it.
-    pub fn read(&self, bar: &ProgressBar) -> anyhow::Result<Found> {
+    pub(super) fn read(&self, bar: &ProgressBar) -> anyhow::Result<Found> {
         let mut remarks = Vec::new();
         if self.snapshots.is_empty() {
             // ZooKeeper 3.4 writes the first one late.
             let mut tree = Tree::new();
             let transactions = self.follow(&mut tree, bar)?;
+            // Any epoch can be the first with a write, so only the very first proves anything.
+            let late = self.logs.first().filter(|(zxid, _)| zxid >> 32 > 1);
+            let doubt = late.map(|(_, path)| {
+                format!(
+                    "there is no snapshot, and the logs begin only with {}",
+                    path.display()
+                )
+            });
             return Ok(Found {
                 tree,
                 snapshot: None,
+                doubt,
                 transactions,
                 remarks,
             });
@@ -165,9 +237,21 @@ impl Server {
                 Ok(mut tree) => {
                     tree.set_zxid(*zxid);
                     let transactions = self.follow(&mut tree, bar)?;
+                    // Zxids jump between epochs, so a log that is missing there leaves no gap.
+                    let skipped = self
+                        .snapshots
+                        .last()
+                        .filter(|(newest, _)| newest >> 32 > (zxid >> 32).max(1));
+                    let doubt = skipped.map(|(_, path)| {
+                        format!(
+                            "{} is damaged, and the last intact snapshot is from an earlier epoch",
+                            path.display()
+                        )
+                    });
                     return Ok(Found {
                         tree,
                         snapshot: Some(path.clone()),
+                        doubt,
                         transactions,
                         remarks,
                     });

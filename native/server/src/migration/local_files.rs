@@ -2,113 +2,155 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::ErrorKind;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::SystemTime;
 
-use anyhow::{Context, bail};
 use indicatif::ProgressBar;
+use otterkeeper_node::lifecycle::{Fingerprint, Report};
+use otterkeeper_node::node::Inheritance;
 
 use super::directory::Server;
+use super::plan::{needs_consent, plan};
+use super::probe::Served;
 use super::tree::Tree;
-use crate::os::unreadable;
-use otterkeeper_node::lifecycle::{Fingerprint, Position, Report};
+use crate::settings::Predecessor;
+use crate::storage::{identity, new_cluster};
 
 /// A server's `dataDir`, and its `dataLogDir` if it has one.
 #[derive(Clone, Copy)]
-pub(crate) struct Directories<'a> {
-    pub(crate) data: &'a Path,
-    pub(crate) logs: Option<&'a Path>,
-}
+pub(crate) struct Directories<'a>(pub(crate) &'a Predecessor);
 
 pub(crate) struct Survey {
     pub(crate) report: Report,
     pub(crate) files: Fingerprint,
-    /// The newest state, unless there is none or it is damaged.
-    pub(crate) tree: Option<Tree>,
+    /// The newest state, if it may be imported.
+    pub(crate) data: Option<Inheritance>,
+    /// What could be read, in the terms of `srvr`.
+    pub(crate) state: Served,
+    /// What a start will do.
+    pub(crate) summary: String,
+    pub(crate) notes: Vec<String>,
 }
 
-impl Directories<'_> {
+impl<'a> Directories<'a> {
     /// Reads everything, so that the server which is chosen can import at once.
     ///
     /// # Errors
     /// If a directory cannot be listed. Damage goes into the report.
-    pub(crate) fn survey(self) -> anyhow::Result<Survey> {
-        let server = Server::of(self.data, self.logs)?;
-        let files = server.sizes()?;
-        let (report, tree) = match self.position(&server) {
-            _ if files.is_empty() => (Report::Empty, None),
-            Err(error) => (Report::Unknown(format!("{error:#}")), None),
-            Ok((position, lacks_log)) => {
-                let tree = read(&server, position);
-                let report = Report::Data {
-                    position,
-                    lacks_log,
-                    damage: tree.as_ref().err().map(|error| format!("{error:#}")),
-                };
-                (report, tree.ok())
-            }
+    pub(crate) fn survey(self, allows_incomplete: bool) -> anyhow::Result<Survey> {
+        let servers = [Server::of(self.0)?];
+        let mut survey = Survey {
+            report: Report::Empty,
+            files: Fingerprint {
+                files: servers[0].sizes()?,
+                position: None,
+            },
+            data: None,
+            state: Served { zxid: 0, znodes: 0 },
+            summary: format!(
+                "will start empty: there are no ZooKeeper files in {}",
+                self.names()
+            ),
+            notes: Vec::new(),
         };
-        let position = report.position();
-        Ok(Survey {
-            report,
-            files: Fingerprint { files, position },
-            tree,
-        })
+        let mut doubts = Vec::new();
+        match (!servers[0].is_empty()).then(|| plan(&servers, &ProgressBar::hidden())) {
+            None => doubts = self.signs_of_data(),
+            Some(Err(error)) => survey.report = Report::Unknown(format!("{error:#}")),
+            Some(Ok(plan)) => {
+                (doubts, survey.notes, survey.files.position) =
+                    (plan.doubts, plan.notes, Some(plan.position));
+                let prepared = plan
+                    .source
+                    .and_then(|(_, found)| self.prepare(found.tree, &mut survey));
+                let damage = prepared.err().map(|error| format!("{error:#}"));
+                survey.report = Report::Data {
+                    position: plan.position,
+                    lacks_log: false,
+                    damage,
+                };
+            }
+        }
+        if allows_incomplete {
+            survey.notes.extend(doubts);
+        } else if !doubts.is_empty() {
+            (survey.report, survey.data) = (Report::doubtful(needs_consent(&doubts)), None);
+        }
+        if let Report::Unknown(why)
+        | Report::Data {
+            damage: Some(why), ..
+        } = &survey.report
+        {
+            let why = why.split(". Pass --").next().unwrap_or(why);
+            survey.summary =
+                format!("will rely on a majority of other voters for the data, because {why}");
+        }
+        Ok(survey)
+    }
+
+    fn prepare(self, mut tree: Tree, survey: &mut Survey) -> anyhow::Result<()> {
+        let (znodes, zxid) = (tree.count() as u64, tree.zxid());
+        let sessions = tree.keep_sessions();
+        let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
+        survey.data =
+            Some(new_cluster::of_zookeeper(machine, last, stamp).with_sessions(tree.sessions()));
+        survey.state = Served { zxid, znodes };
+        survey.summary = format!(
+            "will import {znodes} znodes as of zxid {zxid:#x} from {}. {sessions}",
+            self.names()
+        );
+        Ok(())
+    }
+
+    /// Why a server without files should not start empty.
+    fn signs_of_data(self) -> Vec<String> {
+        let mut others = Vec::from_iter(self.0.elsewhere.iter());
+        others.retain(|it| Server::find(it).is_ok_and(|found| !found.is_empty()));
+        let mut signs = Vec::from_iter(others.iter().map(|it| {
+            format!(
+                "{:?} has no data, but {} holds ZooKeeper's files (check dataDir)",
+                self.names(),
+                it.display()
+            )
+        }));
+        // With this file, an operator tells ZooKeeper that the server is new.
+        if !self.paths().any(|it| it.join("initialize").exists()) {
+            signs.extend(
+                self.0
+                    .needs_data
+                    .iter()
+                    .map(|cause| format!("dataDir is empty, and {cause}")),
+            );
+        }
+        signs
+    }
+
+    fn paths(self) -> impl Iterator<Item = &'a PathBuf> {
+        self.0.data_dir.iter().chain(&self.0.log_dir)
+    }
+
+    fn names(self) -> String {
+        Vec::from_iter(self.paths().map(|it| it.display().to_string())).join(" and ")
     }
 
     /// # Errors
     /// If a directory cannot be listed.
     pub(crate) fn fingerprint(self) -> anyhow::Result<Fingerprint> {
-        let server = Server::of(self.data, self.logs)?;
+        let server = Server::of(self.0)?;
         Ok(Fingerprint {
             files: server.sizes()?,
-            position: self.position(&server).ok().map(|(position, _)| position),
+            position: server
+                .position(&ProgressBar::hidden(), &mut Vec::new())
+                .ok(),
         })
     }
 
     /// When each file was last written. Unlike a fingerprint, this reads none of them.
     pub(crate) fn dates(self) -> BTreeMap<PathBuf, SystemTime> {
-        let directories = [Some(self.data), self.logs].into_iter().flatten();
-        let listings = directories.flat_map(|it| fs::read_dir(it.join("version-2")));
+        let listings = self
+            .paths()
+            .flat_map(|it| fs::read_dir(it.join("version-2")));
         let date = |file: fs::DirEntry| Some((file.path(), file.metadata().ok()?.modified().ok()?));
         listings.flatten().flatten().filter_map(date).collect()
     }
-
-    /// How far the files go, and whether the logs end before that.
-    fn position(self, server: &Server) -> anyhow::Result<(Position, bool)> {
-        // ZooKeeper creates it at every start.
-        if let Some(logs) = self.logs.filter(|logs| !logs.join("version-2").is_dir()) {
-            bail!("its dataLogDir {} has no version-2", logs.display());
-        }
-        let reach = server.reach(&ProgressBar::hidden())?;
-        let file = self.data.join("version-2/currentEpoch");
-        let epoch = match fs::read_to_string(&file) {
-            Err(error) if error.kind() == ErrorKind::NotFound => 0,
-            text => {
-                let text = text.with_context(|| unreadable(&file))?;
-                text.trim()
-                    .parse::<u64>()
-                    .with_context(|| unreadable(&file))?
-            }
-        };
-        let position = Position {
-            epoch: epoch.max(reach.zxid >> 32),
-            zxid: reach.zxid,
-        };
-        // No log has the zxid with which an epoch begins.
-        Ok((position, !reach.has_current_log && reach.zxid as u32 != 0))
-    }
-}
-
-fn read(server: &Server, position: Position) -> anyhow::Result<Tree> {
-    let found = server.read(&ProgressBar::hidden())?;
-    for remark in &found.remarks {
-        tracing::warn!("{remark}");
-    }
-    let (reached, read) = (position.zxid, found.tree.zxid());
-    if read < reached {
-        bail!("the files reach zxid {reached:#x}, but can be read only up to {read:#x}");
-    }
-    Ok(found.tree)
 }

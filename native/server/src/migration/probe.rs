@@ -44,13 +44,41 @@ pub(super) fn probe(sockets: &[SocketAddr], asks: bool) -> State {
     }
 }
 
-/// `None` if the server does not allow the word, or is not serving.
-fn conf(mut stream: TcpStream) -> Option<Conf> {
-    stream.set_read_timeout(Some(PATIENCE)).ok()?;
-    stream.write_all(b"conf").ok()?;
+/// What a running server has, according to `srvr`.
+#[derive(Clone, Copy)]
+pub(crate) struct Served {
+    pub(crate) zxid: u64,
+    pub(crate) znodes: u64,
+}
+
+/// Asks the server that listens at this address, which may be a wildcard.
+pub(crate) fn served(address: &str) -> Option<Served> {
+    let stream = resolve(address).into_iter().find_map(|mut socket| {
+        if socket.ip().is_unspecified() {
+            socket.set_ip([127, 0, 0, 1].into());
+        }
+        TcpStream::connect_timeout(&socket, PATIENCE).ok()
+    })?;
+    let answer = ask(stream, b"srvr", 5 * PATIENCE)?;
+    let value = |key: &str| answer.lines().find_map(|line| line.strip_prefix(key));
+    Some(Served {
+        zxid: u64::from_str_radix(value("Zxid: 0x")?, 16).ok()?,
+        // ZooKeeper counts the root twice.
+        znodes: value("Node count: ")?.parse::<u64>().ok()?.checked_sub(1)?,
+    })
+}
+
+fn ask(mut stream: TcpStream, word: &[u8], timeout: Duration) -> Option<String> {
+    stream.set_read_timeout(Some(timeout)).ok()?;
+    stream.write_all(word).ok()?;
     let mut answer = Vec::new();
     stream.take(ANSWER_BYTES).read_to_end(&mut answer).ok()?;
-    let answer = String::from_utf8_lossy(&answer);
+    Some(String::from_utf8_lossy(&answer).into())
+}
+
+/// `None` if the server does not allow the word, or is not serving.
+fn conf(stream: TcpStream) -> Option<Conf> {
+    let answer = ask(stream, b"conf", PATIENCE)?;
     let value = |key: &str| answer.lines().find_map(|line| line.strip_prefix(key));
     Some(Conf {
         id: value("serverId=")?.parse().ok()?,

@@ -1,6 +1,7 @@
 //! TLS of a server: its own certificate, the authorities that it trusts, and what the other end of a connection has
 //! proved. `transport` decides which connections need it.
 
+mod client_verifier;
 mod encrypted_key;
 mod host;
 mod inspect;
@@ -25,6 +26,7 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
+use self::client_verifier::ClientVerifier;
 use self::pem_files::{Content, Each, Pem, Source};
 pub(crate) use self::quorum::QuorumConnector;
 pub use self::subject::subject_of;
@@ -43,6 +45,7 @@ pub(crate) struct Tls {
     contents: RefCell<Each<Content>>,
     present: RefCell<Rc<Present>>,
     verifies_member_hosts: bool,
+    skips_incoming_hosts: bool,
 }
 
 /// What new connections use.
@@ -76,6 +79,7 @@ impl Tls {
             contents: RefCell::new(contents),
             present: RefCell::new(Rc::new(present)),
             verifies_member_hosts: security.verifies_member_hosts,
+            skips_incoming_hosts: security.skips_incoming_hosts,
         }))
     }
 
@@ -91,6 +95,16 @@ impl Tls {
             .own
             .first()
             .is_some_and(|own| host::may_fit(own, host))
+    }
+
+    /// Whether this server's certificate may be used for outgoing connections.
+    pub(crate) fn can_dial(&self) -> bool {
+        let present = self.present.borrow();
+        is_trusted(&present.own, present.members.as_deref())
+            || present
+                .own
+                .first()
+                .is_some_and(|own| inspect::allows_clients(own))
     }
 
     /// Reads the files again. New connections use what they hold. Returns whether that is something new. Also repeats
@@ -137,7 +151,8 @@ impl Tls {
         let proof = Proof {
             binding: Some(binding.map_err(io::Error::other)?),
             subject: own.and_then(|own| subject_of(own)).map(Into::into),
-            is_member: is_trusted(chain, members) && self.fits_host(chain, socket, None).await,
+            is_member: is_trusted(chain, members)
+                && (self.skips_incoming_hosts || self.fits_host(chain, socket, None).await),
         };
         Ok((Box::new(stream), proof))
     }
@@ -188,20 +203,25 @@ impl Tls {
 impl Present {
     fn new(files: &Each<Pem>) -> io::Result<Self> {
         let validities = files.validities()?;
-        let trusted = |file: &Option<Pem>| file.as_ref().map(Pem::authorities).transpose();
-        let clients = trusted(&files.authorities)?;
-        let members = trusted(&files.member_authorities)?;
-        let both = [&clients, &members].into_iter().flatten();
-        let both: RootCertStore = both.flat_map(|store| store.roots.clone()).collect();
-        let both = verifier(Some(both).filter(|both| !both.is_empty()))?;
+        let (clients, members) = (
+            files.authorities.as_ref(),
+            files.member_authorities.as_ref(),
+        );
+        let both = verifier(clients.into_iter().chain(members))?;
 
         let (certificate, key) = (&files.certificate, &files.key);
-        let known = members.clone().or(clients.clone());
+        let known = members.or(clients);
+        let pinned = known.map(Pem::chain).transpose()?.unwrap_or_default();
+        let known = known.map(Pem::authorities).transpose()?;
         let dials = ClientConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .map_err(io::Error::other)?
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(MemberVerifier::new(known, provider())?))
+            .with_custom_certificate_verifier(Arc::new(MemberVerifier::new(
+                known,
+                pinned,
+                provider(),
+            )?))
             .with_client_auth_cert(certificate.chain()?, key.key()?)
             .map_err(|error| pem::unfit(&error, &certificate.path, &key.path))?;
 
@@ -233,14 +253,21 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::aws_lc_rs::default_provider())
 }
 
-/// It lets a handshake without a certificate pass, because monitoring needs none. `transport` refuses such clients.
-fn verifier(trusted: Option<RootCertStore>) -> io::Result<Option<Arc<dyn ClientCertVerifier>>> {
-    let build = |trusted| {
-        WebPkiClientVerifier::builder_with_provider(Arc::new(trusted), provider())
-            .allow_unauthenticated()
-            .build()
-    };
-    trusted.map(build).transpose().map_err(io::Error::other)
+fn verifier<'a>(
+    stores: impl IntoIterator<Item = &'a Pem>,
+) -> io::Result<Option<Arc<dyn ClientCertVerifier>>> {
+    let (mut authorities, mut pinned) = (RootCertStore::empty(), Vec::new());
+    for store in stores {
+        authorities.extend(store.authorities()?.roots);
+        pinned.extend(store.chain()?);
+    }
+    if pinned.is_empty() {
+        return Ok(None);
+    }
+    let chain = WebPkiClientVerifier::builder_with_provider(Arc::new(authorities), provider())
+        .build()
+        .map_err(io::Error::other)?;
+    Ok(Some(Arc::new(ClientVerifier { chain, pinned })))
 }
 
 fn acceptor(

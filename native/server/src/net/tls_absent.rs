@@ -22,6 +22,10 @@ impl Tls {
         match *self {}
     }
 
+    pub(crate) fn can_dial(&self) -> bool {
+        match *self {}
+    }
+
     pub(crate) fn is_for(&self, _: &str) -> bool {
         match *self {}
     }

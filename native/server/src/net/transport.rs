@@ -137,7 +137,9 @@ impl Gate {
             _ if self.tls.is_none() => Ok(()),
             (None, _) if self.port_tls != PortTls::Required => Ok(()),
             (None, _) => Err("this port requires TLS"),
-            (_, None) if needs => Err("this port requires a client certificate"),
+            (_, None) if needs => {
+                Err("this port requires a client certificate, whose key must not be RSA-PSS")
+            }
             _ => Ok(()),
         }
     }

@@ -77,6 +77,10 @@ pub struct Setup {
     pub(crate) discovery: Span,
     /// Whether ZooKeeper's port offers ClickHouse Keeper's extensions.
     pub(crate) clickhouse_extensions: bool,
+    /// Consent to a first start with doubtful files of ZooKeeper.
+    pub(crate) allows_incomplete: bool,
+    /// The settings in which 0.0.0.0 stands for IPv6 too.
+    pub(crate) dual_stack: Vec<&'static str>,
     pub(crate) backups: Schedule,
 }
 
@@ -110,6 +114,8 @@ impl Setup {
             auto_join: false,
             replace_after: Duration::ZERO,
             cluster_id: None,
+            allows_incomplete: false,
+            dual_stack: Vec::new(),
             discovery: Span(0),
             clickhouse_extensions: false,
             backups: Schedule::default(),

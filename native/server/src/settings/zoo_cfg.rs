@@ -7,10 +7,12 @@ pub mod control;
 mod draft;
 mod image;
 mod jaas;
+mod java_properties;
 mod jvm;
 mod kerberos;
 mod keys;
 mod latin1;
+mod launchers;
 mod quorum;
 mod server_line;
 mod shell;
@@ -74,8 +76,15 @@ impl ZooCfg {
         Self::finish(draft, path)
     }
 
-    fn finish(draft: Draft, path: &Path) -> anyhow::Result<Self> {
+    fn finish(mut draft: Draft, path: &Path) -> anyhow::Result<Self> {
         if !draft.wrong.is_empty() {
+            // An unexpected reading is the likely cause.
+            draft.wrong.extend(
+                draft
+                    .notes
+                    .into_iter()
+                    .filter(|it| it.contains("as in Java")),
+            );
             bail!(
                 "{} cannot be used as is:\n  {}\nto ignore a key, list it in --zoo-cfg-ignore",
                 path.display(),
@@ -127,6 +136,9 @@ fn translate(draft: &mut Draft, ensemble: &Ensemble, path: &Path) -> anyhow::Res
     tls::translate(draft, clients, ensemble.is_distributed);
     access::translate(draft, ensemble.is_distributed);
     limits::translate(draft);
+    ports::add_ipv6(draft);
+    members::guard_empty_start(draft);
+    keys::compare_defaults(draft);
     keys::judge_rest(draft);
     Ok(())
 }

@@ -207,7 +207,7 @@ impl Identity {
         Self::read(path)
     }
 
-    pub(super) fn read(path: &Path) -> io::Result<Self> {
+    pub(crate) fn read(path: &Path) -> io::Result<Self> {
         let text = fs::read_to_string(path.join("identity")).map_err(of_file("identity"))?;
         let damaged = |error: serde_json::Error| {
             io::Error::other(format!(

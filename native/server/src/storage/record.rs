@@ -102,6 +102,7 @@ impl Identity {
                     None if cluster.members.is_empty() => Origin::Unknown,
                     None => Origin::Empty,
                 },
+                is_inherited: true,
                 contacts: self.contacts.clone(),
                 import: self.swap.clone().map(|it| it.import),
                 files: self.swap.clone().map(|it| it.files),

@@ -84,13 +84,21 @@ pub(crate) struct Place {
 }
 
 impl PlaceArgs {
-    pub(crate) fn place(&self) -> anyhow::Result<Place> {
+    pub(crate) fn zoo_cfg(&self) -> anyhow::Result<ZooCfg> {
+        Ok(self.settings()?.1)
+    }
+
+    fn settings(&self) -> anyhow::Result<(Settings, ZooCfg)> {
         let mut flags = toml::Table::new();
         flags.extend(self.id.map(|id| ("id".into(), id.cast_signed().into())));
         let data = self.data.as_ref().map(|data| data.display().to_string());
         flags.extend(data.map(|data| ("data".into(), data.into())));
         let flags = Settings::try_from(flags).map_err(anyhow::Error::msg)?;
-        let (settings, _) = self.files.merge(flags, ZooCfg::place)?;
+        self.files.merge(flags, ZooCfg::place)
+    }
+
+    pub(crate) fn place(&self) -> anyhow::Result<Place> {
+        let (settings, _) = self.settings()?;
         let listed = settings.given("id").and_then(|id| id.parse().ok());
         let id = self.id.or(listed.filter(|id| *id <= NodeId::MAX_SERVER_ID));
         let data = self

@@ -21,7 +21,8 @@ use crate::cli::console::terminal::{colours, print_error};
 pub(crate) struct Args {
     #[command(flatten)]
     files: SettingsFiles,
-    /// Validate the settings and the files they refer to, print the settings as TOML without secrets, and exit.
+    /// Validate the settings and the files they refer to, print what a start would do and the
+    /// settings as TOML without secrets, and exit.
     #[arg(long)]
     pub(crate) check: bool,
     /// Set by `otterkeeper dev`: the proxy for all connections to other members.

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::{Context, bail};
-use indicatif::ProgressBar;
 use otterkeeper_node::lifecycle::Intent;
 use otterkeeper_server::migration::directory::{self, Found, Server};
+use otterkeeper_server::migration::plan::{Plan, needs_consent, plan};
 use otterkeeper_server::settings::ClientPorts;
 use otterkeeper_server::storage::{identity, new_cluster};
 
@@ -22,7 +22,8 @@ use crate::cli::console::progress::progress;
 pub(crate) struct Args {
     /// Each server's dataDir from zoo.cfg, followed by its dataLogDir if it has one. The server with the newest
     /// state is imported.
-    #[arg(value_name = "DIR", required = true)]
+    /// Defaults to the directories in --zoo-cfg.
+    #[arg(value_name = "DIR", required_unless_present = "zoo_cfg")]
     directories: Vec<PathBuf>,
     /// Only report what would be imported.
     #[arg(long)]
@@ -37,18 +38,27 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let place = (!args.check).then(|| args.place.place()).transpose()?;
     let mut out = io::stdout();
-    let servers = directory::servers(&args.directories)?;
+    let servers = if args.directories.is_empty() {
+        vec![Server::of_cfg(&args.place.zoo_cfg()?)?]
+    } else {
+        directory::servers(&args.directories)?
+    };
     let bar = progress(None, "bytes of ZooKeeper data read");
-    let mut doubts = Vec::new();
-    let (server, found) = newest(&servers, &bar, &mut out, &mut doubts)?;
+    let Plan {
+        source,
+        mut doubts,
+        notes,
+        ..
+    } = plan(&servers, &bar)?;
+    let (server, found) = source.context("no server can be imported")?;
     let Found {
         mut tree,
         snapshot,
         transactions,
-        remarks,
+        ..
     } = found;
     bar.finish_and_clear();
-    for remark in remarks {
+    for remark in notes {
         writeln!(out, "note: {remark}")?;
     }
     let ensemble = ClientPorts::parse(&tree.configuration()).unwrap_or_default();
@@ -71,10 +81,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     )?;
     let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
     if !args.allow_incomplete && !doubts.is_empty() {
-        bail!(
-            "acknowledged writes may be missing:\n  {}\nPass --allow-incomplete to import anyway",
-            doubts.join("\n  ")
-        );
+        bail!(needs_consent(&doubts));
     }
     for doubt in doubts {
         writeln!(out, "note: {doubt}")?;
@@ -85,63 +92,4 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         writeln!(out, "{}", new_cluster::next_steps(cluster))?;
     }
     Ok(ExitCode::SUCCESS)
-}
-
-/// Reads the server with the newest state. If its files are damaged, the next one counts. Adds to `doubts` each
-/// reason why that state may lack transactions.
-fn newest<'a>(
-    servers: &'a [Server],
-    bar: &ProgressBar,
-    out: &mut impl Write,
-    doubts: &mut Vec<String>,
-) -> anyhow::Result<(&'a Server, Found)> {
-    let mut known = Vec::new();
-    for server in servers {
-        let name = server.directory.display();
-        match server.reach(bar) {
-            Ok(reach) => {
-                if !reach.has_current_log {
-                    doubts.push(format!(
-                        "{name} has no transaction log that reaches its newest snapshot: if zoo.cfg has a dataLogDir, pass \
-                         that directory after it"
-                    ));
-                }
-                known.push((reach.zxid, server));
-            }
-            Err(error) if 1 < servers.len() => doubts.push(format!("{name}: {error:#}")),
-            Err(error) => return Err(error),
-        }
-    }
-    known.sort_by_key(|(zxid, _)| core::cmp::Reverse(*zxid));
-    if 1 < known.len() {
-        for (zxid, server) in &known {
-            writeln!(out, "{} ends at zxid {zxid:#x}", server.directory.display())?;
-        }
-    }
-    let highest = known.first().map_or(0, |(zxid, _)| *zxid);
-    let mut last = None;
-    for (_, server) in known {
-        match server.read(bar) {
-            Ok(found) => {
-                let zxid = found.tree.zxid();
-                if zxid < highest {
-                    doubts.push(format!(
-                        "the files end at zxid {highest:#x}, but can be read only up to {zxid:#x}"
-                    ));
-                }
-                return Ok((server, found));
-            }
-            Err(error) => {
-                let error = error.context(format!("{} is damaged", server.directory.display()));
-                if 1 < servers.len() {
-                    writeln!(out, "note: {error:#}")?;
-                }
-                last = Some(error);
-            }
-        }
-    }
-    match last {
-        Some(error) => Err(error).context("no server can be imported"),
-        None => bail!("no server can be imported: {}", doubts.join("; ")),
-    }
 }

@@ -363,7 +363,7 @@ impl Connection {
     fn checked(&self, length: i32) -> Result<usize, End> {
         let limit = self.server.request_bytes;
         match usize::try_from(length) {
-            Ok(length) if length <= limit => Ok(length),
+            Ok(length) if length <= self.out.borrow().dialect.packet_limit(limit) => Ok(length),
             Ok(length) => {
                 let why =
                     format!("it sent a request of {length} bytes, but --request-bytes is {limit}");

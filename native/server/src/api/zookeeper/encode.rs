@@ -225,7 +225,13 @@ fn body(out: &mut Vec<u8>, op: i32, response: &Response) {
             out.int(crate::net::jute::length(ids.len()));
             for id in ids {
                 out.text(&id.scheme);
-                out.text(&id.id);
+                match id.id.parse::<core::net::Ipv6Addr>() {
+                    // Java never abbreviates zeros.
+                    Ok(ip) if id.scheme == "ip" => {
+                        out.text(&ip.segments().map(|it| format!("{it:x}")).join(":"))
+                    }
+                    _ => out.text(&id.id),
+                }
             }
         }
         Response::Children { names, stat } => {

@@ -37,6 +37,16 @@ pub(super) enum Shape {
 }
 
 impl Dialect {
+    /// The longest packet. ClickHouse reads 10,000 paths at a time, however long they are. The node
+    /// still holds writes to the usual limit.
+    pub(super) fn packet_limit(&self, usual: usize) -> usize {
+        if self.has_flags {
+            usual.max(otterkeeper_node::config::SHORT_REQUEST_BYTES as usize)
+        } else {
+            usual
+        }
+    }
+
     /// Decodes a packet's xid, operation code and request, in a cluster at this feature level.
     ///
     /// # Errors

@@ -6,7 +6,11 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use otterkeeper_client::pem;
+use rustls::pki_types::CertificateDer;
+use rustls::server::ParsedCertificate;
+use x509_parser::oid_registry::OID_PKCS1_RSASSAPSS;
 use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
+use x509_parser::public_key::PublicKey;
 
 use super::subject::subject_of;
 use crate::telemetry::certificate_expiry::Validity;
@@ -44,9 +48,55 @@ pub(super) fn flaw(pem: &[u8], file: &Path) -> Option<String> {
     Some(format!("the certificate in {} {why}", file.display()))
 }
 
+/// Whether a certificate is itself in a trust store, and current. It then needs no chain, as in
+/// Java.
+pub(super) fn is_pinned(own: &CertificateDer<'_>, store: &[CertificateDer<'_>]) -> bool {
+    store.contains(own)
+        && X509Certificate::from_der(own).is_ok_and(|(_, it)| it.validity().is_valid())
+}
+
+pub(super) fn allows_clients(der: &[u8]) -> bool {
+    X509Certificate::from_der(der).is_ok_and(|(_, it)| {
+        it.extended_key_usage()
+            .is_ok_and(|usage| usage.is_none_or(|it| it.value.client_auth))
+    })
+}
+
+/// Why a certificate's key is refused. The TLS library would only report a bad signature.
+pub(super) fn weak_key(der: &[u8]) -> Option<&'static str> {
+    let (_, certificate) = X509Certificate::from_der(der).ok()?;
+    let key = certificate.public_key();
+    if key.algorithm.algorithm == OID_PKCS1_RSASSAPSS {
+        return Some("has an RSA-PSS key: use an ordinary RSA key");
+    }
+    let is_short = matches!(key.parsed(), Ok(PublicKey::RSA(it)) if it.modulus.len() < 2048 / 8);
+    is_short.then_some("has an RSA key of fewer than 2,048 bits: use a longer one")
+}
+
+/// The entries of a trust store with which no client will get in.
+pub(super) fn unusable_entries(pem: &[u8], file: &Path) -> Vec<String> {
+    let judge = |der: &CertificateDer<'_>| {
+        let (_, parsed) = X509Certificate::from_der(der).ok()?;
+        let may_be_authority = parsed.is_ca() || parsed.subject() == parsed.issuer();
+        let error = ParsedCertificate::try_from(der)
+            .err()
+            .filter(|_| !may_be_authority);
+        let why = weak_key(der).or_else(|| pem::explain(&error?))?;
+        Some(format!("{} in {} {why}", subject_of(der)?, file.display()))
+    };
+    pem::certificates(pem, file)
+        .iter()
+        .flatten()
+        .filter_map(judge)
+        .collect()
+}
+
 /// Rewords a handshake that failed on the certificate of the other end.
 pub(super) fn explained(error: io::Error) -> io::Error {
     let cause = error.get_ref().and_then(|error| error.downcast_ref());
+    if let Some(rustls::Error::General(why)) = cause {
+        return io::Error::new(error.kind(), why.clone());
+    }
     match cause.and_then(pem::explain) {
         Some(why) => io::Error::new(error.kind(), format!("its certificate {why}")),
         None => error,

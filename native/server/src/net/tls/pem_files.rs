@@ -144,7 +144,13 @@ impl Each<Pem> {
     }
 
     pub(super) fn flaw(&self) -> Option<String> {
-        inspect::flaw(&self.certificate.text, &self.certificate.path)
+        let stores = self.authorities.iter().chain(&self.member_authorities);
+        let own = inspect::flaw(&self.certificate.text, &self.certificate.path);
+        let all = Vec::from_iter(
+            own.into_iter()
+                .chain(stores.flat_map(|it| inspect::unusable_entries(&it.text, &it.path))),
+        );
+        (!all.is_empty()).then(|| all.join("; "))
     }
 }
 

@@ -34,6 +34,7 @@ impl QuorumConnector {
             pem::private_key(&keys, own)?,
         );
         let authorities = stores::trusted(&pem::read(trusted)?, trusted, password)?;
+        let pinned = pem::certificates(&authorities, trusted)?;
         let authorities = pem::authorities(&authorities, trusted)?;
 
         let config = ClientConfig::builder_with_provider(provider())
@@ -42,7 +43,7 @@ impl QuorumConnector {
         let config = if verifies_host {
             config.with_root_certificates(authorities)
         } else {
-            let any_name = Arc::new(MemberVerifier::new(Some(authorities), provider())?);
+            let any_name = Arc::new(MemberVerifier::new(Some(authorities), pinned, provider())?);
             config
                 .dangerous()
                 .with_custom_certificate_verifier(any_name)

@@ -15,12 +15,14 @@ use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, Sign
 pub(super) struct MemberVerifier {
     /// Absent if no authority is known. The members' secret then tells a member from others.
     chain: Option<Arc<WebPkiServerVerifier>>,
+    pinned: Vec<CertificateDer<'static>>,
     provider: Arc<CryptoProvider>,
 }
 
 impl MemberVerifier {
     pub(super) fn new(
         trusted: Option<RootCertStore>,
+        pinned: Vec<CertificateDer<'static>>,
         provider: Arc<CryptoProvider>,
     ) -> io::Result<Self> {
         let build = |trusted| {
@@ -28,7 +30,11 @@ impl MemberVerifier {
             WebPkiServerVerifier::builder_with_provider(Arc::new(trusted), provider).build()
         };
         let chain = trusted.map(build).transpose().map_err(io::Error::other)?;
-        Ok(Self { chain, provider })
+        Ok(Self {
+            chain,
+            pinned,
+            provider,
+        })
     }
 }
 
@@ -44,6 +50,9 @@ impl ServerCertVerifier for MemberVerifier {
         let Some(chain) = &self.chain else {
             return Ok(ServerCertVerified::assertion());
         };
+        if super::inspect::is_pinned(own, &self.pinned) {
+            return Ok(ServerCertVerified::assertion());
+        }
         match chain.verify_server_cert(own, above, name, ocsp, now) {
             // The name is looked at last, when all else is in order.
             Err(Error::InvalidCertificate(

@@ -127,10 +127,14 @@ impl Peers {
             (Some(_), Some(_)) => return refuse("it has a different --member-secret"),
         }
         let outcome = if security.member_authorities.is_some() && !channel.has_certificate {
-            refuse(match security.verifies_member_hosts {
-                true => "it has no certificate for its host from an authority in --member-ca",
-                false => "it has no certificate from an authority in --member-ca",
-            })
+            refuse(
+                if security.verifies_member_hosts && !security.skips_incoming_hosts {
+                    "it has no certificate for its host from an authority in --member-ca; behind NAT, set \
+                 --member-verify-incoming=false"
+                } else {
+                    "it has no certificate from an authority in --member-ca"
+                },
+            )
         } else if security.certificate.is_some() && !channel.is_encrypted {
             refuse("it connected without TLS: see --allow-plain")
         } else {

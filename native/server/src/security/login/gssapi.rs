@@ -95,6 +95,7 @@ library! {
     gss_accept_sec_context(
         &mut Handle, Handle, &Buffer, Handle, &mut Handle, Handle, &mut Buffer, Handle, Handle, Handle
     );
+    gss_inquire_context(Handle, Handle, &mut Handle, Handle, Handle, Handle, Handle, Handle);
     gss_wrap(Handle, c_int, u32, &Buffer, Handle, &mut Buffer);
     gss_unwrap(Handle, &Buffer, &mut Buffer, Handle, Handle);
     gss_display_status(u32, c_int, Handle, &mut u32, &mut Buffer);
@@ -153,7 +154,41 @@ impl Library {
 
     /// The credential that accepts tickets for this principal, and no other mechanism than Kerberos.
     pub(super) fn credential(&self, keytab: &CStr, principal: &str) -> Result<Owned<'_>, Error> {
-        let name = self.name(principal)?;
+        self.credential_of(keytab, &self.name(principal)?)
+    }
+
+    /// Like Java, tries the principal's keys whatever their version numbers. The library does so
+    /// only for a credential without a name, which accepts any principal in the keytab.
+    pub(super) fn accept_any_version(
+        self: &Arc<Self>,
+        keytab: &CStr,
+        principal: &str,
+        token: &[u8],
+    ) -> Option<Accepted> {
+        let mut name = Owned::new(&self.gss_release_name);
+        let accepted = self
+            .accept(&self.credential_of(keytab, &name).ok()?, token)
+            .ok()?;
+        let (context, none) = (accepted.context.handle, null_mut());
+        // SAFETY: the context is alive, and the null outputs are optional.
+        self.call(|minor| unsafe {
+            (self.gss_inquire_context)(
+                minor,
+                context,
+                none,
+                &mut name.handle,
+                none,
+                none,
+                none,
+                none,
+                none,
+            )
+        })
+        .ok()?;
+        (self.text_of(&name).ok()? == self.qualified(principal).ok()?).then_some(accepted)
+    }
+
+    fn credential_of(&self, keytab: &CStr, name: &Owned<'_>) -> Result<Owned<'_>, Error> {
         let (mechanism, source) = (Oid::of(KERBEROS), [c"keytab".as_ptr(), keytab.as_ptr()]);
         let mechanisms = Set {
             count: 1,

@@ -144,7 +144,11 @@ impl Acceptor {
             context,
             client,
             reply,
-        } = self.library.accept(&credential, token)?;
+        } = self.library.accept(&credential, token).or_else(|error| {
+            self.library
+                .accept_any_version(&self.keytab, &self.principal, token)
+                .ok_or(error)
+        })?;
         if client.starts_with("WELLKNOWN/ANONYMOUS@") {
             return Err(Failure::Anonymous);
         }

@@ -98,7 +98,21 @@ impl FromStr for Rules {
 }
 
 fn regex(pattern: &str) -> Result<Regex, String> {
-    Regex::new(pattern).map_err(|error| error.to_string())
+    // Java takes the text between `\Q` and `\E` literally.
+    let (mut plain, mut rest) = (String::new(), pattern);
+    while let Some((before, after)) = rest.split_once('\\') {
+        plain += before;
+        if let Some(quoted) = after.strip_prefix('Q') {
+            let (literal, tail) = quoted.split_once(r"\E").unwrap_or((quoted, ""));
+            plain += &regex_lite::escape(literal);
+            rest = tail;
+        } else {
+            let mut tail = after.chars();
+            plain.extend(['\\'].into_iter().chain(tail.next()));
+            rest = tail.as_str();
+        }
+    }
+    Regex::new(&(plain + rest)).map_err(|error| error.to_string())
 }
 
 impl Rule {

@@ -139,8 +139,17 @@ pub(super) const SETTINGS: &[Setting] = &[
         purpose: "Accept a member's certificate only if it matches the member's IP address or \
                   host name, like ZooKeeper's ssl.quorum.hostnameVerification.",
         caution: "The name of a connecting member is looked up by reverse DNS, so members behind \
-                  NAT are refused.",
+                  NAT also need --member-verify-incoming=false.",
         value: Value::Switch(|server, is_on| server.security.verifies_member_hosts = is_on),
+    },
+    Setting {
+        name: "member-verify-incoming",
+        placeholder: "BOOL",
+        default: Preset::Is("true"),
+        purpose: "Apply --member-verify-host to incoming connections too, like ZooKeeper's \
+                  ssl.quorum.clientHostnameVerification.",
+        caution: "If it is off, any certificate from --member-ca can connect as a member.",
+        value: Value::Switch(|server, is_on| server.security.skips_incoming_hosts = !is_on),
     },
     Setting {
         name: "admin-token",

@@ -4,6 +4,14 @@ use crate::settings::setting::{Preset, Setting, Value};
 
 pub(super) const SETTINGS: &[Setting] = &[
     Setting {
+        name: "allow-incomplete",
+        placeholder: "BOOL",
+        default: Preset::Is("false"),
+        purpose: "With --zoo-cfg, start even if ZooKeeper's files are missing or may be incomplete.",
+        caution: "Acknowledged writes may be lost. Use it for one start only.",
+        value: Value::Switch(|server, is_on| server.allows_incomplete = is_on),
+    },
+    Setting {
         name: "compact-bytes",
         placeholder: "BYTES",
         default: Preset::Is("33554432"),

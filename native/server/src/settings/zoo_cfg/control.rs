@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::draft::{Draft, Surroundings};
-use super::jvm::SCRIPTS;
+use super::launchers::SCRIPTS;
 use super::shell::{Shell, UNKNOWN};
 use super::steps::members;
 use super::{latin1, sources};
@@ -17,13 +17,17 @@ pub struct ScriptVariables(Shell);
 impl ScriptVariables {
     /// Follows the scripts in `folder`, starting from these variables.
     pub fn read(folder: &Path, values: BTreeMap<String, String>) -> anyhow::Result<Self> {
-        let origins = BTreeMap::new();
-        let mut shell = Shell { values, origins };
+        let mut shell = Shell::new(values);
         for name in SCRIPTS {
             let path = folder.join(name);
             if let Some(script) = latin1::read_if_present(&path)? {
-                // The server refuses a script that cannot be followed to its end, and names the line.
-                let _ = shell.follow(&script, &path.display().to_string());
+                // The server judges the script. Here, the pid file of a running one must still be
+                // found.
+                let (file, before) = (path.display().to_string(), shell.clone());
+                if shell.follow(&script, &file).is_err() {
+                    shell = before;
+                    let _ = shell.follow_leniently(&script, &file);
+                }
             }
         }
         Ok(Self(shell))

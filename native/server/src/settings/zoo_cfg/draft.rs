@@ -98,7 +98,11 @@ impl<'a> Draft<'a> {
     /// Takes a boolean.
     fn take_truth(&mut self, key: &str) -> Option<(bool, Entry)> {
         let entry = self.take(key)?;
-        if entry.truth().is_none() {
+        // Java takes `yes` for false. Only the images' scripts understand it.
+        let is_java = entry.value.to_lowercase().parse::<bool>().is_ok();
+        let is_lenient = self.predecessor.is_inherited
+            || entry.origin.starts_with("ZOO_") && !entry.origin.starts_with("ZOO_CFG_");
+        if entry.truth().is_none() || !is_java && !is_lenient {
             self.refuse(&entry, "must be true or false");
         }
         Some((entry.truth()?, entry))
@@ -171,6 +175,20 @@ impl<'a> Draft<'a> {
     pub(super) fn note(&mut self, entry: &Entry, text: impl Display) {
         let note = format!("{}: {} {text}", entry.origin, entry.key);
         self.notes.push(note);
+    }
+
+    /// Adds to what will differ after the swap.
+    pub(super) fn differs(&mut self, text: impl Display) {
+        self.predecessor.differences.push(text.to_string());
+    }
+
+    /// Refuses what 0.1.2 accepted, except in a member that it set up.
+    pub(super) fn refuse_unless_inherited(&mut self, entry: &Entry, text: impl Display) {
+        if self.predecessor.is_inherited {
+            self.note(entry, text);
+        } else {
+            self.refuse(entry, text);
+        }
     }
 
     /// `text` continues a sentence that begins with the key.

@@ -52,6 +52,9 @@ const BITNAMI: [(&str, &str); 22] = [
 /// Variables that hold this server's number if there is no `myid`.
 pub(super) const OWN_ID: [&str; 2] = ["ZOO_MY_ID", "ZOO_SERVER_ID"];
 
+/// Where the two images keep data.
+const VOLUMES: [&str; 3] = ["/data", "/datalog", "/bitnami/zookeeper/data"];
+
 type Variables = BTreeMap<String, Entry>;
 
 /// Whether the environment is meant for one of the images.
@@ -74,6 +77,22 @@ pub(super) fn add_variables(draft: &mut Draft) -> anyhow::Result<()> {
                 || BITNAMI.iter().any(|(name, _)| has(name))
         }
     };
+    draft.predecessor.elsewhere.extend(VOLUMES.map(Into::into));
+    // The official image sets this itself, so it vanishes with that image.
+    if !is_bitnami
+        && !variables.contains_key("ZOO_DATA_LOG_DIR")
+        && Path::new("/datalog/version-2").exists()
+    {
+        let logs = Entry::new("dataLogDir", "/datalog", "the image's default");
+        if draft.predecessor.is_inherited {
+            draft.note(
+                &logs,
+                "was not read by 0.1.2, so the writes in /datalog may be missing",
+            );
+        } else {
+            draft.add(logs);
+        }
+    }
     let mut preset = |key, value| draft.add(Entry::new(key, value, "the image's default"));
     preset("tickTime", "2000");
     match is_bitnami {

@@ -1,13 +1,16 @@
 //! Every key that the server of ZooKeeper 3.9 reads from `zoo.cfg` or from a system property, and what becomes of it.
 
-use self::Verdict::{Harmless, Refused, Translated};
+use self::Verdict::{Differs, Harmless, Refused, Translated};
 use self::When::{Always, NotGiven, Off, On, Unless};
 use super::draft::{Draft, Entry};
 
 enum Verdict {
     /// A step of the translation takes the key if it is in use.
     Translated,
-    /// Leaving it out changes neither who gets in nor who is a member, for this reason.
+    /// Clients or operators can notice that it is left out, but no data is lost and nobody new gets
+    /// in.
+    Differs(When, &'static str),
+    /// Leaving it out affects neither data, access nor availability, for this reason.
     Harmless(&'static str),
     /// The reason and the remedy.
     Refused(When, &'static str),
@@ -40,6 +43,7 @@ const KEYS: &[(&str, Verdict)] = &[
          kerberos.removeHostFromPrincipal kerberos.removeRealmFromPrincipal security.auth_to_local \
          java.security.krb5.conf java.security.krb5.realm \
          tickTime minSessionTimeout maxSessionTimeout maxClientCnxns maxCnxns jute.maxbuffer \
+         ssl.quorum.clientHostnameVerification fips-mode datadir.autocreate db.autocreate dataLogDir \
          4lw.commands.whitelist readonlymode.enabled znode.container.checkIntervalMs",
         Translated,
     ),
@@ -148,14 +152,65 @@ const KEYS: &[(&str, Verdict)] = &[
     ),
     (
         "ssl.hostnameVerification ssl.allowReverseDnsLookup ssl.handshakeDetectionTimeoutMillis ssl.sslProvider \
-         ssl.quorum.clientHostnameVerification ssl.quorum.allowReverseDnsLookup \
-         ssl.quorum.handshakeDetectionTimeoutMillis fips-mode serverCnxnFactory netty.* nio.* clientTcpKeepAlive \
+         ssl.quorum.allowReverseDnsLookup \
+         ssl.quorum.handshakeDetectionTimeoutMillis serverCnxnFactory netty.* nio.* clientTcpKeepAlive \
          tcpKeepAlive clientPortListenBacklog leader.nodelay follower.nodelay",
         Harmless("it tunes Java's networking"),
     ),
     (
+        "emulate353TTLNodes",
+        Refused(
+            On,
+            "TTL znodes in the format of 3.5.3 would be lost, so create them again, and \
+             ignore this key",
+        ),
+    ),
+    (
+        "localSessionsEnabled",
+        Differs(
+            On,
+            "local sessions expire at the swap, and all new sessions are global",
+        ),
+    ),
+    (
+        "znode.container.maxNeverUsedIntervalMs",
+        Differs(
+            Unless(|value| value == "0"),
+            "containers that never had a child are kept",
+        ),
+    ),
+    (
+        "observerMasterPort",
+        Differs(
+            Always,
+            "that port is closed, and learners follow the leader",
+        ),
+    ),
+    (
+        "admin.commandURL",
+        Differs(
+            Unless(|value| value == "/commands"),
+            "the AdminServer's commands are at /commands",
+        ),
+    ),
+    (
+        "admin.portUnification",
+        Differs(
+            On,
+            "the AdminServer's port takes HTTPS only with --tls-cert",
+        ),
+    ),
+    (
+        "admin.snapshot.enabled admin.restore.enabled",
+        Differs(
+            On,
+            "use `otterkeeper backup` and `otterkeeper restore` instead",
+        ),
+    ),
+    (
         "portUnification ssl.quorum.clientAuth",
-        Harmless(
+        Differs(
+            Unless(|value| ["false", "need"].contains(&&*value.to_lowercase())),
             "with TLS, members always need a certificate, unless --allow-plain includes members",
         ),
     ),
@@ -181,7 +236,7 @@ const KEYS: &[(&str, Verdict)] = &[
         Harmless("elections have their own settings, such as --election-min-ms"),
     ),
     (
-        "version leader.* learner.* follower.* observer.* observerMaster.* observerMasterPort syncEnabled forceSnapshotSync \
+        "version leader.* learner.* follower.* observer.* observerMaster.* syncEnabled forceSnapshotSync \
          forward_learner_requests_to_commit_processor_disabled closeSessionTxn.enabled digest.enabled \
          serializeLastProcessedZxid.enabled messageTracker.* testingonly.initialZxid test.allowDiscontinuousProposals",
         Harmless("it tunes ZooKeeper's replication protocol"),
@@ -190,14 +245,20 @@ const KEYS: &[(&str, Verdict)] = &[
         "peerType multiAddress.*",
         Harmless("the server.N line defines each member's role and its only address"),
     ),
-    ("leaderServes", Harmless("every member serves clients")),
+    (
+        "leaderServes",
+        Differs(
+            Unless(|value| value != "no"),
+            "the leader serves clients too",
+        ),
+    ),
     (
         "autopurge.*",
         Harmless("old snapshots and logs are deleted automatically"),
     ),
     (
-        "dataLogDir snapCount preAllocSize txnLogSizeLimitInKb snapSizeLimitInKb snapshot.* snapshotSizeFactor \
-         commitLogCount datadir.autocreate db.autocreate",
+        "snapCount preAllocSize txnLogSizeLimitInKb snapSizeLimitInKb snapshot.* snapshotSizeFactor \
+         commitLogCount",
         Harmless(
             "the log and snapshots are stored in --data, and --compact-bytes controls when \
              snapshots are taken",
@@ -208,8 +269,8 @@ const KEYS: &[(&str, Verdict)] = &[
         Harmless("every write is synced to disk on a majority before it is acknowledged"),
     ),
     (
-        "admin.commandURL admin.httpVersion admin.idleTimeout admin.portUnification admin.rateLimiterIntervalInMS \
-         admin.snapshot.enabled admin.restore.enabled IPAuthenticationProvider.usexforwardedfor",
+        "admin.httpVersion admin.idleTimeout admin.rateLimiterIntervalInMS \
+         IPAuthenticationProvider.usexforwardedfor",
         Harmless("AdminServer commands are served at /commands on --commands-listen"),
     ),
     (
@@ -221,11 +282,8 @@ const KEYS: &[(&str, Verdict)] = &[
         Harmless("logging is configured with --log-level and --audit-log"),
     ),
     (
-        "extendedTypesEnabled emulate353TTLNodes enforceQuota enableEagerACLCheck localSessions* znode.container.*",
-        Harmless(
-            "TTL znodes, containers, hard quotas and ACLs are always enabled, and all sessions \
-             are global",
-        ),
+        "enableEagerACLCheck localSessions* znode.container.*",
+        Harmless("containers and ACLs are always enabled, and all sessions are global"),
     ),
     (
         "globalOutstandingLimit connection_throttle_* request_throttle* request_stale_* throttled_op_wait_time \
@@ -246,6 +304,21 @@ const SENSITIVE: &str = "acl addr admin allow audit auth bind cert cipher client
                          principal quorum reconfig require sasl secret secur serv ssl standalone store super tls \
                          token trust user x509";
 
+/// Names the features that are always on here, unless they are on in ZooKeeper too.
+pub(super) fn compare_defaults(draft: &mut Draft) {
+    for (key, how) in [
+        ("enforceQuota", "hard quotas are enforced"),
+        ("extendedTypesEnabled", "clients can create TTL znodes"),
+    ] {
+        if !draft
+            .take(key)
+            .is_some_and(|it| it.value.eq_ignore_ascii_case("true"))
+        {
+            draft.differs(how);
+        }
+    }
+}
+
 /// Notes or refuses each key that the translation has left.
 pub(super) fn judge_rest(draft: &mut Draft) {
     for entry in draft.take_all(|_| true) {
@@ -255,7 +328,10 @@ pub(super) fn judge_rest(draft: &mut Draft) {
             Some(Refused(when, why)) if applies(when, &entry, draft) => {
                 draft.refuse(&entry, format_args!("is not supported: {why}"));
             }
-            Some(Refused(..)) => {}
+            Some(Differs(when, how)) if applies(when, &entry, draft) => {
+                draft.differs(format_args!("{} has no effect: {how}", entry.key));
+            }
+            Some(Refused(..) | Differs(..)) => {}
             None if is_sensitive(&entry.key) => draft.refuse(
                 &entry,
                 "is unknown, and may affect security, addresses or membership: check its spelling",

@@ -1,64 +1,122 @@
-//! Finds out what a shell script such as `java.env` assigns to variables, without running it.
+//! Finds out what a script such as `java.env` assigns to variables, without running it. A value is
+//! either the shell's, or marked as unknown.
 
-use core::iter::Peekable;
-use core::str::Chars;
-use std::collections::BTreeMap;
+mod lenient;
+mod syntax;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use self::syntax::{Command, commands, word_end};
 
 /// Stands for text that only running the script would yield. No variable can hold this character.
 pub(super) const UNKNOWN: char = '\0';
+/// Variables that `zkServer.sh` or the shell sets without exporting them.
+const IMPLICIT: &str = "ZOOBIN ZOOBINDIR ZOOKEEPER_PREFIX ZOOCFG BASH_SOURCE EUID HOSTNAME IFS \
+                        LINENO OSTYPE PPID PWD RANDOM SECONDS UID _";
 
 /// The variables of a shell.
+#[derive(Clone)]
 pub(super) struct Shell {
     pub(super) values: BTreeMap<String, String>,
     /// The file and line of the last assignment to each variable.
     pub(super) origins: BTreeMap<String, String>,
+    pub(super) exported: BTreeSet<String>,
+    /// Variables that a function assigns, so that any later command may change them.
+    volatile: BTreeSet<String>,
 }
 
-type Input<'a> = Peekable<Chars<'a>>;
-
 impl Shell {
+    pub(super) fn new(values: BTreeMap<String, String>) -> Self {
+        Self {
+            exported: values.keys().cloned().collect(),
+            values,
+            origins: BTreeMap::new(),
+            volatile: BTreeSet::new(),
+        }
+    }
+
     /// Follows the assignments of a script. One that depends on a condition makes its variable unknown.
     ///
     /// # Errors
-    /// The line of a command that could set any variable.
+    /// The line of a command that cannot be parsed, or that could set any variable.
     pub(super) fn follow(&mut self, script: &str, file: &str) -> Result<(), usize> {
-        let script = script.replace("\r\n", "\n");
-        let count_lines = |input: Input| input.filter(|next| *next == '\n').count();
-        let mut input = script.chars().peekable();
-        let (lines, mut depth) = (count_lines(input.clone()), 0_usize);
-        while input.peek().is_some() {
-            let line = 1 + lines - count_lines(input.clone());
-            let words = self.command(&mut input);
-            let words: Vec<&str> = words.iter().map(String::as_str).collect();
-            let is_plain = |word: &&str| assignment(word).is_some();
-            let is_list = words.iter().any(|word| ["&", "|"].contains(word));
-            let is_exported = words.first() == Some(&"export") && !is_list;
-            let is_certain = depth == 0 && (is_exported || words.iter().all(is_plain));
-            let mut is_unset = false;
-            for word in words {
-                let assigned = match word {
-                    "." | "source" | "eval" => return Err(line),
-                    "if" | "case" | "for" | "while" | "until" | "{" => {
-                        depth += 1;
-                        None
-                    }
-                    "fi" | "esac" | "done" | "}" => {
-                        depth = depth.saturating_sub(1);
-                        None
-                    }
-                    "unset" => {
-                        is_unset = true;
-                        None
-                    }
-                    name if is_unset => Some((name, "", depth == 0 && !is_list)),
-                    word => assignment(word).map(|(name, value)| (name, value, is_certain)),
-                };
-                if let Some((name, value, is_certain)) = assigned {
-                    self.assign(name, is_certain.then_some(value), format!("{file}:{line}"));
-                }
-            }
+        let mut may_have_returned = false;
+        for mut command in commands(script) {
+            let command = command.as_mut().map_err(|line| *line)?;
+            command.is_certain &= !may_have_returned;
+            may_have_returned |= command.words.iter().any(|it| self.expand(it) == "return")
+                && !command.is_in_function;
+            self.run(command, file).ok_or(command.line)?;
         }
         Ok(())
+    }
+
+    fn run(&mut self, command: &Command<'_>, file: &str) -> Option<()> {
+        let set = |shell: &mut Self, name: &str, value: Option<&str>| {
+            let own = name.trim_end_matches('+');
+            if command.is_in_function {
+                shell.volatile.insert(own.into());
+            }
+            let value = value.filter(|_| command.is_certain && !shell.volatile.contains(own));
+            shell.assign(name, value, format!("{file}:{}", command.line));
+            // It changes how all flags are split.
+            (own != "IFS").then_some(())
+        };
+        // `${NAME:=VALUE}` and `$((NAME=1))` assign too.
+        for inner in command.words.iter().flat_map(|it| it.split('$').skip(1)) {
+            if inner.starts_with(['{', '('])
+                && let Some((name, _)) = inner.split_once('=')
+            {
+                set(self, name.trim_matches(['{', '(', ':', ' ']), None)?;
+            }
+        }
+        let count = command.words.iter().map_while(|it| assignment(it)).count();
+        let (prefix, rest) = command.words.split_at(count);
+        let words = Vec::from_iter(rest.iter().map(|it| self.expand(it)));
+        for (name, value) in prefix.iter().filter_map(|it| assignment(it)) {
+            let value = rest.is_empty().then(|| self.expand(value));
+            set(self, name, value.as_deref())?;
+        }
+        let Some((program, arguments)) = words.split_first() else {
+            return Some(());
+        };
+        let is_plain = rest[1..]
+            .iter()
+            .all(|it| assignment(it).is_some() || it.chars().all(is_of_name));
+        match program.as_str() {
+            "command" if arguments.first().is_some_and(|it| it == "-v") => {}
+            "." | "source" | "eval" | "alias" | "builtin" | "command" | "trap" => return None,
+            _ if rest[0].contains(['$', '`']) && !program.starts_with('/') => return None,
+            "export" | "unset" if !is_plain => return None,
+            "export" => {
+                for argument in arguments {
+                    let pair = assignment(argument);
+                    if let Some((name, value)) = pair {
+                        set(self, name, Some(value))?;
+                    }
+                    if command.is_certain {
+                        self.exported
+                            .insert(pair.map_or(&**argument, |it| it.0).into());
+                    }
+                }
+            }
+            "unset" => {
+                for name in arguments {
+                    set(self, name, Some(""))?;
+                    self.exported.remove(name);
+                }
+            }
+            "declare" | "for" | "getopts" | "let" | "local" | "printf" | "read" | "readonly"
+            | "typeset" => {
+                for argument in arguments {
+                    set(self, argument.split('=').next()?, None)?;
+                }
+            }
+            _ => {}
+        }
+        Some(())
     }
 
     fn assign(&mut self, name: &str, value: Option<&str>, origin: String) {
@@ -74,105 +132,80 @@ impl Shell {
         self.origins.insert(own.to_owned(), origin);
     }
 
-    /// The words of the next command, without quotes and with variables expanded.
-    fn command(&self, input: &mut Input) -> Vec<String> {
-        let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
-        while let Some(next) = input.next() {
-            match (next, quote) {
-                (_, Some(open)) if next == open => quote = None,
-                (_, Some('\'')) => word.push(next),
-                ('\\', _) => word.extend(input.next().filter(|next| *next != '\n')),
-                ('$', _) => word.push_str(&self.expand(input)),
+    /// A word without its quotes, and with its variables expanded.
+    fn expand(&self, word: &str) -> String {
+        let (mut text, mut quote, mut at) = (String::new(), None, 0);
+        while let Some(next) = word[at..].chars().next() {
+            let before = &word[..at];
+            at += next.len_utf8();
+            let after = word[at..].chars().next();
+            let end = |from, close| word_end(word, from, Some(close)).unwrap_or(word.len());
+            match (next, after) {
+                _ if quote == Some(next) => quote = None,
+                _ if quote == Some('\'') => text.push(next),
+                ('\\', Some(escaped)) if quote.is_none() || "$`\"\\\n".contains(escaped) => {
+                    text.extend(after.filter(|it| *it != '\n'));
+                    at += escaped.len_utf8();
+                }
+                ('$', Some('{')) => {
+                    let from = at + 1;
+                    at = end(from, b'}');
+                    text += &self.parameter(word[from..at].trim_end_matches('}'));
+                }
+                ('$', Some('(')) => {
+                    at = end(at + 1, b')');
+                    text.push(UNKNOWN);
+                }
                 ('`', _) => {
-                    input.find(|next| *next == '`');
-                    word.push(UNKNOWN);
+                    at = end(at, b'`');
+                    text.push(UNKNOWN);
                 }
-                (_, Some(_)) => word.push(next),
-                ('\'' | '"', None) => quote = Some(next),
-                ('\n' | ';', None) => break,
-                ('#', None) if word.is_empty() => {
-                    input.find(|next| *next == '\n');
-                    break;
+                ('$', None | Some(')' | '/' | ' ')) => text.push(next),
+                ('$', _) => {
+                    let name = word[at..]
+                        .split(|it| !is_of_name(it))
+                        .next()
+                        .unwrap_or_default();
+                    at += name.len();
+                    // The name may go on in the next line.
+                    let is_split = word[at..].starts_with("\\\n")
+                        && word[at + 2..].starts_with(|it| is_of_name(it) || it == '\\');
+                    text += &self.parameter(if is_split { "" } else { name });
                 }
-                (' ' | '\t', None) => words.push(core::mem::take(&mut word)),
-                ('&' | '|' | '(' | ')', None) => {
-                    words.extend([core::mem::take(&mut word), next.to_string()]);
-                }
-                _ => word.push(next),
+                _ if quote.is_some() => text.push(next),
+                ('\'' | '"', _) => quote = Some(next),
+                ('~', _) if !before.ends_with(is_of_name) => text.push(UNKNOWN),
+                // Bash expands braces after `export`.
+                ('{', _) => text.push(UNKNOWN),
+                _ => text.push(next),
             }
         }
-        words.push(word);
-        words.retain(|word| !word.is_empty());
-        words
+        text
     }
 
-    /// The value of what follows a dollar sign.
-    fn expand(&self, input: &mut Input) -> String {
-        let value = |name: &str| self.values.get(name).cloned().unwrap_or_default();
-        let Some(open) = input.next_if(|next| matches!(next, '{' | '(')) else {
-            let name = core::iter::from_fn(|| input.next_if(|next| is_of_name(*next)));
-            return match &*name.collect::<String>() {
-                "" => UNKNOWN.into(),
-                name => value(name),
-            };
-        };
-        let (close, mut depth) = (if open == '{' { '}' } else { ')' }, 1);
-        let is_inside = |next: &char| {
-            depth += i32::from(*next == open) - i32::from(*next == close);
-            0 < depth
-        };
-        let inner: String = input.take_while(is_inside).collect();
-        let (name, default) = inner.split_once(":-").unwrap_or((&inner, ""));
-        if open == '(' || !name.chars().all(is_of_name) || default.contains(['$', '`', '"', '\'']) {
-            return UNKNOWN.into();
-        }
-        match value(name) {
-            value if value.is_empty() => default.to_owned(),
-            value => value,
+    /// The value of `NAME` or `NAME:-DEFAULT`.
+    fn parameter(&self, inner: &str) -> String {
+        let (name, default) = inner.split_once(":-").unwrap_or((inner, ""));
+        match self.values.get(name) {
+            _ if !is_name(name) => UNKNOWN.into(),
+            None if IMPLICIT.split(' ').any(|it| it == name) => UNKNOWN.into(),
+            Some(value) if !value.is_empty() => value.clone(),
+            _ if default.contains(['$', '`', '"', '\'', '\\', '~']) => UNKNOWN.into(),
+            _ => default.into(),
         }
     }
 }
 
 /// The name, with its `+` if it appends, and the value of `NAME=VALUE`.
 fn assignment(word: &str) -> Option<(&str, &str)> {
-    let (name, value) = word.split_once('=')?;
-    let own = name.trim_end_matches('+');
-    (!own.is_empty() && own.chars().all(is_of_name)).then_some((name, value))
+    word.split_once('=')
+        .filter(|(name, _)| is_name(name.trim_end_matches('+')))
+}
+
+fn is_name(text: &str) -> bool {
+    text.starts_with(|it: char| !it.is_ascii_digit()) && text.chars().all(is_of_name)
 }
 
 const fn is_of_name(character: char) -> bool {
     character.is_ascii_alphanumeric() || character == '_'
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn value_of_a(script: &str) -> Result<String, usize> {
-        let mut shell = Shell {
-            values: [("A".into(), "old".into())].into(),
-            origins: BTreeMap::new(),
-        };
-        shell.follow(script, "env")?;
-        Ok(shell.values["A"].trim().replace(UNKNOWN, "?"))
-    }
-
-    #[test]
-    fn assignments_are_followed_and_the_rest_is_unknown() {
-        for (script, expected) in [
-            ("# A=no\nulimit -n 9\nexport A", "old"),
-            ("export A=\"$A x \\\n y\" # z\r\n", "old x  y"),
-            ("B='$A b'; A=${B}${C:-c}$D", "$A bc"),
-            ("A+=\" x\"", "old x"),
-            ("unset A", ""),
-            ("A=\"x-$(date +$(echo s))-`id`-${A#o}\"", "x-?-?-?"),
-            ("if true; then\n A=x\nfi", "?"),
-            ("if true; then B=x; fi\nA=y", "y"),
-            ("[ -f x ] && A=x", "?"),
-            ("export B=1 || A=x", "?"),
-        ] {
-            assert_eq!(value_of_a(script).as_deref(), Ok(expected), "{script}");
-        }
-        assert_eq!(value_of_a("A=\"x\ny\"\n. other"), Err(3));
-    }
 }

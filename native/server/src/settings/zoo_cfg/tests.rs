@@ -205,7 +205,9 @@ fn refusals_name_the_line_and_can_be_overridden_by_key() {
         ("zookeeper.enforce.auth.enabled=true", "is unknown"),
         ("clientPort=65536", "must be a port"),
         ("tickTime=soon", "must be a number"),
-        ("jute.maxbuffer=0x7fffffff", "--request-bytes to 2147483647"),
+        ("sessionRequireClientSASLAuth=yes", "true or false"),
+        ("tickTime=2000 # ms", "a # after a value"),
+        ("emulate353TTLNodes=true", "would be lost"),
         ("server.-1=d:1:2", "non-negative"),
         ("server.4=0.0.0.0:1:2", "wildcard"),
         ("server.4=d:1:2|e:1:2", "several addresses"),
@@ -226,6 +228,7 @@ fn refusals_name_the_line_and_can_be_overridden_by_key() {
 fn what_zookeeper_starts_with_works() {
     for (lines, expected) in [
         ("jute.maxbuffer=0x400000", "request-bytes=4194304"),
+        ("jute.maxbuffer=0x7fffffff", "request-bytes=67108864"),
         (
             "tickTime=10\nminSessionTimeout=-1\nmaxSessionTimeout=-1",
             "session-min-ms=20 session-max-ms=200",
@@ -486,6 +489,17 @@ fn the_flags_of_java_count() {
         let case = Case::of(&[ALONE]).file("java.env", script);
         case.refuses(why).ignoring("java.env").gives("id=2");
     }
+}
+
+#[test]
+fn flags_that_a_script_overwrites_are_not_dropped_silently() {
+    Case::of(&[ALONE])
+        .variable(
+            "SERVER_JVMFLAGS",
+            "-Dzookeeper.sessionRequireClientSASLAuth=true",
+        )
+        .file("java.env", "export SERVER_JVMFLAGS=-Xmx1g")
+        .refuses("DIR/java.env:1 overwrites");
 }
 
 #[test]

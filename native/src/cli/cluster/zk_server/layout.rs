@@ -19,6 +19,8 @@ pub(super) struct Layout {
     folder: PathBuf,
     /// The ZooKeeper installation whose `bin` holds a link to the script.
     home: Option<PathBuf>,
+    /// `ZOOBINDIR`.
+    bin: Option<PathBuf>,
     variables: ScriptVariables,
 }
 
@@ -29,7 +31,8 @@ impl Layout {
         file: Option<&Path>,
     ) -> anyhow::Result<Self> {
         let bin = script.and_then(|script| std::path::absolute(script).ok());
-        let prefix = bin.map(|script| script.with_file_name(".."));
+        let bin = bin.and_then(|script| Some(script.parent()?.to_owned()));
+        let prefix = bin.as_ref().map(|bin| bin.join(".."));
         let installed = prefix.as_ref().and_then(|prefix| {
             let folders = ["conf", "etc/zookeeper"].map(|name| prefix.join(name));
             folders.into_iter().find(|folder| folder.is_dir())
@@ -43,6 +46,13 @@ impl Layout {
             .unwrap_or(Path::new(USUAL_FOLDERS[0]));
         let mut values = environment();
         values.insert("ZOOCFGDIR".into(), folder.display().to_string());
+        if let Some(bin) = &bin {
+            values.insert("ZOOBINDIR".into(), bin.display().to_string());
+            values.insert(
+                "ZOOKEEPER_PREFIX".into(),
+                bin.join("..").display().to_string(),
+            );
+        }
         let variables = ScriptVariables::read(folder, values)?;
         let zoo_cfg = match file {
             Some(path) if beside_file.is_some() => path.to_owned(),
@@ -53,6 +63,7 @@ impl Layout {
             zoo_cfg,
             folder: folder.to_owned(),
             home,
+            bin,
             variables,
         })
     }
@@ -62,6 +73,7 @@ impl Layout {
         let mut command = Command::new(env::current_exe()?);
         command.args(["serve", "--zoo-cfg"]).arg(&self.zoo_cfg);
         command.env("ZOOCFGDIR", &self.folder);
+        command.envs(self.bin.iter().map(|bin| ("ZOOBINDIR", bin)));
         for name in self.variables.assigned() {
             if name.starts_with("OTTERKEEPER_") {
                 command.env(name, self.variables.get(name)?.unwrap_or_default());

@@ -99,11 +99,17 @@ fn enforce_schemes(draft: &mut Draft) {
             }
         }
     }
-    if draft.value("enforce-auth").as_deref() == Some("sasl")
+    let providers = draft.take_all(|key| key.starts_with("authProvider."));
+    let offers_sasl = providers
+        .iter()
+        .any(|it| it.value.ends_with(".SASLAuthenticationProvider"));
+    providers.into_iter().for_each(|it| draft.add(it));
+    if (offers_sasl || draft.value("enforce-auth").as_deref() == Some("sasl"))
         && !draft.is_set("sasl-user")
         && !draft.is_set("kerberos-keytab")
     {
-        let why = "SASL is enforced, but no users are configured: specify the JAAS file in SERVER_JVMFLAGS, or set --sasl-user or --kerberos-keytab";
+        let why = "SASL is enabled, but no users are configured: specify the JAAS file in \
+         SERVER_JVMFLAGS, or set --sasl-user or --kerberos-keytab";
         draft.notes.push(why.into());
     }
 }

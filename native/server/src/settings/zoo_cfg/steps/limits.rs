@@ -3,6 +3,7 @@
 use crate::settings::setting::Value;
 use crate::settings::table::SETTINGS;
 use crate::settings::zoo_cfg::draft::{Draft, Entry};
+use otterkeeper_node::config::MAX_REQUEST_BYTES;
 
 pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft) {
     let tick = draft.take_number("tickTime");
@@ -14,6 +15,13 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft) {
         let named = draft.take_number(key).filter(|(ms, _)| *ms != -1);
         let default = (tick.0.saturating_mul(ticks), tick.1.clone());
         set_number(draft, setting, named.unwrap_or(default));
+    }
+    if let Some((bytes, mut entry)) = draft.take_number("jute.maxbuffer") {
+        if bytes > MAX_REQUEST_BYTES.into() {
+            draft.differs("requests are limited to 64 MiB, which is less than jute.maxbuffer");
+            entry.value = MAX_REQUEST_BYTES.to_string();
+        }
+        draft.add(entry);
     }
     if !draft.has("maxClientCnxns") {
         draft.set("connections-per-address", 60);

@@ -30,11 +30,28 @@ pub(in crate::settings::zoo_cfg) fn identify(draft: &mut Draft) -> anyhow::Resul
     let has_others = draft.is_given("peer") || draft.given("join").as_deref() == Some("true");
     let is_never_alone = draft.take_off("standaloneEnabled").is_some();
     let is_distributed = 1 < servers.len() || !servers.is_empty() && (is_never_alone || has_others);
-    let own = match own_id(draft, directory.as_deref())? {
+    let mut named = own_id(draft, directory.as_deref())?;
+    // Debian ships a sentence in this file, and a standalone 3.4 never reads it.
+    let is_unused = |it: &mut Entry| {
+        servers.is_empty()
+            && !has_others
+            && it.origin.ends_with("myid")
+            && parse_id(&it.value).is_none()
+    };
+    if let Some(entry) = named.take_if(is_unused) {
+        draft.note(
+            &entry,
+            "is not a number, so this standalone server is member 1",
+        );
+    }
+    let own = match named {
         Some(entry) => {
             let id = parse_id(&entry.value);
             match id {
-                None => draft.refuse(&entry, "must be a non-negative number"),
+                None => draft.refuse(
+                    &entry,
+                    "must be a non-negative number: correct it, or set --id",
+                ),
                 Some(id) if !servers.is_empty() && !servers.contains_key(&id) && !has_others => {
                     let remedy = "correct it, or set --join for a new member";
                     let why = format_args!("is {id}, but there is no server.{id}: {remedy}");
@@ -76,7 +93,13 @@ fn data_directory(draft: &mut Draft) -> Option<PathBuf> {
     if has_drive && !draft.is_given("data") {
         draft.refuse(&entry, "is a Windows path: change it, or set --data");
     }
-    let directory = PathBuf::from(entry.value);
+    let directory = PathBuf::from(&entry.value);
+    if directory.is_relative() && !directory.exists() {
+        draft.note(
+            &entry,
+            "is relative and does not exist: start in ZooKeeper's working directory",
+        );
+    }
     draft.set("data", directory.join("otterkeeper").display());
     draft.predecessor.data_dir = Some(directory.clone());
     if let Some(entry) = draft.take("dataLogDir").filter(|it| !it.value.is_empty()) {
@@ -87,6 +110,20 @@ fn data_directory(draft: &mut Draft) -> Option<PathBuf> {
         draft.predecessor.log_dir = Some(entry.value.into());
     }
     Some(directory)
+}
+
+/// Operators set these so that a volume that failed to mount does not start an empty server.
+pub(in crate::settings::zoo_cfg) fn guard_empty_start(draft: &mut Draft) {
+    let mut cause = |key| {
+        draft
+            .take_off(key)
+            .map(|it| format!("{key} is false ({})", it.origin))
+    };
+    let (directory, data) = (cause("datadir.autocreate"), cause("db.autocreate"));
+    (
+        draft.predecessor.needs_directory,
+        draft.predecessor.needs_data,
+    ) = (directory, data);
 }
 
 fn servers(draft: &mut Draft) -> BTreeMap<u64, (ServerLine, Entry)> {

@@ -26,10 +26,43 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft, ensemble: &Ense
         false => draft.set("listen", ANY_LOCAL_PORT),
     }
     let clients = listen_for_clients(draft, ensemble);
+    draft.predecessor.clients = draft
+        .settings
+        .get("zk-listen")
+        .map(|it| it.concat())
+        .filter(|it| it != "off");
     if ensemble.is_distributed {
         confine_clients(draft);
     }
     clients
+}
+
+/// Java's wildcard takes both address families, even if it is written 0.0.0.0.
+pub(in crate::settings::zoo_cfg) fn add_ipv6(draft: &mut Draft) {
+    if draft.take_on("java.net.preferIPv4Stack").is_some() {
+        return;
+    }
+    let mut ports = vec![
+        "listen",
+        "zk-listen",
+        "zk-tls-listen",
+        "commands-listen",
+        "metrics-listen",
+    ];
+    ports.retain(|name| {
+        !draft.is_given(name)
+            && draft
+                .value(name)
+                .is_some_and(|it| host_of(&it) == "0.0.0.0")
+    });
+    if !draft.predecessor.is_inherited {
+        draft.predecessor.dual_stack = ports;
+    } else if !ports.is_empty() {
+        // An upgrade must not open a port that a firewall may not cover.
+        draft
+            .notes
+            .push("0.0.0.0 takes only IPv4, as in 0.1.2: write [::] for both families".into());
+    }
 }
 
 /// The member port also serves data, so it turns away other machines unless they can reach a client port too.

@@ -91,6 +91,10 @@ fn trust_clients(draft: &mut Draft, cause: &Entry) {
     }
     if let Some(trusted) = take_store(draft, cause, "ssl.trustStore", "tls-ca") {
         trusted.set(draft, "tls-ca", "tls-ca-password");
+        draft.differs(
+            "weak or unusual client certificates are refused: see \
+         docs/from-zookeeper.md#certificates",
+        );
     }
     if let Some(subject) = draft.take("X509AuthenticationProvider.superUser") {
         draft.set("admin-cert", subject.value);
@@ -105,6 +109,12 @@ fn trust_members(draft: &mut Draft, cause: &Entry) {
         return;
     }
     draft.set("member-verify-host", true);
+    if draft
+        .take_off("ssl.quorum.clientHostnameVerification")
+        .is_some()
+    {
+        draft.set("member-verify-incoming", false);
+    }
     if let Some(entry) = draft.take_off("ssl.quorum.allowReverseDnsLookup") {
         let why = "is not supported: a member's certificate is always allowed to match its reverse DNS name. If \
                    that is acceptable, ignore this key";

@@ -1,0 +1,215 @@
+//! The plan that `serve --check` prints: where the data comes from, and who can reach it.
+
+use core::time::Duration;
+
+use anyhow::bail;
+use otterkeeper_node::lifecycle::Report;
+
+use super::start::Start;
+use crate::migration::probe::{Served, served};
+use crate::security::ClientCertificates;
+use crate::settings::Setup;
+use crate::storage::identity::Identity;
+
+/// How many znodes two counts of the same tree can differ by, because versions have different
+/// system znodes.
+const SYSTEM_ZNODES: u64 = 4;
+
+pub(super) fn lines(server: &Setup, mut start: Start) -> anyhow::Result<Vec<String>> {
+    let mut lines = data(server, &mut start)?;
+    lines.extend(addresses(server));
+    lines.extend([clients(server), administrators(server)]);
+    lines.extend(
+        start
+            .predecessor
+            .differences
+            .iter()
+            .map(|it| format!("will differ: {it}")),
+    );
+    Ok(lines)
+}
+
+fn data(server: &Setup, start: &mut Start) -> anyhow::Result<Vec<String>> {
+    if start.has_cluster {
+        let mut lines = vec![format!(
+            "will use its own data in {}",
+            server.data.display()
+        )];
+        let clients = start
+            .predecessor
+            .clients
+            .as_deref()
+            .filter(|_| Identity::of_stopped(&server.data).is_ok());
+        lines.extend(clients.and_then(served).map(|it| {
+            format!(
+                "warning: another server on its client port has {}, which will not be imported \
+         unless you move that directory aside",
+                describe(it)
+            )
+        }));
+        return Ok(lines);
+    }
+    if server.joins && !server.is_learner || server.cluster_id.is_some() {
+        return Ok(vec![
+            "will start empty, and wait to be added to a cluster".into(),
+        ]);
+    }
+    let mut retries = 3;
+    loop {
+        // Asking first means that complete files cannot be behind the answer.
+        let answer = start.predecessor.clients.as_deref().and_then(served);
+        let Some(survey) = start.survey(server)? else {
+            return Ok(vec!["will start empty".into()]);
+        };
+        if let Report::Unknown(why) = &survey.report {
+            bail!("ZooKeeper's data cannot be imported: {why}");
+        }
+        let evidence = match answer {
+            None => "ZooKeeper did not answer `srvr`, so nothing confirms that these are its files"
+                .into(),
+            Some(it) if agrees(survey.state, it) => {
+                format!("the running ZooKeeper agrees: {}", describe(it))
+            }
+            Some(it) if retries == 0 => bail!(
+                "the running ZooKeeper has {}, but the files have {}: check dataDir and \
+                 dataLogDir, or repeat this when fewer znodes are changing",
+                describe(it),
+                describe(survey.state)
+            ),
+            // A follower can apply a write just before it logs it, and a multi can change the count
+            // a lot.
+            Some(_) => {
+                retries -= 1;
+                std::thread::sleep(Duration::from_millis(500));
+                continue;
+            }
+        };
+        let mut lines = vec![survey.summary, evidence];
+        if server.members.len() > 1 {
+            lines.push(
+                "if any voter has data, all get the newest, provided that a majority has sound \
+             files"
+                    .into(),
+            );
+        }
+        return Ok([lines, survey.notes].concat());
+    }
+}
+
+fn describe(Served { zxid, znodes }: Served) -> String {
+    format!("{znodes} znodes as of zxid {zxid:#x}")
+}
+
+fn agrees(files: Served, answer: Served) -> bool {
+    // A new epoch has a zxid before it has a transaction.
+    let is_behind = files.zxid < answer.zxid && answer.zxid as u32 != 0;
+    // Later transactions change the count, and one of them can change many znodes.
+    let later = u64::from(files.zxid.saturating_sub(answer.zxid) as u32);
+    let drift = if later > 0 {
+        later + answer.znodes / 10
+    } else {
+        0
+    };
+    !is_behind && files.znodes.abs_diff(answer.znodes) <= SYSTEM_ZNODES + drift
+}
+
+fn addresses(server: &Setup) -> impl Iterator<Item = String> {
+    let ports = [
+        (
+            "zk-listen",
+            server.zk_listen.as_ref(),
+            "ZooKeeper's clients",
+        ),
+        (
+            "zk-tls-listen",
+            server.zk_tls_listen.as_ref(),
+            "ZooKeeper's clients with TLS",
+        ),
+        ("listen", Some(&server.listen), "members and the HTTP API"),
+        (
+            "commands-listen",
+            server.commands_listen.as_ref(),
+            "the AdminServer's commands",
+        ),
+        ("metrics-listen", server.metrics_listen.as_ref(), "metrics"),
+        (
+            "admin-listen",
+            server.security.admin_listen.as_ref(),
+            "administrators",
+        ),
+    ];
+    ports.into_iter().filter_map(|(setting, address, purpose)| {
+        let families = if server.dual_stack.contains(&setting) {
+            " (IPv4 and IPv6)"
+        } else {
+            ""
+        };
+        Some(format!("listens on {}{families} for {purpose}", address?))
+    })
+}
+
+fn clients(server: &Setup) -> String {
+    let mut who = match &server.node.enforce_auth[..] {
+        [] => "any client, without a login".to_owned(),
+        schemes => format!("clients that authenticate with {}", schemes.join(" or ")),
+    };
+    if server.security.certificate.is_some()
+        && matches!(
+            server.security.client_certificates,
+            ClientCertificates::Need
+        )
+    {
+        who += "; over TLS, only with a trusted certificate";
+    }
+    format!("who may connect: {who}")
+}
+
+fn administrators(server: &Setup) -> String {
+    let security = &server.security;
+    let is_guarded = security.admin_token.is_some()
+        || !security.admin_certificates.is_empty()
+        || security.admin_listen.is_some();
+    let ways = [
+        (!is_guarded, "anyone who can reach the HTTP API"),
+        (security.admin_token.is_some(), "holders of --admin-token"),
+        (
+            !security.admin_certificates.is_empty(),
+            "holders of an --admin-cert",
+        ),
+        (
+            security.admin_listen.is_some(),
+            "those who can reach --admin-listen",
+        ),
+        (
+            server.node.super_digest.is_some(),
+            "the --super-digest user",
+        ),
+    ];
+    let ways = Vec::from_iter(
+        ways.into_iter()
+            .filter_map(|(applies, who)| applies.then_some(who)),
+    );
+    format!("who administers: {}", ways.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_must_reach_the_answer_and_have_about_its_count() {
+        let state = |zxid, znodes| Served { zxid, znodes };
+        let files = state(0x1_0000_0064, 44);
+        for (answer, expected) in [
+            (files, true),
+            (state(0x1_0000_0065, 44), false),
+            (state(0x1_0000_0064, 64), false),
+            (state(0x1_0000_0050, 64), true),
+            (state(0x3_0000_0000, 44), true),
+            (state(0x3_0000_0000, 64), false),
+            (state(0x3_0000_0001, 44), false),
+        ] {
+            assert_eq!(agrees(files, answer), expected, "{}", describe(answer));
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! Swaps: a table of deployments compared with ZooKeeper, and members that 0.1.2 has swapped.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use otterkeeper_tests::process::{
+    Process, binary, free_address, free_ports, python, skip, temp_folder, wait_for_success,
+};
+
+use super::rolling::release;
+
+#[test]
+#[ignore = "needs a built server, bubblewrap and a KDC: cargo xtask test --swap"]
+fn every_deployment_is_the_same_or_refused_or_announced() {
+    let sandbox = Command::new("bwrap")
+        .args("--unshare-net --unshare-pid --ro-bind / / --proc /proc true".split(' '))
+        .status();
+    if !sandbox.expect("bubblewrap is installed").success() || !Path::new("/proc/net/tcp6").exists()
+    {
+        return skip("this machine lacks namespaces or IPv6");
+    }
+    let status = python("staging/swap/run.py")
+        .env("OTTERKEEPER_BIN", binary())
+        .status();
+    assert!(status.expect("Python starts").success());
+}
+
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn a_member_of_0_1_2_keeps_its_reading_of_the_files() {
+    let (folder, http) = (temp_folder(), free_address());
+    let write = |name: &str, text: &[u8]| {
+        let path = folder.path().join(name);
+        fs::create_dir_all(path.with_file_name("")).expect("there is room");
+        fs::write(path, text).expect("there is room");
+    };
+    let cfg = format!(
+        "dataDir=donn\u{e9}es # snapshots\nclientPort={} # clients\nclientPortAddress=127.0.0.1\n\
+         admin.enableServer=no\n",
+        free_ports(1)[0]
+    );
+    write("zoo.cfg", cfg.as_bytes());
+    write("java.env", b"JVMFLAGS=\"-Djute.maxbuffer=2\\000000\"\r\n");
+    // 0.1.2 imports the inner copy, and has never looked at the outer file.
+    write(
+        "donn\u{e9}es/version-2/version-2/log.1",
+        include_bytes!("../zookeeper/migration/files/3.9.5/log.1"),
+    );
+    write("donn\u{e9}es/version-2/snapshot.5", b"");
+    let start = |program: &Path| {
+        let mut command = Command::new(program);
+        command
+            .current_dir(&folder)
+            .args(["serve", "--zoo-cfg=zoo.cfg", "--listen", &http]);
+        Process::logged("the server", &mut command)
+    };
+    let old = start(&release("0.1.2"));
+    wait_for_success(&["create", "/kept", "--server", &http]);
+    drop(old);
+    for _ in 0..2 {
+        let new = start(binary());
+        wait_for_success(&["get", "/kept", "--server", &http]);
+        wait_for_success(&["cluster", "raise-level", "--server", &http]);
+        for name in ["dataDir", "java.env"] {
+            assert!(
+                new.log()
+                    .contains(&format!("{name} is read as 0.1.2 read it")),
+                "{}",
+                new.log()
+            );
+        }
+    }
+}

@@ -1,0 +1,122 @@
+"""A deployment of ZooKeeper: its files and variables, and how each launcher starts it."""
+
+import os
+import shlex
+import subprocess
+from dataclasses import dataclass, field
+from pathlib import Path
+
+MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
+# The AdminServer's libraries, from Debian's packages.
+LIBRARIES = [
+    *(f"jetty9-{part}" for part in "http io security server servlet util util-ajax".split()),
+    *"servlet-api jackson-annotations jackson-core jackson-databind".split(),
+]
+BASE = "tickTime=2000\ninitLimit=10\nsyncLimit=5\nadmin.enableServer=false\n"
+ENVIRONMENT = {
+    "PATH": "/usr/bin:/usr/sbin:/bin",
+    "LANG": "C.UTF-8",
+    "KRB5_CONFIG": "/pki/krb5.conf",
+}
+
+# Where each layout has its settings and data, and what its launcher runs. `J` stands for Java.
+LAYOUTS = {
+    "apache": (
+        "/zk/conf/zoo.cfg",
+        "/zk/data",
+        "ZOOBINDIR=/zk/bin ZOOCFGDIR=/zk/conf; for f in /zk/conf/{zookeeper-env.sh,java.env}; "
+        "do [ ! -f $f ] || . $f; done; J $SERVER_JVMFLAGS $JVMFLAGS",
+    ),
+    "debian": (
+        "/etc/zookeeper/conf/zoo.cfg",
+        "/var/lib/zookeeper",
+        ". /etc/zookeeper/conf/environment; . /etc/default/zookeeper; J $JAVA_OPTS",
+    ),
+    "kafka": ("/kafka/config/zookeeper.properties", "/tmp/zookeeper", "J $KAFKA_OPTS $EXTRA_ARGS"),
+    "official": ("/conf/zoo.cfg", "/data", "J $SERVER_JVMFLAGS $JVMFLAGS"),
+    "bitnami": ("/conf/zoo.cfg", "/bitnami/zookeeper/data", "J $JVMFLAGS"),
+}
+
+
+@dataclass
+class Row:
+    name: str
+    cfg: str = ""  # `{id}` stands for the server's ID.
+    layout: str = "apache"
+    env: dict = field(default_factory=dict)
+    files: dict = field(default_factory=dict)
+    servers: int = 1
+    # Whether ZooKeeper is restarted "before" or "after" it gets its znodes.
+    restart: str = ""
+    # Further clients and probes, by their names in `clients.py`.
+    extras: str = ""
+    # A command that changes the machine once ZooKeeper has stopped, or while it still runs.
+    mishap: str = ""
+    is_live: bool = False
+    # What both refusals must say, and the remedy: a command, or flags for the server.
+    refusal: str = ""
+    remedy: str = ""
+    # The observations that will differ, and the words in which `--check` must announce each.
+    differs: dict = field(default_factory=dict)
+    logs: tuple = ()
+
+
+def write(path, text):
+    Path(path).parent.mkdir(parents=True, exist_ok=True)
+    Path(path).write_text(text, "utf-8", "surrogateescape")
+
+
+def shell(command):
+    done = subprocess.run(
+        ["bash", "-ec", command], env=ENVIRONMENT, capture_output=True, timeout=120
+    )
+    assert done.returncode == 0, done
+
+
+def image_cfg(layout, env):
+    """The file that an image's entry point would write."""
+    if layout == "official":
+        servers = env.get("ZOO_SERVERS", "server.1=localhost:2888:3888;2181")
+        lines = ["dataLogDir=/datalog", *servers.split(), *env.get("ZOO_CFG_EXTRA", "").split()]
+        lines.append("standaloneEnabled=" + env.get("ZOO_STANDALONE_ENABLED", "true"))
+    else:
+        lines = ["clientPort=2181", "maxSessionTimeout=40000", "4lw.commands.whitelist=srvr, mntr"]
+    return BASE + "\n".join([f"dataDir={LAYOUTS[layout][1]}", "admin.enableServer=true", *lines])
+
+
+class Server:
+    def __init__(self, row, number):
+        self.env, self.process = ENVIRONMENT | row.env, None
+        self.port, self.output = 2180 + number, Path(f"/tmp/{number}.log")
+        self.cfg, data, self.launcher = LAYOUTS[row.layout]
+        if number > 1:
+            self.cfg, data = f"{self.cfg}{number}", f"{data}{number}"
+        if row.layout in ("official", "bitnami"):
+            # It lives in the old container, so the new one does not see it.
+            self.old_cfg, text = "/old/zoo.cfg", image_cfg(row.layout, row.env)
+        else:
+            self.old_cfg, text = self.cfg, f"{BASE}dataDir={data}\nclientPort={self.port}\n"
+        for other in range(1, row.servers + 1) if row.servers > 1 else ():
+            text += f"server.{other}=127.0.0.{other + 1}:2888:3888\n"
+        write(self.old_cfg, text + row.cfg.replace("{id}", str(number)) + "\n")
+        write(f"{data}/myid", f"{number}\n")
+
+    def start_zookeeper(self):
+        jars = ":".join(["/jars/*", *(f"/usr/share/java/{name}.jar" for name in LIBRARIES)])
+        java = f"exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dzookeeper.preAllocSize=8 -cp '{jars}' "
+        self.start(["bash", "-c", f"{self.launcher.replace('J ', java)} {MAIN} {self.old_cfg}"])
+
+    def command(self, flags):
+        return ["/otterkeeper", "serve", "--zoo-cfg", self.cfg, *shlex.split(flags)]
+
+    def run(self, flags):
+        done = subprocess.run(self.command(flags), env=self.env, capture_output=True, timeout=60)
+        return done.returncode, os.fsdecode(done.stdout + done.stderr)
+
+    def start(self, command):
+        with self.output.open("w") as output:
+            self.process = subprocess.Popen(command, env=self.env, stdout=output, stderr=output)
+
+    def stop(self):
+        self.process.kill()
+        self.process.wait()

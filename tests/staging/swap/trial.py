@@ -1,0 +1,179 @@
+"""One row, inside its sandbox: `trial.py NAME record` prints ZooKeeper's recording, and
+`trial.py NAME` reads one. Both then swap, compare, and fail unless the row's outcome holds."""
+
+import base64
+import json
+import os
+import socket
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+import clients
+from deployment import ENVIRONMENT, Server, shell, write
+from table import ROWS
+
+ROOTS = ("/zk", "/var", "/tmp/zookeeper", "/data", "/datalog", "/bitnami")
+
+
+def wait_until(is_done, servers):
+    deadline = time.monotonic() + 60
+    while not is_done():
+        is_alive = all(it.process.poll() is None for it in servers)
+        assert is_alive and time.monotonic() < deadline, [
+            it.output.read_text()[-900:] for it in servers
+        ]
+        time.sleep(0.05)
+
+
+def serving(servers):
+    return sum("Mode:" in clients.word(it.port, "srvr") for it in servers)
+
+
+def start_zookeeper(row, servers):
+    # The last server wins the first election, so the clients' server follows.
+    for server in servers:
+        server.start_zookeeper()
+    wait_until(lambda: serving(servers) >= len(servers) - ("leaderServes" in row.cfg), servers)
+    if "secureClientPort" in row.cfg:
+        wait_until(lambda: clients.works(lambda: clients.secure("issued")().close()), servers)
+
+
+def stop(servers):
+    for server in servers:
+        server.stop()
+
+
+def record(row, servers):
+    """Leaves ZooKeeper running."""
+    start_zookeeper(row, servers)
+    if row.restart == "before":
+        stop(servers)
+        start_zookeeper(row, servers)
+    clients.fill()
+    seen = clients.observe(row.extras.split()) | {
+        "tree": clients.tree(),
+        "serving": serving(servers),
+    }
+    if row.restart == "after":
+        stop(servers)
+        start_zookeeper(row, servers)
+    ports = clients.sockets()
+    # Only the leader opens the quorum port. All servers have the election port, on the same hosts.
+    if 3888 in ports:
+        ports[2888] = ports.pop(3888)
+    seen |= {f"port {port}": hosts for port, hosts in ports.items()}
+    answers = [clients.word(it.port, "srvr") for it in servers]
+    time.sleep(0.3)  # A follower may log a write after it has applied it.
+    paths = [it for root in ROOTS for it in Path(root).glob("**/version-2/*")]
+    return {
+        "seen": seen,
+        "srvr": answers,
+        "files": {str(it): base64.b64encode(it.read_bytes()).decode() for it in paths},
+    }
+
+
+class StandIn:
+    """Repeats a recorded answer to `srvr`."""
+
+    def __init__(self, port, answer):
+        self.listener = socket.create_server(("127.0.0.1", port))
+        self.thread = threading.Thread(target=clients.works, args=(self.serve, answer), daemon=True)
+        self.thread.start()
+
+    def serve(self, answer):
+        while True:
+            with self.listener.accept()[0] as stream:
+                stream.recv(4)
+                stream.sendall(answer.encode())
+
+    def stop(self):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.thread.join()
+        self.listener.close()
+
+
+def replay(recording, servers):
+    for path, content in recording["files"].items():
+        Path(path).parent.mkdir(parents=True, exist_ok=True)
+        Path(path).write_bytes(base64.b64decode(content))
+    return [StandIn(it.port, answer) for it, answer in zip(servers, recording["srvr"], strict=True)]
+
+
+def swap(row, servers, old):
+    """Follows the manual, and the remedy of a refusal. Returns what `--check` printed."""
+    is_live = row.is_live or not row.mishap
+    if not is_live:
+        stop(old)
+    shell(row.mishap)
+    flags = "--discovery-ms=0" + " --election-min-ms=1500" * (row.servers > 1)
+    if row.refusal:
+        for mode in ("--check", ""):
+            code, said = servers[0].run(f"{flags} {mode}")
+            assert code != 0 and row.refusal in said, (mode, said)
+        if row.remedy.startswith("--"):
+            assert row.remedy.split("=")[0] in said, said
+            flags += " " + row.remedy
+        else:
+            shell(row.remedy)
+    checks = [it.run(f"{flags} --check") for it in servers]
+    assert not any(code for code, _ in checks), checks
+    plan = checks[0][1]
+    assert ("ZooKeeper agrees" if is_live else "did not answer") in plan, plan
+    if is_live:
+        stop(old)
+    for server in servers:
+        server.start(server.command(flags))
+    wait_until(lambda: serving(servers) == len(servers), servers)
+    return plan
+
+
+def compare(row, servers, theirs, plan):
+    ours = {"tree": clients.tree(), "serving": serving(servers)} | clients.observe(
+        row.extras.split()
+    )
+    for port, hosts in clients.sockets().items():
+        # The HTTP API is new, and must not let in a client that ZooKeeper kept out.
+        if theirs["client anonymous"] == clients.REFUSED and port not in (
+            2181,
+            clients.SECURE_PORT,
+        ):
+            assert not clients.is_served(port, "/api/v1/znodes/open", hosts[0]), port
+        if not (port > 10_000 and hosts == ["127.0.0.1"] and "listens on 127.0.0.1:0 " in plan):
+            ours[f"port {port}"] = hosts
+    changes = {
+        it: (theirs.get(it), ours.get(it)) for it in theirs | ours if theirs.get(it) != ours.get(it)
+    }
+    assert changes.keys() == row.differs.keys(), changes
+    announced = [line for line in plan.splitlines() if line.startswith("# will differ")]
+    for key, (_, now) in changes.items():
+        assert key != "tree", "data differs"
+        assert now in (None, clients.REFUSED) or not key.startswith(("client", "port")), (
+            f"{key} is new"
+        )
+        assert any(row.differs[key] in line for line in announced), plan
+    wait_until(lambda: all(it in servers[0].output.read_text() for it in row.logs), servers)
+
+
+def main(name, mode=""):
+    row = ROWS[name]
+    shell("cp -r /made /pki")
+    servers = [Server(row, number + 1) for number in range(row.servers)]
+    for path, text in row.files.items():
+        write(path, text)
+    if "kerberos" in row.extras:
+        os.environ.update(ENVIRONMENT, KRB5_CLIENT_KTNAME="/pki/ann.keytab", KRB5CCNAME="MEMORY:")
+        subprocess.run("krb5kdc", check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    if mode:
+        recording, old = record(row, servers), servers
+        print(json.dumps(recording), flush=True)
+    else:
+        recording = json.load(sys.stdin)
+        old = replay(recording, servers)
+    compare(row, servers, recording["seen"], swap(row, servers, old))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
