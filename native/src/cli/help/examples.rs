@@ -190,6 +190,13 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
         ["cluster status", "cluster status --json"],
     ),
     (
+        "cluster cancel",
+        [
+            "cluster cancel 4",
+            "cluster cancel --server 10.0.0.1:8080 4",
+        ],
+    ),
+    (
         "cluster config",
         ["cluster config", "cluster config --json"],
     ),
