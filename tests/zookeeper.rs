@@ -7,7 +7,7 @@ mod growing;
 pub(crate) mod java;
 mod kazoo;
 mod member_port;
-mod migration;
+pub(crate) mod migration;
 mod monitors;
 mod pipeline;
 mod swap;

@@ -1,12 +1,15 @@
 //! In a directory that this version has used, 0.1.2 behaves the same or refuses to start.
 
 use std::fs;
+use std::path::Path;
+use std::process::Command;
 
-use otterkeeper_tests::process::{Cluster, binary, http, otterkeeper, wait_until, word};
+use otterkeeper_tests::process::{Cluster, Process, binary, http, otterkeeper, wait_until, word};
 
 use super::rolling::release;
 use crate::released::data::v0_1_2::{MIRRORED, MIRRORING, PROVISIONAL, RESTORED};
-use crate::server::lifecycle::{get, run, wait_for_state, yielded};
+use crate::server::lifecycle::{add, get, run, wait_for_state, yielded};
+use crate::zookeeper::migration::stand_in::{Leader, Port};
 
 fn downgrade(cluster: &mut Cluster, number: usize) {
     cluster.kill(number);
@@ -147,4 +150,98 @@ fn the_new_states_and_the_new_level_are_refused() {
     assert_refused(&mut target, 0);
     assert!(restore());
     assert_refused(&mut target, 0);
+}
+
+/// Gives a server a disk that behaves as the file at `switch` says.
+fn with_faulty_disk<'a>(command: &'a mut Command, switch: &Path) -> &'a mut Command {
+    let library = std::env::var("OTTERKEEPER_BAD_DISK").expect("the path of the faulty disk");
+    command
+        .env("LD_PRELOAD", library)
+        .env("OTTERKEEPER_DISK", switch)
+}
+
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn listening_and_joining_servers_go_on() {
+    let mut cluster = Cluster::prepare(1, &[]);
+    cluster.run_with(0, |it| it.arg("--discovery-ms=600000"));
+    wait_for_state(&cluster, 0, "listening");
+    downgrade(&mut cluster, 0);
+    run(&cluster, 0, "create /kept");
+
+    let switch = cluster.folder().join("disk");
+    cluster.add(2).joins = true;
+    cluster.run_with(1, |it| with_faulty_disk(it, &switch));
+    wait_for_state(&cluster, 1, "waiting");
+    fs::write(&switch, "hung-data").expect("there is room");
+    let _command = add(&cluster, 1);
+    wait_for_state(&cluster, 1, "joining");
+    downgrade(&mut cluster, 1);
+    run(&cluster, 1, "get /kept");
+}
+
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn a_comparing_server_goes_on_with_the_swap() {
+    let mut cluster = Cluster::prepare(2, &[]);
+    let folder = cluster.folder().to_owned();
+    fs::create_dir(folder.join("version-2")).expect("there is room");
+    let log = include_bytes!("../zookeeper/migration/files/3.9.5/log.1");
+    fs::write(folder.join("version-2/log.1"), log).expect("there is room");
+    let cfg = format!(
+        "dataDir={}\nadmin.enableServer=false\n4lw.commands.whitelist=*",
+        folder.display()
+    );
+    fs::write(folder.join("zoo.cfg"), cfg).expect("there is room");
+    cluster.set_flags(vec![format!("--zoo-cfg={}/zoo.cfg", folder.display())]);
+    cluster.run(0);
+    wait_for_state(&cluster, 0, "comparing");
+    downgrade(&mut cluster, 0);
+    cluster.run(1);
+    cluster.wait_all();
+    assert!(cluster.log(1).contains("imported ZooKeeper's data"));
+}
+
+#[test]
+#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+fn a_switching_mirror_is_refused_even_at_the_old_level() {
+    let (mut cluster, leader, port) = (Cluster::prepare(1, &[]), Leader::start(), Port::of(1));
+    let [cfg, switch] = ["zoo.cfg", "disk"].map(|name| cluster.folder().join(name));
+    fs::write(
+        &cfg,
+        format!("server.1={}:1;{}", leader.address, port.address),
+    )
+    .expect("there is room");
+    let follow = |program: &Path| {
+        let mut command = Command::new(program);
+        command.args([
+            "mirror",
+            "--take-over",
+            "--id=1",
+            "--zk-listen=off",
+            "--listen",
+            &cluster.member(0).http,
+        ]);
+        command
+            .arg("--data")
+            .arg(cluster.data(0))
+            .arg("--from")
+            .arg(&cfg);
+        let mirror = Process::logged("the mirror", with_faulty_disk(&mut command, &switch));
+        wait_until(
+            "it follows",
+            || mirror.log(),
+            |it| it.contains("not closed"),
+        );
+        mirror
+    };
+    drop(follow(&release("0.1.2")));
+    let mirror = follow(binary());
+    // Several slow syncs lie between this state and the next.
+    fs::write(&switch, "slow 800").expect("there is room");
+    drop(port);
+    let record = || fs::read_to_string(cluster.data(0).join("identity")).unwrap_or_default();
+    wait_until("it is switching", record, |it| it.contains("switching"));
+    drop(mirror);
+    assert_refused(&mut cluster, 0);
 }

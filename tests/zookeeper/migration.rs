@@ -4,7 +4,7 @@
 mod incomplete;
 mod mirror;
 mod sessions;
-pub(super) mod stand_in;
+pub(crate) mod stand_in;
 
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};

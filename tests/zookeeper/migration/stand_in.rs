@@ -64,13 +64,13 @@ impl History {
     }
 }
 
-pub(super) struct Leader {
-    pub(super) address: String,
+pub(crate) struct Leader {
+    pub(crate) address: String,
     history: Arc<Mutex<History>>,
 }
 
 impl Leader {
-    pub(super) fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let (address, history) = (free_address(), Arc::<Mutex<History>>::default());
         let listener = TcpListener::bind(&address).expect("the port is free");
         let shared = Arc::clone(&history);
@@ -142,7 +142,7 @@ fn packet(kind: i32, zxid: u64, data: &[u8]) -> Vec<u8> {
 
 /// A client port that is open until it is dropped.
 pub(crate) struct Port {
-    pub(super) address: String,
+    pub(crate) address: String,
     is_open: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
     /// Its sessions last as long as this does.
@@ -151,7 +151,7 @@ pub(crate) struct Port {
 
 impl Port {
     /// The only client port of a server, according to its answer to `conf`.
-    pub(super) fn of(id: u64) -> Self {
+    pub(crate) fn of(id: u64) -> Self {
         Self::at(free_address(), id)
     }
 
