@@ -55,7 +55,7 @@ fn empty_waiting_and_removed_servers_go_on() {
     cluster.wipe(2, false);
     cluster.run(2);
     wait_for_state(&cluster, 2, "waiting");
-    // With nobody to tell it, only its directory keeps it from forming a cluster.
+    // The others are down, so only its directory keeps it from forming a cluster.
     (0..2).for_each(|number| cluster.kill(number));
     downgrade(&mut cluster, 2);
     wait_for_old_state(&cluster, 2, "joining");

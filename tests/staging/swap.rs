@@ -37,7 +37,7 @@ fn a_member_of_0_1_2_keeps_its_reading_of_the_files() {
     };
     let cfg = format!(
         "dataDir=donn\u{e9}es # snapshots\nclientPort={} # clients\nclientPortAddress=127.0.0.1\n\
-         admin.enableServer=no\n",
+         admin.enableServer=no\nemulate353TTLNodes=true\n",
         free_ports(1)[0]
     );
     write("zoo.cfg", cfg.as_bytes());

@@ -325,6 +325,12 @@ pub(super) fn judge_rest(draft: &mut Draft) {
         match verdict(&entry.key) {
             Some(Translated) => draft.note(&entry, "has no effect with the other settings"),
             Some(Harmless(why)) => draft.note(&entry, format_args!("has no effect: {why}")),
+            // It concerns only the import, which is already done.
+            Some(Refused(..))
+                if draft.predecessor.is_inherited && entry.key == "emulate353TTLNodes" =>
+            {
+                draft.note(&entry, "has no effect: such TTL znodes were not imported");
+            }
             Some(Refused(when, why)) if applies(when, &entry, draft) => {
                 draft.refuse(&entry, format_args!("is not supported: {why}"));
             }

@@ -99,11 +99,10 @@ impl Args {
             [] => "the mirror has not yet confirmed that it has every write".to_owned(),
             _ => obstacles.join("; "),
         };
-        let outcome = match is_requested {
-            true => {
-                "The mirror keeps trying because of --take-over or SIGUSR1, or because it had begun to switch"
-            }
-            false => "The request was withdrawn, so ZooKeeper's ports may be opened again",
+        let outcome = if is_requested {
+            "The mirror keeps trying because of --take-over or SIGUSR1, or because it had begun to switch"
+        } else {
+            "The request was withdrawn, so ZooKeeper's ports may be opened again"
         };
         format!("no take-over within {:?}: {cause}. {outcome}", self.timeout)
     }
