@@ -40,7 +40,8 @@ fn each_port_admits_only_its_own_clients() {
         (JKS, "", "plain", "ann"),
         (
             PKCS12,
-            "client.portUnification=true\nssl.clientAuth=want",
+            "client.portUnification=true\nssl.clientAuth=want\n\
+             serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
             "plain tls ann",
             "tls ann",
         ),

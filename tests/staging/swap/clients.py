@@ -7,12 +7,13 @@ import http.client
 import socket
 import ssl
 import struct
+import time
 from pathlib import Path
 
 import client
 from client import RefusedError, auth, digest_md5, kerberos, sized
 
-CREATE, GET, SET, GET_ACL, CHILDREN = 1, 4, 5, 6, 8
+CREATE, GET, SET, GET_ACL, SET_ACL, CHILDREN = 1, 4, 5, 6, 7, 8
 CREATE_CONTAINER, CREATE_TTL, CLOSE = 19, 21, -11
 SECURE_PORT, KDC_PORT = 2281, 8800
 HOSTS = ("127.0.0.1", "127.0.0.2", "127.0.0.9", "::1")
@@ -107,7 +108,50 @@ def exceed_quota(session):
     session.create("/open/more-", mode=2)
 
 
+def grant(session, path, *entries):
+    acl = struct.pack(">i", len(entries))
+    for perms, entry in entries:
+        acl += struct.pack(">i", perms) + b"".join(map(sized, entry.encode().split(b":", 1)))
+    session.then(auth, "digest", "super:secret").on(SET_ACL, path, acl + ANY_VERSION)
+
+
+def command(method, name, headers, expected=200):
+    connection = http.client.HTTPConnection("127.0.0.1", 8080, timeout=10)
+    connection.request(method, f"/commands/{name}", headers=headers)
+    if connection.getresponse().status != expected:
+        raise OSError(name)
+
+
+def forward(session):
+    """Claims to be at the only address that may take snapshots. Nothing is sent there."""
+    grant(session, "/", (15, "world:anyone"), (31, "ip:127.0.0.77"))
+    command("GET", "snapshot", {"Authorization": "ip", "X-Forwarded-For": "127.0.0.77"})
+
+
+def reload_trust(_):
+    """Trusts another authority for a moment."""
+    store = Path("/pki/trust.pem")
+    old = store.read_text()
+    store.write_text(old + Path("/pki/other.crt").read_text())
+    try:
+        for _ in range(30):
+            if rights(secure("stranger")) != REFUSED:
+                return
+            time.sleep(0.5)
+        raise OSError("not reloaded")
+    finally:
+        store.write_text(old)
+
+
+LOGIN = {"Authorization": "digest ann:secret"}
 PROBES = {
+    "snapshot": lambda _: command("GET", "snapshot", LOGIN),
+    # Only a server that has the command asks for better credentials.
+    "restore": lambda _: command("POST", "restore", {"Authorization": "nonsense"}, 401),
+    "forwarded": forward,
+    "reload": reload_trust,
+    "unified": lambda _: Session(certificate="issued").close(),
+    "operator": lambda it: grant(it, "/zookeeper/config", (1, "world:anyone"), (3, ZNODES["/digest"])),
     "ttl": lambda it: it.create("/ttl-", mode=6, op=CREATE_TTL, rest=struct.pack(">q", 2**40 - 1)),
     "quota": exceed_quota,
     "ephemeral": lambda it: it.create("/ephemeral", mode=1),

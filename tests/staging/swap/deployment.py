@@ -59,6 +59,8 @@ class Row:
     # The observations that will differ, and the words in which `--check` must announce each.
     differs: dict = field(default_factory=dict)
     logs: tuple = ()
+    # Other words that `--check` must print.
+    prints: tuple = ()
 
 
 def write(path, text):

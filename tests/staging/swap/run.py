@@ -66,7 +66,7 @@ def attempt(row, recordings, pki):
     if done.returncode:
         print(f"{row.name}: {done.stderr}", flush=True)
         return "failed"
-    return "refused" if row.refusal else "announced" if row.differs else "same"
+    return "refused" if row.refusal else "announced" if row.differs or row.prints else "same"
 
 
 def main(names):

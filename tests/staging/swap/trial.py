@@ -4,6 +4,7 @@
 import base64
 import json
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -46,6 +47,22 @@ def stop(servers):
         server.stop()
 
 
+def survives_pause(servers):
+    """Whether a client keeps its connection while the other server stands still."""
+    with clients.owner() as session:
+        servers[1].process.send_signal(signal.SIGSTOP)
+        time.sleep(12)
+        servers[1].process.send_signal(signal.SIGCONT)
+        survives = clients.works(session.on, clients.CHILDREN, "/", bytes(1))
+    wait_until(lambda: serving(servers) == len(servers), servers)
+    return survives
+
+
+def observe(row, servers):
+    seen = clients.observe(row.extras.split())
+    return seen | ({"pause": survives_pause(servers)} if "pause" in row.extras else {})
+
+
 def record(row, servers):
     """Leaves ZooKeeper running."""
     start_zookeeper(row, servers)
@@ -53,7 +70,7 @@ def record(row, servers):
         stop(servers)
         start_zookeeper(row, servers)
     clients.fill()
-    seen = clients.observe(row.extras.split()) | {
+    seen = observe(row, servers) | {
         "tree": clients.tree(),
         "serving": serving(servers),
     }
@@ -131,9 +148,7 @@ def swap(row, servers, old):
 
 
 def compare(row, servers, theirs, plan):
-    ours = {"tree": clients.tree(), "serving": serving(servers)} | clients.observe(
-        row.extras.split()
-    )
+    ours = {"tree": clients.tree(), "serving": serving(servers)} | observe(row, servers)
     for port, hosts in clients.sockets().items():
         # The HTTP API is new, and must not let in a client that ZooKeeper kept out.
         if theirs["client anonymous"] == clients.REFUSED and port not in (
@@ -147,6 +162,7 @@ def compare(row, servers, theirs, plan):
         it: (theirs.get(it), ours.get(it)) for it in theirs | ours if theirs.get(it) != ours.get(it)
     }
     assert changes.keys() == row.differs.keys(), changes
+    assert all(it in plan for it in row.prints), plan
     announced = [line for line in plan.splitlines() if line.startswith("# will differ")]
     for key, (_, now) in changes.items():
         assert key != "tree", "data differs"

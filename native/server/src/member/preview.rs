@@ -4,6 +4,8 @@ use core::time::Duration;
 
 use anyhow::bail;
 use otterkeeper_node::lifecycle::Report;
+use otterkeeper_node::request::Acl;
+use otterkeeper_node::service::acl;
 
 use super::start::Start;
 use crate::migration::probe::{Served, served};
@@ -16,9 +18,10 @@ use crate::storage::identity::Identity;
 const SYSTEM_ZNODES: u64 = 4;
 
 pub(super) fn lines(server: &Setup, mut start: Start) -> anyhow::Result<Vec<String>> {
-    let mut lines = data(server, &mut start)?;
+    let mut config_acl = None;
+    let mut lines = data(server, &mut start, &mut config_acl)?;
     lines.extend(addresses(server));
-    lines.extend([clients(server), administrators(server)]);
+    lines.extend([clients(server), administrators(server, config_acl)]);
     lines.extend(
         start
             .predecessor
@@ -29,7 +32,11 @@ pub(super) fn lines(server: &Setup, mut start: Start) -> anyhow::Result<Vec<Stri
     Ok(lines)
 }
 
-fn data(server: &Setup, start: &mut Start) -> anyhow::Result<Vec<String>> {
+fn data(
+    server: &Setup,
+    start: &mut Start,
+    config_acl: &mut Option<Vec<Acl>>,
+) -> anyhow::Result<Vec<String>> {
     if start.has_cluster {
         let mut lines = vec![format!(
             "will use its own data in {}",
@@ -84,6 +91,7 @@ fn data(server: &Setup, start: &mut Start) -> anyhow::Result<Vec<String>> {
                 continue;
             }
         };
+        *config_acl = survey.config_acl;
         let mut lines = vec![survey.summary, evidence];
         if server.members.len() > 1 {
             lines.push(
@@ -164,7 +172,23 @@ fn clients(server: &Setup) -> String {
     format!("who may connect: {who}")
 }
 
-fn administrators(server: &Setup) -> String {
+/// Those whom the ACL of `/zookeeper/config` lets write it, or give themselves that right.
+fn config_writers(list: Option<Vec<Acl>>) -> String {
+    let Some(mut list) = list else {
+        return "any user who may write /zookeeper/config".into();
+    };
+    list.retain(|entry| entry.perms & (Acl::WRITE | Acl::ADMIN) != 0);
+    if list.is_empty() {
+        return String::new();
+    }
+    format!(
+        "by the ACL of /zookeeper/config, {}",
+        acl::text(&acl::masked(&list))
+    )
+}
+
+fn administrators(server: &Setup, config_acl: Option<Vec<Acl>>) -> String {
+    let writers = config_writers(config_acl);
     let security = &server.security;
     let is_guarded = security.admin_token.is_some()
         || !security.admin_certificates.is_empty()
@@ -184,6 +208,11 @@ fn administrators(server: &Setup) -> String {
             server.node.super_digest.is_some(),
             "the --super-digest user",
         ),
+        (
+            !security.logins.super_users.is_empty(),
+            "each --sasl-super-user",
+        ),
+        (!writers.is_empty(), &writers),
     ];
     let ways = Vec::from_iter(
         ways.into_iter()

@@ -8,6 +8,8 @@ use std::time::SystemTime;
 use indicatif::ProgressBar;
 use otterkeeper_node::lifecycle::{Fingerprint, Report};
 use otterkeeper_node::node::Inheritance;
+use otterkeeper_node::request::Acl;
+use otterkeeper_node::service::path;
 
 use super::directory::Server;
 use super::plan::{needs_consent, plan};
@@ -30,6 +32,8 @@ pub(crate) struct Survey {
     /// What a start will do.
     pub(crate) summary: String,
     pub(crate) notes: Vec<String>,
+    /// The ACL of `/zookeeper/config`, if the data could be read.
+    pub(crate) config_acl: Option<Vec<Acl>>,
 }
 
 impl<'a> Directories<'a> {
@@ -52,6 +56,7 @@ impl<'a> Directories<'a> {
                 self.names()
             ),
             notes: Vec::new(),
+            config_acl: None,
         };
         let mut doubts = Vec::new();
         match (!servers[0].is_empty()).then(|| plan(&servers, &ProgressBar::hidden())) {
@@ -92,6 +97,8 @@ impl<'a> Directories<'a> {
         let (znodes, zxid) = (tree.count() as u64, tree.zxid());
         let sessions = tree.keep_sessions();
         let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
+        let config = machine.stored_at(path::CONFIG).and_then(|it| it.acl);
+        survey.config_acl = Some(config.unwrap_or_default().to_vec());
         survey.data =
             Some(new_cluster::of_zookeeper(machine, last, stamp).with_sessions(tree.sessions()));
         survey.state = Served { zxid, znodes };

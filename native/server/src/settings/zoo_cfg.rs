@@ -138,7 +138,7 @@ fn translate(draft: &mut Draft, ensemble: &Ensemble, path: &Path) -> anyhow::Res
     limits::translate(draft);
     ports::add_ipv6(draft);
     members::guard_empty_start(draft);
-    keys::compare_defaults(draft);
+    keys::compare_defaults(draft, ensemble.is_distributed);
     keys::judge_rest(draft);
     Ok(())
 }

@@ -43,6 +43,7 @@ const KEYS: &[(&str, Verdict)] = &[
          kerberos.removeHostFromPrincipal kerberos.removeRealmFromPrincipal security.auth_to_local \
          java.security.krb5.conf java.security.krb5.realm \
          tickTime minSessionTimeout maxSessionTimeout maxClientCnxns maxCnxns jute.maxbuffer \
+         serverCnxnFactory ssl.quorum.allowReverseDnsLookup admin.snapshot.enabled admin.restore.enabled \
          ssl.quorum.clientHostnameVerification fips-mode datadir.autocreate db.autocreate dataLogDir \
          4lw.commands.whitelist readonlymode.enabled znode.container.checkIntervalMs",
         Translated,
@@ -64,7 +65,7 @@ const KEYS: &[(&str, Verdict)] = &[
     ),
     (
         "kerberos.canonicalizeHostNames kerberos.minReLoginTimeMs kinit requireKerberosConfig java.security.krb5.kdc \
-         sun.security.jgss.native sun.security.jgss.lib sun.security.jgss.debug",
+         sun.security.jgss.lib sun.security.jgss.debug",
         Harmless("the server verifies tickets with its keytab alone and never contacts a KDC"),
     ),
     (
@@ -152,8 +153,7 @@ const KEYS: &[(&str, Verdict)] = &[
     ),
     (
         "ssl.hostnameVerification ssl.allowReverseDnsLookup ssl.handshakeDetectionTimeoutMillis ssl.sslProvider \
-         ssl.quorum.allowReverseDnsLookup \
-         ssl.quorum.handshakeDetectionTimeoutMillis serverCnxnFactory netty.* nio.* clientTcpKeepAlive \
+         netty.* nio.* clientTcpKeepAlive \
          tcpKeepAlive clientPortListenBacklog leader.nodelay follower.nodelay",
         Harmless("it tunes Java's networking"),
     ),
@@ -201,10 +201,40 @@ const KEYS: &[(&str, Verdict)] = &[
         ),
     ),
     (
-        "admin.snapshot.enabled admin.restore.enabled",
+        "sun.security.jgss.native",
         Differs(
             On,
-            "use `otterkeeper backup` and `otterkeeper restore` instead",
+            "tickets are verified with the JAAS file's keytab, not the system's",
+        ),
+    ),
+    (
+        "audit.impl.class",
+        Differs(Always, "audit events go only to --audit-log"),
+    ),
+    (
+        "electionPortBindRetry",
+        Differs(
+            Always,
+            "the server exits if it cannot open its port, so have it restarted",
+        ),
+    ),
+    (
+        "cnxTimeout quorumCnxnTimeoutMs connectToLearnerMasterLimit \
+         ssl.quorum.handshakeDetectionTimeoutMillis",
+        Differs(Always, "members must connect and shake hands within 2 s"),
+    ),
+    (
+        "autopurge.snapRetainCount",
+        Differs(
+            Unless(|value| value == "3"),
+            "old snapshots are not kept, so use `otterkeeper backup`",
+        ),
+    ),
+    (
+        "autopurge.purgeInterval",
+        Differs(
+            Unless(|value| value != "0"),
+            "old snapshots and logs are always deleted",
         ),
     ),
     (
@@ -231,8 +261,8 @@ const KEYS: &[(&str, Verdict)] = &[
         Harmless("it is a ZooKeeper client setting"),
     ),
     (
-        "initLimit syncLimit connectToLearnerMasterLimit electionAlg electionPortBindRetry cnxTimeout fastleader.* \
-         quorumCnxnTimeoutMs quorum.cnxn.threads.size leaderConnectDelayDuringRetryMs",
+        "initLimit syncLimit electionAlg fastleader.* quorum.cnxn.threads.size \
+         leaderConnectDelayDuringRetryMs",
         Harmless("elections have their own settings, such as --election-min-ms"),
     ),
     (
@@ -251,10 +281,6 @@ const KEYS: &[(&str, Verdict)] = &[
             Unless(|value| value != "no"),
             "the leader serves clients too",
         ),
-    ),
-    (
-        "autopurge.*",
-        Harmless("old snapshots and logs are deleted automatically"),
     ),
     (
         "snapCount preAllocSize txnLogSizeLimitInKb snapSizeLimitInKb snapshot.* snapshotSizeFactor \
@@ -278,7 +304,7 @@ const KEYS: &[(&str, Verdict)] = &[
         Harmless("metrics are served at /metrics on --listen and --metrics-listen"),
     ),
     (
-        "log.* root.logger console.threshold tracelog.* audit.impl.class",
+        "log.* root.logger console.threshold tracelog.*",
         Harmless("logging is configured with --log-level and --audit-log"),
     ),
     (
@@ -304,8 +330,13 @@ const SENSITIVE: &str = "acl addr admin allow audit auth bind cert cipher client
                          principal quorum reconfig require sasl secret secur serv ssl standalone store super tls \
                          token trust user x509";
 
-/// Names the features that are always on here, unless they are on in ZooKeeper too.
-pub(super) fn compare_defaults(draft: &mut Draft) {
+/// Names what differs even if no key asks for it.
+pub(super) fn compare_defaults(draft: &mut Draft, is_distributed: bool) {
+    if is_distributed {
+        draft.differs(
+            "members wait for each other for --election-min-ms, not syncLimit or initLimit",
+        );
+    }
     for (key, how) in [
         ("enforceQuota", "hard quotas are enforced"),
         ("extendedTypesEnabled", "clients can create TTL znodes"),

@@ -110,7 +110,7 @@ impl Case {
 #[test]
 fn a_member_keeps_its_addresses_and_limits() {
     Case::of(&[
-        "tickTime=4000\ndataDir=DIR\nmaxClientCnxns=0\nautopurge.purgeInterval=1\n4lw.commands.whitelist=*\n\
+        "tickTime=4000\ndataDir=DIR\nmaxClientCnxns=0\nsnapCount=1000\n4lw.commands.whitelist=*\n\
          server.1=a:2888:3888\nserver.2=[::1]:2889:3889:participant;2183\nserver.3=c:2888:3888:OBSERVER\n\
          maxSessionTimeout=90000\nreconfigEnabled=True",
     ])
@@ -118,7 +118,7 @@ fn a_member_keeps_its_addresses_and_limits() {
         "data=DIR/otterkeeper id=2 listen=[::1]:2889 zk-listen=[::]:2183 peer=1=ws://a:2888,2=ws://[::1]:2889 \
          session-min-ms=8000 session-max-ms=90000 four-letter-words=* connections-per-address= reconfig=true",
     )
-    .notes("zoo.cfg:4: autopurge.purgeInterval has no effect")
+    .notes("zoo.cfg:4: snapCount has no effect")
     .file("myid", "3")
     .gives("learner=true peer=1=ws://a:2888,2=ws://[::1]:2889,3=ws://c:2888 listen=c:2888");
     Case::of(&[ALONE]).gives(
@@ -331,8 +331,13 @@ fn each_side_keeps_its_own_tls() {
         .gives("zk-listen=0.0.0.0:2281 allow-plain=members member-ca= tls-client-auth=want")
         .flags("member-secret = 'x'")
         .gives("allow-plain=");
-    Case::of(&[ALONE, CLIENT_STORES, "client.portUnification=true"])
-        .gives("tls-cert=own.pem allow-plain=clients tls-client-auth=need");
+    Case::of(&[
+        ALONE,
+        CLIENT_STORES,
+        "client.portUnification=true",
+        "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
+    ])
+    .gives("tls-cert=own.pem allow-plain=clients tls-client-auth=need");
     Case::of(&[ALONE, secure, CLIENT_STORES])
         .gives("zk-listen=0.0.0.0:2181 zk-tls=off zk-tls-listen=0.0.0.0:2281")
         .ignoring("clientPort")

@@ -11,12 +11,15 @@ const PROMETHEUS: &str = "org.apache.zookeeper.metrics.prometheus.PrometheusMetr
 pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft) {
     match draft.take_off("admin.enableServer") {
         Some(_) => draft.drop_unused("the AdminServer is off", |key| key.starts_with("admin.")),
-        None => open(
-            draft,
-            "commands-listen",
-            ("admin.serverAddress", "admin.serverPort"),
-            8080,
-        ),
+        None => {
+            open(
+                draft,
+                "commands-listen",
+                ("admin.serverAddress", "admin.serverPort"),
+                8080,
+            );
+            compare_backups(draft);
+        }
     }
     match draft.take("metricsProvider.className") {
         // Bitnami's image has a switch in place of the class.
@@ -41,6 +44,18 @@ pub(in crate::settings::zoo_cfg) fn translate(draft: &mut Draft) {
             "has no effect: metrics are served at /metrics on --listen",
         ),
         None => {}
+    }
+}
+
+/// The AdminServer's commands for snapshots are on by default.
+fn compare_backups(draft: &mut Draft) {
+    let has_snapshot = draft.take_off("admin.snapshot.enabled").is_none();
+    let has_restore = draft.take_off("admin.restore.enabled").is_none();
+    if has_snapshot || has_restore {
+        draft.differs("`otterkeeper backup` and `restore` replace /commands/snapshot and restore");
+    }
+    if !has_snapshot {
+        draft.differs("administrators can take backups, although admin.snapshot.enabled is off");
     }
 }
 

@@ -119,7 +119,7 @@ fn listen_for_clients(draft: &mut Draft, ensemble: &Ensemble) -> Clients {
     }
     let secure = take_port(draft, "secureClientPort");
     let secure_host = take_host(draft, "secureClientPortAddress");
-    let unified = draft.take_on("client.portUnification");
+    let unified = unification(draft);
     let mut open = |setting, host: Option<String>, (port, entry): &(u16, Entry)| match host_port(
         &format!("{}:{port}", host.as_deref().unwrap_or(wildcard)),
     ) {
@@ -176,4 +176,26 @@ pub(in crate::settings::zoo_cfg) fn take_host(draft: &mut Draft, key: &str) -> O
     } else {
         host
     })
+}
+
+/// The key that lets the plaintext port take TLS too. Only ZooKeeper's Netty server reads it.
+fn unification(draft: &mut Draft) -> Option<Entry> {
+    let mut has_netty = false;
+    if let Some(factory) = draft.take("serverCnxnFactory") {
+        match factory.value.strip_prefix("org.apache.zookeeper.server.") {
+            Some("NettyServerCnxnFactory") => has_netty = true,
+            Some("NIOServerCnxnFactory") => {}
+            _ => draft.refuse_unless_inherited(
+                &factory,
+                "names a class that may filter clients: ignore this key if it does not",
+            ),
+        }
+    }
+    let unified = draft.take_on("client.portUnification")?;
+    if !has_netty {
+        let why = "is ignored by ZooKeeper unless serverCnxnFactory is Netty's: set that, or \
+                   ignore this key";
+        draft.refuse_unless_inherited(&unified, why);
+    }
+    Some(unified)
 }
