@@ -151,7 +151,9 @@ PROBES = {
     "forwarded": forward,
     "reload": reload_trust,
     "unified": lambda _: Session(certificate="issued").close(),
-    "operator": lambda it: grant(it, "/zookeeper/config", (1, "world:anyone"), (3, ZNODES["/digest"])),
+    "operator": lambda it: grant(
+        it, "/zookeeper/config", (1, "world:anyone"), (3, ZNODES["/digest"])
+    ),
     "ttl": lambda it: it.create("/ttl-", mode=6, op=CREATE_TTL, rest=struct.pack(">q", 2**40 - 1)),
     "quota": exceed_quota,
     "ephemeral": lambda it: it.create("/ephemeral", mode=1),

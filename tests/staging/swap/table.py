@@ -18,7 +18,9 @@ STORES = "ssl.keyStore.location=/pki/issued.pem\nssl.trustStore.location=/pki/tr
 TLS = NETTY + "secureClientPort=2281\n" + STORES
 BACKUPS = "replace /commands/snapshot"
 MEMBER_JAAS = {
-    path: text + text.replace("Server", "QuorumServer") + text.replace("Server", "QuorumLearner").replace("user_ann", 'username="ann" password')
+    path: text
+    + text.replace("Server", "QuorumServer")
+    + text.replace("Server", "QuorumLearner").replace("user_ann", 'username="ann" password')
     for path, text in JAAS.items()
 }
 QUORUM_STORES = "ssl.quorum.keyStore.location=/pki/member{id}.pem\nssl.quorum.trustStore.location=/pki/trust.pem\n"
@@ -260,22 +262,85 @@ MEMBERS = [
 
 # Keys without a translation, whose use in ZooKeeper's source touches data, access or availability.
 UNTRANSLATED = [
-    Row("admin-snapshots", ADMIN, extras="snapshot restore", differs={"snapshot": BACKUPS, "restore": BACKUPS}),
-    Row("no-admin-snapshots", ADMIN + "admin.snapshot.enabled=false\nadmin.restore.enabled=false", extras="snapshot", prints=("administrators can take backups",)),
-    Row("forwarded-for", ADMIN + "IPAuthenticationProvider.usexforwardedfor=true", env={"JVMFLAGS": SUPER}, extras="forwarded", differs={"forwarded": BACKUPS}),
-    Row("config-acl", env={"JVMFLAGS": SUPER}, extras="operator", prints=("/zookeeper/config, digest:ann:x:rw",)),
+    Row(
+        "admin-snapshots",
+        ADMIN,
+        extras="snapshot restore",
+        differs={"snapshot": BACKUPS, "restore": BACKUPS},
+    ),
+    Row(
+        "no-admin-snapshots",
+        ADMIN + "admin.snapshot.enabled=false\nadmin.restore.enabled=false",
+        extras="snapshot",
+        prints=("administrators can take backups",),
+    ),
+    Row(
+        "forwarded-for",
+        ADMIN + "IPAuthenticationProvider.usexforwardedfor=true",
+        env={"JVMFLAGS": SUPER},
+        extras="forwarded",
+        differs={"forwarded": BACKUPS},
+    ),
+    Row(
+        "config-acl",
+        env={"JVMFLAGS": SUPER},
+        extras="operator",
+        prints=("/zookeeper/config, digest:ann:x:rw",),
+    ),
     Row("cert-reload", TLS + "client.certReload=true", extras="reload"),
     Row("member-cert-reload", ANY_HOST + "sslQuorumReloadCertFiles=true", servers=2),
     Row("unified", TLS + "client.portUnification=true", extras="unified"),
-    Row("unified-without-netty", STORES + "client.portUnification=true", extras="unified", refusal="unless serverCnxnFactory", remedy="--zoo-cfg-ignore=client.portUnification"),
-    Row("sync-limit", "syncLimit=10", servers=2, extras="pause", differs={"pause": "not syncLimit"}),
-    Row("member-timeouts", "cnxTimeout=9000\nelectionPortBindRetry=0", servers=2, prints=("within 2 s", "exits if it cannot open its port")),
+    Row(
+        "unified-without-netty",
+        STORES + "client.portUnification=true",
+        extras="unified",
+        refusal="unless serverCnxnFactory",
+        remedy="--zoo-cfg-ignore=client.portUnification",
+    ),
+    Row(
+        "sync-limit", "syncLimit=10", servers=2, extras="pause", differs={"pause": "not syncLimit"}
+    ),
+    Row(
+        "member-timeouts",
+        "cnxTimeout=9000\nelectionPortBindRetry=0",
+        servers=2,
+        prints=("within 2 s", "exits if it cannot open its port"),
+    ),
     Row("unsynced-observer", "server.3=127.0.0.4:2888:3888:observer\nsyncEnabled=false", servers=3),
-    Row("reverse-dns", QUORUM_TLS + "fips-mode=false\nssl.quorum.clientHostnameVerification=false\nssl.quorum.allowReverseDnsLookup=false", servers=2, refusal="reverse DNS", remedy="--zoo-cfg-ignore=ssl.quorum.allowReverseDnsLookup"),
-    Row("member-sasl", "quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\nquorum.auth.serverRequireSasl=true", env={"JVMFLAGS": LOGINS}, files=MEMBER_JAAS, servers=2, refusal="not supported between members", remedy="--member-secret=0123456789abcdef0123456789abcdef"),
-    Row("several-addresses", "multiAddress.enabled=true\nstandaloneEnabled=false\nserver.1=127.0.0.2:2888:3888|127.0.0.3:2888:3888", refusal="keep one", remedy=append("server.1=127.0.0.2:2888:3888")),
-    Row("kept-history", "autopurge.purgeInterval=0\nautopurge.snapRetainCount=9\naudit.impl.class=Sink", prints=("always deleted", "not kept", "only to --audit-log")),
-    Row("native-gss", env={"JVMFLAGS": "-Dsun.security.jgss.native=true"}, prints=("JAAS file's keytab",)),
+    Row(
+        "reverse-dns",
+        QUORUM_TLS
+        + "fips-mode=false\nssl.quorum.clientHostnameVerification=false\nssl.quorum.allowReverseDnsLookup=false",
+        servers=2,
+        refusal="reverse DNS",
+        remedy="--zoo-cfg-ignore=ssl.quorum.allowReverseDnsLookup",
+    ),
+    Row(
+        "member-sasl",
+        "quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\nquorum.auth.serverRequireSasl=true",
+        env={"JVMFLAGS": LOGINS},
+        files=MEMBER_JAAS,
+        servers=2,
+        refusal="not supported between members",
+        remedy="--member-secret=0123456789abcdef0123456789abcdef",
+    ),
+    Row(
+        "several-addresses",
+        "standaloneEnabled=false\nserver.1=127.0.0.2:2888:3888|127.0.0.3:2888:3888",
+        env={"JVMFLAGS": "-Dzookeeper.multiAddress.enabled=true"},
+        refusal="keep one",
+        remedy=append("server.1=127.0.0.2:2888:3888"),
+    ),
+    Row(
+        "kept-history",
+        "autopurge.purgeInterval=0\nautopurge.snapRetainCount=9\naudit.impl.class=Sink",
+        prints=("always deleted", "not kept", "only to --audit-log"),
+    ),
+    Row(
+        "native-gss",
+        env={"JVMFLAGS": "-Dsun.security.jgss.native=true"},
+        prints=("JAAS file's keytab",),
+    ),
     Row("features-off", extras="ttl quota", differs={"ttl": "TTL znodes", "quota": "hard quotas"}),
     Row(
         "features-on",

@@ -77,6 +77,14 @@ fn data(
             Some(it) if agrees(survey.state, it) => {
                 format!("the running ZooKeeper agrees: {}", describe(it))
             }
+            // With syncEnabled=false, an observer logs nothing.
+            Some(it) if start.predecessor.observers.contains_key(&server.node.id) => {
+                return Ok(vec![format!(
+                    "will get its data from the voters: this observer has {}, but its files have {}",
+                    describe(it),
+                    describe(survey.state)
+                )]);
+            }
             Some(it) if retries == 0 => bail!(
                 "the running ZooKeeper has {}, but the files have {}: check dataDir and \
                  dataLogDir, or repeat this when fewer znodes are changing",
