@@ -2,9 +2,11 @@
 
 mod addresses;
 mod api;
+mod applications;
 mod causes;
 mod flight;
 pub(crate) mod gathered;
+mod guards;
 mod joining;
 pub(crate) mod lifecycle;
 mod members;

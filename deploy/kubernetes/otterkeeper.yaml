@@ -90,6 +90,11 @@ spec:
               value: "1=ws://otterkeeper-0.otterkeeper-members:8080,\
                 2=ws://otterkeeper-1.otterkeeper-members:8080,\
                 3=ws://otterkeeper-2.otterkeeper-members:8080"
+            # The Service's other names are private ones, which are always allowed.
+            - name: NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - name: OTTERKEEPER_HOST_NAME
+              value: otterkeeper.$(NAMESPACE)
             - name: OTTERKEEPER_AUTO_JOIN
               value: "true"
             - name: OTTERKEEPER_ADMIN_TOKEN

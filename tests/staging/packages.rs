@@ -130,7 +130,10 @@ fn start_pods(more: &[(&str, String)]) {
             None => "a secret".to_owned(),
         };
         let is_setting = SETTINGS.iter().any(|setting| setting.variable() == name);
-        assert!(is_setting, "{name}");
+        assert!(
+            is_setting || settings.contains(&format!("$({name})")),
+            "{name}"
+        );
         variables.insert(name.to_owned(), value);
     }
     assert!(variables.contains_key("OTTERKEEPER_ADMIN_TOKEN"));

@@ -118,7 +118,7 @@ pub(crate) fn visit(handle: &ModelHandle, address: &str) {
 /// Shows another side.
 pub(crate) fn show(handle: &ModelHandle, side: Side) {
     change(handle, |live| {
-        (live.side, live.planned) = (side, None);
+        (live.side, live.planned, live.outcome) = (side, None, None);
         live.told.clear();
         live.filter.clear();
     });
@@ -245,5 +245,6 @@ fn carry_out(handle: &ModelHandle, request: (&str, &str, &str)) {
     fetch(handle, request, |handle, answer| {
         let outcome = reply::refusal(&answer).map_or(Ok(()), Err);
         change(handle, |live| live.outcome = Some(outcome));
+        look(handle);
     });
 }

@@ -28,6 +28,13 @@ const PUPPETEER: &str = "24.23.0";
 const AXE: &str = "4.14.1";
 /// The version of npm's `eslint`. Version 10 does not run on Debian 12's Node.
 const ESLINT: &str = "9.39.1";
+const TYPESCRIPT: &str = "5.9.3";
+const TYPESCRIPT_ESLINT: &str = "8.46.2";
+const PYTEST: &str = "pytest==8.4.2";
+const DENO: &str = "2.9.6";
+const BUN: &str = "1.5.0";
+/// The oldest Node that the npm package supports, and one that has its own WebSocket.
+const NODES: [u32; 2] = [20, 22];
 const RUFF: &str = "ruff==0.14.0";
 /// The oldest `cargo-nextest` that is used, and the one that is installed if the machine has none as new.
 const NEXTEST: &str = "0.9.143";
@@ -146,6 +153,69 @@ pub(crate) fn axe() -> Result<PathBuf> {
 pub(crate) fn eslint() -> Result<PathBuf> {
     node()?;
     npm("eslint", ESLINT)
+}
+
+/// Installs TypeScript, and returns its folder.
+pub(crate) fn typescript() -> Result<PathBuf> {
+    node()?;
+    npm("typescript", TYPESCRIPT)
+}
+
+/// Installs ESLint's rules for TypeScript, and returns their folder.
+pub(crate) fn typescript_eslint() -> Result<PathBuf> {
+    npm("typescript-eslint", TYPESCRIPT_ESLINT)
+}
+
+/// A Node that the npm package supports. Debian 12's is too old.
+pub(crate) fn supported_node() -> Result<PathBuf> {
+    node_from(NODES[0])
+}
+
+/// Installs the npm package's other runtimes. Deno and Bun publish their own builds on npm.
+pub(crate) fn other_runtimes() -> Result<Vec<PathBuf>> {
+    let program = |name, version| anyhow::Ok(npm(name, version)?.with_file_name(".bin").join(name));
+    Ok(vec![
+        node_from(NODES[1])?,
+        program("deno", DENO)?,
+        program("bun", BUN)?,
+    ])
+}
+
+/// The machine's Node if it has at least this major version, or else conda-forge's.
+fn node_from(major: u32) -> Result<PathBuf> {
+    node()?;
+    let folder = crate::target(&format!("tools/node-{major}"));
+    let probe = format!("process.exit(+(parseInt(process.versions.node) < {major}))");
+    let fits = |node: &PathBuf| {
+        Command::new(node)
+            .args(["-e", &probe])
+            .status()
+            .is_ok_and(|it| it.success())
+    };
+    if let Some(node) = ["node".into(), folder.join("bin/node")]
+        .into_iter()
+        .find(fits)
+    {
+        return Ok(node);
+    }
+    Step::new(&format!("install Node {major}"), "micromamba")
+        .args(&[
+            "create",
+            "-y",
+            "-c",
+            "conda-forge",
+            &format!("nodejs={major}"),
+            "-p",
+        ])
+        .args(&[&folder])
+        .advice(&format!("install Node {major} or later, or micromamba"))
+        .run()?;
+    Ok(folder.join("bin/node"))
+}
+
+/// A Python with kazoo and pytest.
+pub(crate) fn python_with_pytest() -> Result<PathBuf> {
+    python("pytest", &[KAZOO, PYTEST], "import kazoo, pytest")
 }
 
 /// Installs Ruff, and returns the Python that has it.

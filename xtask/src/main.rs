@@ -14,6 +14,7 @@ mod files;
 mod http;
 mod install;
 mod nemesis;
+mod npm;
 mod page;
 mod play;
 mod screen;
@@ -43,6 +44,7 @@ fn main() -> ExitCode {
             publish,
             ..
         } => web::web(measure, picture, publish.as_deref()),
+        Command::Npm { measure } => npm::npm(measure),
         Command::Dist => dist::dist(),
         Command::Nemesis(args) => nemesis::nemesis(&args),
         Command::Versus(args) => versus::versus(&args, &dist::program()),
@@ -90,6 +92,12 @@ enum Command {
     /// Runs real clusters under load while members are killed, paused, partitioned and replaced, and checks every
     /// reply to the clients. Writes a timeline of each run to target/nemesis
     Nemesis(nemesis::Args),
+    /// Builds the npm package into target/npm
+    Npm {
+        /// Also measures its size, its speed against node-zookeeper-client, and lock handovers
+        #[arg(long)]
+        measure: bool,
+    },
     /// Packages the server and its page in target/dist, as an archive and a Debian package
     Dist,
     /// Benchmarks the server against ZooKeeper 3.9.5, with three processes each

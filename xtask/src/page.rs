@@ -28,7 +28,7 @@ const BROWSER_FEATURES: [&str; 8] = [
 ];
 
 /// The page's module, as `page-bind` names it.
-const MODULE: &str = "otterkeeper_bg.wasm";
+pub(crate) const MODULE: &str = "otterkeeper_bg.wasm";
 
 /// Cargo's arguments for the draft.
 pub(crate) const DRAFT: [&str; 3] = [
@@ -158,7 +158,7 @@ fn copy_sources(page: &Path) -> Result<()> {
     Ok(())
 }
 
-fn bind(module: &Path, page: &Path, keep_names: bool) -> Result<()> {
+pub(crate) fn bind(module: &Path, page: &Path, keep_names: bool) -> Result<()> {
     Step::new("generate the bindings", tool("page-bind")?)
         .args(&[module, page])
         .args(&[if keep_names {

@@ -20,7 +20,7 @@ pub(crate) use self::runner::{Kind, Runner};
 use crate::screen::say;
 use crate::step::{Step, both, in_background};
 use crate::toolchain::{self, Toolchain};
-use crate::{dist, install, page, play, server, versus};
+use crate::{dist, install, npm, page, play, server, versus};
 
 /// Ignored tests that need real ZooKeeper. All filters are in nextest's language.
 const ZOOKEEPER: &str = "test(/^zookeeper::java::/)";
@@ -67,6 +67,9 @@ pub(crate) struct Options {
     /// Only this: each deployment in the table of swaps, first on ZooKeeper 3.9.5 and then swapped
     #[arg(long, group = "extent")]
     swap: bool,
+    /// Only this: the npm package in Node 20 and 22, Deno, Bun and Chromium
+    #[arg(long, group = "extent")]
+    runtimes: bool,
     /// Adds the results to those in this file, so that the last line covers several runs and counts each test once
     #[arg(long, value_name = "FILE")]
     tally: Option<PathBuf>,
@@ -74,7 +77,7 @@ pub(crate) struct Options {
 
 impl Options {
     fn has_main(&self) -> bool {
-        !self.quick && !self.rest && !self.against_zookeeper && !self.swap
+        !self.quick && !self.rest && !self.against_zookeeper && !self.swap && !self.runtimes
     }
 
     fn has_rest(&self) -> bool {
@@ -110,6 +113,10 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
     }
     if options.against_zookeeper {
         let run = |runner| against_zookeeper(&runner, &versus::build_server()?);
+        report.prepare(Runner::build(&report).and_then(run));
+    }
+    if options.runtimes {
+        let run = |runner: Runner| npm_package(&report, &runner.server, true);
         report.prepare(Runner::build(&report).and_then(run));
     }
     if options.swap {
@@ -228,6 +235,7 @@ fn rest(report: &Report) -> Result<()> {
                 |step| step.envs(environment).env("OTTERKEEPER_RELEASES", releases),
             );
         }
+        report.prepare(npm_package(report, &runner.server, false));
         let Some((page, server)) = shipped else {
             return Ok(());
         };
@@ -319,6 +327,46 @@ fn against_zookeeper(runner: &Runner, server: &Path) -> Result<()> {
     Ok(())
 }
 
+/// Packs the npm package, and tests it outside of the checkout.
+fn npm_package(report: &Report, server: &Path, in_all_runtimes: bool) -> Result<()> {
+    let others = if in_all_runtimes {
+        install::other_runtimes()?
+    } else {
+        Vec::new()
+    };
+    let node = install::supported_node()?;
+    // With the whole workspace, it reuses the dependencies of the tests.
+    let example = [
+        "build",
+        "--workspace",
+        "--profile=test",
+        "--example=getting_started",
+    ];
+    Step::cargo("build the Rust sample", &example).run()?;
+    let step = node_tests("the npm package", &node, "tests/npm/package.mjs")
+        .env(
+            "OTTERKEEPER_SAMPLE",
+            crate::target("debug/examples/getting_started"),
+        )
+        .env("OTTERKEEPER_RUNTIMES", std::env::join_paths(others)?);
+    report.tests(npm::with_tools(step, &npm::pack()?, server)?, |_| {
+        junit::take(&browser_results())
+    });
+    Ok(())
+}
+
+fn node_tests(what: &str, node: &Path, file: &str) -> Step {
+    Step::new(what, node)
+        .args(&[
+            "--test",
+            "--test-reporter=tap",
+            "--test-reporter-destination=stdout",
+        ])
+        .args(&["--test-reporter=junit", "--test-reporter-destination"])
+        .args(&[browser_results()])
+        .args(&[file])
+}
+
 /// Packages a server, and returns the variables that point to both.
 fn pack(server: &Path) -> Result<Vec<(&'static str, PathBuf)>> {
     // Not `target/dist`, which holds the user's own packages.
@@ -374,19 +422,13 @@ fn digest() -> Result<PathBuf> {
 /// Installs headless Chromium and its driver, and returns the step that runs the browser tests.
 fn browser(what: &str) -> Result<Step> {
     let chromium = install::chromium()?;
-    Ok(Step::new(what, "node")
-        .args(&[
-            "--test",
-            "--test-reporter=tap",
-            "--test-reporter-destination=stdout",
-        ])
-        .args(&["--test-reporter=junit", "--test-reporter-destination"])
-        .args(&[browser_results()])
-        .args(&["tests/browser/page.mjs"])
-        .env("TMPDIR", install::browser::temp_folder(&chromium)?)
-        .env("OTTERKEEPER_CHROMIUM", chromium)
-        .env("OTTERKEEPER_PLAYWRIGHT", install::playwright()?)
-        .env("OTTERKEEPER_AXE", install::axe()?))
+    Ok(
+        node_tests(what, Path::new("node"), "tests/browser/page.mjs")
+            .env("TMPDIR", install::browser::temp_folder(&chromium)?)
+            .env("OTTERKEEPER_CHROMIUM", chromium)
+            .env("OTTERKEEPER_PLAYWRIGHT", install::playwright()?)
+            .env("OTTERKEEPER_AXE", install::axe()?),
+    )
 }
 
 fn in_browser(report: &Report, step: Step, page: &Path, server: &Path) {

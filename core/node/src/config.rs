@@ -41,6 +41,9 @@ pub const FEATURE_LEVEL: u32 = 4;
 /// The feature level from which a membership change lasts until it is met or cancelled.
 pub(crate) const LASTING_CHANGES_LEVEL: u32 = 4;
 
+/// The feature level from which an administrator can end a session.
+pub(crate) const END_SESSION_LEVEL: u32 = 4;
+
 /// The feature level from which members hold leases on sessions.
 #[doc(hidden)]
 pub const LEASE_LEVEL: u32 = 3;

@@ -435,7 +435,7 @@ fn rebuild(image: &SnapshotImage) -> Result<Machine, BootError> {
         BootError(alloc::format!(
             "the snapshot up to {} cannot be read, because {}: {REPLACE_MEMBER}",
             image.meta.last,
-            wire::format::SNAPSHOT_OF_LEVEL_3.describe(error)
+            wire::snapshot::NEWEST_PART.describe(error)
         ))
     };
     let mut rebuild = Rebuild::new();

@@ -11,7 +11,7 @@ pub mod client {
 /// See [`otterkeeper_protocol::recipe`].
 pub mod recipe {
     pub use otterkeeper_protocol::recipe::{
-        Any, Out, Recipe, RecipeCommand, RecipeEvent, RecipeKind, RecipeOutput, RecipeSet,
+        Any, Out, Parents, Recipe, RecipeCommand, RecipeEvent, RecipeKind, RecipeOutput, RecipeSet,
         RecipeStatus, Standing, Told, Trade, Wanted, Wish,
     };
 
@@ -76,7 +76,7 @@ pub mod request {
         Acl, Batch, Change, ChangeKind, ChangeRecord, CloseReason, Connect, CreateMode, Deed, Done,
         Error, EventKind, Explained, Extended, Extension, Fate, Hangup, Identity, List, Listed,
         MAX_TTL_MS, Moment, NodeRequest, Once, Op, Operation, Password, Query, Read, ReadKind,
-        Reconfig, Reply, Request, Response, SessionStatus, SetWatches, Stat, Subject, WatchEvent,
-        WatchKind, WatchMode,
+        Reconfig, Reply, Request, Response, SessionStatus, SetWatches, Stat, Subject, WatchCursor,
+        WatchEvent, WatchKind, WatchMode,
     };
 }

@@ -207,6 +207,16 @@ impl Client {
         self.is_unsure
     }
 
+    /// Until when the session certainly exists. Unlike [`Event::Unsure`], this needs no timer.
+    #[must_use]
+    pub fn certain_until(&self) -> Time {
+        if self.session == SessionId(0) || self.is_gone() {
+            Time(0)
+        } else {
+            self.sure_until
+        }
+    }
+
     /// Whether the session was closed, or the client was stopped.
     #[must_use]
     pub fn is_gone(&self) -> bool {

@@ -23,13 +23,19 @@ mod ensure;
 pub mod fence;
 pub mod group;
 pub mod lock;
+mod parents;
 pub mod queue;
 mod requests;
+mod runner;
 pub mod service;
 mod set;
 pub mod settings;
 mod steps;
 
+#[doc(hidden)]
+pub use self::parents::Parents;
+#[doc(hidden)]
+pub use self::runner::{Protection, Runner, RunnerOutput};
 pub use self::set::{RecipeCommand, RecipeEvent, RecipeKind, RecipeOutput, RecipeSet};
 pub use self::steps::{Out, Recipe, RecipeStatus};
 

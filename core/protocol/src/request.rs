@@ -12,11 +12,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
 
+mod cursor;
 mod error;
 mod explain;
 mod operation;
 mod znode;
 
+pub use cursor::WatchCursor;
 pub use error::Error;
 pub use explain::{ChangeKind, ChangeRecord, Explained, Moment, SessionStatus, Subject};
 pub use operation::{Batch, NodeRequest, Operation, Query};

@@ -198,8 +198,8 @@ pub mod request {
         Acl, Batch, Change, ChangeKind, ChangeRecord, CloseReason, Connect, CreateMode, Deed, Done,
         Error, EventKind, Explained, Extended, Extension, Fate, Hangup, Identity, List, Listed,
         MAX_TTL_MS, Moment, NodeRequest, Once, Op, Operation, Password, Query, Read, ReadKind,
-        Reconfig, Reply, Request, Response, SessionStatus, SetWatches, Stat, Subject, WatchEvent,
-        WatchKind, WatchMode,
+        Reconfig, Reply, Request, Response, SessionStatus, SetWatches, Stat, Subject, WatchCursor,
+        WatchEvent, WatchKind, WatchMode,
     };
 }
 

@@ -11,6 +11,7 @@
 mod act;
 mod cow_vec;
 mod event;
+mod guests;
 mod hash;
 mod intervention;
 mod operator;
@@ -117,6 +118,8 @@ pub struct Sim {
     out: Vec<NodeOutput>,
     /// If present, messages and outputs for clients are left here, for a driver that models sockets itself.
     diverted: Option<Vec<NodeOutput>>,
+    /// What has arrived for clients that run outside of the simulator.
+    for_guests: Vec<PacketBody>,
 }
 
 /// The random stream of each cause, so that more chance in one does not change the others.
@@ -181,6 +184,7 @@ impl Sim {
             judge_at: 0,
             out: Vec::new(),
             diverted: None,
+            for_guests: Vec::new(),
             config,
         };
         if sim.config.begins_after != Index(0) {
@@ -534,6 +538,7 @@ impl Sim {
                 }
                 match self.contender(id) {
                     Some(place) => self.run_contender(place, Some(flight.cargo)),
+                    None if id == guests::GUEST => self.for_guests.push(flight.cargo),
                     None => self.with_client(id, |it, context| it.arrive(context, flight.cargo)),
                 }
             }

@@ -110,3 +110,11 @@ pub struct Watch {
     /// The member that serves the client.
     pub member: u64,
 }
+
+/// The query of `DELETE /api/v1/sessions/{id}`. Only the nodes of `otterkeeper dev` accept `now`.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct EndQuery {
+    #[serde(default, deserialize_with = "flag")]
+    pub now: bool,
+}

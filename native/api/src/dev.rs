@@ -115,6 +115,12 @@ pub struct HealRequest {}
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+pub struct ExpireRequest {
+    pub session: crate::Decimal,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct DemoRequest {
     pub counting: bool,
 }

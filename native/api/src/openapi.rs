@@ -94,6 +94,17 @@ fn monitoring(api: &mut Document) {
         .query::<SessionsQuery>()
         .json::<Sessions>((200, "The sessions, ordered by ID."))
         .errors(&[INVALID, HIDDEN, NO_MEMBER, UNAVAILABLE]);
+    api.add("delete /sessions/{id}", "End a session")
+        .details("The client is disconnected, and the session expires once its timeout has passed.")
+        .parameter(
+            "path",
+            "id",
+            &json!({ "type": "string" }),
+            "The session ID, such as 3 or 0x3.",
+        )
+        .empty((204, "The session is no longer renewed."))
+        .errors(ADMINISTRATION)
+        .errors(&[INVALID, (404, "There is no such session."), NO_CHANGE]);
     api.add("get /watches", "All watches in the cluster")
         .query::<WatchesQuery>()
         .json::<Watches>((200, "The watches, ordered by path."))

@@ -1,11 +1,13 @@
 //! The handle of a session: it connects, sends requests and waits for their replies.
 
 use core::time::Duration;
+use std::sync::MutexGuard;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use otterkeeper_protocol::base::id::{Index, SessionId};
 use otterkeeper_protocol::client::{ClientConfig, Event, Outcome};
+use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response, Stat, WatchMode,
 };
@@ -70,7 +72,10 @@ impl Client {
         let (orders, inbox) = mpsc::unbounded_channel();
         let client = Self {
             orders,
-            attachment: Arc::default(),
+            attachment: Arc::new(Mutex::new(Attachment {
+                protection: options.protection,
+                ..Attachment::default()
+            })),
             servers: Arc::clone(&servers),
             request_timeout: options.request_timeout,
         };
@@ -93,7 +98,7 @@ impl Client {
     /// Returns the current or most recent server, as `HOST:PORT`.
     #[must_use]
     pub fn server(&self) -> String {
-        self.attachment().server
+        self.attachment().server.clone()
     }
 
     /// Returns the session ID, or 0 if the session has ended and the next one is not open yet.
@@ -109,22 +114,28 @@ impl Client {
     /// Returns `None` if the error has only one possible cause, or if the server is older than 0.1.2.
     #[must_use]
     pub fn cause(&self, error: Error) -> Option<String> {
-        let (refused, cause) = self.attachment().refusal?;
+        let (refused, cause) = self.attachment().refusal.clone()?;
         (refused == error).then_some(cause)
     }
 
     /// Returns the server's human-readable explanation of why it closed or rejected the most recent connection.
     #[must_use]
     pub fn disconnect_cause(&self) -> Option<String> {
-        self.attachment().disconnect
+        self.attachment().disconnect.clone()
     }
 
-    fn attachment(&self) -> Attachment {
+    pub(crate) fn attachment(&self) -> MutexGuard<'_, Attachment> {
         // No code panics while it holds the lock.
         self.attachment
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+    }
+
+    pub(crate) fn default_acl(&self) -> Vec<Acl> {
+        match &self.attachment().protection {
+            Protection::Fixed(acl) => acl.clone(),
+            Protection::Open | Protection::Inherit => vec![Acl::open()],
+        }
     }
 
     /// Subscribes to session and watch events, starting now.
@@ -140,8 +151,8 @@ impl Client {
         let _ = self.orders.send(Order::Listen(listener));
     }
 
-    pub(crate) fn orders(&self) -> mpsc::UnboundedSender<Order> {
-        self.orders.clone()
+    pub(crate) const fn orders(&self) -> &mpsc::UnboundedSender<Order> {
+        &self.orders
     }
 
     /// Sends a raw request and waits for the reply, which may contain a server error.
@@ -154,6 +165,9 @@ impl Client {
     /// Fails if no reply arrives within [`ConnectOptions::request_timeout`], if the session ends first, or if the
     /// client is closed.
     pub async fn call(&self, request: Request) -> Result<Reply, ClientError> {
+        if matches!(request, Request::Auth { .. }) {
+            self.attachment().protection.authenticate();
+        }
         let limit = Instant::now() + self.request_timeout;
         let reads = matches!(
             request,
@@ -189,7 +203,7 @@ impl Client {
         reply.result.map_err(refused)
     }
 
-    /// Creates a znode with an open ACL, which grants all permissions to everyone.
+    /// Creates a znode that is open to everyone, unless the client has a default ACL.
     ///
     /// Returns the znode's path, including the sequence number if `mode` is sequential.
     ///
@@ -201,7 +215,7 @@ impl Client {
         data: impl Into<Bytes>,
         mode: CreateMode,
     ) -> Result<String, ClientError> {
-        self.create_with_acl(path, data, mode, vec![Acl::open()])
+        self.create_with_acl(path, data, mode, self.default_acl())
             .await
     }
 

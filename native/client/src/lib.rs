@@ -65,6 +65,7 @@ mod link;
 mod lock;
 mod options;
 mod platform;
+mod queue;
 mod reexports;
 mod running;
 mod service;
@@ -98,6 +99,7 @@ pub use self::lock::LockGuard;
 pub use self::options::ConnectOptions;
 #[doc(hidden)]
 pub use self::platform::steady_time;
+pub use self::queue::EntryGuard;
 pub use self::reexports::{recipe, request};
 pub use self::running::{Running, unique};
 pub use self::service::{Registration, ServiceEvent, ServiceWatch};

@@ -56,6 +56,15 @@ impl Client {
         self.acquire(path, name, Kind::Read).await
     }
 
+    /// Stands for election, and waits until this client leads. Dropping the guard resigns, and
+    /// dropping the future withdraws. The leader is whoever holds the lock at `path`.
+    ///
+    /// # Errors
+    /// See [`Client::lock`].
+    pub async fn elect(&self, path: &str, name: &str) -> Result<LockGuard, ClientError> {
+        self.lock(path, name).await
+    }
+
     async fn acquire(&self, path: &str, name: &str, kind: Kind) -> Result<LockGuard, ClientError> {
         let name = Bytes::copy_from_slice(name.as_bytes());
         let mut lock = self.start(Lock::new(path, kind, unique(), name));
@@ -104,7 +113,7 @@ impl LockGuard {
     }
 
     /// Completes when the lock can no longer be relied on, because the session may have expired, has expired or was
-    /// closed.
+    /// closed, or because another client deleted the holder's znode.
     pub async fn lost(&mut self) {
         while !self.is_suspended && self.lock.recipe().token().is_some() {
             if self.next_event().await.is_none() {

@@ -2,6 +2,9 @@
 
 use core::time::Duration;
 
+use otterkeeper_protocol::recipe::Protection;
+use otterkeeper_protocol::request::Acl;
+
 use crate::dial::Tls;
 
 /// The servers to connect to, and the session's options.
@@ -14,6 +17,7 @@ pub struct ConnectOptions {
     pub(crate) connect_timeout: Duration,
     pub(crate) request_timeout: Duration,
     pub(crate) tls: Option<Tls>,
+    pub(crate) protection: Protection,
 }
 
 impl ConnectOptions {
@@ -27,6 +31,7 @@ impl ConnectOptions {
             connect_timeout: Duration::from_secs(8),
             request_timeout: Duration::from_secs(15),
             tls: None,
+            protection: Protection::Open,
         }
     }
 
@@ -65,7 +70,20 @@ impl ConnectOptions {
     /// Enables TLS.
     #[must_use]
     pub fn tls(mut self, tls: Tls) -> Self {
+        if tls.has_certificate() {
+            self.protection.authenticate();
+        }
         self.tls = Some(tls);
+        self
+    }
+
+    /// Sets the ACL of the znodes that recipes, `create` and transactions make.
+    ///
+    /// Without it, `create` and transactions make open znodes. So do recipes, unless the client has
+    /// credentials: their znodes then get their parent's ACL, plus all permissions for the client.
+    #[must_use]
+    pub fn default_acl(mut self, acl: Vec<Acl>) -> Self {
+        self.protection = Protection::Fixed(acl);
         self
     }
 

@@ -2,7 +2,8 @@
 
 use otterkeeper_protocol::client::Event;
 use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus};
-use otterkeeper_protocol::request::{Op, Request};
+use otterkeeper_protocol::recipe::{Runner, RunnerOutput};
+use otterkeeper_protocol::request::Error;
 use tokio::sync::mpsc;
 
 use crate::client::Client;
@@ -11,19 +12,18 @@ use crate::task::{Asker, Order, created_ephemeral, discard, seed};
 /// A recipe running on a session. It makes progress only while [`Running::next_event`] is being awaited.
 ///
 /// Dropping it while it is waiting, for example for a lock, cancels the wait and deletes its znode. Anything that it
-/// already holds stays held until the session ends.
+/// already holds stays held until the session ends. [`Client::lock`], [`Client::elect`],
+/// [`Client::join`] and [`Client::take`] return guards that release when they are dropped.
 #[derive(Debug)]
 pub struct Running<R: Recipe> {
-    recipe: R,
-    orders: mpsc::UnboundedSender<Order>,
+    runner: Runner<R>,
+    client: Client,
     /// Receives the outcomes of the recipe's requests, so that they are in order with the session's events.
     sender: mpsc::UnboundedSender<Event>,
     /// The queue has no limit, because a recipe must see every event. It grows while the recipe is not awaited.
     events: mpsc::UnboundedReceiver<Event>,
     /// The recipe's events that were not returned yet, the next one last.
     ready: Vec<R::Told>,
-    /// The ephemeral znode that the recipe has created, until it makes another change.
-    own: Option<String>,
 }
 
 impl Client {
@@ -125,12 +125,11 @@ impl Client {
         let (sender, events) = mpsc::unbounded_channel();
         self.listen(sender.clone());
         Running {
-            recipe,
-            orders: self.orders(),
+            runner: Runner::new(recipe),
+            client: self.clone(),
             sender,
             events,
             ready: Vec::new(),
-            own: None,
         }
     }
 }
@@ -138,25 +137,38 @@ impl Client {
 impl<R: Recipe> Running<R> {
     /// Returns the recipe, so that you can inspect its state.
     pub const fn recipe(&self) -> &R {
-        &self.recipe
+        self.runner.recipe()
     }
 
     /// Sends the recipe a command, for example `lock.send(Lock::acquire)`.
     pub fn send(&mut self, command: impl FnOnce(&mut R, &mut Out<R::Told>)) {
-        let mut out = Out::default();
-        command(&mut self.recipe, &mut out);
-        for request in out.requests {
-            if !matches!(
-                request,
-                Request::Read(_) | Request::Write(Op::Create { .. })
-            ) {
-                self.own = None;
-            }
-            let asker = Asker::Recipe(self.sender.clone());
-            // If the client is closed, `next_event` says so.
-            let _ = self.orders.send(Order::Call(request, asker));
+        self.drive(|runner, out| runner.send(command, out));
+    }
+
+    /// Handles the events that have arrived, so that a command does not act on what is lost.
+    pub(crate) fn catch_up(&mut self) {
+        while let Ok(event) = self.events.try_recv() {
+            self.drive(|runner, out| runner.handle(&event, out));
         }
-        self.ready.splice(0..0, out.told.into_iter().rev());
+    }
+
+    fn drive(&mut self, act: impl FnOnce(&mut Runner<R>, &mut RunnerOutput<R::Told>)) {
+        let mut out = RunnerOutput::default();
+        self.runner.protection = self.client.attachment().protection.clone();
+        act(&mut self.runner, &mut out);
+        if let Some(parent) = out.hidden_acl {
+            let cause = format!(
+                "permission denied to read the whole ACL of {parent}, which new znodes would get: \
+                 check the credentials, or choose an ACL with --acl (in Rust, `default_acl`)"
+            );
+            self.client.attachment().refusal = Some((Error::NoAuth, cause));
+        }
+        for (id, request) in out.requests {
+            let asker = Asker::Recipe(self.sender.clone(), id);
+            // If the client is closed, `next_event` says so.
+            let _ = self.client.orders().send(Order::Call(request, asker));
+        }
+        self.ready.splice(0..0, out.events.into_iter().rev());
     }
 
     /// Waits for the recipe's next event. Returns `None` once the client is closed.
@@ -171,35 +183,29 @@ impl<R: Recipe> Running<R> {
                 biased;
                 event = self.events.recv() => {
                     let event = event?;
-                    self.note_created(&event);
-                    self.send(|recipe, out| recipe.handle(&event, out));
+                    self.drive(|runner, out| runner.handle(&event, out));
                 }
                 // This value's own sender keeps the channel of events open.
-                () = self.orders.closed() => return None,
+                () = self.client.orders().closed() => return None,
             }
-        }
-    }
-
-    fn note_created(&mut self, event: &Event) {
-        if let Some(path) = created_ephemeral(event) {
-            self.own = Some(path.to_owned());
         }
     }
 }
 
 impl<R: Recipe> Drop for Running<R> {
     fn drop(&mut self) {
-        let status = self.recipe.standing();
+        let status = self.recipe().standing();
         if matches!(status, RecipeStatus::Idle | RecipeStatus::Holding { .. }) {
             return;
         }
         // The task deletes what is created after this.
         self.events.close();
+        let mut own = self.runner.take_znode();
         while let Ok(event) = self.events.try_recv() {
-            self.note_created(&event);
+            own = created_ephemeral(&event).map(str::to_owned).or(own);
         }
-        if let Some(path) = self.own.take() {
-            let _ = self.orders.send(discard(path));
+        if let Some(path) = own {
+            let _ = self.client.orders().send(discard(path));
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::client::Client;
 use crate::error::{CLOSED, ClientError};
 use crate::running::{Running, unique};
 
-/// A registered service address, which is deregistered when this value is dropped.
+/// A service address or a group member, which is deregistered when this value is dropped.
 ///
 /// If the session expires, the address is registered again in the next session.
 #[derive(Debug)]
@@ -50,8 +50,19 @@ impl Client {
     /// # Errors
     /// Fails if the server returns an error or the client is closed.
     pub async fn register(&self, path: &str, address: &str) -> Result<Registration, ClientError> {
-        let address = Bytes::copy_from_slice(address.as_bytes());
-        let mut member = self.start(Member::new(path, unique(), address));
+        self.join(path, address.to_owned()).await
+    }
+
+    /// Joins the group at `path` until the guard is dropped. The other members can read `data`.
+    ///
+    /// # Errors
+    /// Fails if the server returns an error or the client is closed.
+    pub async fn join(
+        &self,
+        path: &str,
+        data: impl Into<Bytes>,
+    ) -> Result<Registration, ClientError> {
+        let mut member = self.start(Member::new(path, unique(), data.into()));
         member.send(Member::join);
         let path = path.to_owned();
         loop {

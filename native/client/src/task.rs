@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use otterkeeper_protocol::base::id::SessionId;
 use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
+use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response};
 use otterkeeper_protocol::wire::client::ServerFrame;
 use tokio::sync::mpsc::error::SendError;
@@ -36,6 +37,7 @@ pub(crate) struct Attachment {
     pub(crate) refusal: Option<(Error, String)>,
     /// The cause that the server gave for the end of the latest connection.
     pub(crate) disconnect: Option<String>,
+    pub(crate) protection: Protection,
 }
 
 /// An order of a handle.
@@ -53,7 +55,8 @@ pub(crate) enum Order {
 #[derive(Debug)]
 pub(crate) enum Asker {
     Call(oneshot::Sender<Outcome>),
-    Recipe(mpsc::UnboundedSender<Event>),
+    /// A recipe, and its own ID for the request.
+    Recipe(mpsc::UnboundedSender<Event>, u64),
 }
 
 /// The result of an attempt to open the first session. An error names the server.
@@ -249,15 +252,15 @@ impl Task {
                     (Some(Asker::Call(sender)), Event::Done { outcome, .. }) => {
                         drop(sender.send(outcome));
                     }
-                    (Some(Asker::Recipe(events)), event) => {
+                    (Some(Asker::Recipe(events, id)), Event::Done { outcome, .. }) => {
                         // A recipe that was dropped meanwhile leaves no znode.
-                        if let Err(SendError(event)) = events.send(event)
+                        if let Err(SendError(event)) = events.send(Event::Done { id, outcome })
                             && let Some(path) = created_ephemeral(&event)
                         {
                             self.ordered(discard(path.to_owned()));
                         }
                     }
-                    (None, _) | (Some(Asker::Call(_)), _) => {}
+                    _ => {}
                 };
             }
             Event::Connected {

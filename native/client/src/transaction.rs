@@ -39,9 +39,16 @@ impl Client {
 }
 
 impl Transaction<'_> {
-    /// Creates a znode with an open ACL, which grants all permissions to everyone.
+    /// Creates a znode that is open to everyone, unless the client has a default ACL.
     pub fn create(self, path: &str, data: impl Into<Bytes>, mode: CreateMode) -> Self {
-        self.with(Op::create(path, Some(data.into()), mode))
+        let acl = self.client.default_acl();
+        self.with(Op::Create {
+            path: path.into(),
+            data: Some(data.into()),
+            acl,
+            mode,
+            stat: false,
+        })
     }
 
     /// Replaces a znode's data if its version matches `version`. `None` matches any version.

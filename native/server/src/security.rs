@@ -10,6 +10,7 @@ use std::path::PathBuf;
 
 use otterkeeper_node::request::Identity;
 use otterkeeper_node::service::acl::SUPER;
+use sha2::{Digest, Sha256};
 
 use self::login::Logins;
 use crate::os::address::host_of;
@@ -50,6 +51,10 @@ pub struct Security {
     pub(crate) zk_key_store: Option<PathBuf>,
     /// Whether the HTTP port serves clients only if they are on this machine.
     pub(crate) local_clients_only: bool,
+    /// The origins whose pages may use this server, as browsers write them.
+    pub(crate) allowed_origins: Vec<String>,
+    /// Whether `otterkeeper dev` runs this server, which lets tests expire sessions at once.
+    pub(crate) is_for_tests: bool,
     /// Whether a member's certificate must name its host.
     pub(crate) verifies_member_hosts: bool,
     /// Whether that applies only to the members that this server dials.
@@ -207,6 +212,13 @@ impl Security {
         self.admin_token.is_some()
             || !self.admin_certificates.is_empty()
             || self.admin_listen.is_some()
+    }
+
+    pub(crate) fn is_admin_token(&self, given: &[u8]) -> bool {
+        // Comparing hashes takes no longer for a token that begins in the right way.
+        self.admin_token
+            .as_ref()
+            .is_some_and(|it| Sha256::digest(it.text()) == Sha256::digest(given.trim_ascii()))
     }
 
     /// Whether members recognise each other.

@@ -4,6 +4,7 @@ pub(crate) mod elect;
 pub(crate) mod group;
 pub(crate) mod job;
 pub(crate) mod lock;
+mod options;
 pub(crate) mod queue;
 pub(crate) mod service;
 pub(crate) mod settings;

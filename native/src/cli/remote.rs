@@ -12,6 +12,7 @@ use core::time::Duration;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
+use otterkeeper_client::Acl;
 use otterkeeper_client::{Client, ConnectError, ConnectOptions};
 use otterkeeper_node::request::Request;
 use otterkeeper_node::service::path::MIRROR;
@@ -80,6 +81,9 @@ pub(crate) struct Remote {
     /// Whether the session is served by such a server.
     #[arg(skip)]
     reads_old: Cell<bool>,
+    /// The ACL of the znodes that recipes create.
+    #[arg(skip)]
+    pub(crate) default_acl: Option<Vec<Acl>>,
 }
 
 /// Credentials of the client.
@@ -131,6 +135,9 @@ impl Remote {
         if let Some(tls) = self.servers.access.tls() {
             options = options.tls(tls);
         }
+        if let Some(acl) = &self.default_acl {
+            options = options.default_acl(acl.clone());
+        }
         let (client, setback) = match Client::open(options.clone()).await {
             Err(error @ (ConnectError::Leaderless(_) | ConnectError::Rejected(_)))
                 if self.may_read_old =>
@@ -146,7 +153,7 @@ impl Remote {
                 proof: proof.clone().into(),
             };
             if let Err(error) = client.call(request).await?.result {
-                if scheme != "digest" {
+                if !matches!(&**scheme, "digest" | "token") {
                     let why = format!(
                         "the servers do not accept {scheme}:... credentials from a client; use --auth digest:USER:PASSWORD"
                     );

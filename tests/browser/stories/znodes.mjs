@@ -130,6 +130,22 @@ export function znodes({ browser }) {
       await page.getByTestId("figure-sessions").getByText(/^3: \d/).waitFor();
     });
 
+    test("an administrator ends a session, with the keyboard alone", async () => {
+      const headers = { Authorization: `Bearer ${TOKEN}` };
+      const sessions = async () => (await (await servers.ask(1, "sessions?limit=1000", { headers })).json()).sessions;
+      await (await visit("#/znodes")).getByTestId("znode:/zookeeper").waitFor();
+      const { id } = (await sessions()).findLast((it) => it.address);
+      const page = await visit("");
+      await page.getByTestId("live-sessions").click();
+      await signIn(page);
+      await page.getByTestId(`live-end-${id}`).press("Enter");
+      await says(page, "live-will", `Session ${id} will be disconnected`);
+      await page.keyboard.press("Tab");
+      await page.keyboard.press("Enter");
+      await says(page, "live-outcome", "disconnected");
+      await until(sessions, (all) => !all.some((it) => it.id === id && it.address), "the disconnect");
+    });
+
     mainTest("every znode has an address, which survives a reload and Back", async () => {
       const odd = "a b?c#d%41&한";
       await put(`/odd/${encodeURIComponent(odd)}`, "odd");

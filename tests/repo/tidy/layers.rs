@@ -18,7 +18,7 @@ const ROOMS: &[(&str, &str)] = &[
     // A client without sockets, and the recipes on it.
     ("client::config", "base"),
     ("client", "base request wire"),
-    ("recipe", "base request wire client"),
+    ("recipe", "base request service::path wire client"),
     // Consensus. It knows no znode.
     ("raft::halt", "base"),
     ("raft", "base members config"),

@@ -102,8 +102,12 @@ fn eslint(what: &str) -> Result<()> {
             "--config".into(),
             configuration,
         ])
-        .args(&["--max-warnings=0"]);
-    lint_new_files(step, &["*.js", "*.mjs"])
+        .args(&["--max-warnings=0"])
+        .env(
+            "OTTERKEEPER_TYPESCRIPT_ESLINT",
+            install::typescript_eslint()?,
+        );
+    lint_new_files(step, &["*.js", "*.mjs", "*.ts"])
 }
 
 fn lint_new_files(linter: Step, patterns: &[&str]) -> Result<()> {

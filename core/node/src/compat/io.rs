@@ -130,7 +130,6 @@ frozen! {
         Write { id: WriteId, records: Records },
         Save { id: SaveId, part: SavePart },
         Send { to: NodeId, message: Message },
-        Notify { conn: ConnId, event: WatchEvent },
         Hangup { conn: ConnId, reason: CloseReason },
         Done { tag: u64, result: Result<(), String> },
         Note(Note),
@@ -140,12 +139,17 @@ frozen! {
     }
     also {
         Reply { conn: ConnId, tag: u64, reply: Reply },
+        Notify { conn: ConnId, event: WatchEvent },
     }
     upgrade {
         Output::Reply { conn, tag, reply } => Self::Reply { conn, tag, reply, cause: None },
+        Output::Notify { conn, event } => {
+            Self::Notify { conn, cursor: crate::request::WatchCursor::new(event.zxid, 0), event }
+        }
     }
     downgrade {
         NodeOutput::Reply { conn, tag, reply, .. } => Self::Reply { conn, tag, reply },
+        NodeOutput::Notify { conn, event, .. } => Self::Notify { conn, event },
         NodeOutput::DeferredReply { conn, tag } => {
             Self::ReadyReply { conn, tag, reply: Bytes::new() }
         }

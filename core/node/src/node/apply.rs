@@ -13,6 +13,7 @@ use crate::config::Flaw;
 use crate::raft::SharedEntries;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, Payload};
+use crate::request::WatchCursor;
 use crate::request::{Error, Response};
 use crate::service::command::{Applied, Asker, LogCommand, Origin, WriteRequest};
 use crate::service::machine::Machine;
@@ -99,7 +100,16 @@ impl Node {
                 replica.machine.sessions.forget_answers(*session);
             }
         }
-        let changes = &mut self.changes;
+        if let LogCommand::EndSession {
+            origin, session, ..
+        } = *command
+            && !replica.machine.sessions.is_ticket_taken(origin)
+        {
+            let found = replica.machine.session(session).map(drop);
+            self.clients.expired(session, replica);
+            self.admin_applied(origin, found.ok_or(Error::SessionExpired));
+        }
+        let (replica, changes) = (&mut self.replica, &mut self.changes);
         let applied = replica
             .machine
             .execute(index, replica.stamp, command, changes);
@@ -140,8 +150,9 @@ impl Node {
             !is_digest_due(index, &replica.machine) || replica.machine.is_digest_right(),
             "the digest of the state is not that of the state"
         );
-        for change in self.changes.drain(..) {
-            self.clients.notify(index, &change, replica);
+        for (change, seen) in self.changes.drain(..).zip(1..) {
+            self.clients
+                .notify(WatchCursor::new(index, seen), &change, replica);
             self.spare_path = replica.history.push(index, change);
         }
         match applied {

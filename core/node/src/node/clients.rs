@@ -40,6 +40,7 @@ use super::replica::Replica;
 use crate::base::id::{ConnId, Index, SessionId};
 use crate::base::time::{Span, Time};
 use crate::node::cause::CloseCause;
+use crate::request::WatchCursor;
 use crate::request::{Acl, Error, Identity, NodeRequest, Request};
 use crate::service::acl;
 use crate::service::command::{Change, Origin, WriteRequest};
@@ -206,6 +207,14 @@ impl Clients {
             NodeRequest::Write(operations) => {
                 return self.write(conn, attachment, tag, &operations, replica);
             }
+            NodeRequest::Resume { request, seen } => {
+                return self.wait(
+                    conn,
+                    tag,
+                    PendingReply::Local(ids, request, Some(seen)),
+                    replica,
+                );
+            }
             NodeRequest::Read(queries) => {
                 return self.wait(conn, tag, PendingReply::Queries(ids, queries), replica);
             }
@@ -230,7 +239,7 @@ impl Clients {
             Request::List(list) if list.latest => {
                 PendingReply::LatestList(self.confirm(conn, replica), ids, list)
             }
-            local => PendingReply::Local(ids, local),
+            local => PendingReply::Local(ids, local, None),
         };
         self.wait(conn, tag, pending, replica);
     }
@@ -367,13 +376,18 @@ impl Clients {
     }
 
     /// Sends the events of a change to the clients that watch it and may read it.
-    pub(super) fn notify(&mut self, index: Index, change: &Change, replica: &mut Replica) {
+    pub(super) fn notify(&mut self, cursor: WatchCursor, change: &Change, replica: &mut Replica) {
         let conns = &self.conns;
-        self.watches.fire(change, index, &mut |conn, event| {
-            if may_see(conns, conn, change) {
-                replica.out.push(NodeOutput::Notify { conn, event });
-            }
-        });
+        self.watches
+            .fire(change, cursor.zxid(), &mut |conn, event| {
+                if may_see(conns, conn, change) {
+                    replica.out.push(NodeOutput::Notify {
+                        conn,
+                        event,
+                        cursor,
+                    });
+                }
+            });
     }
 
     /// The origin of a command that has no session yet and is to run once.

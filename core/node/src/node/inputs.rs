@@ -8,7 +8,9 @@ use super::io::{Admin, NodeInput, NodeOutput};
 use super::leader::expiry;
 use super::outage::Outage;
 use crate::base::id::NodeId;
+use crate::base::id::SessionId;
 use crate::base::time::Span;
+use crate::config::END_SESSION_LEVEL;
 use crate::config::Flaw;
 use crate::config::{FEATURE_LEVEL, SHORT_REQUEST_BYTES};
 use crate::raft::Effect;
@@ -60,6 +62,11 @@ impl Node {
             }
             NodeInput::Saved(id) => self.snapshots.saved(id, replica, effects),
             NodeInput::Admin { tag, wish } => self.take_admin(tag, wish, effects),
+            NodeInput::EndSession {
+                tag,
+                session,
+                at_once,
+            } => self.end_session(tag, session, at_once),
             NodeInput::FoundingLevel(level) => self.levels.founding = level.clamp(1, FEATURE_LEVEL),
             NodeInput::RaiseLevel { tag, level } => self.levels.raise(tag, level, replica),
             NodeInput::WrongClocks(ahead) => replica.raft.set_wrong_clocks(ahead),
@@ -183,6 +190,19 @@ impl Node {
             },
         };
         replica.out.push(NodeOutput::Done { tag, result });
+    }
+
+    fn end_session(&mut self, tag: u64, session: SessionId, at_once: bool) {
+        if self.replica.machine.features() < END_SESSION_LEVEL {
+            let result =
+                Err("this needs feature level 4: run `otterkeeper cluster raise-level`".into());
+            return self.replica.out.push(NodeOutput::Done { tag, result });
+        }
+        self.queue_admin(tag, |origin| LogCommand::EndSession {
+            origin,
+            session,
+            at_once,
+        });
     }
 
     /// Queues the command of an operator's request, which ends when the command is applied.

@@ -14,6 +14,7 @@ use crate::node::cause::{CloseCause, RefusalCause};
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, SnapshotMeta, Vote};
 use crate::raft::storage::Records;
+use crate::request::WatchCursor;
 use crate::request::{Error, Identity, NodeRequest, Reply, Stat, WatchEvent};
 use crate::service::command::{LogCommand, Mirror, Reconfigure};
 use crate::service::machine::{FIRST_LEVEL, Machine};
@@ -195,6 +196,15 @@ pub enum NodeInput {
     /// For how long this member's previous process promised not to vote, if its settings differed.
     /// It must come before any message.
     EarlierPromise(Span),
+    /// An administrator ends a session. `NodeOutput::Done` comes once it is no longer renewed.
+    EndSession {
+        /// A number of the driver that comes back in `NodeOutput::Done`.
+        tag: u64,
+        /// The session.
+        session: SessionId,
+        /// Whether it expires now, although its client may still rely on it. Only tests want that.
+        at_once: bool,
+    },
 }
 
 impl NodeInput {
@@ -271,6 +281,8 @@ pub enum NodeOutput {
         conn: ConnId,
         /// The event.
         event: WatchEvent,
+        /// Where the watch resumes after this event.
+        cursor: WatchCursor,
     },
     /// Close a client connection after everything that was emitted for it before.
     Hangup {

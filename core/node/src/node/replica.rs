@@ -166,7 +166,7 @@ impl Replica {
 
     /// Gives a session its full timeout again, as far as this leader counts it.
     pub(super) fn touch(&mut self, session: SessionId) {
-        if self.leads.is_some() {
+        if self.leads.is_some() && !self.machine.sessions.is_revoked(session) {
             self.deadlines.touch(self.now, session);
         }
     }

@@ -110,7 +110,7 @@ impl Alone {
                     | NodeOutput::DeferredReply { conn, tag } => {
                         self.heard.push(Heard::Ready(conn, tag))
                     }
-                    NodeOutput::Notify { conn, event } => {
+                    NodeOutput::Notify { conn, event, .. } => {
                         self.heard.push(Heard::Event(conn, event))
                     }
                     NodeOutput::Hangup { conn, reason } => {

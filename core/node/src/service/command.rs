@@ -143,6 +143,17 @@ pub enum LogCommand {
         /// The operations.
         operations: Batch<Operation>,
     },
+    /// Revokes a session for an administrator (docs/design-rules.md#session-leases). The command
+    /// runs once for each origin, and needs feature level 4.
+    #[serde(skip)]
+    EndSession {
+        /// The member that was asked, with a ticket as for `Open`.
+        origin: Origin,
+        /// The session.
+        session: SessionId,
+        /// Whether it expires now, although its client may still rely on it. Only tests want that.
+        at_once: bool,
+    },
 }
 
 impl LogCommand {

@@ -212,13 +212,12 @@ impl Machine {
                 self.raise_level(level);
                 Applied::Nothing
             }
-            LogCommand::Reconfigure { origin, request } => {
-                if !self.initialised() || !self.sessions.take_ticket(*origin) {
-                    return Applied::Nothing;
-                }
-                let asker = Asker::Operator(*origin);
-                self.reconfigure(index, asker, request.version, Some(&request.change), true)
-            }
+            LogCommand::Reconfigure { origin, request } => self.operate(index, *origin, request),
+            &LogCommand::EndSession {
+                origin,
+                session,
+                at_once,
+            } => self.revoke(moment, origin, session, at_once, changes),
             &LogCommand::Abandon { change } => self.abandon(change),
             LogCommand::Clean { znodes } => {
                 self.transaction(moment, SessionId(0), &[], changes)
@@ -243,6 +242,8 @@ impl Machine {
             constants.secret = secret;
         }
         self.revoke_imported_passwords();
+        // The marks are redundant now, and the new cluster's feature level may not allow them.
+        self.sessions.clear_revoked();
     }
 
     /// Whether `LogCommand::Init` has been applied. Sessions can only be opened after it.
@@ -509,7 +510,10 @@ impl Machine {
         if !self.initialised() || !self.sessions.take_ticket(origin) {
             return Applied::Nothing;
         }
-        if self.session(session).is_none() || !self.is_password(session, password) {
+        if self.session(session).is_none()
+            || self.sessions.is_revoked(session)
+            || !self.is_password(session, password)
+        {
             return Applied::Refused { origin };
         }
         let moved_from = self.sessions.attach(session, epoch, origin, timeout_ms);
@@ -598,6 +602,26 @@ impl Machine {
         self.transaction(moment, SessionId(0), &[], changes)
             .end_sessions(&ended);
         Applied::Expired { sessions: ended }
+    }
+
+    fn revoke(
+        &mut self,
+        moment: (Index, u64),
+        origin: Origin,
+        session: SessionId,
+        at_once: bool,
+        changes: &mut Vec<Change>,
+    ) -> Applied {
+        if self.sessions.take_ticket(origin) && self.session(session).is_some() {
+            if at_once {
+                self.end(moment, session, changes);
+                return Applied::Expired {
+                    sessions: [session].into(),
+                };
+            }
+            self.sessions.set_revoked(session, true);
+        }
+        Applied::Nothing
     }
 
     /// Runs a numbered change, or repeats its first result.

@@ -44,6 +44,8 @@ pub(crate) struct Sessions {
     /// The last ticket of each incarnation of each node, in order of appearance. There are a few for each
     /// member, so a change copies them all.
     incarnations: Arc<Vec<Origin>>,
+    /// The sessions that an administrator has ended, until they expire. There are rarely any.
+    revoked: Arc<Vec<SessionId>>,
     /// The sum of the sessions' hashes.
     digest: u64,
     /// Whether the hash of the session at `last_found` is that of an earlier state. Writes in a row need only one hash.
@@ -68,6 +70,7 @@ impl Sessions {
             live: Map::new(),
             last_found: Place::default(),
             incarnations: Arc::default(),
+            revoked: Arc::default(),
             digest: 0,
             is_hash_old: false,
         }
@@ -137,9 +140,13 @@ impl Sessions {
     }
 
     pub(crate) fn digest(&self) -> u64 {
-        self.incarnations.iter().fold(self.sum(), |digest, &life| {
-            hash::of_words(&words(digest, life))
-        })
+        let sum = self
+            .revoked
+            .iter()
+            .fold(self.sum(), |sum, id| hash::of_words(&[sum, id.0]));
+        self.incarnations
+            .iter()
+            .fold(sum, |digest, &life| hash::of_words(&words(digest, life)))
     }
 
     /// The sum of the hashes of all sessions as they are.
@@ -200,6 +207,26 @@ impl Sessions {
         self.digest = self.digest.wrapping_add(live.hash);
         self.live.insert(live);
         true
+    }
+
+    pub(crate) fn is_revoked(&self, id: SessionId) -> bool {
+        self.revoked.binary_search(&id).is_ok()
+    }
+
+    pub(crate) fn set_revoked(&mut self, id: SessionId, is_revoked: bool) {
+        match self.revoked.binary_search(&id) {
+            Err(at) if is_revoked && self.get(id).is_some() => {
+                Arc::make_mut(&mut self.revoked).insert(at, id)
+            }
+            Ok(at) if !is_revoked => {
+                Arc::make_mut(&mut self.revoked).remove(at);
+            }
+            _ => {}
+        }
+    }
+
+    pub(crate) fn clear_revoked(&mut self) {
+        self.revoked = Arc::default();
     }
 
     pub(crate) fn is_imported(&self, id: SessionId) -> bool {
@@ -270,7 +297,8 @@ impl Sessions {
         let Some((place, live)) = found else {
             return false;
         };
-        if live.session.epoch != epoch || live.session.next_number != number {
+        if live.session.epoch != epoch || live.session.next_number != number || self.is_revoked(id)
+        {
             return false;
         }
         if place != self.last_found {
@@ -282,6 +310,7 @@ impl Sessions {
     }
 
     pub(crate) fn close(&mut self, id: SessionId) {
+        self.set_revoked(id, false);
         self.hash_last();
         let Some(live) = self.live.remove(key(id)) else {
             return;

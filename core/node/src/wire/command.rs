@@ -9,8 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use super::codec::{decoded, encoded};
 use super::{WireError, format};
+use crate::base::id::SessionId;
 use crate::config::FEATURE_LEVEL;
 use crate::request::{Batch, NodeRequest, Operation, Request};
+use crate::service::command::Origin;
 use crate::service::command::{LogCommand, WriteRequest};
 
 /// The commands that version 2 adds.
@@ -20,6 +22,17 @@ enum Version2 {
     /// A `LogCommand::Write`, and the modifiers of its operations.
     ExtendedWrite(LogCommand, Vec<Modifier>),
 }
+
+/// The commands that version 3 adds.
+#[derive(Serialize, Deserialize)]
+enum Version3 {
+    EndSession(Origin, SessionId, bool),
+}
+
+const VERSION_3: format::Format = format::Format {
+    version: 3,
+    ..format::COMMAND
+};
 
 /// A command, as the payload of a log entry.
 #[must_use]
@@ -48,6 +61,13 @@ pub fn encode_log_command(command: &LogCommand) -> Bytes {
             };
             Version2::ExtendedWrite(write, modifiers)
         }
+        LogCommand::EndSession {
+            origin,
+            session,
+            at_once,
+        } => {
+            return encoded(VERSION_3, &Version3::EndSession(origin, session, at_once));
+        }
         _ => return encoded(format::COMMAND, command),
     };
     encoded(format::DIRECTIVE, &stored)
@@ -58,6 +78,13 @@ pub fn encode_log_command(command: &LogCommand) -> Bytes {
 /// # Errors
 /// If the bytes are not a command, or raise the feature level beyond what this version supports.
 pub fn decode_log_command(bytes: &[u8]) -> Result<LogCommand, WireError> {
+    if let Ok(Version3::EndSession(origin, session, at_once)) = decoded(VERSION_3, bytes) {
+        return Ok(LogCommand::EndSession {
+            origin,
+            session,
+            at_once,
+        });
+    }
     if bytes.first() != Some(&format::DIRECTIVE.version) {
         return decoded(format::COMMAND, bytes);
     }

@@ -26,8 +26,10 @@ use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use self::shape::Cursor;
 use super::client::ServerFrame;
 use crate::base::id::{Index, SessionId};
+use crate::request::WatchCursor;
 use crate::request::{
     Acl, Change, CloseReason, Connect, CreateMode, Error, List, Once, Op, Read, ReadKind, Reconfig,
     Reply, Request, SetWatches, Subject, WatchEvent, WatchKind, WatchMode,
@@ -70,6 +72,19 @@ impl core::error::Error for JsonError {}
 /// # Errors
 /// If the text is not a valid request. `encode_refusal` makes the reply.
 pub fn decode_request(text: &str) -> Result<(u64, Request), JsonError> {
+    match decode_resuming(text)? {
+        (id, request, None) => Ok((id, request)),
+        (id, ..) => Err(JsonError {
+            id: Some(id),
+            message: "since must be a zxid here".into(),
+        }),
+    }
+}
+
+/// Like [`decode_request`], but `since` may be a cursor inside a transaction. The third value is
+/// then its [`WatchCursor::seen`].
+#[doc(hidden)]
+pub fn decode_resuming(text: &str) -> Result<(u64, Request, Option<u32>), JsonError> {
     let fields: Fields = serde_json::from_str(text).map_err(|error| JsonError {
         id: id_of(text),
         message: error.to_string(),
@@ -78,7 +93,8 @@ pub fn decode_request(text: &str) -> Result<(u64, Request), JsonError> {
     let refuse = |message| JsonError { id, message };
     let number =
         id.ok_or_else(|| refuse("a request needs an id, which the reply echoes".into()))?;
-    Ok((number, request(fields).map_err(refuse)?))
+    let seen = fields.since.and_then(|since| since.0.seen());
+    Ok((number, request(fields).map_err(refuse)?, seen))
 }
 
 /// Writes a request, as a client sends it.
@@ -117,12 +133,12 @@ pub fn encode_request(id: u64, request: &Request) -> String {
             ..fields_at(Verb::List, &list.path)
         },
         Request::AddWatch { path, mode, since } => Fields {
-            since: since.map(|zxid| Decimal(zxid.0)),
+            since: since.map(|zxid| Cursor(zxid.into())),
             recursive: (*mode == WatchMode::Recursive).then_some(true),
             ..fields_at(Verb::AddWatch, path)
         },
         Request::SetWatches(had) => Fields {
-            since: Some(Decimal(had.zxid.0)),
+            since: Some(Cursor(had.zxid.into())),
             watches: Some(WatchPaths {
                 data: had.data.clone(),
                 exists: had.exist.clone(),
@@ -234,6 +250,14 @@ pub fn encode_event(event: &WatchEvent) -> String {
         zxid: Some(Decimal(event.zxid.0)),
         ..ServerText::default()
     })
+}
+
+/// Adds a cursor to an encoded event or reply.
+#[doc(hidden)]
+#[must_use]
+pub fn with_cursor(text: &str, cursor: WatchCursor) -> String {
+    let fields = text.strip_suffix('}').unwrap_or(text);
+    format!(r#"{fields},"cursor":"{cursor}"}}"#)
 }
 
 /// Writes the reason for which the server closes the connection.
@@ -359,7 +383,7 @@ fn request(mut fields: Fields) -> Result<Request, String> {
         }),
         Verb::AddWatch => Request::AddWatch {
             path: path(&mut fields)?,
-            since: fields.since.take().map(Index::from),
+            since: fields.since.take().map(|since| since.0.zxid()),
             mode: match fields.recursive.take() {
                 Some(true) => WatchMode::Recursive,
                 _ => WatchMode::Persistent,
@@ -368,7 +392,12 @@ fn request(mut fields: Fields) -> Result<Request, String> {
         Verb::SetWatches => {
             let had = fields.watches.take().ok_or("set_watches needs watches")?;
             Request::SetWatches(SetWatches {
-                zxid: fields.since.take().ok_or("set_watches needs since")?.into(),
+                zxid: fields
+                    .since
+                    .take()
+                    .ok_or("set_watches needs since")?
+                    .0
+                    .zxid(),
                 data: had.data,
                 exist: had.exists,
                 child: had.children,

@@ -11,7 +11,7 @@ use core::mem;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::codec::{append, body};
+use super::codec::append;
 use super::{WireError, format};
 use crate::base::id::SessionId;
 use crate::base::map::{Item, Key};
@@ -30,6 +30,22 @@ const REMOVED: u8 = 4;
 const IMPORTED_SESSION: u8 = 5;
 /// An ephemeral znode of an imported session whose id looks like a time to live.
 const MARKED_ZNODE: u8 = 6;
+/// Follows a session that an administrator has ended.
+const REVOKED: u8 = 7;
+
+/// The newest format of parts. Each part has the oldest version that can hold its items.
+pub(crate) const NEWEST_PART: format::Format = format::Format {
+    version: version_of(REVOKED),
+    ..format::SNAPSHOT
+};
+
+const fn version_of(kind: u8) -> u8 {
+    match kind {
+        REVOKED => 3,
+        REMOVED | IMPORTED_SESSION | MARKED_ZNODE => format::SNAPSHOT_OF_LEVEL_3.version,
+        _ => format::SNAPSHOT.version,
+    }
+}
 
 /// Constants, members and checksums of the whole snapshot.
 #[derive(Clone, Serialize, Deserialize)]
@@ -84,7 +100,6 @@ impl Machine {
             };
             put(TOTALS, &totals, &mut out);
             if !self.members.removed.is_empty() {
-                out[0] = format::SNAPSHOT_OF_LEVEL_3.version;
                 put(REMOVED, &self.members.removed, &mut out);
             }
         }
@@ -99,9 +114,12 @@ impl Machine {
         {
             let mut kind = SESSION;
             if self.sessions.is_imported(id) {
-                (out[0], kind) = (format::SNAPSHOT_OF_LEVEL_3.version, IMPORTED_SESSION);
+                kind = IMPORTED_SESSION;
             }
             put(kind, &(id, session, answers), &mut out);
+            if self.sessions.is_revoked(id) {
+                put(REVOKED, &(), &mut out);
+            }
             if limit <= out.len() {
                 return (out.into(), Some(Cursor::Session(id).write()));
             }
@@ -127,7 +145,7 @@ impl Machine {
         while let Some(record) = records.next() {
             let mut kind = ZNODE;
             if has_marked && record.facts().has_ttl_like_session {
-                (out[0], kind) = (format::SNAPSHOT_OF_LEVEL_3.version, MARKED_ZNODE);
+                kind = MARKED_ZNODE;
             }
             put(kind, &Raw(record.bytes()), &mut out);
             if limit <= out.len() && records.peek().is_some() {
@@ -148,6 +166,7 @@ impl Serialize for Raw<'_> {
 }
 
 fn put<T: Serialize>(kind: u8, item: &T, out: &mut Vec<u8>) {
+    out[0] = out[0].max(version_of(kind));
     out.push(kind);
     append(item, out);
 }
@@ -203,16 +222,19 @@ impl Rebuild {
     /// # Errors
     /// If the bytes are damaged, or the part cannot follow the previous one.
     pub fn add(&mut self, part: &[u8]) -> Result<(), WireError> {
-        let newer = body(format::SNAPSHOT_OF_LEVEL_3, part);
-        let mut rest = newer.or_else(|_| body(format::SNAPSHOT, part))?;
-        let mut has_newer_items = false;
+        let (&version, mut rest) = part.split_first().ok_or(WireError::Empty)?;
+        let mut needed = format::SNAPSHOT.version;
+        if !(needed..=NEWEST_PART.version).contains(&version) {
+            return Err(WireError::Version(version));
+        }
         while let Some((&kind, item)) = rest.split_first() {
-            has_newer_items |= matches!(kind, REMOVED | IMPORTED_SESSION | MARKED_ZNODE);
+            needed = needed.max(version_of(kind));
             rest = self.item(kind, item)?;
         }
-        match has_newer_items == newer.is_ok() {
-            true => Ok(()),
-            false => Err(WireError::Malformed),
+        if version == needed {
+            Ok(())
+        } else {
+            Err(WireError::Malformed)
         }
     }
 
@@ -277,6 +299,10 @@ impl Rebuild {
                 }
                 self.last_session = id;
                 Ok(rest)
+            }
+            (REVOKED, Some(_)) if machine.tree.count() == 0 => {
+                machine.sessions.set_revoked(self.last_session, true);
+                Ok(bytes)
             }
             (ACL, Some(_)) if machine.tree.count() == 0 => {
                 let ((number, list), rest) = take::<(u32, Vec<Acl>)>(bytes)?;

@@ -55,7 +55,7 @@ impl TryFrom<NodeRequest> for Extended {
             Modifier::CheckNotExists => Ok(Extension::CheckNotExists),
             Modifier::RemoveRecursive { limit } => Ok(Extension::RemoveRecursive { limit }),
             Modifier::FilteredList { ephemeral } => Ok(Extension::FilteredList { ephemeral }),
-            #[allow(unreachable_patterns, reason = "later modifiers have no extension")]
+
             _ => Err(()),
         });
         Ok(Self {

@@ -28,7 +28,8 @@ pub enum ElectionEvent {
     Suspended,
     /// The candidate is still the leader.
     Resumed,
-    /// The session ended, so leadership was lost. Call [`Election::stand`] to become a candidate again.
+    /// The session ended, or another client deleted the leader's znode.
+    /// Call [`Election::stand`] to become a candidate again.
     Deposed,
     /// The candidate has withdrawn.
     Withdrawn,
@@ -83,6 +84,14 @@ impl Recipe for Election {
 
     fn handle(&mut self, event: &Event, out: &mut Out<ElectionEvent>) {
         translated(out, |out| self.lock.handle(event, out));
+    }
+
+    fn held_znode(&self) -> Option<String> {
+        self.lock.held_znode()
+    }
+
+    fn held_znode_deleted(&mut self, out: &mut Out<ElectionEvent>) {
+        translated(out, |out| self.lock.held_znode_deleted(out));
     }
 }
 

@@ -40,7 +40,7 @@ pub enum MemberEvent {
     Suspended,
     /// The member is still in the group.
     Resumed,
-    /// The session ended, which removed the member from the group. It rejoins in the next session.
+    /// The session ended, or another client deleted the member's znode. The member rejoins.
     Lost,
     /// The member has left the group.
     Left,
@@ -162,6 +162,15 @@ impl Recipe for Member {
 
     fn handle(&mut self, event: &Event, out: &mut Out<MemberEvent>) {
         self.dispatch(event, out);
+    }
+
+    fn held_znode(&self) -> Option<String> {
+        (self.state == Joining::Joined).then(|| self.own_path())
+    }
+
+    fn held_znode_deleted(&mut self, out: &mut Out<MemberEvent>) {
+        out.tell(MemberEvent::Lost);
+        self.anew(out);
     }
 }
 

@@ -77,7 +77,8 @@ pub enum LockEvent {
     Suspended,
     /// The client still holds the lock.
     Resumed,
-    /// The session ended, so the lock was lost. Call [`Lock::acquire`] to contend again.
+    /// The session ended, or another client deleted the holder's znode.
+    /// Call [`Lock::acquire`] to contend again.
     Lost,
     /// The lock was released, or the client has stopped waiting for it.
     Released,
@@ -292,6 +293,17 @@ impl Recipe for Lock {
 
     fn handle(&mut self, event: &Event, out: &mut Out<LockEvent>) {
         self.dispatch(event, out);
+    }
+
+    fn held_znode(&self) -> Option<String> {
+        match &self.state {
+            State::Held(place) => Some(join(&self.path, &place.name)),
+            _ => None,
+        }
+    }
+
+    fn held_znode_deleted(&mut self, out: &mut Out<LockEvent>) {
+        self.end(LockEvent::Lost, out);
     }
 }
 

@@ -261,8 +261,8 @@ impl Consumer {
 
     /// Marks the claimed entry as done by deleting it. Emits [`ConsumerEvent::Finished`].
     pub fn finish(&mut self, out: &mut Out<ConsumerEvent>) {
-        if let Taking::Held(claim) = mem::replace(&mut self.state, Taking::Idle) {
-            self.ask_finish(claim, out);
+        if let Taking::Held(claim) = &self.state {
+            self.ask_finish(claim.clone(), out);
         }
     }
 
@@ -516,6 +516,17 @@ impl Recipe for Consumer {
 
     fn handle(&mut self, event: &Event, out: &mut Out<ConsumerEvent>) {
         self.dispatch(event, out);
+    }
+
+    fn held_znode(&self) -> Option<String> {
+        match &self.state {
+            Taking::Held(claim) => Some(join(&self.taken, &claim.name)),
+            _ => None,
+        }
+    }
+
+    fn held_znode_deleted(&mut self, out: &mut Out<ConsumerEvent>) {
+        self.end(ConsumerEvent::Lost, out);
     }
 }
 

@@ -1,5 +1,6 @@
 //! What all recipes share: the trait that a client's driver calls, and the dispatch of events to handlers.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::base::id::{Index, SessionId};
@@ -60,6 +61,14 @@ pub trait Recipe {
 
     /// Handles a client event: the outcome of this recipe's own request, or any other event.
     fn handle(&mut self, event: &Event, out: &mut Out<Self::Told>);
+
+    /// The path of the znode that stands for what the recipe holds. Its driver watches that znode.
+    fn held_znode(&self) -> Option<String> {
+        None
+    }
+
+    /// Handles the deletion of [`Recipe::held_znode`] by another client.
+    fn held_znode_deleted(&mut self, _out: &mut Out<Self::Told>) {}
 }
 
 /// A recipe's handlers, one for each kind of event. [`Steps::dispatch`] routes events to them.

@@ -18,6 +18,13 @@ pub enum NodeRequest {
     Write(Batch<Operation>),
     /// A read or a multi-read that may contain any query.
     Read(Batch<Query>),
+    /// An `AddWatch` or `SetWatches` that resumes inside the transaction that it names.
+    Resume {
+        /// The request.
+        request: Request,
+        /// How many changes of that transaction to skip.
+        seen: u32,
+    },
 }
 
 impl From<Request> for NodeRequest {

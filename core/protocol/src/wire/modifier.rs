@@ -18,12 +18,14 @@ pub enum Modifier {
     CheckNotExists,
     RemoveRecursive { limit: u32 },
     FilteredList { ephemeral: bool },
+    Resume { seen: u32 },
 }
 
 /// The stored form of a request. A standard request has no modifiers.
 pub fn split(request: NodeRequest) -> (Request, Vec<Modifier>) {
     match request {
         NodeRequest::Standard(request) => (request, Vec::new()),
+        NodeRequest::Resume { request, seen } => (request, [Modifier::Resume { seen }].into()),
         NodeRequest::Write(Batch::One(operation)) => {
             let (op, modifier) = split_operation(operation);
             (Request::Write(op), [modifier].into())
@@ -62,7 +64,10 @@ pub fn join(request: Request, modifiers: Vec<Modifier>) -> NodeRequest {
             NodeRequest::Read(Batch::Multi(reads.collect()))
         }
         Request::Once(_) | Request::Close => NodeRequest::Write(Batch::One(Operation::Invalid)),
-        other => NodeRequest::Standard(other),
+        request => match next() {
+            Modifier::Resume { seen } => NodeRequest::Resume { request, seen },
+            _ => NodeRequest::Standard(request),
+        },
     }
 }
 

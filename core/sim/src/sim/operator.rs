@@ -75,7 +75,8 @@ impl Sim {
     }
 
     /// Asks the leader to raise the feature level. A leader of an earlier version has no such command.
-    pub(crate) fn raise_level(&mut self) {
+    #[doc(hidden)]
+    pub fn raise_level(&mut self) {
         let (tag, level) = (0, FEATURE_LEVEL);
         if let Some(leader) = self.leader().filter(|id| !self.is_old(*id)) {
             self.notify(leader, NodeInput::RaiseLevel { tag, level });

@@ -7,6 +7,7 @@ mod guard;
 mod input;
 mod metrics;
 mod monitoring;
+mod origins;
 mod page;
 mod port;
 mod refusal;
@@ -114,6 +115,7 @@ pub(crate) async fn serve_behind(
         .layer(Extension(stage))
         .layer(from_fn_with_state(handle.clone(), guard::check))
         .with_state(handle.clone());
+    let router = origins::with_cors(router, &handle.security.allowed_origins);
     let [commands, metrics] = [commands, metrics].map(|it| monitoring::guarded(it, handle.clone()));
     let only_at = side.main_address.map(|address| (address, commands.clone()));
     let routes = port::Routes::from(router.clone()).only_at(only_at);
@@ -234,11 +236,18 @@ async fn client(
     );
     let ids = site.security.identities(arrival.proof.subject.as_deref());
     let known = (ids, Arc::clone(&site.security));
-    let wants_causes = query.as_deref() == Some("causes");
+    let takes_token = site.security.admin_listen.is_none() || arrival.is_for_administrators;
+    let options = websocket::Options::new(&query.unwrap_or_default(), takes_token);
+    let security = Arc::clone(&site.security);
     let site_again = site.clone();
     let checked = site.get(move |site| {
         running(site)?;
-        may_enter(host.as_deref(), origin.as_deref(), &site.host_names)?;
+        may_enter(
+            host.as_deref(),
+            origin.as_deref(),
+            &site.host_names,
+            &security.allowed_origins,
+        )?;
         Ok(websocket::message_limit(site.request_bytes))
     });
     match checked.await.flatten() {
@@ -254,7 +263,7 @@ async fn client(
                             hub.clone(),
                             address,
                             known,
-                            wants_causes,
+                            options,
                         ));
                     }
                 };

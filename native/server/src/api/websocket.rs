@@ -15,23 +15,24 @@
 //! connection stays open. An invalid binary frame closes it.
 
 mod decoded;
+mod options;
 mod outbox;
 mod paths;
 mod writing;
 
 use core::cell::RefCell;
 use core::mem;
-use core::time::Duration;
 use std::borrow::Cow;
 use std::os::fd::RawFd;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
-use bytes::Bytes;
 use futures_util::{FutureExt, SinkExt, StreamExt};
 use otterkeeper_node::base::id::{ConnId, Index};
+use otterkeeper_node::request::NodeRequest;
 use otterkeeper_node::request::{CloseReason, Identity, Request};
+use otterkeeper_node::service::acl::SUPER;
 use otterkeeper_node::wire::json::{self, JsonError};
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
@@ -39,12 +40,14 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_tungstenite::tungstenite;
 
 use self::decoded::Decoded;
+pub(crate) use self::options::Options;
 use self::outbox::{Encoding, Outbox, Sink, length_of};
 use super::refusal_cause::TOO_MANY_CLIENTS;
 use crate::driver::NodeHandle;
 use crate::net::socket::{ABRUPT_LIMIT, CLOSING_LIMIT, Socket, closes_at_once};
 use crate::security::Security;
 use crate::security::access_table::Access;
+use crate::security::login::schemes::SETTLED;
 use crate::telemetry::incidents::{Incident, client_is_ahead, note};
 
 /// Limit on the frames that are read before replies are written.
@@ -62,17 +65,23 @@ pub(crate) const fn message_limit(request_bytes: u32) -> usize {
 
 /// Serves one client until its connection ends.
 pub async fn serve(socket: WebSocket, hub: NodeHandle, address: String) {
-    serve_known((socket, None), hub, address, Default::default(), false).await;
+    serve_known(
+        (socket, None),
+        hub,
+        address,
+        Default::default(),
+        Options::default(),
+    )
+    .await;
 }
 
-/// Serves one client that has these identities already. The WebSocket comes with its TCP socket, if that is known. A
-/// client that `wants_causes` gets the cause of a refusal in a text frame before the binary one.
+/// Serves one client that has these identities already. The WebSocket comes with its TCP socket, if that is known.
 pub(crate) async fn serve_known(
     (mut socket, tcp): (WebSocket, Option<RawFd>),
     hub: NodeHandle,
     address: String,
     (ids, security): (Vec<Identity>, Arc<Security>),
-    wants_causes: bool,
+    options: Options,
 ) {
     let _served = hub.serving();
     let request_bytes = hub.with_view(|view| view.settings().request_bytes);
@@ -84,7 +93,7 @@ pub(crate) async fn serve_known(
         return part(&mut socket, close_code::AGAIN, why.into()).await;
     }
     let out = Rc::new(RefCell::new(Outbox::new(hub.flow())));
-    if wants_causes {
+    if options.causes {
         // A node with an outage hangs up before the first frame can choose the encoding.
         out.borrow_mut().encoding = Encoding::Binary;
     }
@@ -93,7 +102,7 @@ pub(crate) async fn serve_known(
         out: Rc::clone(&out),
         wake: Rc::clone(&wake),
         hub: hub.clone(),
-        wants_causes,
+        wants_causes: options.causes,
     });
     let Ok(id) = hub.open(address.clone(), sink) else {
         note(Incident::TooManyConnections, || {
@@ -109,6 +118,7 @@ pub(crate) async fn serve_known(
     let mut client = Client {
         hub,
         security,
+        options,
         id,
         socket,
         tcp: tcp.map(Socket).inspect(|it| it.buffer_little(0)),
@@ -175,6 +185,7 @@ async fn part(socket: &mut WebSocket, code: u16, reason: Cow<'static, str>) {
 struct Client {
     hub: NodeHandle,
     security: Arc<Security>,
+    options: Options,
     id: ConnId,
     socket: WebSocket,
     tcp: Option<Socket>,
@@ -276,7 +287,7 @@ impl Client {
             let session_ms = self.out.borrow().session_ms;
             if let (false, Some(ms)) = (attached, session_ms) {
                 attached = true;
-                deadline = Instant::now() + ping_interval(ms);
+                deadline = Instant::now() + self.options.interval(ms);
             }
             tokio::select! {
                 biased;
@@ -288,8 +299,8 @@ impl Client {
                         return End::CutOff(Incident::NoSession, why.into());
                     }
                     Some(ms) => {
-                        deadline = Instant::now() + ping_interval(ms);
-                        self.out.borrow_mut().push(Message::Ping(Bytes::new()));
+                        deadline = Instant::now() + self.options.interval(ms);
+                        self.out.borrow_mut().push(self.options.prompt());
                     }
                 },
                 message = self.socket.next(), if self.may_read() => {
@@ -346,7 +357,7 @@ impl Client {
             Message::Text(_) => Encoding::Json,
             Message::Binary(_) => Encoding::Binary,
             Message::Pong(_) => {
-                if self.out.borrow().session_ms.is_some() {
+                if self.out.borrow().session_ms.is_some() && !self.options.heartbeat {
                     self.hub.request(self.id, PONG, Request::Ping);
                 }
                 return Ok(());
@@ -372,7 +383,7 @@ impl Client {
 
     fn pass_on(&mut self, decoded: Decoded) -> Result<(), End> {
         match decoded {
-            Decoded::Request(id, request, length) => self.request(id, request, length),
+            Decoded::Request(id, request, length, seen) => self.request(id, request, length, seen),
             Decoded::Refused(error) => self.refuse(&error),
             Decoded::Malformed => {
                 let why = "a binary frame is not a valid request";
@@ -387,7 +398,27 @@ impl Client {
         self.out.borrow_mut().push(refusal);
     }
 
-    fn request(&mut self, id: u64, mut request: Request, length: usize) {
+    /// Judges the credentials that the node cannot. It refuses those that stay as they are.
+    fn screen(&self, request: &mut Request) -> Vec<Identity> {
+        if let Request::Auth { scheme, proof } = request
+            && scheme == "token"
+            && self.options.takes_token
+            && self.security.is_admin_token(proof)
+        {
+            SETTLED.clone_into(scheme);
+            return vec![Identity {
+                scheme: SUPER.into(),
+                id: String::new(),
+            }];
+        }
+        self.security
+            .logins
+            .schemes
+            .screen(request)
+            .unwrap_or_default()
+    }
+
+    fn request(&mut self, id: u64, mut request: Request, length: usize, seen: Option<u32>) {
         let mut out = self.out.borrow_mut();
         let access = Access::of_operation(&request);
         let is_first = out.session_ms.is_none() && access != Access::Connect;
@@ -411,9 +442,7 @@ impl Client {
             self.seen = connect.last_zxid;
         }
         drop(out);
-        // The node refuses the name of another ensemble.
-        let screened = self.security.logins.schemes.screen(&mut request);
-        for identity in screened.unwrap_or_default() {
+        for identity in self.screen(&mut request) {
             self.hub.identify(self.id, identity);
         }
         let is_write = access == Access::Write;
@@ -424,6 +453,10 @@ impl Client {
         match (paths::complaint(&request), wait) {
             (Some(sentence), _) => self.hub.ready_reply(self.id, id, sentence.into(), None),
             (None, Some(wait)) => self.held = Some(Box::new(Held { id, request, wait })),
+            (None, None) if let Some(seen) = seen => {
+                self.hub
+                    .submit(self.id, id, NodeRequest::Resume { request, seen })
+            }
             (None, None) => self.hub.request(self.id, id, request),
         }
     }
@@ -439,9 +472,4 @@ fn end_of(error: axum::Error, limit: usize) -> End {
         }
         _ => End::Gone,
     }
-}
-
-/// Time between two pings. Three of them fit into the session's timeout.
-fn ping_interval(session_ms: u32) -> Duration {
-    Duration::from_millis(u64::from(session_ms / 3).max(100))
 }

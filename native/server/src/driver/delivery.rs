@@ -133,7 +133,7 @@ fn deliver(
             }
         }
         NodeOutput::ReadyReply { tag, reply, .. } => client.sink.ready_reply(tag, reply),
-        NodeOutput::Notify { event, .. } => client.sink.event(event),
+        NodeOutput::Notify { event, cursor, .. } => client.sink.event_at(event, cursor),
         NodeOutput::Hangup { reason, .. } => {
             client.sink.hangup_because(reason);
             return false;

@@ -453,6 +453,20 @@ impl NodeHandle {
         self.operate(request).await
     }
 
+    /// Ends a session for an administrator.
+    pub(crate) async fn end_session(
+        &self,
+        session: SessionId,
+        at_once: bool,
+    ) -> Result<(), String> {
+        self.operate(|tag| NodeInput::EndSession {
+            tag,
+            session,
+            at_once,
+        })
+        .await
+    }
+
     async fn operate(&self, request: impl FnOnce(u64) -> NodeInput) -> Result<(), String> {
         let answer = {
             let mut queues = self.0.queues.borrow_mut();

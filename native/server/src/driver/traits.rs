@@ -8,6 +8,7 @@ use bytes::Bytes;
 use otterkeeper_node::base::id::{Index, NodeId, ReplicaId, SaveId, WriteId};
 use otterkeeper_node::members::{Configuration, Reader};
 use otterkeeper_node::node::{CloseCause, CloseReason, Records, RefusalCause, SavePart};
+use otterkeeper_node::request::WatchCursor;
 use otterkeeper_node::request::{Reply, WatchEvent};
 use otterkeeper_node::wire::message::PeerMessage;
 
@@ -41,6 +42,11 @@ pub trait ClientSink {
     fn encoded_reply(&mut self, _tag: u64, _zxid: Index, _reply: Vec<u8>) {}
     /// Sends the event of a watch that fired.
     fn event(&mut self, event: WatchEvent);
+
+    /// Sends an event as `event` does. Override it if the protocol has room for the cursor.
+    fn event_at(&mut self, event: WatchEvent, _cursor: WatchCursor) {
+        self.event(event);
+    }
     /// Closes the connection after everything that was sent before. This is the last call: the driver has
     /// forgotten the connection.
     fn hangup(&mut self, reason: CloseReason);

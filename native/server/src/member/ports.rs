@@ -34,7 +34,9 @@ impl Ports {
         is_mirror: bool,
         peer_proxy: Option<SocketAddr>,
     ) -> anyhow::Result<Self> {
-        let gate = Gate::new(server.security.clone(), peer_proxy)
+        let mut security = server.security.clone();
+        security.is_for_tests = peer_proxy.is_some();
+        let gate = Gate::new(security, peer_proxy)
             .map_err(|error| anyhow!("the certificates cannot be used: {error}"))?;
         keep_files_fresh(Rc::clone(&gate))?;
         for warning in warnings::of_settings(&server.security) {

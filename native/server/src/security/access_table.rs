@@ -109,6 +109,7 @@ const ROUTES: &[(&str, &str, Access)] = &[
     ("DELETE", "/api/v1/leader",               Administration),
     ("POST",   "/api/transfer",                Administration),
     ("DELETE", "/api/transfer",                Administration),
+    ("DELETE", "/api/v1/sessions/{id}",        Administration),
     ("POST",   "/api/v1/feature-level",        Administration),
     ("POST",   "/api/v1/take-over",            Administration),
     ("DELETE", "/api/v1/take-over",            Administration),

@@ -5,6 +5,7 @@ mod level;
 mod members;
 mod operator;
 mod pending;
+mod sessions;
 pub(super) mod survey;
 mod take_over;
 mod transfer;
@@ -42,6 +43,10 @@ enum Command {
         #[command(flatten)]
         config: config::Args,
     },
+    /// List the sessions of the whole cluster.
+    Sessions(operator::Operator),
+    /// Disconnect a session and stop renewing it. Its locks are released when its timeout has passed.
+    EndSession(sessions::End),
     /// Transfer leadership to another member.
     Transfer(transfer::Args),
     /// Add one or all of the empty servers waiting to join. Each becomes a voter once it has caught up with the log.
@@ -75,6 +80,8 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Command::Config { remote, config } => {
             remote.run(async |session| config::run(config, session).await)
         }
+        Command::Sessions(operator) => sessions::list(&operator),
+        Command::EndSession(args) => sessions::end(&args),
         Command::Transfer(args) => transfer::run(args),
         Command::Add(args) => members::add(args),
         Command::Replace(args) => members::replace(&args),

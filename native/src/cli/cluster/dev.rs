@@ -26,6 +26,7 @@ use anyhow::{Context, anyhow, bail};
 use axum::serve::ListenerExt;
 use otterkeeper_server::os::open_files;
 use tokio::net::TcpListener;
+use tokio::net::TcpSocket;
 
 use self::control::Control;
 use self::demo::Demo;
@@ -50,10 +51,12 @@ pub(crate) struct Args {
     /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: u8,
-    /// HTTP address of node 1. Each additional node uses the next port.
+    /// HTTP address of node 1. Each additional node uses the next port,
+    /// or any free one if the port is 0.
     #[arg(long, default_value = "127.0.0.1:8080", value_name = "ADDRESS")]
     http: SocketAddr,
-    /// ZooKeeper client address of node 1. Each additional node uses the next port.
+    /// ZooKeeper client address of node 1. Each additional node uses the next port,
+    /// or any free one if the port is 0.
     #[arg(long, default_value = "127.0.0.1:2181", value_name = "ADDRESS")]
     zk: SocketAddr,
     /// Data directory, with one subdirectory per node. If omitted, the data is deleted when the
@@ -64,6 +67,12 @@ pub(crate) struct Args {
     /// 8080, otherwise to any free port.
     #[arg(long, value_name = "PORT")]
     page_port: Option<u16>,
+    /// Origin whose pages may use the nodes, such as `http://localhost:3000`. Can be repeated.
+    #[arg(long, value_name = "ORIGIN")]
+    allowed_origins: Vec<String>,
+    /// Once all nodes are ready, print their addresses as one line of JSON.
+    #[arg(long)]
+    json: bool,
 }
 
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
@@ -103,11 +112,12 @@ async fn supervise(args: &Args, data: &Path) -> anyhow::Result<()> {
     let mut signals = Signals::listen();
     // The links between nine nodes take about 300 sockets.
     open_files::raise_limit();
-    let shared = Shared::new(Cluster::new(addresses(args)?));
+    let mut reserved = Vec::new();
+    let shared = Shared::new(Cluster::new(addresses(args, &mut reserved)?));
     let listener = listen(args).await?;
     let page = listener.local_addr()?;
     let supervisor = Arc::new(Supervisor {
-        processes: Processes::new(shared.clone(), data).await?,
+        processes: Processes::new(shared.clone(), data, &args.allowed_origins).await?,
         demo: Demo::new(shared.clone()),
         shared,
     });
@@ -117,7 +127,7 @@ async fn supervise(args: &Args, data: &Path) -> anyhow::Result<()> {
 
     let outcome = tokio::select! {
         _ = signals.next() => Ok(()),
-        outcome = run_nodes(&supervisor, page) => outcome,
+        outcome = run_nodes(&supervisor, page, args.json) => outcome,
     };
     update(&supervisor.shared, |cluster| {
         cluster.phase = Phase::Stopping
@@ -130,8 +140,14 @@ async fn supervise(args: &Args, data: &Path) -> anyhow::Result<()> {
 }
 
 /// The HTTP and ZooKeeper address of each node.
-fn addresses(args: &Args) -> anyhow::Result<Vec<(SocketAddr, SocketAddr)>> {
-    let above = |base: SocketAddr, i: u8| {
+fn addresses(
+    args: &Args,
+    reserved: &mut Vec<TcpSocket>,
+) -> anyhow::Result<Vec<(SocketAddr, SocketAddr)>> {
+    let mut above = |base: SocketAddr, i: u8| {
+        if base.port() == 0 {
+            return free_port(base, reserved).with_context(|| format!("cannot listen on {base}"));
+        }
         let port = base
             .port()
             .checked_add(u16::from(i))
@@ -141,6 +157,21 @@ fn addresses(args: &Args) -> anyhow::Result<Vec<(SocketAddr, SocketAddr)>> {
     (0..args.nodes)
         .map(|i| Ok((above(args.http, i)?, above(args.zk, i)?)))
         .collect()
+}
+
+/// Picks a port. On Linux, a socket that is bound but not listening keeps the system from giving it
+/// to anyone else, even while its node is down. Elsewhere it would block the node too.
+fn free_port(any: SocketAddr, reserved: &mut Vec<TcpSocket>) -> std::io::Result<SocketAddr> {
+    let socket = if any.is_ipv4() {
+        TcpSocket::new_v4()?
+    } else {
+        TcpSocket::new_v6()?
+    };
+    socket.set_reuseaddr(true)?;
+    socket.bind(any)?;
+    let address = socket.local_addr()?;
+    reserved.extend(cfg!(target_os = "linux").then_some(socket));
+    Ok(address)
 }
 
 /// Opens the page's port. A port derived from `--http` could be one that another cluster is about to use.
@@ -158,7 +189,7 @@ async fn listen(args: &Args) -> anyhow::Result<TcpListener> {
 }
 
 /// Starts the nodes, and fails when all of them have exited. Nodes that were killed on request do not count.
-async fn run_nodes(supervisor: &Supervisor, page: SocketAddr) -> anyhow::Result<()> {
+async fn run_nodes(supervisor: &Supervisor, page: SocketAddr, json: bool) -> anyhow::Result<()> {
     let shared = &supervisor.shared;
     let started = supervisor.processes.heal();
     started.map_err(|refusal| anyhow!(refusal.message))?;
@@ -170,9 +201,24 @@ async fn run_nodes(supervisor: &Supervisor, page: SocketAddr) -> anyhow::Result<
         id = wait_for(shared, exited) => bail!("node {id} could not start; see its log output above for the reason"),
         () = probe::ready(shared) => update(shared, |cluster| cluster.phase = Phase::Ready),
     }
-    announce(&shared.borrow(), page);
+    if json {
+        println!("{}", in_json(&shared.borrow(), page));
+    } else {
+        announce(&shared.borrow(), page);
+    }
     until(shared, |cluster| cluster.nodes.iter().all(Node::has_exited)).await;
     bail!("all nodes have stopped")
+}
+
+fn in_json(cluster: &Cluster, page: SocketAddr) -> serde_json::Value {
+    let list = |address: fn(&Node) -> SocketAddr| {
+        Vec::from_iter(cluster.nodes.iter().map(|node| address(node).to_string()))
+    };
+    serde_json::json!({
+        "http": list(Node::address),
+        "zk": list(|node| reachable(node.zk)),
+        "supervisor": page.to_string(),
+    })
 }
 
 fn announce(cluster: &Cluster, page: SocketAddr) {

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use otterkeeper_node::recipe::lock::Kind;
 
 use super::lock::{Guarded, place};
-use crate::cli::remote::Remote;
+use super::options::RecipeRemote;
 
 /// Join a leader election, and run a command while elected.
 ///
@@ -15,7 +15,7 @@ use crate::cli::remote::Remote;
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
-    remote: Remote,
+    remote: RecipeRemote,
     /// Election name (under /elections) or absolute path.
     #[arg(value_name = "NAME", value_parser = |text: &str| place("/elections", text))]
     path: String,

@@ -9,6 +9,7 @@ use otterkeeper_node::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEv
 use serde_json::json;
 
 use super::lock::place;
+use super::options::RecipeRemote;
 use crate::cli::args::payload::{in_json, shown};
 use crate::cli::console::failure::{Failure, MISUSED};
 use crate::cli::console::signals::ended;
@@ -38,7 +39,7 @@ enum Command {
     /// Join a group until Ctrl-C, and print its members after each change.
     Join {
         #[command(flatten)]
-        remote: Remote,
+        remote: RecipeRemote,
         /// Group name (under /groups) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/groups", text))]
         path: String,
@@ -51,7 +52,7 @@ enum Command {
 #[derive(clap::Args)]
 pub(crate) struct MembersArgs {
     #[command(flatten)]
-    remote: Remote,
+    remote: RecipeRemote,
     /// Print the members again after each change, until Ctrl-C.
     #[arg(short, long)]
     follow: bool,
@@ -70,7 +71,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             follow,
             path,
         } => show(remote, path, follow, None),
-        Command::Join { remote, path, text } => show(remote, path, true, Some(text)),
+        Command::Join { remote, path, text } => show(remote.into_remote(), path, true, Some(text)),
     }
 }
 
@@ -81,7 +82,7 @@ pub(crate) fn members(args: MembersArgs) -> anyhow::Result<ExitCode> {
         );
         return Ok(ExitCode::from(MISUSED));
     };
-    show(args.remote, path, args.follow, args.join)
+    show(args.remote.into_remote(), path, args.follow, args.join)
 }
 
 /// Prints the members of a group, and joins it with a text.
@@ -124,7 +125,7 @@ fn show(
                 },
                 event = member.next_event() => match event {
                     Some(MemberEvent::Failed(error)) => return Err(Failure::Refused { error, path }),
-                    Some(MemberEvent::Lost) => eprintln!("the session has expired; rejoining the group"),
+                    Some(MemberEvent::Lost) => eprintln!("the session has expired, or the znode was deleted; rejoining the group"),
                     Some(_) => {}
                     None => return Err(CLOSED.into()),
                 },

@@ -15,13 +15,14 @@ use otterkeeper_node::service::path;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::job::{self, Job, cannot_run, exit_code};
+use super::options::RecipeRemote;
 use crate::cli::args::payload::shown;
 use crate::cli::args::time_spans::or_seconds;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::signals::Signals;
 use crate::cli::console::terminal::print_error;
+use crate::cli::remote::Session;
 use crate::cli::remote::listing::children;
-use crate::cli::remote::{Remote, Session};
 
 /// Exit code if the lock was not acquired, or was lost while the command ran. `timeout` and `env` use codes
 /// nearby.
@@ -54,7 +55,7 @@ pub(crate) struct Guarded {
 #[derive(clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
-    remote: Remote,
+    remote: RecipeRemote,
     /// Acquire a read lock, shared with other clients that use --read.
     #[arg(long, conflicts_with = "write")]
     read: bool,
@@ -102,7 +103,12 @@ pub(crate) fn name() -> Bytes {
 
 impl Guarded {
     /// Acquires the lock and runs the command under it.
-    pub(crate) fn run(&self, remote: Remote, path: &str, kind: Kind) -> anyhow::Result<ExitCode> {
+    pub(crate) fn run(
+        &self,
+        remote: RecipeRemote,
+        path: &str,
+        kind: Kind,
+    ) -> anyhow::Result<ExitCode> {
         remote.run(async |session| {
             let mut lock = session
                 .client

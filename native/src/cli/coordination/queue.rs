@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::process::{ExitCode, Stdio};
 
 use bytes::Bytes;
+use otterkeeper_client::recipe::{Recipe, RecipeStatus};
 use otterkeeper_client::{CLOSED, Running};
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::recipe::queue::{
@@ -17,6 +18,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::job::{self, Job, exit_code, not_started};
 use super::lock::{REPLY_TIME, name, place};
+use super::options::RecipeRemote;
 use crate::cli::args::payload::{Source, StandardInput, in_json, shown};
 use crate::cli::args::time_spans::or_seconds;
 use crate::cli::console::failure::Failure;
@@ -37,7 +39,7 @@ enum Verb {
     /// Append an entry to a queue.
     Put {
         #[command(flatten)]
-        remote: Remote,
+        remote: RecipeRemote,
         /// Priority of the entry. Lower numbers are taken first.
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u16).range(0..=i64::from(LAST_PRIORITY)))]
         priority: u16,
@@ -76,7 +78,7 @@ enum Verb {
     /// command and return the entry to the queue. Exits with the command's exit code.
     Take {
         #[command(flatten)]
-        remote: Remote,
+        remote: RecipeRemote,
         /// Give up if no entry arrives within this time, such as 10s. A plain number is in seconds.
         #[arg(long, value_name = "TIME", value_parser = or_seconds)]
         wait: Option<Duration>,
@@ -180,14 +182,18 @@ async fn take(
             &value,
             json!({ "name": name, "token": token.to_string() }),
         )?;
-    } else if let Err((why, code)) = work(command, value, token, &mut signals).await {
+    } else if let Err((why, code)) =
+        while_claimed(&mut consumer, work(command, value, token, &mut signals)).await
+    {
         print_error(&format!(
             "{}: {why}; the entry stays in the queue",
             command[0].to_string_lossy()
         ));
         consumer.send(Consumer::give_back);
-        // Without a reply, the claim ends with the session.
-        let _ = timeout(REPLY_TIME, consumer.next_event()).await;
+        if consumer.recipe().standing() != RecipeStatus::Idle {
+            // Without a reply, the claim ends with the session.
+            let _ = timeout(REPLY_TIME, consumer.next_event()).await;
+        }
         return Err(Failure::Reported(code));
     }
     finish(consumer, path, &mut signals).await
@@ -245,6 +251,28 @@ async fn work(
         Ok(status) => Err((status.to_string(), exit_code(status))),
         Err(error) => Err((error.to_string(), 1)),
     }
+}
+
+/// Waits for the work, and fails it if the claim was lost meanwhile.
+async fn while_claimed(
+    consumer: &mut Running<Consumer>,
+    work: impl Future<Output = Result<(), (String, u8)>>,
+) -> Result<(), (String, u8)> {
+    let mut work = core::pin::pin!(work);
+    let lost = async {
+        while consumer
+            .next_event()
+            .await
+            .is_some_and(|it| it != ConsumerEvent::Lost)
+        {}
+    };
+    tokio::select! {
+        biased;
+        () = lost => print_error("lost the claim on the entry; another consumer may take it again"),
+        outcome = &mut work => return outcome,
+    }
+    work.await?;
+    Err(("the session expired, or the claim was deleted".into(), 1))
 }
 
 /// Deletes the entry, whose work is done.

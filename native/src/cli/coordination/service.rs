@@ -11,6 +11,7 @@ use tokio::time::timeout;
 
 use super::job::{self, Job, cannot_run, exit_code};
 use super::lock::{REPLY_TIME, place};
+use super::options::RecipeRemote;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::signals::{Signals, ended};
 use crate::cli::remote::listing::print_names;
@@ -32,7 +33,7 @@ enum Verb {
     /// have exited. Exits with the command's exit code.
     Register {
         #[command(flatten)]
-        remote: Remote,
+        remote: RecipeRemote,
         /// Service name (under /services) or absolute path.
         #[arg(value_name = "NAME", value_parser = |text: &str| place("/services", text))]
         path: String,

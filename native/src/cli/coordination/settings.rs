@@ -11,6 +11,7 @@ use otterkeeper_node::service::path;
 use serde_json::{Value, json};
 
 use super::lock::place;
+use super::options::RecipeRemote;
 use crate::cli::args::payload::{StandardInput, contents, in_json, shown};
 use crate::cli::console::failure::Failure;
 use crate::cli::console::signals::ended;
@@ -45,7 +46,7 @@ enum Verb {
     /// Update several keys atomically, and print the configuration's new version.
     Set {
         #[command(flatten)]
-        remote: Remote,
+        remote: RecipeRemote,
         /// Update only if the configuration's version, as printed by get, matches.
         #[arg(short = 'v', long, value_name = "VERSION")]
         version: Option<i32>,

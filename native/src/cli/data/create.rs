@@ -1,6 +1,7 @@
 //! `create` and `put`: create a znode. On the command line, `create` keeps an ephemeral znode until it is stopped.
 
 use otterkeeper_client::ClientError;
+use otterkeeper_node::recipe::Parents;
 use otterkeeper_node::request::{
     Acl, CreateMode, Error, MAX_TTL_MS, Op, ReadKind, Reply, Request, Response,
 };
@@ -170,22 +171,23 @@ pub(crate) async fn put(args: PutArgs, session: &mut Session<'_>) -> Result<(), 
 
 /// Creates the missing parents of a new znode, with its ACL.
 async fn create_parents(session: &Session<'_>, op: &Op) -> Result<(), Failure> {
-    let mut missing = Vec::new();
-    let mut at = path::parent(op.path());
-    while at != "/" {
-        match session.look_up(ReadKind::Exists, at).await {
-            Ok(_) => break,
-            Err(failure) if failure.is(Error::NoNode) => missing.push(at),
-            Err(failure) => return Err(failure),
-        }
-        at = path::parent(at);
-    }
-    let Op::Create { acl, .. } = op else {
+    let Op::Create { path, acl, .. } = op else {
         return Ok(());
     };
-    for at in missing.into_iter().rev() {
-        // Another client may have created it meanwhile.
-        session.create_if_missing(at, acl.clone()).await?;
+    let parent = path::parent(path);
+    let found = session.look_up(ReadKind::Exists, parent).await;
+    let mut exists = !found.is_err_and(|failure| failure.is(Error::NoNode));
+    let mut parents = Parents::new(parent);
+    while !exists {
+        let error = match session.create_if_missing(parents.path(), acl.clone()).await {
+            Ok(()) => None,
+            Err(Failure::Refused { error, .. }) => Some(error),
+            Err(failure) => return Err(failure),
+        };
+        exists = parents.advance(error).map_err(|error| Failure::Refused {
+            error,
+            path: parents.path().to_owned(),
+        })?;
     }
     Ok(())
 }

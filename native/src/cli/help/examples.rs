@@ -174,6 +174,13 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
     ("dev resume", ["dev resume 2", "dev resume 2 --json"]),
     ("dev split", ["dev split", "dev split 1 2,3"]),
     (
+        "dev expire",
+        [
+            "dev expire 3",
+            "dev expire 0x1f --supervisor 127.0.0.1:9000",
+        ],
+    ),
+    (
         "dev heal",
         ["dev heal", "dev heal --supervisor 127.0.0.1:9000"],
     ),
@@ -188,6 +195,17 @@ pub(crate) const EXAMPLES: &[(&str, [&str; 2])] = &[
     (
         "cluster status",
         ["cluster status", "cluster status --json"],
+    ),
+    (
+        "cluster sessions",
+        ["cluster sessions", "cluster sessions --json"],
+    ),
+    (
+        "cluster end-session",
+        [
+            "cluster end-session 3",
+            "cluster end-session --server 10.0.0.1:8080 0x1f",
+        ],
     ),
     (
         "cluster cancel",

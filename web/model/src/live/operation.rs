@@ -19,6 +19,8 @@ pub enum Operation {
         learner: bool,
     },
     Backup,
+    /// Ends the session with this ID.
+    EndSession(String),
 }
 
 impl Operation {
@@ -31,6 +33,7 @@ impl Operation {
             Self::Add { learner: true, .. } => "live-learner-will",
             Self::Add { .. } => "live-add-will",
             Self::Backup => "live-backup-will",
+            Self::EndSession(_) => "live-end-will",
         }
     }
 
@@ -39,7 +42,7 @@ impl Operation {
             Self::Transfer(id) | Self::Promote(id) | Self::Remove(id) | Self::Add { id, .. } => {
                 id.0
             }
-            Self::Backup => 0,
+            Self::Backup | Self::EndSession(_) => 0,
         }
     }
 
@@ -69,6 +72,7 @@ impl Operation {
                 };
                 ("PUT", member(id), body(&new))
             }
+            Self::EndSession(id) => ("DELETE", format!("api/v1/sessions/{id}"), String::new()),
             Self::Backup => ("POST", "api/v1/backup".into(), String::new()),
         }
     }

@@ -1,5 +1,6 @@
 //! The sessions of the real cluster, and which client watches what.
 
+use otterkeeper_web_model::live::Operation;
 use otterkeeper_web_model::live::{Live, Side};
 use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
@@ -34,7 +35,8 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
             .iter()
             .enumerate()
             .map(|(key, cell)| html! { <td {key}>{ cell.clone() }</td> });
-        html! { <tr {key}>{ for cells }</tr> }
+        let end = (!watches).then(|| end_button(props, model, &row[0]));
+        html! { <tr {key}>{ for cells }{ for end }</tr> }
     });
     let rows: Vec<Html> = rows.collect();
     let is_empty = rows.is_empty();
@@ -60,11 +62,67 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
             { if missing.is_empty() { html! {} } else { html! { <p class="quote bad">{ words.with("live-missing", &[("members", missing.join(", ").into())]) }</p> } } }
             { refused.map(|why| html! { <p class="quote bad">{ why.text(words) }</p> }).unwrap_or_default() }
             { if is_refused { credentials(&props.handle, words, html! {}) } else { html! {} } }
+            { for (!watches).then(|| ending(props, model, live)) }
             <div class="wide" tabindex="0" role="region" aria-label={words.get(live.side.key())}>
-                <table class="grid" data-testid="live-rows"><thead><tr>{ for heads }<th scope="col">{ words.get("live-at") }</th></tr></thead><tbody>{ rows }</tbody></table>
+                <table class="grid" data-testid="live-rows"><thead><tr>{ for heads }<th scope="col">{ words.get("live-at") }</th>{ for (!watches).then(|| html! { <td /> }) }</tr></thead><tbody>{ rows }</tbody></table>
             </div>
             { if told.is_some() && is_empty && !is_refused { html! { <p class="empty">{ words.get("live-none") }</p> } } else { html! {} } }
             { for more }
         </>
     }
+}
+
+fn end_button(props: &PanelProps, model: &Model, session: &str) -> Html {
+    let label = model
+        .words
+        .with("live-end-named", &[("session", session.to_owned().into())]);
+    let (handle, operation) = (
+        props.handle.clone(),
+        Operation::EndSession(session.to_owned()),
+    );
+    let onclick = Callback::from(move |_: MouseEvent| {
+        live::change(&handle, |live| live.planned = Some(operation.clone()));
+    });
+    html! { <td><button class="btn" data-testid={format!("live-end-{session}")} aria-label={label} {onclick}>{ model.words.get("live-end") }</button></td> }
+}
+
+/// The question before a session is ended, or the outcome.
+fn ending(props: &PanelProps, model: &Model, live: &Live) -> Html {
+    let (words, handle) = (&model.words, &props.handle);
+    match (&live.planned, &live.outcome) {
+        (Some(planned @ Operation::EndSession(id)), _) => {
+            let cancel = button(handle, "live-no", "", |handle| {
+                live::change(handle, |live| live.planned = None)
+            });
+            html! {
+                <div key={format!("{id}-{}", live.is_unlocked)}><Question>
+                    <p class="quote" role="status" data-testid="live-will">{ words.with(planned.key(), &[("session", id.clone().into())]) }</p>
+                    if live.is_unlocked {
+                        <div class="row">{ button(handle, "live-yes", "danger", live::operate) }{ cancel }</div>
+                    } else {
+                        { credentials(handle, words, html! {}) }
+                    }
+                </Question></div>
+            }
+        }
+        (_, Some(Ok(()))) => {
+            html! { <p class="quote" role="status" data-testid="live-outcome">{ words.get("live-ended") }</p> }
+        }
+        (_, Some(Err(why))) => html! {
+            <><p class="quote bad" role="status" data-testid="live-outcome">{ why.text(words) }</p>{ credentials(handle, words, html! {}) }</>
+        },
+        _ => html! {},
+    }
+}
+
+/// Takes the focus when it appears, because the row that it is about may be far below.
+#[component]
+fn Question(props: &html::ChildrenProps) -> Html {
+    let node = use_node_ref();
+    use_effect_with(node.clone(), |node| {
+        if let Some(element) = node.cast::<web_sys::HtmlElement>() {
+            let _ = element.focus();
+        }
+    });
+    html! { <div ref={node} tabindex="-1">{ props.children.clone() }</div> }
 }

@@ -80,7 +80,9 @@ impl Clients {
             PendingReply::Read(ids, read) | PendingReply::Latest(_, ids, read) => {
                 (ids, slice::from_ref(read), &[][..], false)
             }
-            PendingReply::Local(ids, Request::MultiRead(reads)) => (ids, &**reads, &[][..], true),
+            PendingReply::Local(ids, Request::MultiRead(reads), _) => {
+                (ids, &**reads, &[][..], true)
+            }
             PendingReply::Queries(ids, queries) => {
                 unfiltered = queries.parts().iter().map(Query::unfiltered).collect();
                 (

@@ -76,6 +76,14 @@ impl Clients {
             }
             _ if !enough => return self.refuse_unproved(conn, tag, replica),
             NodeRequest::Standard(request) => request,
+            NodeRequest::Resume { request, seen } => {
+                return self.wait(
+                    conn,
+                    tag,
+                    PendingReply::Local(ids, request, Some(seen)),
+                    replica,
+                );
+            }
             NodeRequest::Read(queries) => {
                 return self.wait(conn, tag, PendingReply::Queries(ids, queries), replica);
             }
@@ -97,7 +105,7 @@ impl Clients {
             | Request::Sync { .. }
             | Request::Latest(_) => answered(Err(refusal)),
             Request::List(list) if list.latest => answered(Err(refusal)),
-            local => PendingReply::Local(ids, local),
+            local => PendingReply::Local(ids, local, None),
         };
         self.wait(conn, tag, pending, replica);
     }

@@ -191,8 +191,8 @@ impl Clients {
                 PendingReply::LatestList(_, ids, list) => {
                     replica.list(&list, ids.all()).map_err(Failure::from)
                 }
-                PendingReply::Local(ids, request) => {
-                    self.answer_local(conn, session, request, ids.all(), replica)
+                PendingReply::Local(ids, request, seen) => {
+                    self.answer_local(conn, session, request, seen, ids.all(), replica)
                 }
                 PendingReply::Queries(ids, queries) => {
                     self.query(conn, session, &queries, ids.all(), replica)

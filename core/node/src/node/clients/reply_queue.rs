@@ -27,7 +27,8 @@ pub(super) enum PendingReply {
     /// A linearizable list, with the number of its confirmation.
     LatestList(u64, Identities, List),
     /// A request that this node answers from its state and its watches.
-    Local(Identities, Request),
+    /// If it resumes a watch inside a transaction, it has the number of changes to skip.
+    Local(Identities, Request, Option<u32>),
     /// One or several reads with filters.
     Queries(Identities, Batch<Query>),
     Ping,

@@ -10,6 +10,7 @@ use crate::node::cause::{Failure, RefusalCause};
 use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
 use crate::node::replica::reads::check_path;
+use crate::request::WatchCursor;
 use crate::request::{
     Acl, Error, EventKind, Identity, Read, ReadKind, Request, Response, SetWatches, WatchEvent,
     WatchKind, WatchMode,
@@ -118,9 +119,11 @@ impl Clients {
         conn: ConnId,
         session: SessionId,
         request: Request,
+        seen: Option<u32>,
         ids: &[Identity],
         replica: &mut Replica,
     ) -> Result<Response, Failure> {
+        let cursor = |zxid: Index| seen.map_or(zxid.into(), |seen| WatchCursor::new(zxid, seen));
         match request {
             Request::MultiRead(reads) => replica.multi_read(session, &reads, ids),
             Request::List(list) => Ok(replica.list(&list, ids)?),
@@ -136,14 +139,21 @@ impl Clients {
                     return Err(Error::BadArguments.into());
                 }
                 let hears = |change: &Change| hears(&path, mode, change);
-                let complete = since.is_none_or(|zxid| self.replay(conn, zxid, hears, replica));
+                let complete =
+                    since.is_none_or(|zxid| self.replay(conn, cursor(zxid), hears, replica));
                 self.watches.add_persistent(conn, mode, &path);
                 Ok(Response::Watching { complete })
             }
-            Request::SetWatches(had) => {
+            Request::SetWatches(mut had) => {
+                // The changes that the client has seen would arrive again when they are applied.
+                if seen.is_some() && had.zxid > replica.zxid() {
+                    return Err(Error::BadArguments.into());
+                }
+                let since = cursor(had.zxid);
+                had.zxid = since.completed();
                 self.check_restored_watches(conn, &had, replica)?;
-                self.restore_one_shot_watches(conn, &had, replica);
-                let complete = self.restore_persistent_watches(conn, &had, replica);
+                self.restore_one_shot_watches(conn, &had, since, replica);
+                let complete = self.restore_persistent_watches(conn, &had, since, replica);
                 Ok(Response::WatchesSet { complete })
             }
             Request::CheckWatches { path, kind } => {
@@ -163,32 +173,44 @@ impl Clients {
         }
     }
 
-    /// Sends events for the changes after `zxid` that a watch would have heard. Returns false if the history does not
+    /// Sends events for the changes after `since` that a watch would have heard. Returns false if the history does not
     /// reach so far back.
     fn replay(
         &self,
         conn: ConnId,
-        zxid: Index,
+        since: WatchCursor,
         hears: impl Fn(&Change) -> bool,
         replica: &mut Replica,
     ) -> bool {
-        replica.history.since(zxid, |zxid, change| {
-            if hears(change) && may_see(&self.conns, conn, change) {
+        let mut cursor = WatchCursor::from(since.completed());
+        replica.history.since(since.completed(), |zxid, change| {
+            cursor = cursor.next(zxid);
+            if cursor > since && hears(change) && may_see(&self.conns, conn, change) {
                 let (kind, path) = (change.kind, change.path.clone());
                 let event = WatchEvent { kind, path, zxid };
-                replica.out.push(NodeOutput::Notify { conn, event });
+                replica.out.push(NodeOutput::Notify {
+                    conn,
+                    event,
+                    cursor,
+                });
             }
         })
     }
 
     /// Registers the one-shot watches of an earlier connection again. A watch whose znode has changed since then fires
     /// instead.
-    fn restore_one_shot_watches(&mut self, conn: ConnId, had: &SetWatches, replica: &mut Replica) {
+    fn restore_one_shot_watches(
+        &mut self,
+        conn: ConnId,
+        had: &SetWatches,
+        since: WatchCursor,
+        replica: &mut Replica,
+    ) {
         use EventKind::{NodeChildrenChanged, NodeCreated, NodeDataChanged, NodeDeleted};
 
         let tree = replica.machine.tree();
         let stat = |path: &String| tree.get(path).map(|znode| znode.stat());
-        let mut fire = |kind, path| replica.out.push(fired(conn, kind, path));
+        let mut fire = |kind, path| replica.out.push(fired(conn, kind, path, since));
         for path in &had.data {
             match stat(path) {
                 None => fire(NodeDeleted, path),
@@ -218,6 +240,7 @@ impl Clients {
         &mut self,
         conn: ConnId,
         had: &SetWatches,
+        since: WatchCursor,
         replica: &mut Replica,
     ) -> bool {
         use WatchMode::{Persistent, Recursive};
@@ -239,7 +262,7 @@ impl Clients {
             return false;
         }
         let hears = |change: &Change| restored.fires_for(conn, change);
-        if self.replay(conn, had.zxid, hears, replica) {
+        if self.replay(conn, since, hears, replica) {
             return true;
         }
         for (mode, path) in persistent.chain(recursive) {
@@ -247,7 +270,7 @@ impl Clients {
                 continue;
             };
             let stat = znode.stat();
-            let mut fire = |kind| replica.out.push(fired(conn, kind, path));
+            let mut fire = |kind| replica.out.push(fired(conn, kind, path, since));
             if had.zxid < stat.czxid {
                 fire(EventKind::NodeCreated);
             } else if had.zxid < stat.mzxid {
@@ -262,14 +285,18 @@ impl Clients {
     }
 }
 
-/// An event for a change whose zxid is unknown.
-fn fired(conn: ConnId, kind: EventKind, path: &str) -> NodeOutput {
+/// An event for a change whose zxid is unknown. The client's position stays at `cursor`.
+fn fired(conn: ConnId, kind: EventKind, path: &str, cursor: WatchCursor) -> NodeOutput {
     let event = WatchEvent {
         kind,
         path: path.into(),
         zxid: Index(0),
     };
-    NodeOutput::Notify { conn, event }
+    NodeOutput::Notify {
+        conn,
+        event,
+        cursor,
+    }
 }
 
 /// Whether a persistent watch hears of a change.

@@ -84,7 +84,7 @@ impl ForwardedStreams {
                 && let Some(known) = replica.machine.session(session)
                 && known.epoch == epoch
             {
-                replica.deadlines.touch(replica.now, session);
+                replica.touch(session);
             }
         }
     }

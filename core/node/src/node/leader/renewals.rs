@@ -60,7 +60,10 @@ impl Renewals {
         let place = self.0.iter().position(|known| known.round <= confirmed)?;
         let mut renewal = self.0.swap_remove(place);
         // A session loses its deadline as soon as its expiry is proposed.
-        let is_ending = |session: &SessionId| replica.deadlines.of(*session).is_none();
+        let is_ending = |session: &SessionId| {
+            replica.deadlines.of(*session).is_none()
+                || replica.machine.sessions.is_revoked(*session)
+        };
         renewal.sessions.retain(is_ending);
         let answer = PeerMessage::Renewed {
             number: renewal.number,

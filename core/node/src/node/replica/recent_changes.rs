@@ -271,6 +271,23 @@ fn ended_sessions(
     applied: &Applied,
 ) -> Vec<(SessionId, SessionStatus)> {
     match (command, applied) {
+        (
+            LogCommand::EndSession {
+                origin, session, ..
+            },
+            Applied::Expired { .. },
+        ) => {
+            let (leader, silent_ms) = (origin.node, 0);
+            [(
+                *session,
+                SessionStatus::Expired {
+                    at,
+                    leader,
+                    silent_ms,
+                },
+            )]
+            .into()
+        }
         (LogCommand::Expire { sessions, leader }, Applied::Expired { sessions: ended }) => {
             let has_ended = |idle: &&IdleSession| ended.contains(&idle.session);
             let expired = |idle: &IdleSession| {

@@ -10,6 +10,7 @@ use crate::config::{ANY_ID_LEVEL, LASTING_CHANGES_LEVEL, REMOVALS_LEVEL};
 use crate::members::{self, BadChange, Configuration, Member};
 use crate::request::{Acl, Error, Identity, Reconfig, Response};
 use crate::service::command::{Applied, Asker, Change};
+use crate::service::command::{Origin, Reconfigure};
 use crate::service::path;
 
 impl Machine {
@@ -109,6 +110,20 @@ impl Machine {
     #[must_use]
     pub fn allows_member(&self, id: NodeId) -> bool {
         id.0 <= 255 || ANY_ID_LEVEL <= self.features()
+    }
+
+    /// Applies an operator's change, once for each origin.
+    pub(super) fn operate(
+        &mut self,
+        index: Index,
+        origin: Origin,
+        request: &Reconfigure,
+    ) -> Applied {
+        if !self.initialised() || !self.sessions.take_ticket(origin) {
+            return Applied::Nothing;
+        }
+        let asker = Asker::Operator(origin);
+        self.reconfigure(index, asker, request.version, Some(&request.change), true)
     }
 
     /// Applies a client's `reconfig`, which names the members in ZooKeeper's text form.

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use otterkeeper_protocol::wire::modifier::{self, Modifier};
 use serde::{Deserialize, Serialize};
 
+use crate::base::id::SessionId;
 use crate::base::id::{ConnId, NodeId, ReplicaId, SaveId, WriteId};
 use crate::base::time::Span;
 use crate::config::Flaw;
@@ -54,6 +55,7 @@ enum Enclosed {
     Yield,
     PeerPromise(NodeId, Span),
     EarlierPromise(Span),
+    EndSession(u64, SessionId, bool),
 }
 
 impl StoredInput {
@@ -95,6 +97,11 @@ impl StoredInput {
             NodeInput::ProbeLeader => Enclosed::ProbeLeader.seal(),
             NodeInput::Plant(flaw) => Enclosed::Plant(flaw).seal(),
             NodeInput::DeferRepliesFrom(bytes) => Enclosed::DeferRepliesFrom(bytes).seal(),
+            NodeInput::EndSession {
+                tag,
+                session,
+                at_once,
+            } => Enclosed::EndSession(tag, session, at_once).seal(),
             NodeInput::Yield => Enclosed::Yield.seal(),
             NodeInput::PeerPromise { peer, length } => Enclosed::PeerPromise(peer, length).seal(),
             NodeInput::EarlierPromise(length) => Enclosed::EarlierPromise(length).seal(),
@@ -167,6 +174,11 @@ pub(crate) fn open(commands: Vec<Bytes>) -> NodeInput {
         Enclosed::ProbeLeader => NodeInput::ProbeLeader,
         Enclosed::Plant(flaw) => NodeInput::Plant(flaw),
         Enclosed::DeferRepliesFrom(bytes) => NodeInput::DeferRepliesFrom(bytes),
+        Enclosed::EndSession(tag, session, at_once) => NodeInput::EndSession {
+            tag,
+            session,
+            at_once,
+        },
         Enclosed::Yield => NodeInput::Yield,
         Enclosed::PeerPromise(peer, length) => NodeInput::PeerPromise { peer, length },
         Enclosed::EarlierPromise(length) => NodeInput::EarlierPromise(length),

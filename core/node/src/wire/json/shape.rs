@@ -12,6 +12,7 @@ use bytes::Bytes;
 use serde::de::{Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::request::WatchCursor;
 use crate::request::{
     Acl, ChangeKind, CloseReason, CreateMode, EventKind, Identity, Stat, WatchKind,
 };
@@ -85,7 +86,24 @@ pub(super) struct Fields {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) watches: Option<WatchPaths>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) since: Option<Decimal>,
+    pub(super) since: Option<Cursor>,
+}
+
+/// A cursor or a zxid, as a string.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Cursor(pub(super) WatchCursor);
+
+impl Serialize for Cursor {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(&self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for Cursor {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let cursor = String::deserialize(from)?.parse().map(Self);
+        cursor.map_err(|_| D::Error::custom("expected a cursor, or a decimal number in quotes"))
+    }
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde wants it so")]

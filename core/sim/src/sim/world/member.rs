@@ -609,7 +609,7 @@ impl Sim {
                     self.net.member_sends(now, id, client, cargo);
                 }
             }
-            NodeOutput::Notify { conn, event } => {
+            NodeOutput::Notify { conn, event, .. } => {
                 if let Some(client) = client(self, conn) {
                     let cargo = PacketBody::Watch { conn, event };
                     self.net.member_sends(now, id, client, cargo);

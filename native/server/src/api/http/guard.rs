@@ -10,7 +10,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use futures_util::future::join_all;
 use otterkeeper_node::service::machine::Machine;
-use sha2::{Digest, Sha256};
+
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
@@ -337,15 +337,10 @@ fn users(site: &SiteHandle, arrival: &Arrival, headers: &HeaderMap) -> Vec<Strin
 
 /// Whether a request has the token of the administrators.
 fn has_token(security: &Security, headers: &HeaderMap) -> bool {
-    let Some(wanted) = &security.admin_token else {
-        return false;
-    };
-    // Comparing checksums takes no longer for a token that begins in the right way.
-    let wanted = Sha256::digest(wanted.text());
     headers.get_all(header::AUTHORIZATION).iter().any(|value| {
         let given = value.to_str().ok().and_then(|value| value.split_once(' '));
         given.is_some_and(|(scheme, token)| {
-            scheme.eq_ignore_ascii_case("bearer") && Sha256::digest(token.trim()) == wanted
+            scheme.eq_ignore_ascii_case("bearer") && security.is_admin_token(token.as_bytes())
         })
     })
 }

@@ -1,8 +1,8 @@
 //! Access of HTTP handlers to the server's state, and the check which requests may change or read it.
 //!
 //! Pages of other sites must not use the server through a visitor's browser. A browser sends an `Origin` with
-//! every request that opens a WebSocket or changes something. It must be this server, and `Host` must then be
-//! an IP address, localhost or one of the server's names. Other programs send no `Origin` and may use any name.
+//! every request that opens a WebSocket or changes something. It must be this server or an allowed
+//! origin, and `Host` must pass [`is_safe_name`]. Other programs send no `Origin` and may use any name.
 //! A browser sends a plain GET without one too: if it shows znodes, [`may_read`] tells browsers by another header.
 
 use core::net::IpAddr;
@@ -98,10 +98,16 @@ pub(super) async fn on_node<T: Send + 'static>(
 ) -> Result<T, Refusal> {
     let host = text_of(headers, header::HOST);
     let origin = text_of(headers, header::ORIGIN);
+    let security = Arc::clone(&site.security);
     let (sender, answer) = oneshot::channel();
     site.run(move |site| {
-        let checked = may_enter(host.as_deref(), origin.as_deref(), &site.host_names)
-            .and_then(|()| running(site).cloned());
+        let checked = may_enter(
+            host.as_deref(),
+            origin.as_deref(),
+            &site.host_names,
+            &security.allowed_origins,
+        )
+        .and_then(|()| running(site).cloned());
         match checked {
             Ok(hub) => {
                 let site = Rc::clone(site);
@@ -173,12 +179,13 @@ pub(super) fn may_enter(
     host: Option<&str>,
     origin: Option<&str>,
     names: &[String],
+    allowed_origins: &[String],
 ) -> Result<(), Refusal> {
     let host = host.ok_or_else(|| Refusal::bad_request("the Host header is missing"))?;
     let Some(origin) = origin else {
         return Ok(());
     };
-    if !is_known(host, names) {
+    if !is_safe_name(host, names) {
         return Err(unknown_name());
     }
     let same = |origin: &str| {
@@ -187,9 +194,9 @@ pub(super) fn may_enter(
             .map_or(origin, |(_, authority)| authority);
         authority.eq_ignore_ascii_case(host)
     };
-    if !same(origin) {
+    if !same(origin) && !allowed_origins.iter().any(|it| it == origin) {
         let why = format!(
-            "pages from other sites may not connect to this server: the request has Origin {origin} but Host {host}. A \
+            "pages from other sites may not connect to this server unless --allowed-origins lists them: the request has Origin {origin} but Host {host}. A \
              proxy must forward the browser's Host header (in nginx, `proxy_set_header Host $http_host`), and --host-name must include that name"
         );
         return Err(Refusal::forbidden(why));
@@ -203,10 +210,10 @@ pub(super) fn may_read(headers: &HeaderMap, names: &[String]) -> Result<(), Refu
     let host = text_of(headers, header::HOST);
     let host = host.ok_or_else(|| Refusal::bad_request("the Host header is missing"))?;
     let may_be_browser = headers.contains_key(header::ACCEPT_ENCODING);
-    match !may_be_browser || is_known(&host, names) || is_private(host_of(&host)) {
-        true => Ok(()),
-        false => Err(unknown_name()),
+    if may_be_browser && !is_safe_name(&host, names) {
+        return Err(unknown_name());
     }
+    Ok(())
 }
 
 fn unknown_name() -> Refusal {
@@ -214,10 +221,10 @@ fn unknown_name() -> Refusal {
     Refusal::forbidden(why)
 }
 
-/// Whether this is an IP address, localhost or one of the server's names.
-fn is_known(host: &str, names: &[String]) -> bool {
+/// The one rule for host names: no public site can have this name, or it is the server's own.
+fn is_safe_name(host: &str, names: &[String]) -> bool {
     let name = host_of(host);
-    name.eq_ignore_ascii_case("localhost")
+    is_private(name)
         || name.parse::<IpAddr>().is_ok()
         || names.iter().any(|known| known.eq_ignore_ascii_case(name))
 }
@@ -225,7 +232,8 @@ fn is_known(host: &str, names: &[String]) -> bool {
 /// Whether no site of the internet can have this name: it has no dot, or ends with a word that is reserved for private
 /// networks.
 fn is_private(name: &str) -> bool {
-    const RESERVED: [&str; 7] = [
+    const RESERVED: [&str; 8] = [
+        ".svc",
         ".internal",
         ".local",
         ".localdomain",
@@ -243,7 +251,12 @@ mod tests {
     use super::*;
 
     fn check(host: Option<&str>, origin: Option<&str>, allowed: bool) {
-        let outcome = may_enter(host, origin, &["keeper.example".into()]);
+        let outcome = may_enter(
+            host,
+            origin,
+            &["keeper.example".into()],
+            &["http://app.example:3000".into()],
+        );
         assert_eq!(outcome.is_ok(), allowed, "{host:?} {origin:?}");
     }
 
@@ -262,25 +275,36 @@ mod tests {
             false,
         );
         check(None, None, false);
+        check(
+            Some("127.0.0.1:8080"),
+            Some("http://app.example:3000"),
+            true,
+        );
+        check(
+            Some("127.0.0.1:8080"),
+            Some("https://app.example:3000"),
+            false,
+        );
+        check(
+            Some("rebound.example"),
+            Some("http://app.example:3000"),
+            false,
+        );
     }
 
     #[test]
     fn a_proxy_that_replaces_the_host_is_told_the_remedy() {
         for host in ["127.0.0.1:8080", "upstream"] {
-            let refusal = may_enter(Some(host), Some("https://keeper.example"), &[]).unwrap_err();
+            let refusal =
+                may_enter(Some(host), Some("https://keeper.example"), &[], &[]).unwrap_err();
             assert!(refusal.message.contains("Host $http_host"), "{host}");
         }
     }
 
     #[test]
     fn programs_may_use_any_name() {
-        check(Some("keeper-1.lan:8080"), None, true);
+        check(Some("keeper.example.org:8080"), None, true);
         check(Some("keeper-1.lan:8080"), Some("null"), false);
-        check(
-            Some("keeper-1.lan:8080"),
-            Some("http://keeper-1.lan:8080"),
-            false,
-        );
     }
 
     #[test]
@@ -295,7 +319,9 @@ mod tests {
             ("keeper.default.svc.cluster.local", true),
             ("rebound.example:8080", false),
             ("local.example", false),
+            ("keeper.default.svc", true),
         ] {
+            check(Some(host), Some(&format!("http://{host}")), allowed);
             let mut headers = HeaderMap::new();
             headers.insert(header::HOST, host.parse().unwrap());
             assert!(may_read(&headers, &names).is_ok(), "{host}");

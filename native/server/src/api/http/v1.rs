@@ -20,6 +20,7 @@ use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request};
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
+use axum::routing::delete;
 use axum::routing::{MethodRouter, any, get, post};
 use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 
@@ -48,7 +49,7 @@ pub(super) fn router(request_bytes: u32) -> Router<SiteHandle> {
 }
 
 /// The routes that the description has, by their paths there. Each needs a row in `access_table.rs`.
-fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 19] {
+fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 20] {
     [
         ("/api/v1", get(describe)),
         ("/api/v1/openapi.json", get(describe)),
@@ -56,6 +57,7 @@ fn documented() -> [(&'static str, MethodRouter<SiteHandle>); 19] {
         ("/api/v1/cluster", get(cluster::show)),
         ("/api/v1/figures", get(figures::show)),
         ("/api/v1/sessions", get(clients::sessions)),
+        ("/api/v1/sessions/{id}", delete(clients::end_session)),
         ("/api/v1/watches", get(clients::watches)),
         ("/api/v1/members", get(members::list)),
         (

@@ -8,8 +8,8 @@ use otterkeeper_node::wire::json::{self, JsonError};
 use super::PONG;
 
 pub(super) enum Decoded {
-    /// A request with its id and its length.
-    Request(u64, Request, usize),
+    /// A request with its ID, its length, and the changes that a resumed watch skips.
+    Request(u64, Request, usize, Option<u32>),
     /// Invalid text, which gets an error reply.
     Refused(JsonError),
     /// Invalid bytes, which close the connection.
@@ -19,12 +19,12 @@ pub(super) enum Decoded {
 impl Decoded {
     pub(super) fn of(message: &Message) -> Self {
         match message {
-            Message::Text(text) => match json::decode_request(text) {
-                Ok((PONG, _)) => Self::Refused(JsonError {
+            Message::Text(text) => match json::decode_resuming(text) {
+                Ok((PONG, ..)) => Self::Refused(JsonError {
                     id: Some(PONG),
                     message: "this id is reserved".into(),
                 }),
-                Ok((id, request)) => Self::Request(id, request, text.len()),
+                Ok((id, request, seen)) => Self::Request(id, request, text.len(), seen),
                 Err(error) => Self::Refused(error),
             },
             Message::Binary(bytes) => match decode_client(bytes) {
@@ -33,7 +33,7 @@ impl Decoded {
                     if let Request::Reconfig(change) = &mut request {
                         change.met.clear();
                     }
-                    Self::Request(id, request, bytes.len())
+                    Self::Request(id, request, bytes.len(), None)
                 }
                 _ => Self::Malformed,
             },

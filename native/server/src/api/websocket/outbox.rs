@@ -8,6 +8,7 @@ use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::flow::{Limits, Window};
 use otterkeeper_node::node::{CloseCause, RefusalCause};
+use otterkeeper_node::request::WatchCursor;
 use otterkeeper_node::request::{CloseReason, Error, Reply, Response, WatchEvent};
 use otterkeeper_node::wire::client::{ServerFrame, encode_server};
 use otterkeeper_node::wire::json;
@@ -120,6 +121,9 @@ impl Sink {
         self.announce(&mut out, cause.as_deref());
         let json = || match (&reply.result, &cause) {
             (Err(error), Some(cause)) => json::encode_error(tag, *error, cause),
+            (Ok(Response::Watching { .. } | Response::WatchesSet { .. }), _) => {
+                json::with_cursor(&json::encode_reply(tag, reply), reply.zxid.into())
+            }
             _ => json::encode_reply(tag, reply),
         };
         let length = out.push_frame(json, || ServerFrame::Reply {
@@ -196,7 +200,12 @@ impl ClientSink for Sink {
     }
 
     fn event(&mut self, event: WatchEvent) {
-        let json = || json::encode_event(&event);
+        let start = WatchCursor::new(event.zxid, 0);
+        self.event_at(event, start);
+    }
+
+    fn event_at(&mut self, event: WatchEvent, cursor: WatchCursor) {
+        let json = || json::with_cursor(&json::encode_event(&event), cursor);
         self.out
             .borrow_mut()
             .push_frame(json, || ServerFrame::Event(event.clone()));

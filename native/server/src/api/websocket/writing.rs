@@ -65,6 +65,12 @@ impl Client {
         end
     }
 
+    fn note_reading(&self) {
+        if !self.options.heartbeat {
+            self.hub.touch(self.id);
+        }
+    }
+
     fn check_backlog(&self) -> Result<(), End> {
         let out = self.out.borrow();
         if self.is_behind && out.closing.is_some_and(closes_at_once) {
@@ -105,11 +111,11 @@ impl Client {
             self.check_backlog()?;
             if self.hub.may_send_backlog(self.id, self.tcp) {
                 if self.tcp.is_some_and(Socket::has_room) {
-                    self.hub.touch(self.id);
+                    self.note_reading();
                     stall.as_mut().reset(Instant::now() + STALL_LIMIT);
                 }
                 if let Poll::Ready(written) = write(Pin::new(&mut self.socket), cx) {
-                    self.hub.touch(self.id);
+                    self.note_reading();
                     return Poll::Ready(written.map_err(|_| End::Gone));
                 }
             }

@@ -13,7 +13,7 @@ use sha2::Digest;
 use crate::security::identity;
 
 /// The scheme that replaces one which was judged here. The node confirms it in its turn, and adds no identity for it.
-const SETTLED: &str = "ip";
+pub(crate) const SETTLED: &str = "ip";
 
 type Hash = fn(&[u8]) -> Vec<u8>;
 

@@ -233,12 +233,27 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "NAME",
         default: Preset::Off,
         purpose: "Additional host name that browsers may use to reach this server. IP addresses, \
-                  localhost, and the names in --listen and this member's --peer entry are always \
-                  allowed.",
-        caution: "Browser requests for other names are refused, to prevent DNS rebinding. Other \
-                  clients may use any name.",
+                  private names such as localhost or *.internal, and the names in --listen and \
+                  this member's --peer entry are always allowed.",
+        caution: "Browser requests for other names are refused, to prevent DNS rebinding. So \
+                  are reads by HTTP libraries that send Accept-Encoding, as browsers do.",
         value: Value::List(|server, name| {
             server.host_names.push(name.to_owned());
+            Ok(())
+        }),
+    },
+    Setting {
+        name: "allowed-origins",
+        placeholder: "ORIGIN",
+        default: Preset::Off,
+        purpose: "Origin whose pages may use the WebSocket and the HTTP API, such as \
+                  https://app.example:3000.",
+        caution: "Those pages can do whatever a program on their visitor's machine can, so set \
+                  ACLs and --admin-token too.",
+        value: Value::List(|server, origins| {
+            for text in origins.split(',') {
+                server.security.allowed_origins.push(origin(text)?);
+            }
             Ok(())
         }),
     },
@@ -270,4 +285,23 @@ fn parse_peer(text: &str) -> Option<(NodeId, String)> {
     let (id, url) = text.split_once('=')?;
     let id = NodeId::of_server(id.trim().parse().ok()?);
     id.is_valid().then_some((id, host_port_of(url.trim())?))
+}
+
+/// Parses an origin into the form that browsers send.
+fn origin(text: &str) -> Result<String, String> {
+    let text = text.trim().trim_end_matches('/').to_ascii_lowercase();
+    let is_plain = |part: &str| {
+        !part.is_empty()
+            && part
+                .chars()
+                .all(|it| it.is_ascii_alphanumeric() || "-_.:[]".contains(it))
+    };
+    let Some((scheme, _)) = text
+        .split_once("://")
+        .filter(|(scheme, host)| is_plain(scheme) && is_plain(host))
+    else {
+        return Err("must be SCHEME://HOST[:PORT], without a path or wildcards".into());
+    };
+    let default_port = if scheme == "https" { ":443" } else { ":80" };
+    Ok(text.strip_suffix(default_port).unwrap_or(&text).to_owned())
 }

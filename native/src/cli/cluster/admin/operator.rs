@@ -16,7 +16,7 @@ pub(super) struct Operator {
     pub(super) servers: Servers,
     /// Print the result as one JSON object.
     #[arg(long)]
-    json: bool,
+    pub(super) json: bool,
 }
 
 /// The exit code and the message of a command that has failed.

@@ -17,6 +17,7 @@ use serde::Serialize;
 use tokio::time::sleep;
 
 use crate::cli::args::values::server;
+use crate::cli::args::values::session_id;
 use crate::cli::console::failure::{FAILED, MISUSED, UNREACHABLE};
 use crate::cli::console::terminal::print_error;
 
@@ -48,6 +49,14 @@ pub(super) enum Control {
     },
     /// Heal the network, resume paused nodes and restart killed ones.
     Heal(Supervisor),
+    /// Expire a session at once, even if its client is connected.
+    Expire {
+        /// Session ID.
+        #[arg(value_parser = session_id)]
+        session: otterkeeper_client::SessionId,
+        #[command(flatten)]
+        supervisor: Supervisor,
+    },
 }
 
 #[derive(clap::Args)]
@@ -110,6 +119,18 @@ pub(super) async fn run(control: Control) -> anyhow::Result<ExitCode> {
             let groups = (!groups.is_empty()).then_some(groups);
             let outcome = supervisor.post("split", SplitRequest { groups }).await;
             (outcome, supervisor)
+        }
+        Control::Expire {
+            session,
+            supervisor,
+        } => {
+            let session = otterkeeper_api::Decimal(session.0);
+            (
+                supervisor
+                    .post("expire", api::ExpireRequest { session })
+                    .await,
+                supervisor,
+            )
         }
         Control::Heal(supervisor) => (supervisor.post("heal", HealRequest {}).await, supervisor),
     };

@@ -55,14 +55,17 @@ pub(super) async fn poll(shared: Shared, id: usize) {
     }
 }
 
-/// Waits until the first of the running nodes serves clients.
+/// Waits until all running nodes serve clients.
 pub(super) async fn ready(shared: &Shared) {
-    let first = |cluster: &Cluster| Some(cluster.nodes.iter().find(|n| n.is_running())?.address());
-    while get(wait_for(shared, first).await, "/readyz")
-        .await
-        .is_none()
-    {
-        sleep(READY_POLL).await;
+    let ids = shared.borrow().ids();
+    for id in ids {
+        let address = shared.borrow().node(id).address();
+        // The caller reports a node that has exited by itself.
+        let is_expected =
+            || shared.borrow().node(id).is_running() || shared.borrow().node(id).has_exited();
+        while is_expected() && get(address, "/readyz").await.is_none() {
+            sleep(READY_POLL).await;
+        }
     }
 }
 

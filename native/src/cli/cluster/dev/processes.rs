@@ -26,12 +26,17 @@ pub(super) struct Processes {
     shared: Shared,
     binary: PathBuf,
     data: PathBuf,
+    allowed_origins: Vec<String>,
     /// The proxy through which each node reaches the others.
     proxies: Vec<SocketAddr>,
 }
 
 impl Processes {
-    pub(super) async fn new(shared: Shared, data: &Path) -> anyhow::Result<Self> {
+    pub(super) async fn new(
+        shared: Shared,
+        data: &Path,
+        allowed_origins: &[String],
+    ) -> anyhow::Result<Self> {
         let binary = std::env::current_exe();
         let binary = binary.context("cannot determine the path of this executable")?;
         let ids = shared.borrow().ids();
@@ -44,6 +49,7 @@ impl Processes {
             shared,
             binary,
             data: data.to_owned(),
+            allowed_origins: allowed_origins.to_vec(),
             proxies,
         })
     }
@@ -78,6 +84,9 @@ impl Processes {
         command.arg(self.data.join(format!("node-{id}")));
         command.args(["--listen", &node.http.to_string()]);
         command.args(["--zk-listen", &node.zk.to_string()]);
+        for origin in &self.allowed_origins {
+            command.args(["--allowed-origins", origin]);
+        }
         // All members are started together, so there is no other cluster to listen for.
         command.env("OTTERKEEPER_DISCOVERY_MS", "0");
         command.args(["--peer-proxy", &self.proxies[id - 1].to_string()]);

@@ -3,6 +3,7 @@
 use core::time::Duration;
 use std::sync::Arc;
 
+use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
@@ -10,10 +11,12 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get, post};
 use axum::{Json, Router};
 use bytes::Bytes;
+use otterkeeper_api::dev::ExpireRequest;
 use otterkeeper_api::dev::{
     DemoRequest, HealRequest, NodeRequest, ROOT, SplitRequest, Status, WriteRequest,
 };
 use otterkeeper_server::api::http::{Refusal, from_json, no_route, page_file, wrong_method};
+use otterkeeper_server::security::Secret;
 use tokio::time::timeout;
 
 use super::demo::Demo;
@@ -57,6 +60,7 @@ pub(super) fn router(supervisor: Arc<Supervisor>) -> Router {
         .route(&at("resume"), post(resume))
         .route(&at("split"), post(split))
         .route(&at("heal"), post(heal))
+        .route(&at("expire"), post(expire))
         .route(&at("demo"), post(count).delete(remove_demo))
         .route(&at("write"), post(write))
         // A member that came in here would get around a split.
@@ -138,6 +142,33 @@ async fn heal(own: Own, body: Bytes) -> Reply {
     let HealRequest {} = from_json(&body)?;
     own.processes.heal()?;
     own.reply()
+}
+
+async fn expire(own: Own, body: Bytes) -> Result<Response, Refusal> {
+    let ExpireRequest { session } = from_json(&body)?;
+    let request = Request::delete(format!("/api/v1/sessions/{}?now", session.0));
+    let mut request = request.header(header::HOST, "localhost");
+    // The nodes inherit this variable.
+    if let Some(token) = std::env::var("OTTERKEEPER_ADMIN_TOKEN")
+        .ok()
+        .and_then(|it| Secret::read(&it).ok())
+        && let Ok(token) = token.token()
+    {
+        request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
+    }
+    let request = request
+        .body(Body::empty())
+        .map_err(|error| Refusal::bad_request(error.to_string()))?;
+    let response = relay(&own.shared, request).await?;
+    match response.status() {
+        StatusCode::NO_CONTENT => Ok(own.reply().into_response()),
+        // To the command line, 404 means that this is no supervisor.
+        StatusCode::NOT_FOUND => Err(Refusal::conflict(format!(
+            "there is no session {}",
+            session.0
+        ))),
+        _ => Ok(response),
+    }
 }
 
 async fn count(own: Own, body: Bytes) -> Reply {

@@ -4,18 +4,28 @@
 //! that shows the same, and for all if each client may take a backup, which has more than this.
 
 use core::net::{IpAddr, SocketAddr};
+use core::time::Duration;
 
 use axum::Json;
+use axum::extract::Path;
 use axum::extract::State;
 use axum::http::HeaderMap;
+use axum::http::StatusCode;
+use otterkeeper_api::clients::EndQuery;
 use otterkeeper_api::clients::{LONGEST_LIST, Sessions, SessionsQuery, Watches, WatchesQuery};
 use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::base::id::SessionId;
+use otterkeeper_node::request::Error;
 use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::timeout;
 
 use crate::api::cluster_report::{self, SessionFilter, WatchFilter, WatchPlace};
 use crate::api::http::input::{Params, check_path};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, may_read, on_node};
+
+/// How long the cluster may take to commit the end of a session.
+const END_LIMIT: Duration = Duration::from_secs(10);
 
 /// Limit on the searches at the same time.
 static SEARCHES: Semaphore = Semaphore::const_new(8);
@@ -43,6 +53,41 @@ pub(in crate::api::http) async fn sessions(
         Ok(cluster_report::sessions(&site.peers, filter, member, plain).await)
     });
     found.await.map(Json)
+}
+
+/// `DELETE /api/v1/sessions/3` disconnects a session and stops renewing it.
+pub(in crate::api::http) async fn end_session(
+    State(site): State<SiteHandle>,
+    Path(id): Path<String>,
+    Params(EndQuery { now }): Params<EndQuery>,
+    headers: HeaderMap,
+) -> Result<StatusCode, Refusal> {
+    let session = SessionId(session_of(Some(id))?.unwrap_or(0));
+    if now && !site.security.is_for_tests {
+        let why = "only `otterkeeper dev` expires a session at once: a lock could get two holders";
+        return Err(Refusal::bad_request(why));
+    }
+    on_node(&site, &headers, async move |_, hub| {
+        if let Some(outage) = hub.with_view(|view| view.outage()) {
+            return Err(Refusal::unavailable(outage.to_string()));
+        }
+        match timeout(END_LIMIT, hub.end_session(session, now)).await {
+            Ok(Ok(())) => Ok(StatusCode::NO_CONTENT),
+            Ok(Err(_)) if hub.with_view(|view| view.machine().session(session).is_none()) => {
+                let why = format!("there is no session {}", session.0);
+                Err(Refusal::new(
+                    StatusCode::NOT_FOUND,
+                    Error::SessionExpired.name(),
+                    why,
+                ))
+            }
+            Ok(Err(why)) => Err(Refusal::conflict(why)),
+            Err(_) => Err(Refusal::unavailable(
+                "the cluster did not respond in time: the session may still be ended",
+            )),
+        }
+    })
+    .await
 }
 
 /// `GET /api/v1/watches?limit=100&after=NEXT&path=/app&session=3&address=IP`.

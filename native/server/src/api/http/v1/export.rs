@@ -47,8 +47,14 @@ async fn freeze(
     let host = text_of(headers, header::HOST);
     let origin = text_of(headers, header::ORIGIN);
     let caller = Caller::new(&site, arrival, headers)?;
+    let origins = site.security.allowed_origins.clone();
     let frozen = site.get(move |site| {
-        may_enter(host.as_deref(), origin.as_deref(), &site.host_names)?;
+        may_enter(
+            host.as_deref(),
+            origin.as_deref(),
+            &site.host_names,
+            &origins,
+        )?;
         running(site)?.with_view(|view| {
             let ids = caller.identities(view);
             Ok(Frozen {

@@ -7,6 +7,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use otterkeeper_api::znodes::{DeleteQuery, GetQuery, PutQuery};
+use otterkeeper_node::recipe::Parents;
 use otterkeeper_node::request::{
     Acl, CreateMode, Error, Op, Read, ReadKind, Reply, Request, Response as Answer,
 };
@@ -228,14 +229,17 @@ fn refused(error: Error, path: &str, condition: Condition) -> Refusal {
 
 /// Creates the missing parents of a znode.
 async fn create_parents(visit: &mut Visit, path: &str) -> Result<(), Refusal> {
-    let ends = path.match_indices('/').map(|(at, _)| at).skip(1);
-    for end in ends.collect::<Vec<_>>() {
-        let parent = &path[..end];
-        let reply = visit.call(create(parent, Bytes::new())).await?;
-        match reply.result {
-            Ok(_) | Err(Error::NodeExists) => {}
-            Err(error) => return Err(Refusal::of(error, parent)),
-        }
+    let parent = otterkeeper_node::service::path::parent(path);
+    let found = visit
+        .call(Request::Read(Read::new(ReadKind::Exists, parent)))
+        .await?;
+    let mut exists = found.result != Err(Error::NoNode);
+    let mut parents = Parents::new(parent);
+    while !exists {
+        let reply = visit.call(create(parents.path(), Bytes::new())).await?;
+        exists = parents
+            .advance(reply.result.err())
+            .map_err(|error| Refusal::of(error, parents.path()))?;
     }
     Ok(())
 }

@@ -1,0 +1,47 @@
+//! What a client's URL and port decide about its connection.
+
+use core::time::Duration;
+
+use axum::extract::ws::Message;
+use bytes::Bytes;
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Options {
+    /// Whether the cause of a refusal comes in a text frame before the binary one.
+    pub(super) causes: bool,
+    /// Whether only the program's own messages keep its session alive. A browser answers pings and
+    /// empties the socket even for a page that hangs.
+    pub(super) heartbeat: bool,
+    /// Whether this port serves administrators.
+    pub(super) takes_token: bool,
+}
+
+impl Options {
+    pub(crate) fn new(query: &str, takes_token: bool) -> Self {
+        let has = |name| {
+            query
+                .split('&')
+                .any(|it| matches!(it.strip_prefix(name), Some("" | "=" | "=1" | "=true")))
+        };
+        Self {
+            causes: has("causes"),
+            heartbeat: has("heartbeat"),
+            takes_token,
+        }
+    }
+
+    /// The message that asks the client for a sign of life.
+    pub(super) fn prompt(self) -> Message {
+        if self.heartbeat {
+            Message::Text(r#"{"heartbeat":true}"#.into())
+        } else {
+            Message::Ping(Bytes::new())
+        }
+    }
+
+    /// The time between two prompts. Heartbeats replace a client's own timer, so they match it.
+    pub(super) fn interval(self, session_ms: u32) -> Duration {
+        let per_timeout = if self.heartbeat { 4 } else { 3 };
+        Duration::from_millis(u64::from(session_ms / per_timeout).max(100))
+    }
+}

@@ -1,0 +1,205 @@
+// The API and the test kit, on the simulator.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LostError, OutcomeUnknownError, connect } from "otterkeeper";
+import { simulate } from "otterkeeper/testing";
+
+const simulated = (name, body) =>
+  test(name, () =>
+    simulate(async (cluster) => body(await cluster.connect(), await cluster.connect(), cluster)),
+  );
+const next = async (subscription) => (await subscription.next()).value;
+const forever =
+  (client) =>
+  ({ signal }) =>
+    client.clock.sleep(600_000, { signal });
+const latest = { linearizable: true };
+const own = (permissions) => [{ scheme: "auth", id: "", permissions }];
+
+simulated("znodes and transactions", async (client) => {
+  await client.create("/a", "\ufeff수달");
+  const { text, stat } = await client.get("/a");
+  assert.deepEqual([text, typeof stat.czxid, stat.dataLength], ["\ufeff수달", "bigint", 9]);
+  await client.set("/a", new Uint8Array([1, 0, 255]).subarray(1), { version: 0 });
+  assert.deepEqual([...(await client.get("/a")).data], [0, 255]);
+  const create = { op: "create", path: "/a/", mode: "ephemeral", sequential: true };
+  const check = (version) => ({ op: "check", path: "/a", version });
+  await assert.rejects(client.transaction([create, check(0)]), {
+    code: "BAD_VERSION",
+    path: "/a",
+    index: 1,
+  });
+  const [made] = await client.transaction([create, check(1)]);
+  assert.deepEqual([made.path, made.stat.ephemeralOwner], ["/a/0000000000", client.sessionId]);
+  await client.delete(made.path);
+  assert.equal(await client.exists(made.path), undefined);
+  await client.create("/ttl", "", { mode: { ttl: 5000 } });
+  const stats = await Promise.all(Array.from({ length: 3000 }, () => client.set("/a", "")));
+  assert.ok(stats.every(({ version }, index) => version === index + 2));
+});
+
+simulated("bad input is refused, and the client goes on", async (client) => {
+  await assert.rejects(client.get("a"), { code: "BAD_ARGUMENTS" });
+  await assert.rejects(client.lock("/a/", assert.fail), { code: "BAD_ARGUMENTS" });
+  await assert.rejects(client.create("/a", 7), TypeError);
+  await assert.rejects(client.create("/a", "", { ephemeral: true }), /unknown option/);
+  await assert.rejects(client.delete("/a", 3), TypeError);
+  await assert.rejects(client.delete("/a", { version: 0.5 }), /0.5/);
+  await assert.rejects(client.enqueue("/q", new Uint8Array(5e6)), { code: "MARSHALLING_ERROR" });
+  await assert.rejects(client.create("/a", "", { signal: AbortSignal.abort() }), {
+    name: "AbortError",
+  });
+  assert.deepEqual(await client.children("/"), ["zookeeper"]);
+  await client.close();
+  await assert.rejects(client.get("/"), { code: "CLOSED" });
+});
+
+simulated("a lock is released on every path", async (a, b, cluster) => {
+  await assert.rejects(
+    a.lock("/l", () => assert.fail("thrown")),
+    /thrown/,
+  );
+  const hold = await a.lock("/l", async (hold) => {
+    for (const delay of [0, 3, 10, 500]) {
+      const cancel = new AbortController();
+      cluster.advance(delay).then(() => cancel.abort());
+      await assert.rejects(a.lock("/l", assert.fail, { signal: cancel.signal }), {
+        name: "AbortError",
+      });
+    }
+    return hold;
+  });
+  assert.ok(hold.signal.aborted && !hold.isHeld());
+  const closed = assert.rejects(a.lock("/l", forever(a)), { code: "CLOSED" });
+  await cluster.advance(1000);
+  assert.equal((await b.children("/l")).length, 1);
+  await Promise.all([a.close(), closed]);
+  assert.deepEqual(await b.children("/l", latest), []);
+});
+
+simulated("a holder learns of a deletion, an expiry and its own pause", async (a, b, cluster) => {
+  const remove = async () => b.delete(`/l/${await b.children("/l", latest)}`);
+  for (const harm of [remove, () => cluster.expire(a)]) {
+    await assert.rejects(
+      a.lock("/l", ({ signal }) => harm().then(() => a.clock.sleep(500, { signal }))),
+      LostError,
+    );
+  }
+  const paused = a.lock("/l", async ({ isHeld, signal }) => {
+    cluster.freeze(a);
+    await b.lock("/l", () =>
+      assert.deepEqual([signal.aborted, isHeld(), signal.aborted], [false, false, true]),
+    );
+  });
+  await assert.rejects(paused, LostError);
+});
+
+simulated("recipes inherit an ACL, and refuse a masked one", async (ann, stranger, cluster) => {
+  const auth = { user: "ann", password: "secret" };
+  await ann.authenticate(auth);
+  await ann.create("/team", "", { acl: own("cdrwa") });
+  await ann.create("/masked", "", { acl: own("cdrw") });
+  await ann.setAcl("/", [{ scheme: "world", id: "anyone", permissions: "r" }]);
+  await ann.updateConfig("/team/a/config", { key: "kelp" });
+  await assert.rejects(stranger.get("/team/a/config/key", latest), { code: "NO_AUTH" });
+  await assert.rejects(ann.lock("/masked/a/lock", assert.fail), /ACL of \/masked.*`acl` option/);
+  await (await cluster.connect({ auth, acl: own("cdrwa") })).lock("/masked/a/lock", () => {});
+  assert.deepEqual((await ann.getAcl("/masked/a", latest)).acl, (await ann.getAcl("/team")).acl);
+});
+
+simulated(
+  "watches are shared, and outlive their session with an overflow",
+  async (a, b, cluster) => {
+    const [events, other, status] = [await a.watch("/w"), await a.watch("/w"), a.status()];
+    other.close();
+    await a.getConfig("/w");
+    await b.create("/w");
+    assert.equal((await next(events)).type, "created");
+    await cluster.expire(a);
+    assert.deepEqual(await next(events), { type: "overflow", path: "/w" });
+    await b.delete("/w");
+    assert.equal((await next(events)).type, "deleted");
+    while ((await next(status)).type !== "expired");
+    await a.close();
+    assert.ok((await events.next()).done);
+  },
+);
+
+simulated("queues, configuration, groups and elections", async (a, b) => {
+  await a.enqueue("/q", "late");
+  await a.enqueue("/q", "urgent", { priority: 1 });
+  await assert.rejects(
+    a.take("/q", () => assert.fail("thrown")),
+    /thrown/,
+  );
+  for (const expected of ["urgent", "late"])
+    assert.equal(await a.take("/q", ({ text }) => text), expected);
+  assert.deepEqual(await a.children("/q/entries"), []);
+
+  await b.updateConfig("/c", { limit: "1", burst: "2" });
+  const configs = b.watchConfig("/c");
+  assert.deepEqual(await next(configs), { version: 1, values: { limit: "1", burst: "2" } });
+  await assert.rejects(a.updateConfig("/c", { limit: "3" }, { version: 0 }), {
+    code: "BAD_VERSION",
+  });
+  await a.updateConfig("/c", { limit: "3", burst: null }, { version: 1 });
+  assert.deepEqual((await next(configs)).values, { limit: "3" });
+
+  const members = b.members("/g");
+  assert.deepEqual(await next(members), []);
+  await a.join("/g", "a:25", () =>
+    a.elect("/e", async () => assert.equal((await next(members))[0].text, "a:25")),
+  );
+  assert.deepEqual(await next(members), []);
+});
+
+simulated("without a majority, requests and connecting time out", async (a, _, cluster) => {
+  cluster.partition([1], [2]);
+  await assert.rejects(a.create("/a"), OutcomeUnknownError);
+  await assert.rejects(connect(cluster.options()), { code: "UNREACHABLE" });
+  cluster.heal();
+  await a.lock("/l", () => {});
+});
+
+/** Workers take turns on a lock and empty a queue. Returns what happened, with times. */
+async function contend(cluster) {
+  const [story, holders, done] = [[], new Set(), new Set()];
+  const clients = [await cluster.connect(), await cluster.connect(), await cluster.connect()];
+  const retry = (error) => assert.ok(error instanceof LostError, error);
+  const turn = async (client, hold) => {
+    holders.add(hold);
+    assert.deepEqual(
+      [...holders].filter((it) => it.isHeld()),
+      [hold],
+    );
+    story.push([hold.token, client.clock.now()]);
+    await client.clock.sleep(2000 * cluster.random());
+  };
+  await Promise.all(
+    clients.map(async (client, worker) => {
+      await client.authenticate({ user: "ann", password: "secret" });
+      for (let round = 0; round < 10; round++) {
+        await client.enqueue("/q", `${worker}-${round}`);
+        await client.lock("/l", (hold) => turn(client, hold)).catch(retry);
+        await client.take("/q", ({ text }) => done.add(text)).catch(retry);
+      }
+    }),
+  );
+  while (done.size < 30) await clients[0].take("/q", ({ text }) => done.add(text)).catch(retry);
+  return [story, cluster.log];
+}
+
+test("under random faults there is one holder, no entry is lost, and a seed repeats", async () => {
+  const run = (seed) => simulate(contend, { seed, faults: true });
+  for (let seed = 1; seed <= 40; seed++) await run(seed);
+  assert.deepEqual(await run(7), await run(7));
+  assert.notDeepEqual(await run(7), await run(8));
+});
+
+test("a deadlock fails with its seed", async () => {
+  await assert.rejects(
+    simulate(() => new Promise(() => {}), { seed: 5, timeLimit: 60_000 }),
+    { seed: 5, message: /deadlocked/ },
+  );
+});

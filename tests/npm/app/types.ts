@@ -1,0 +1,13 @@
+// The package's declarations, as a strict application sees them.
+
+import { type Client, connect } from "otterkeeper";
+import { simulate } from "otterkeeper/testing";
+
+const client: Client = await connect({
+  servers: "127.0.0.1:8080",
+  webSocket: (url) => new WebSocket(url),
+});
+export const token: bigint = await client.lock("/a", ({ token }) => token);
+export const leader: number = await simulate((cluster) => cluster.killLeader());
+// @ts-expect-error: there is no such mode.
+await client.create("/a", "", { mode: "temporary" });

@@ -1,0 +1,121 @@
+// The npm package, installed from its tarball outside of the checkout (docs/testing.md).
+
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import { test } from "node:test";
+import { brotliCompressSync } from "node:zlib";
+import { app, handover, install, run, stage, start, tool } from "./support.mjs";
+
+await install();
+await import(join(app, "kit.mjs"));
+
+const node = process.execPath;
+const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
+const blocks = (page, language) =>
+  Array.from(read(page).matchAll(new RegExp("```" + language + "\n(.*?)```", "gs")), (it) => it[1]);
+const save = (name, text) => (writeFileSync(join(app, name), text), name);
+
+function staged(name, body) {
+  test(name, { timeout: 180_000 }, async (context) => {
+    // A debug server on a busy machine can stall for longer than the default timeout.
+    const servers = await stage({
+      OTTERKEEPER_ELECTION_MIN_MS: name.includes("first lock") ? "600" : "2000",
+    });
+    context.after(servers.stop);
+    await body(servers);
+  });
+}
+
+const others = tool("RUNTIMES").split(delimiter).filter(Boolean);
+for (const runtime of [node, "chromium", ...others]) {
+  const name = /tools\/([^/]+)/.exec(runtime)?.[1] ?? runtime.split("/").pop();
+  for (const scenario of ["killedLeader", "silentNetwork", "cutTransaction", "sharedWithKazoo"]) {
+    staged(`${scenario} in ${name}`, async (stage) => {
+      const result = stage.hears("result");
+      const program = stage.launch(runtime, scenario);
+      assert.equal(await result, "ok");
+      if (runtime === "chromium")
+        assert.doesNotMatch([...stage.served].join(), /simulator|testing/);
+      else assert.equal(await program.exited, 0);
+    });
+  }
+  if (runtime === "chromium") continue;
+  test(`the kit finds the missing fencing check in ${name}`, async () => {
+    const example = save(
+      "fencing.mjs",
+      readFileSync(join(app, "node_modules/otterkeeper/examples/fencing.mjs")),
+    );
+    await assert.rejects(run(runtime, [example]), /a deposit was lost/);
+    await run(runtime, [example, "--fixed"]);
+  });
+}
+
+staged("a hidden tab keeps its lock, and stops in time on a silent network", async (stage) => {
+  const seen = await handover(stage, "hidden", 6000, 15_000);
+  assert.ok(seen.isHidden && seen.longestTick > 6000, `not throttled: ${JSON.stringify(seen)}`);
+  assert.ok(seen.isFenced && seen.stopped > 0 && seen.stopped < seen.started, JSON.stringify(seen));
+});
+
+staged("a hung tab loses its lock", async (stage) => {
+  const seen = await handover(stage, "hung", 4000, 0);
+  assert.ok(
+    seen.isFenced && seen.stopped < seen.started && seen.started < seen.longestTick,
+    JSON.stringify(seen),
+  );
+});
+
+test("it has strict types, bundles without setup, and stays within 150 kB", async () => {
+  await run(node, [
+    join(tool("TYPESCRIPT"), "bin/tsc"),
+    ..."--strict --noEmit --module nodenext --target es2022 types.ts".split(" "),
+  ]);
+  const { stdout } = await run(tool("ESBUILD"), ["--bundle", "--format=esm", "scenarios.mjs"]);
+  assert.ok(brotliCompressSync(stdout).length <= 150_000);
+});
+
+staged("the manual's samples run", async (stage) => {
+  for (const [index, sample] of blocks("docs/javascript.md", "js").entries()) {
+    const whole = sample.includes("import ")
+      ? sample
+      : `import { connect } from "otterkeeper";
+      const client = await connect({ servers: process.env.SERVERS });
+      const save = async (what, { token }) => { if (!(token > 0n)) throw new Error("no token"); };
+      ${sample}
+      await client.close();`;
+    await run(node, [save(`sample-${index}.mjs`, whole)], { SERVERS: stage.addresses.http.join() });
+  }
+});
+
+const GUIDE = "docs/getting-started.md";
+
+for (const [language, program] of [
+  ["js", node],
+  ["python", tool("PYTHON")],
+  ["rust", tool("SAMPLE")],
+]) {
+  staged(`the first lock in ${language} survives a killed leader`, async ({ addresses, dev }) => {
+    const [sample] = blocks(GUIDE, language);
+    if (language === "rust")
+      assert.ok(read("native/client/examples/getting_started.rs").endsWith(sample));
+    const file = save(
+      `lock.${language}`,
+      sample.replace(/127.0.0.1:2181[^"]*/, addresses.zk.join()),
+    );
+    const { lines, exited } = start(program, [file], { OTTERKEEPER_SERVER: addresses.http.join() });
+    const tokens = [];
+    for await (const line of lines) {
+      if (tokens.push(/token (\d+)$/.exec(line)[1]) === 2) await dev("kill", "leader");
+    }
+    assert.deepEqual([await exited, tokens.length, new Set(tokens).size], [0, 10, 1]);
+  });
+}
+
+test("the pytest fixture has at most 15 lines, and expires a session", async () => {
+  const [, fixture, sample] = blocks(GUIDE, "python");
+  assert.ok(fixture.trim().split("\n").length <= 15);
+  save("conftest.py", fixture);
+  await run(tool("PYTHON"), ["-m", "pytest", save("test_expiry.py", sample)], {
+    PATH: dirname(tool("BIN")),
+  });
+});

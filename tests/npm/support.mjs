@@ -1,0 +1,227 @@
+// An application with the package installed, real servers behind faulty links, and a browser.
+
+import { execFile, spawn } from "node:child_process";
+import { EventEmitter, once } from "node:events";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import http from "node:http";
+import net from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { json } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+
+export const tool = (name) => process.env[`OTTERKEEPER_${name}`];
+export const app = mkdtempSync(join(tmpdir(), "otterkeeper-app-"));
+process.on("exit", () => rmSync(app, { recursive: true, force: true, maxRetries: 5 }));
+
+const inherited = Object.entries(process.env).filter(
+  ([name]) => !/^(OTTERKEEPER_|NODE_TEST)/.test(name),
+);
+const environment = {
+  ...Object.fromEntries(inherited),
+  DENO_NO_UPDATE_CHECK: "1",
+  DO_NOT_TRACK: "1",
+};
+
+export function run(program, args, env) {
+  return promisify(execFile)(program, args, {
+    cwd: app,
+    env: { ...environment, ...env },
+    timeout: 300_000,
+  });
+}
+
+export function start(program, args, env, stderr = "inherit") {
+  const child = spawn(program, args, {
+    cwd: app,
+    env: { ...environment, ...env },
+    stdio: ["pipe", "pipe", stderr],
+    timeout: 900_000,
+  });
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const exited = once(child, "exit").then(([code]) => code);
+  return {
+    child,
+    lines,
+    exited,
+    line: async () => (await lines.next()).value,
+    stop: () => (child.kill(), exited),
+  };
+}
+
+export async function install(...more) {
+  writeFileSync(join(app, "package.json"), '{"type": "module"}');
+  await run("npm", [
+    "install",
+    "--no-audit",
+    "--no-fund",
+    "--ignore-scripts",
+    tool("TARBALL"),
+    ...more,
+  ]);
+  cpSync(new URL("app", import.meta.url), app, { recursive: true });
+}
+
+async function listen(server) {
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  return `127.0.0.1:${server.address().port}`;
+}
+
+/** A proxy that drops everything while the link is silent, or breaks after its budget of bytes. */
+function proxy(target, link) {
+  return listen(
+    net.createServer((near) => {
+      const far = net.connect(target.split(":")[1], "127.0.0.1");
+      let isDead = false;
+      for (const [from, to] of [
+        [near, far],
+        [far, near],
+      ]) {
+        from
+          .unref()
+          .setNoDelay()
+          .on("error", () => {});
+        from.on("close", () => link.isSilent || to.end());
+        from.on("data", (bytes) => {
+          isDead ||= link.isSilent;
+          if (isDead) return;
+          if (from === near || (link.budget -= bytes.length) >= 0) return to.write(bytes);
+          to.end(bytes.subarray(0, link.budget));
+          [link.budget, isDead] = [Infinity, true];
+          link.cuts++;
+        });
+      }
+    }),
+  );
+}
+
+const KAZOO = `
+import sys
+from kazoo.client import KazooClient
+client = KazooClient(sys.argv[1])
+client.start()
+lock = client.Lock(sys.argv[2])
+with lock:
+    print(client.exists(f"{lock.path}/{lock.node}").czxid, flush=True)
+    sys.stdin.read()
+client.stop()`;
+
+const PAGE = `<!doctype html>
+<script type="importmap">{"imports": {"otterkeeper": "/node_modules/otterkeeper/dist/index.js"}}</script>
+<script type="module">
+  import { main } from "/scenarios.mjs";
+  main(location.origin, location.hash.slice(1));
+</script>`;
+
+/** Three servers, and a web server with the application and the controls that scenarios call. */
+export async function stage(settings = {}) {
+  const link = { isSilent: false, budget: Infinity, cuts: 0 };
+  const said = new EventEmitter();
+  const served = new Set();
+  let kazoo;
+  const controls = {
+    servers: () => ({ direct: addresses.http, faulty }),
+    dev: (...words) => run(tool("BIN"), ["dev", ...words, "--supervisor", addresses.supervisor]),
+    link: (change) => Object.assign(link, change),
+    kazooLocks: (path) =>
+      (kazoo = start(tool("PYTHON"), ["-c", KAZOO, addresses.zk.join(), path])).line(),
+    kazooReleases: () => (kazoo.child.stdin.end(), kazoo.exited),
+    say: (name, value) => said.emit(name, value),
+  };
+  const site = http.createServer(async (request, response) => {
+    const name = request.url.slice(1);
+    served.add(name);
+    if (name in controls)
+      return response.end(JSON.stringify(await controls[name](...(await json(request)))));
+    if (!existsSync(join(app, name))) return response.writeHead(404).end();
+    response.setHeader("Content-Type", name ? "text/javascript" : "text/html");
+    response.end(name ? readFileSync(join(app, name)) : PAGE);
+  });
+  const origin = `http://${await listen(site)}`;
+  const flags = ["--json", "--http=127.0.0.1:0", "--zk=127.0.0.1:0", "--allowed-origins", origin];
+  const dev = start(tool("BIN"), ["dev", ...flags], {
+    OTTERKEEPER_LOG_LEVEL: "error",
+    ...settings,
+  });
+  const addresses = JSON.parse(await dev.line());
+  const faulty = await Promise.all(addresses.http.map((server) => proxy(server, link)));
+  const running = [dev];
+
+  return {
+    ...controls,
+    addresses,
+    served,
+    hears: async (name) => (await once(said, name, { signal: AbortSignal.timeout(150_000) }))[0],
+    /** Starts a scenario in "chromium", or in the runtime at a path. */
+    launch(runtime, scenario) {
+      const code = `import { main } from "./scenarios.mjs"; await main("${origin}", ${JSON.stringify(scenario)});`;
+      writeFileSync(join(app, "main.mjs"), code);
+      const flags = runtime.endsWith("deno") ? ["run", "--allow-net=127.0.0.1"] : [];
+      running.push(
+        runtime === "chromium"
+          ? browser(`${origin}/#${scenario}`)
+          : start(runtime, [...flags, "main.mjs"]),
+      );
+      return running.at(-1);
+    },
+    async stop() {
+      await Promise.all([...running, kazoo].map((it) => it?.stop()));
+      site.closeAllConnections();
+    },
+  };
+}
+
+/** Chromium without a driver, because drivers keep pages visible and turn off timer throttling. */
+function browser(url) {
+  const profile = mkdtempSync(join(app, "profile-"));
+  const flags =
+    `--headless --no-sandbox --disable-gpu --disable-quic --no-first-run --no-proxy-server --disable-sync
+    --disable-background-networking --disable-component-update --remote-debugging-port=0
+    --enable-features=IntensiveWakeUpThrottling:grace_period_seconds/1`.split(/\s+/);
+  const offline = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1";
+  return {
+    ...start(
+      tool("CHROMIUM"),
+      [...flags, offline, `--user-data-dir=${profile}`, url],
+      {},
+      "ignore",
+    ),
+    async hide() {
+      const [port] = readFileSync(join(profile, "DevToolsActivePort"), "utf8").split("\n");
+      await fetch(`http://127.0.0.1:${port}/json/new?about:blank`, { method: "PUT" });
+    },
+  };
+}
+
+/**
+ * A holder in "node" or a "hidden" tab loses its network, or its tab is "hung". Returns how many
+ * milliseconds later its lock stopped being certain, and the next holder started.
+ */
+export async function handover(stage, kind, timeout, calm) {
+  const { connect } = await import(join(app, "node_modules/otterkeeper/dist/index.js"));
+  const holds = stage.hears("holds");
+  const holder = stage.launch(kind === "node" ? process.execPath : "chromium", `holder,${timeout}`);
+  const oldToken = BigInt(await holds);
+  const next = await connect({ servers: stage.addresses.http });
+  try {
+    const stops = stage.hears("stops");
+    const starts = next.lock("/handover", ({ token }) => ({ token, at: Date.now() }));
+    if (kind === "hidden") await holder.hide();
+    await sleep(calm);
+    const fault = Date.now();
+    if (kind === "hung") await next.create("/hang", "", { mode: "ephemeral" });
+    else stage.link({ isSilent: true });
+    const [old, { token, at }] = await Promise.all([stops, starts]);
+    return {
+      ...old,
+      stopped: old.stopped - fault,
+      started: at - fault,
+      isFenced: token > oldToken,
+    };
+  } finally {
+    stage.link({ isSilent: false });
+    await Promise.all([next.close(), holder.stop()]);
+  }
+}

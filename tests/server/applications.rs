@@ -1,0 +1,203 @@
+//! What the server does for clients of the JSON protocol: cursors, heartbeats, other origins, the
+//! admin token, and ending a session.
+
+use core::time::Duration;
+use std::net::TcpStream;
+use std::time::Instant;
+
+use otterkeeper_tests::process::{Cluster, Request, feed, free_address, wait_until};
+use serde_json::{Value, json};
+use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
+
+struct Client {
+    socket: WebSocket<TcpStream>,
+    /// What has arrived besides replies.
+    events: Vec<Value>,
+}
+
+impl Client {
+    fn open(server: &str, query: &str) -> Self {
+        let stream = TcpStream::connect(server).unwrap();
+        stream
+            .set_read_timeout(Some(Duration::from_secs(30)))
+            .unwrap();
+        let (socket, _) = tungstenite::client(format!("ws://{server}/ws{query}"), stream).unwrap();
+        Self {
+            socket,
+            events: Vec::new(),
+        }
+    }
+
+    fn connect(server: &str) -> Self {
+        let mut client = Self::open(server, "");
+        client.ask(json!({"op": "connect"}));
+        client
+    }
+
+    fn read(&mut self) -> Value {
+        loop {
+            if let Message::Text(text) = self.socket.read().unwrap() {
+                return serde_json::from_str(&text).unwrap();
+            }
+        }
+    }
+
+    fn ask(&mut self, mut request: Value) -> Value {
+        request["id"] = 1.into();
+        self.socket
+            .send(Message::text(request.to_string()))
+            .unwrap();
+        loop {
+            let message = self.read();
+            if message["id"] == 1 {
+                return message;
+            }
+            self.events.push(message);
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_watch_resumes_exactly_from_every_cursor_on_another_member() {
+    let cluster = Cluster::start(3);
+    let add =
+        |since: &Value| json!({"op": "add_watch", "path": "/a", "recursive": true, "since": since});
+    let set = |since: &Value| json!({"op": "set_watches", "watches": {"recursive": ["/a"]}, "since": since});
+    let mut first = Client::connect(&cluster.member(0).http);
+    let start = first.ask(add(&Value::Null));
+    // Equal events within one transaction differ only by their cursors.
+    let ops = [
+        "create /a",
+        "create /b",
+        "set /a",
+        "set /a",
+        "create /a/c",
+        "delete /a/c",
+        "delete /b",
+        "delete /a",
+    ];
+    let ops = ops
+        .map(|it| it.split_once(' ').unwrap())
+        .map(|(op, path)| json!({"op": op, "path": path}));
+    for _ in 0..2 {
+        first.ask(json!({"op": "multi", "ops": ops}));
+    }
+    assert_eq!(first.events.len(), 12);
+    for (seen, last) in [&start].into_iter().chain(&first.events).enumerate() {
+        for (member, request) in [(1, add(&last["cursor"])), (2, set(&last["cursor"]))] {
+            let mut next = Client::connect(&cluster.member(member).http);
+            assert!(next.ask(request)["cursor"].is_string());
+            assert_eq!(next.events, first.events[seen..]);
+        }
+    }
+    for (cursor, error) in [("9999:1", "BAD_ARGUMENTS"), ("4:x", "BAD_REQUEST")] {
+        assert_eq!(first.ask(add(&cursor.into()))["error"], error);
+        assert_eq!(first.ask(set(&cursor.into()))["error"], error);
+    }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn with_heartbeats_only_requests_keep_a_session() {
+    let cluster = Cluster::start(1);
+    let mut client = Client::open(&cluster.servers(), "?heartbeat");
+    client.ask(json!({"op": "connect", "timeout_ms": 4000}));
+    for _ in 0..7 {
+        assert_eq!(client.read(), json!({"heartbeat": true}));
+        client.ask(json!({"op": "ping"}));
+    }
+    let mut pong = || {
+        client.socket.send(Message::Pong("".into())).unwrap();
+        client.read()
+    };
+    assert!((0..20).any(|_| pong()["bye"] == "expired"));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn only_listed_origins_get_in() {
+    let cluster = Cluster::start_with(1, &["--allowed-origins", "https://App.example:443/"]);
+    for (origin, is_listed) in [
+        ("https://app.example", true),
+        ("http://app.example", false),
+        ("null", false),
+    ] {
+        let send = |line| {
+            Request::new(&cluster.servers(), line)
+                .headers([format!("Origin: {origin}")])
+                .send()
+                .unwrap()
+        };
+        assert_eq!(
+            send("PUT /api/v1/znodes/a").code,
+            if is_listed { 201 } else { 403 }
+        );
+        for line in ["GET /api/v1/members", "OPTIONS /api/v1/znodes/a"] {
+            assert_eq!(send(line).head.contains(origin), is_listed, "{line}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn the_admin_token_works_where_administration_is_served() {
+    let admin = free_address();
+    let cluster = Cluster::start_with(1, &["--admin-token=kelp", "--admin-listen", &admin]);
+    let auth = |token| json!({"op": "auth", "scheme": "token", "data": token});
+    for (server, token) in [(&cluster.servers(), "kelp"), (&admin, "help"), (&admin, "")] {
+        assert_eq!(
+            Client::connect(server).ask(auth(token))["error"],
+            "AUTH_FAILED"
+        );
+    }
+    let mut client = Client::connect(&admin);
+    let acl = json!([{"perms": 1, "scheme": "world", "id": "anyone"}]);
+    let write = json!({"op": "set_acl", "path": "/zookeeper/config", "acl": acl});
+    assert_eq!(client.ask(write.clone())["error"], "NO_AUTH");
+    client.ask(auth("kelp"));
+    assert_eq!(client.ask(write)["ok"]["type"], "stat");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn an_ended_session_cannot_return_and_keeps_its_lock_until_its_timeout() {
+    let cluster = Cluster::start(3);
+    let (own, other) = (&cluster.member(0).http, &cluster.member(1).http);
+    let mut holder = Client::open(own, "");
+    let opened = holder.ask(json!({"op": "connect", "timeout_ms": 6000}))["ok"].take();
+    let session = opened["session"].as_str().unwrap();
+    let asked = Instant::now();
+    holder.ask(json!({"op": "create", "path": "/lock", "mode": "ephemeral"}));
+    let mut observer = Client::connect(other);
+    let (_, listing, _) = feed(other, &["cluster", "sessions"], b"");
+    assert!(
+        listing
+            .lines()
+            .any(|it| it.trim().starts_with(session) && it.contains("6000 ms")),
+        "{listing}"
+    );
+    let delete = |query| {
+        Request::new(other, &format!("DELETE /api/v1/sessions/{session}{query}"))
+            .send()
+            .unwrap()
+            .code
+    };
+    assert_eq!(delete("?now"), 400);
+    assert_eq!(
+        feed(other, &["cluster", "end-session", session], b"").0,
+        Some(0)
+    );
+    assert_eq!(holder.read()["bye"], "expired");
+    let look = || {
+        let resume = json!({"op": "connect", "session": session, "password": opened["password"]});
+        assert_eq!(
+            Client::open(own, "").ask(resume)["error"],
+            "SESSION_EXPIRED"
+        );
+        observer.ask(json!({"op": "exists", "path": "/lock"}))
+    };
+    wait_until("the lock is free", look, |it| it["error"] == "NO_NODE");
+    assert!(asked.elapsed() >= Duration::from_secs(6));
+    assert_eq!(delete(""), 404);
+}

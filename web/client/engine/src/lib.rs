@@ -1,0 +1,292 @@
+//! The client's state machine and its recipes, for the npm package. JavaScript owns the socket and
+//! the clock. It passes in the time in milliseconds, and afterwards takes the reports.
+
+mod recipes;
+mod report;
+
+use core::mem;
+use std::collections::{BTreeMap, VecDeque};
+
+use litemap::LiteMap;
+use otterkeeper_protocol::base::rng::Rng;
+use otterkeeper_protocol::base::time::Time;
+use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
+use otterkeeper_protocol::recipe::{Protection, Recipe, RecipeStatus, Runner, RunnerOutput};
+use otterkeeper_protocol::request::{Acl, Error, Reply, Request};
+use otterkeeper_protocol::service::path;
+use otterkeeper_protocol::wire::client::{ClientFrame, ServerFrame, decode_server, encode_client};
+use serde::Serialize;
+use serde_wasm_bindgen::{Serializer, from_value};
+use wasm_bindgen::prelude::*;
+
+use crate::recipes::AnyRecipe;
+use crate::report::{Report, Update};
+
+/// Who waits for the outcome of a call.
+enum Caller {
+    Script(f64),
+    /// A recipe, and its own ID for the request.
+    Recipe(u64, u64),
+    Nobody,
+}
+
+#[wasm_bindgen]
+pub struct Engine {
+    client: Client,
+    now: Time,
+    link: u64,
+    rng: Rng,
+    protection: Protection,
+    request_bytes: usize,
+    last_call: u64,
+    callers: BTreeMap<u64, Caller>,
+    recipes: LiteMap<u64, Box<Runner<AnyRecipe>>>,
+    /// Why the ACL of a parent could not be copied, by recipe, until its next success.
+    hidden_acls: LiteMap<u64, String>,
+    outputs: VecDeque<Output>,
+    reports: Vec<Report>,
+}
+
+/// Says what is wrong with a path, if anything.
+#[wasm_bindgen(js_name = checkPath)]
+pub fn check_path(text: &str) -> Option<String> {
+    path::check(text).err().map(|why| why.to_string())
+}
+
+#[wasm_bindgen]
+impl Engine {
+    #[wasm_bindgen(constructor)]
+    pub fn new(
+        servers: u32,
+        timeout_ms: u32,
+        request_bytes: usize,
+        seed: u64,
+        acl: JsValue,
+    ) -> Result<Self, JsValue> {
+        // JavaScript limits its own calls, and a recipe whose call is refused would stall.
+        let config = ClientConfig {
+            timeout_ms,
+            calls: u32::MAX,
+            watches: u32::MAX,
+            ..ClientConfig::new(servers)
+        };
+        let acl: Option<Vec<Acl>> = from_value(acl)?;
+        Ok(Self {
+            client: Client::new(config, seed, Time(0)),
+            now: Time(0),
+            link: 0,
+            rng: Rng::stream(seed, 1),
+            protection: acl.map_or(Protection::Open, Protection::Fixed),
+            request_bytes,
+            last_call: 0,
+            callers: BTreeMap::new(),
+            recipes: LiteMap::new(),
+            hidden_acls: LiteMap::new(),
+            outputs: VecDeque::new(),
+            reports: Vec::new(),
+        })
+    }
+
+    #[wasm_bindgen(js_name = setTime)]
+    pub fn set_time(&mut self, ms: f64) {
+        self.now = Time((ms * 1e3).round() as u64);
+    }
+
+    pub fn deadline(&self) -> f64 {
+        self.client.deadline().0 as f64 / 1e3
+    }
+
+    #[wasm_bindgen(js_name = certainUntil)]
+    pub fn certain_until(&self) -> f64 {
+        self.client.certain_until().0 as f64 / 1e3
+    }
+
+    pub fn wake(&mut self) {
+        self.input(Input::Wake);
+    }
+
+    pub fn ping(&mut self) {
+        self.ask(Caller::Nobody, Request::Ping);
+    }
+
+    /// Notes that the client has credentials, which TLS may have supplied.
+    pub fn authenticated(&mut self) {
+        self.protection.authenticate();
+    }
+
+    pub fn call(&mut self, id: f64, request: JsValue) -> Result<(), JsValue> {
+        self.ask(Caller::Script(id), from_value(request)?);
+        Ok(())
+    }
+
+    /// Takes a frame of the current connection. Anything else, such as no bytes, ends it.
+    pub fn receive(&mut self, frame: &[u8]) {
+        let link = self.link;
+        match decode_server(frame) {
+            Ok(ServerFrame::Reply { id: tag, reply }) => {
+                self.input(Input::Reply { link, tag, reply })
+            }
+            Ok(ServerFrame::Event(event)) => {
+                let before = self.outputs.len();
+                self.input(Input::Watch { link, event });
+                // Events that the client infers from replies are only for recipes.
+                for output in self.outputs.range(before..) {
+                    if let Output::Event(Event::Watch(event)) = output {
+                        self.reports.push(Report::Watch {
+                            event: event.clone(),
+                        });
+                    }
+                }
+            }
+            Ok(ServerFrame::Bye(reason)) => self.input(Input::Ended {
+                link,
+                reason: Some(reason),
+            }),
+            Err(_) => self.input(Input::Ended { link, reason: None }),
+        }
+    }
+
+    pub fn start(&mut self, id: f64, path: &str, spec: JsValue) -> Result<(), JsValue> {
+        let spec = from_value(spec)?;
+        let unique = u128::from(self.rng.next_u64()) << 64 | u128::from(self.rng.next_u64());
+        self.recipes.insert(
+            id as u64,
+            Box::new(Runner::new(AnyRecipe::new(path, &spec, unique))),
+        );
+        let connected = Event::Connected {
+            server: 0,
+            session: self.client.session(),
+            resumed: true,
+        };
+        self.drive(id as u64, |runner, out| {
+            runner.handle(&connected, out);
+            runner.send(|recipe, out| recipe.start(spec, out), out);
+        });
+        Ok(())
+    }
+
+    pub fn stop(&mut self, id: f64, is_done: bool) {
+        self.drive(id as u64, |runner, out| {
+            runner.send(|recipe, out| recipe.stop(is_done, out), out)
+        });
+    }
+
+    /// Lets the recipes react to the last input, and returns what JavaScript must do.
+    pub fn reports(&mut self) -> Result<JsValue, JsValue> {
+        while let Some(output) = self.outputs.pop_front() {
+            let report = match output {
+                Output::Open { link, server } => {
+                    self.link = link;
+                    Some(Report::Open { server })
+                }
+                Output::Send {
+                    tag: id, request, ..
+                } => Some(Report::Send {
+                    frame: encode_client(&ClientFrame { id, request }),
+                }),
+                Output::Close { .. } => Some(Report::Close),
+                Output::Event(Event::Done { id, outcome }) => self.done(id, outcome),
+                Output::Event(event) => self.publish(event),
+            };
+            self.reports.extend(report);
+        }
+        let serializer = Serializer::new().serialize_large_number_types_as_bigints(true);
+        Ok(mem::take(&mut self.reports).serialize(&serializer)?)
+    }
+}
+
+impl Engine {
+    fn input(&mut self, input: Input) {
+        let mut outputs = Vec::new();
+        self.client.handle(self.now, input, &mut outputs);
+        self.outputs.extend(outputs);
+    }
+
+    fn ask(&mut self, caller: Caller, request: Request) {
+        self.last_call += 1;
+        let id = self.last_call;
+        self.callers.insert(id, caller);
+        let ops = request.ops().unwrap_or_default().iter();
+        // A server hangs up on a very long request, and the client would resend it forever.
+        if ops.map(|op| op.path().len() + op.data_len()).sum::<usize>() > self.request_bytes {
+            let outcome = Outcome::Answered(Reply {
+                zxid: self.client.last_zxid(),
+                result: Err(Error::MarshallingError),
+            });
+            self.outputs
+                .push_back(Output::Event(Event::Done { id, outcome }));
+        } else {
+            self.input(Input::Call { id, request });
+        }
+    }
+
+    fn done(&mut self, id: u64, outcome: Outcome) -> Option<Report> {
+        match self.callers.remove(&id)? {
+            Caller::Script(id) => return Some(Report::of_call(id, outcome)),
+            Caller::Recipe(recipe, id) => {
+                if matches!(&outcome, Outcome::Answered(reply) if reply.result.is_ok()) {
+                    self.hidden_acls.remove(&recipe);
+                }
+                self.drive(recipe, |runner, out| {
+                    runner.handle(&Event::Done { id, outcome }, out)
+                });
+            }
+            Caller::Nobody => {}
+        }
+        None
+    }
+
+    fn publish(&mut self, event: Event) -> Option<Report> {
+        for id in Vec::from_iter(self.recipes.keys().copied()) {
+            self.drive(id, |runner, out| runner.handle(&event, out));
+        }
+        Some(match event {
+            Event::Connected {
+                server, session, ..
+            } => Report::Connected { server, session },
+            Event::Disconnected { reason } => Report::Disconnected {
+                reason: reason.map(|it| format!("{it:?}")),
+            },
+            Event::Expired { .. } => Report::Expired,
+            Event::Missed { path } => Report::Missed { path },
+            _ => return None,
+        })
+    }
+
+    fn drive(
+        &mut self,
+        id: u64,
+        act: impl FnOnce(&mut Runner<AnyRecipe>, &mut RunnerOutput<Update>),
+    ) {
+        let Some(runner) = self.recipes.get_mut(&id) else {
+            return;
+        };
+        let mut out = RunnerOutput::default();
+        runner.protection.clone_from(&self.protection);
+        act(runner, &mut out);
+        if runner.recipe().standing() == RecipeStatus::Idle {
+            out.events.push(Update::Ended);
+        }
+        if let Some(parent) = out.hidden_acl {
+            let why = format!(
+                "permission denied to read the whole ACL of {parent}, which new znodes would get: \
+                 check the credentials, or choose an ACL with the `acl` option"
+            );
+            self.hidden_acls.insert(id, why);
+        }
+        for (call, request) in out.requests {
+            self.ask(Caller::Recipe(id, call), request);
+        }
+        for mut update in out.events {
+            match (&mut update, self.hidden_acls.remove(&id)) {
+                (Update::Failed { error }, Some(why)) => error.message = why,
+                (Update::Ended, _) => drop(self.recipes.remove(&id)),
+                _ => {}
+            }
+            self.reports.push(Report::Recipe {
+                id: id as f64,
+                update,
+            });
+        }
+    }
+}

@@ -1,0 +1,230 @@
+//! The recipes that JavaScript can start, as one type with one kind of event.
+
+use bytes::Bytes;
+use otterkeeper_protocol::client::Event;
+use otterkeeper_protocol::recipe::group::{GroupEvent, GroupWatcher, Member, MemberEvent};
+use otterkeeper_protocol::recipe::lock::{Kind, Lock, LockEvent};
+use otterkeeper_protocol::recipe::queue::{Consumer, ConsumerEvent, Producer, ProducerEvent};
+use otterkeeper_protocol::recipe::settings::{self, Reader, SettingsEvent, Writer, Written};
+use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus};
+use otterkeeper_protocol::request::Error;
+use serde::Deserialize;
+
+use crate::report::Update;
+
+/// A recipe's kind and arguments.
+#[derive(Deserialize)]
+pub(crate) enum Spec {
+    Lock {
+        shared: bool,
+        name: String,
+    },
+    Join {
+        data: Bytes,
+    },
+    Members,
+    Put {
+        priority: u16,
+        data: Bytes,
+    },
+    Take {
+        name: String,
+    },
+    Config,
+    Update {
+        version: Option<i32>,
+        values: Vec<(String, Option<Bytes>)>,
+    },
+}
+
+pub(crate) enum AnyRecipe {
+    Lock(Lock),
+    Member(Member),
+    Group(GroupWatcher),
+    Producer(Producer),
+    Consumer(Consumer),
+    Reader(Reader),
+    Writer(Writer),
+}
+
+macro_rules! each {
+    ($recipe:expr, $it:ident => $body:expr) => {
+        match $recipe {
+            AnyRecipe::Lock($it) => $body,
+            AnyRecipe::Member($it) => $body,
+            AnyRecipe::Group($it) => $body,
+            AnyRecipe::Producer($it) => $body,
+            AnyRecipe::Consumer($it) => $body,
+            AnyRecipe::Reader($it) => $body,
+            AnyRecipe::Writer($it) => $body,
+        }
+    };
+}
+
+impl AnyRecipe {
+    pub(crate) fn new(path: &str, spec: &Spec, unique: u128) -> Self {
+        match spec {
+            Spec::Lock { shared, name } => {
+                let kind = if *shared { Kind::Read } else { Kind::Exclusive };
+                Self::Lock(Lock::new(path, kind, unique, name.clone().into()))
+            }
+            Spec::Join { data } => Self::Member(Member::new(path, unique, data.clone())),
+            Spec::Members => Self::Group(GroupWatcher::new(path)),
+            Spec::Put { .. } => Self::Producer(Producer::new(path)),
+            Spec::Take { name } => Self::Consumer(Consumer::new(path, name)),
+            Spec::Config => Self::Reader(Reader::new(path)),
+            Spec::Update { .. } => Self::Writer(Writer::new(path, unique)),
+        }
+    }
+
+    pub(crate) fn start(&mut self, spec: Spec, out: &mut Out<Update>) {
+        match (self, spec) {
+            (Self::Lock(it), _) => translated(out, |out| it.acquire(out)),
+            (Self::Member(it), _) => translated(out, |out| it.join(out)),
+            (Self::Group(it), _) => translated(out, |out| it.call(out)),
+            (Self::Consumer(it), _) => translated(out, |out| it.take(out)),
+            (Self::Reader(it), _) => translated(out, |out| it.read(out)),
+            (Self::Producer(it), Spec::Put { priority, data }) => {
+                translated(out, |out| it.put(priority, data, out))
+            }
+            (Self::Writer(it), Spec::Update { version, values }) => {
+                let mut update = settings::Update {
+                    version,
+                    ..Default::default()
+                };
+                update.values.extend(values);
+                translated(out, |out| it.update(update, out));
+            }
+            (Self::Producer(_) | Self::Writer(_), _) => unreachable!("`new` had the same spec"),
+        }
+    }
+
+    /// Releases what the recipe holds or waits for. A queue entry is deleted if it `is_done`.
+    pub(crate) fn stop(&mut self, is_done: bool, out: &mut Out<Update>) {
+        match self {
+            Self::Lock(it) => translated(out, |out| it.release(out)),
+            Self::Member(it) => translated(out, |out| it.leave(out)),
+            Self::Consumer(it) if is_done => translated(out, |out| it.finish(out)),
+            Self::Consumer(it) => translated(out, |out| it.give_back(out)),
+            _ => out.told.push(Update::Ended),
+        }
+    }
+}
+
+impl Recipe for AnyRecipe {
+    type Told = Update;
+
+    fn standing(&self) -> RecipeStatus {
+        each!(self, it => it.standing())
+    }
+
+    fn handle(&mut self, event: &Event, out: &mut Out<Update>) {
+        each!(self, it => translated(out, |out| it.handle(event, out)));
+    }
+
+    fn held_znode(&self) -> Option<String> {
+        each!(self, it => it.held_znode())
+    }
+
+    fn held_znode_deleted(&mut self, out: &mut Out<Update>) {
+        each!(self, it => translated(out, |out| it.held_znode_deleted(out)));
+    }
+}
+
+fn translated<T: Translate>(out: &mut Out<Update>, act: impl FnOnce(&mut Out<T>)) {
+    let mut inner = Out::default();
+    act(&mut inner);
+    out.requests.append(&mut inner.requests);
+    out.told
+        .extend(inner.told.into_iter().filter_map(T::translate));
+}
+
+/// Suspensions are left out, because JavaScript learns of them from the session.
+trait Translate {
+    fn translate(self) -> Option<Update>;
+}
+
+impl Translate for LockEvent {
+    fn translate(self) -> Option<Update> {
+        match self {
+            Self::Acquired { token } => Some(Update::Held {
+                token,
+                data: Bytes::new(),
+            }),
+            Self::Lost => Some(Update::Lost),
+            Self::Failed(error) => Some(error.into()),
+            Self::Suspended | Self::Resumed | Self::Released => None,
+        }
+    }
+}
+
+impl Translate for MemberEvent {
+    fn translate(self) -> Option<Update> {
+        match self {
+            Self::Joined { token } => Some(Update::Held {
+                token,
+                data: Bytes::new(),
+            }),
+            Self::Lost => Some(Update::Lost),
+            Self::Failed(error) => Some(error.into()),
+            Self::Suspended | Self::Resumed | Self::Left => None,
+        }
+    }
+}
+
+impl Translate for ConsumerEvent {
+    fn translate(self) -> Option<Update> {
+        match self {
+            Self::Taken { token, value, .. } => Some(Update::Held { token, data: value }),
+            Self::Lost => Some(Update::Lost),
+            Self::Failed(error) => Some(error.into()),
+            Self::Suspended | Self::Resumed | Self::Finished | Self::GivenBack => None,
+        }
+    }
+}
+
+impl Translate for ProducerEvent {
+    fn translate(self) -> Option<Update> {
+        Some(match self {
+            Self::Stored { name } => Update::Stored { name },
+            Self::Failed(error) => error.into(),
+        })
+    }
+}
+
+impl Translate for GroupEvent {
+    fn translate(self) -> Option<Update> {
+        Some(match self {
+            Self::Present(all) => Update::Members {
+                members: all
+                    .into_iter()
+                    .map(|it| (it.name, it.data, it.token))
+                    .collect(),
+            },
+            Self::Failed(error) => error.into(),
+        })
+    }
+}
+
+impl Translate for SettingsEvent {
+    fn translate(self) -> Option<Update> {
+        Some(match self {
+            Self::Now(now) => Update::Config {
+                version: now.version,
+                values: now.values.into_iter().collect(),
+            },
+            Self::Failed(error) => error.into(),
+        })
+    }
+}
+
+impl Translate for Written {
+    fn translate(self) -> Option<Update> {
+        Some(match self {
+            Self::Done { version } => Update::Written { version },
+            Self::Outdated { .. } => Error::BadVersion.into(),
+            Self::Unknown => Error::OutcomeUnknown.into(),
+            Self::Failed(error) => error.into(),
+        })
+    }
+}

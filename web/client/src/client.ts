@@ -1,0 +1,302 @@
+// The public API of a session.
+
+import { RequestError } from "./errors.js";
+import {
+  Bytes,
+  type Response,
+  type Update,
+  fromOperation,
+  integer,
+  known,
+  toAcl,
+  toBytes,
+  toStat,
+} from "./messages.js";
+import { first, follow, hold } from "./recipes.js";
+import { clockOf } from "./runtime.js";
+import { type Session, requirePath } from "./session.js";
+import type {
+  Abortable,
+  Acl,
+  Clock,
+  Config,
+  Credentials,
+  Data,
+  Hold,
+  HoldOptions,
+  Member,
+  Operation,
+  OperationResult,
+  ReadOptions,
+  SessionEvent,
+  Stat,
+  Subscription,
+  Value,
+  WatchEvent,
+  WriteOptions,
+  Znode,
+  ZnodeOptions,
+} from "./types.js";
+import { Stream, abortable } from "./waiting.js";
+import { Watches } from "./watches.js";
+
+const CLOSE_LIMIT = 3000;
+
+type Work<T, Given = Hold> = (hold: Given) => T | Promise<T>;
+
+/** A session. It moves between servers by itself, and a new one replaces it if it expires. */
+export class Client {
+  /** Code that takes its time from here runs unchanged under `otterkeeper/testing`. */
+  readonly clock: Clock;
+  #session: Session;
+  #watches: Watches;
+  #acl: Acl[];
+  #closing?: Promise<void>;
+
+  /** @internal */
+  constructor(session: Session, acl: Acl[]) {
+    this.#session = session;
+    this.#watches = new Watches(session);
+    this.#acl = acl;
+    this.clock = clockOf(session.runtime);
+  }
+
+  /** @internal */
+  static runtimeOf(client: Client): unknown {
+    return client.#session.runtime;
+  }
+
+  /** The ID of the current session, or `0n` if there is none. */
+  get sessionId(): bigint {
+    return this.#session.id;
+  }
+
+  /** Reports changes of the connection and the session from now on. */
+  status({ signal }: Abortable = {}): Subscription<SessionEvent> {
+    const stream = new Stream<SessionEvent>(signal);
+    stream.onEnd(
+      this.#session.listen((notice) => {
+        if (notice.type === "closed") stream.close();
+        else if (notice.type !== "watch" && notice.type !== "missed") stream.push(notice);
+      }),
+    );
+    return stream;
+  }
+
+  /** Aborts all holds and ends the session, which deletes its ephemeral znodes. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#session.close(CLOSE_LIMIT));
+  }
+
+  /** Adds an identity, also for later connections. A wrong password is just another identity. */
+  async authenticate(credentials: Credentials, { signal }: Abortable = {}): Promise<void> {
+    known(credentials, "user password token");
+    const [scheme, ...parts] =
+      "token" in credentials
+        ? ["token", credentials.token]
+        : ["digest", credentials.user, credentials.password];
+    if (parts.some((part) => typeof part !== "string"))
+      throw new TypeError("credentials need a user and a password, or a token");
+    this.#session.run((engine) => engine.authenticated());
+    await abortable(
+      this.#session.callNow({ Auth: { scheme, proof: toBytes(parts.join(":")) } }, ""),
+      signal,
+    );
+  }
+
+  #read(kind: string, path: string, options: ReadOptions = {}): Promise<Response> {
+    requirePath(path);
+    const { linearizable, signal } = known(options, "linearizable signal");
+    const read = { kind, path, watch: false };
+    return this.#session.call(linearizable ? { Latest: read } : { Read: read }, [path], signal);
+  }
+
+  async get(path: string, options?: ReadOptions): Promise<Znode> {
+    const { data, stat } = (await this.#read("Data", path, options)).Data;
+    return Object.assign(new Bytes(data), { stat: toStat(stat) });
+  }
+
+  /** Returns `undefined` if the znode does not exist. */
+  async exists(path: string, options?: ReadOptions): Promise<Stat | undefined> {
+    try {
+      return toStat((await this.#read("Exists", path, options)).Stat);
+    } catch (error) {
+      if (error instanceof RequestError && error.code === "NO_NODE") return undefined;
+      throw error;
+    }
+  }
+
+  /** Returns the children's names, sorted. */
+  async children(path: string, options?: ReadOptions): Promise<string[]> {
+    return (await this.#read("Children", path, options)).Children.names;
+  }
+
+  async getAcl(path: string, options?: ReadOptions): Promise<{ acl: Acl[]; stat: Stat }> {
+    const { acl, stat } = (await this.#read("Acl", path, options)).Acl;
+    return { acl: acl.map(toAcl), stat: toStat(stat) };
+  }
+
+  #encode(operation: Operation): unknown {
+    // The number alone can be the name of a sequential znode.
+    requirePath(
+      operation.op === "create" && operation.sequential ? `${operation.path}0` : operation.path,
+    );
+    return fromOperation(operation, this.#acl);
+  }
+
+  #write(
+    operation: Operation,
+    options: Abortable = {},
+    names = "version signal",
+  ): Promise<Response> {
+    const { signal, ...rest } = known(options, names);
+    return this.#session.call(
+      { Write: this.#encode({ ...operation, ...rest }) },
+      [operation.path],
+      signal,
+    );
+  }
+
+  /** Creates a znode below an existing parent. Returns its path, with any sequence number. */
+  async create(path: string, data?: Data, options?: ZnodeOptions & Abortable): Promise<string> {
+    const response = await this.#write(
+      { op: "create", path, data },
+      options,
+      "mode sequential acl signal",
+    );
+    return response.Created!.path;
+  }
+
+  async set(path: string, data: Data, options?: WriteOptions): Promise<Stat> {
+    return toStat((await this.#write({ op: "set", path, data }, options)).Stat);
+  }
+
+  /** Here `version` is the znode's `aversion`. */
+  async setAcl(path: string, acl: Acl[], options?: WriteOptions): Promise<Stat> {
+    return toStat((await this.#write({ op: "setAcl", path, acl }, options)).Stat);
+  }
+
+  async delete(path: string, options?: WriteOptions): Promise<void> {
+    await this.#write({ op: "delete", path }, options);
+  }
+
+  /** Applies all operations, or none. */
+  async transaction(
+    operations: Operation[],
+    { signal }: Abortable = {},
+  ): Promise<OperationResult[]> {
+    const paths = operations.map(({ path }) => path);
+    const request = { Multi: operations.map((operation) => this.#encode(operation)) };
+    const { Multi: results } = await this.#session.call(request, paths, signal);
+    return results.map(({ Ok: { Created, Stat } }, index) => {
+      const stat = Created?.stat ?? Stat;
+      return { path: Created?.path ?? paths[index]!, stat: stat && toStat(stat) };
+    });
+  }
+
+  /** Resolves once the watch is set. Each later change arrives once, or an overflow does. */
+  async watch(
+    path: string,
+    options: Abortable & { recursive?: boolean } = {},
+  ): Promise<Subscription<WatchEvent>> {
+    const { recursive, signal } = known(options, "recursive signal");
+    return this.#watches.open(path, recursive ? "Recursive" : "Persistent", signal);
+  }
+
+  /**
+   * Waits for a lock, runs `work`, and releases the lock. Rejects with a `LostError` if the lock
+   * was not certain until `work` ended. `shared` holders exclude only those that are not shared.
+   */
+  async lock<T>(
+    path: string,
+    work: Work<T>,
+    options: HoldOptions & { shared?: boolean } = {},
+  ): Promise<T> {
+    const { name = "", shared = false, signal } = known(options, "name shared signal");
+    return hold(this.#session, path, { Lock: { name, shared } }, (held) => work(held), signal);
+  }
+
+  /** Stands for election, and leads while `work` runs. The leader is whoever holds the lock. */
+  async elect<T>(path: string, work: Work<T>, options: HoldOptions = {}): Promise<T> {
+    return this.lock(path, work, known(options, "name signal"));
+  }
+
+  /** Is a member of a group while `work` runs. The other members can read `data`. */
+  async join<T>(path: string, data: Data, work: Work<T>, { signal }: Abortable = {}): Promise<T> {
+    return hold(
+      this.#session,
+      path,
+      { Join: { data: toBytes(data) } },
+      (held) => work(held),
+      signal,
+    );
+  }
+
+  /** Yields the members of a group, at first and after changes. */
+  members(path: string, { signal }: Abortable = {}): Subscription<Member[]> {
+    const convert = (update: Update): Member[] | false =>
+      update.type === "members" &&
+      update.members.map(([name, data, token]) => Object.assign(new Bytes(data), { name, token }));
+    return follow(this.#session, path, "Members", convert, signal);
+  }
+
+  /** Adds an entry to a queue, and returns its name. `priority` goes from 0 (first) to 999. */
+  async enqueue(
+    path: string,
+    data: Data,
+    options: Abortable & { priority?: number } = {},
+  ): Promise<string> {
+    const { priority = 100, signal } = known(options, "priority signal");
+    const spec = { Put: { priority: integer("priority", priority, 0, 999), data: toBytes(data) } };
+    return first(
+      this.#session,
+      follow(this.#session, path, spec, (it) => it.type === "stored" && it.name, signal),
+    );
+  }
+
+  /** Waits for a queue's first entry. It is deleted if `work` succeeds, and put back otherwise. */
+  async take<T>(path: string, work: Work<T, Hold & Value>, options: HoldOptions = {}): Promise<T> {
+    const { name = "", signal } = known(options, "name signal");
+    return hold(
+      this.#session,
+      path,
+      { Take: { name } },
+      (held, data) => work(Object.assign(new Bytes(data), held)),
+      signal,
+    );
+  }
+
+  /** Yields a consistent snapshot of a configuration, at first and after changes. */
+  watchConfig(path: string, { signal }: Abortable = {}): Subscription<Config> {
+    const convert = (update: Update): Config | false =>
+      update.type === "config" && {
+        version: update.version,
+        values: Object.fromEntries(update.values.map(([key, data]) => [key, new Bytes(data).text])),
+      };
+    const stream = follow(this.#session, path, "Config", convert, signal);
+    stream.onEnd(this.#watches.retain(path, "Persistent"));
+    return stream;
+  }
+
+  async getConfig(path: string, options?: Abortable): Promise<Config> {
+    return first(this.#session, this.watchConfig(path, options));
+  }
+
+  /** Changes several keys atomically, and returns the new version. `null` deletes a key. */
+  async updateConfig(
+    path: string,
+    changes: Record<string, string | null>,
+    options: WriteOptions = {},
+  ): Promise<number> {
+    const { version, signal } = known(options, "version signal");
+    const values = Object.entries(changes).map(([key, value]) => {
+      if (!/^[^/]+$/.test(key)) throw new TypeError(`the key "${key}" is empty or has a slash`);
+      return [key, value === null ? undefined : toBytes(value)];
+    });
+    const spec = { Update: { version, values } };
+    return first(
+      this.#session,
+      follow(this.#session, path, spec, (it) => it.type === "written" && it.version, signal),
+    );
+  }
+}

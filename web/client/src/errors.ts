@@ -1,0 +1,53 @@
+/** The base class of this package's errors. */
+export class OtterkeeperError extends Error {
+  override name = "OtterkeeperError";
+
+  constructor(
+    /** A stable name, such as `NO_NODE`. */
+    readonly code: string,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+/** The request was refused, and changed nothing. */
+export class RequestError extends OtterkeeperError {
+  override name = "RequestError";
+
+  constructor(
+    code: string,
+    message: string,
+    readonly path: string,
+    /** The position of the operation that made a transaction fail. */
+    readonly index?: number,
+  ) {
+    super(code, path ? `${path}: ${message}` : message);
+  }
+}
+
+/** No reply arrived. A write may have been applied, or may still be. */
+export class OutcomeUnknownError extends OtterkeeperError {
+  override name = "OutcomeUnknownError";
+
+  constructor(message: string) {
+    super("OUTCOME_UNKNOWN", message);
+  }
+}
+
+/** No server opened a session (`UNREACHABLE`), or the client is `CLOSED`. */
+export class ConnectionError extends OtterkeeperError {
+  override name = "ConnectionError";
+}
+
+/** A lock, leadership, membership or queue entry may belong to another client by now. */
+export class LostError extends OtterkeeperError {
+  override name = "LostError";
+
+  constructor(
+    readonly path: string,
+    why: string,
+  ) {
+    super("LOST", `${path} is no longer certain to be held: ${why}`);
+  }
+}

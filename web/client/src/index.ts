@@ -1,0 +1,32 @@
+export type { Client } from "./client.js";
+export { type ConnectOptions, connect } from "./connect.js";
+export {
+  ConnectionError,
+  LostError,
+  OtterkeeperError,
+  OutcomeUnknownError,
+  RequestError,
+} from "./errors.js";
+export type { WebSocketLike } from "./runtime.js";
+export type {
+  Abortable,
+  Acl,
+  Clock,
+  Config,
+  Credentials,
+  Data,
+  Hold,
+  HoldOptions,
+  Member,
+  Operation,
+  OperationResult,
+  ReadOptions,
+  SessionEvent,
+  Stat,
+  Subscription,
+  Value,
+  WatchEvent,
+  WriteOptions,
+  Znode,
+  ZnodeOptions,
+} from "./types.js";

@@ -1,0 +1,162 @@
+// Conversions between the API's values and the engine's, which are the Rust types as serde maps them.
+
+import { OutcomeUnknownError, RequestError } from "./errors.js";
+import type { Acl, Data, Operation, Stat, Value, ZnodeOptions } from "./types.js";
+
+export interface RawAcl {
+  scheme: string;
+  id: string;
+  perms: number;
+}
+
+export interface RawEvent {
+  kind: keyof typeof EVENTS;
+  path: string;
+  zxid: bigint;
+}
+
+type RawStat = Pick<Stat, "czxid" | "mzxid" | "pzxid" | "version" | "cversion" | "aversion"> &
+  Record<"ctime_ms" | "mtime_ms" | "ephemeral_owner", bigint> &
+  Record<"data_length" | "num_children", number>;
+
+/** A response has only the field that belongs to its request. */
+export interface Response {
+  Created?: { path: string; stat: RawStat };
+  Stat: RawStat;
+  Data: { data?: Uint8Array; stat: RawStat };
+  Acl: { acl: RawAcl[]; stat: RawStat };
+  Children: { names: string[] };
+  Multi: { Ok: Response }[];
+  Identities: { scheme: string; id: string }[];
+}
+
+export interface Failure {
+  code: string;
+  message: string;
+  index?: number;
+}
+
+export type Update =
+  | { type: "held"; token: bigint; data: Uint8Array }
+  | { type: "stored"; name: string }
+  | { type: "members"; members: [string, Uint8Array, bigint][] }
+  | { type: "config"; version: number; values: [string, Uint8Array][] }
+  | { type: "written"; version: number }
+  | { type: "failed"; error: Failure }
+  | { type: "lost" | "ended" };
+
+export const EVENTS = {
+  NodeCreated: "created",
+  NodeDataChanged: "changed",
+  NodeDeleted: "deleted",
+  NodeChildrenChanged: "children",
+} as const;
+
+export const OPEN: Acl[] = [{ scheme: "world", id: "anyone", permissions: "cdrwa" }];
+const BITS: Record<string, number> = { c: 4, d: 8, r: 1, w: 2, a: 16 };
+const MODES = { persistent: "Persistent", ephemeral: "Ephemeral", container: "Container" };
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export function toBytes(data: Data): Uint8Array {
+  if (typeof data === "string") return encoder.encode(data);
+  // `instanceof` fails across the realms of some test runners.
+  if (!ArrayBuffer.isView(data)) throw new TypeError("data must be a string or a Uint8Array");
+  // A copy, because the request may wait while the caller reuses its buffer.
+  return new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice();
+}
+
+export class Bytes implements Value {
+  constructor(readonly data: Uint8Array = new Uint8Array()) {}
+
+  get text(): string {
+    return decoder.decode(this.data);
+  }
+}
+
+export function toStat(raw: RawStat): Stat {
+  const { czxid, mzxid, pzxid, version, cversion, aversion } = raw;
+  return {
+    czxid,
+    mzxid,
+    pzxid,
+    ctime: Number(raw.ctime_ms),
+    mtime: Number(raw.mtime_ms),
+    version,
+    cversion,
+    aversion,
+    ephemeralOwner: raw.ephemeral_owner,
+    dataLength: raw.data_length,
+    numChildren: raw.num_children,
+  };
+}
+
+export function toAcl({ scheme, id, perms }: RawAcl): Acl {
+  const granted = Object.entries(BITS).filter(([, bit]) => perms & bit);
+  return { scheme, id, permissions: granted.map(([letter]) => letter).join("") };
+}
+
+export function fromAcl({ scheme, id, permissions }: Acl): RawAcl {
+  if (!/^[cdrwa]*$/.test(permissions)) throw new TypeError("permissions must be letters of cdrwa");
+  return { scheme, id, perms: [...permissions].reduce((all, it) => all | (BITS[it] ?? 0), 0) };
+}
+
+function fromMode({ mode = "persistent", sequential }: ZnodeOptions): unknown {
+  const suffix = sequential ? "Sequential" : "";
+  if (typeof mode === "object") return { [`Ttl${suffix}`]: { ms: mode.ttl } };
+  if (!(mode in MODES)) throw new TypeError(`unknown mode "${mode}"`);
+  return MODES[mode] + suffix;
+}
+
+export function fromOperation(operation: Operation, defaultAcl: Acl[]): unknown {
+  if (operation.op === "create") {
+    const {
+      path,
+      data = "",
+      acl = defaultAcl,
+    } = known(operation, "op path data acl mode sequential");
+    return {
+      Create: {
+        path,
+        data: toBytes(data),
+        acl: acl.map(fromAcl),
+        mode: fromMode(operation),
+        stat: true,
+      },
+    };
+  }
+  const { op, path, version = -1 } = known(operation, "op path data acl version");
+  switch (operation.op) {
+    case "set":
+      return { SetData: { path, version, data: toBytes(operation.data) } };
+    case "setAcl":
+      return { SetAcl: { path, version, acl: operation.acl.map(fromAcl) } };
+    case "delete":
+      return { Delete: { path, version } };
+    case "check":
+      return { Check: { path, version } };
+    default:
+      throw new TypeError(`unknown operation "${op}"`);
+  }
+}
+
+export function toError({ code, message, index }: Failure, path: string): Error {
+  return code === "OUTCOME_UNKNOWN"
+    ? new OutcomeUnknownError(`${path}: ${message}`)
+    : new RequestError(code, message, path, index);
+}
+
+/** Refuses unknown options: a misspelt `acl`, `mode` or `version` would silently drop a guarantee. */
+export function known<T extends object>(options: T, names: string): T {
+  if (typeof options !== "object") throw new TypeError(`expected an object with any of: ${names}`);
+  for (const name in options) {
+    if (!names.split(" ").includes(name))
+      throw new TypeError(`unknown option "${name}"; expected any of: ${names}`);
+  }
+  return options;
+}
+
+export function integer(name: string, value: number, min: number, max = 2 ** 31 - 1): number {
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  throw new RangeError(`${name} must be an integer from ${min} to ${max}`);
+}

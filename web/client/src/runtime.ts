@@ -1,0 +1,117 @@
+// The clock and the sockets under a client. `otterkeeper/testing` replaces them.
+
+import type { Clock } from "./types.js";
+import { abortable } from "./waiting.js";
+
+export interface Socket {
+  send(frame: Uint8Array): void;
+  close(): void;
+}
+
+export interface SocketListener {
+  message(message: Uint8Array | string): void;
+  closed(reason: string, code?: number): void;
+}
+
+export interface Runtime {
+  now(): number;
+  /** Starts a timer, and returns a function that cancels it. */
+  after(ms: number, callback: () => void): () => void;
+  seed(): bigint;
+  open(url: string, listener: SocketListener): Socket;
+}
+
+/** What the client needs of a WebSocket. The platform's class and that of `ws` both have it. */
+export interface WebSocketLike {
+  binaryType: string;
+  send(frame: Uint8Array): void;
+  close(): void;
+}
+
+export function clockOf(runtime: Runtime): Clock {
+  return {
+    now: () => runtime.now(),
+    sleep(ms, { signal } = {}) {
+      let cancel = (): void => {};
+      const slept = new Promise<void>((resolve) => (cancel = runtime.after(ms, resolve)));
+      return abortable(slept, signal).finally(cancel);
+    },
+  };
+}
+
+/** A smaller difference between the two clocks is rounding, which must not add up. */
+const CLOCK_JITTER = 150;
+
+/** `performance.now()` may stop while the machine sleeps, and `Date.now()` can be set back. */
+function steadyClock(): () => number {
+  let gap = Date.now() - performance.now();
+  let offset = gap;
+  return () => {
+    const steady = performance.now();
+    const jump = Date.now() - steady - gap;
+    if (Math.abs(jump) > CLOCK_JITTER) {
+      gap += jump;
+      offset += Math.max(jump, 0);
+    }
+    return steady + offset;
+  };
+}
+
+export async function realRuntime(create?: (url: string) => WebSocketLike): Promise<Runtime> {
+  const Platform = globalThis.WebSocket ?? (await import("ws")).WebSocket;
+  return {
+    now: steadyClock(),
+    after(ms, callback) {
+      const timer = setTimeout(callback, ms);
+      return () => clearTimeout(timer);
+    },
+    seed: () => crypto.getRandomValues(new BigUint64Array(1))[0]!,
+    open: (url, listener) => adapt((create?.(url) as WebSocket) ?? new Platform(url), listener),
+  };
+}
+
+interface Tcp {
+  writableCorked: number;
+  cork(): void;
+  uncork(): void;
+}
+
+/** What `ws` adds. */
+interface Extras {
+  on?(event: "upgrade", listener: (response: { socket?: Tcp }) => void): void;
+  terminate?(): void;
+}
+
+function adapt(socket: WebSocket & Extras, listener: SocketListener): Socket {
+  const early: Uint8Array[] = [];
+  let tcp: Tcp | undefined;
+  let isOpen = false;
+  socket.binaryType = "arraybuffer";
+  socket.on?.("upgrade", (response) => (tcp = response.socket));
+  socket.onopen = () => {
+    isOpen = true;
+    for (const frame of early.splice(0)) socket.send(frame);
+  };
+  socket.onmessage = ({ data }) =>
+    listener.message(typeof data === "string" ? data : new Uint8Array(data));
+  // Browsers give no reason, not even an HTTP status.
+  socket.onerror = (event) =>
+    listener.closed(
+      (event as ErrorEvent).message ||
+        (isOpen ? "the connection broke" : "it is down, or --allowed-origins lacks this page"),
+    );
+  socket.onclose = ({ reason, code }) => listener.closed(reason || "the connection broke", code);
+  return {
+    send(frame) {
+      // Requests that are made together share one system call.
+      if (tcp?.writableCorked === 0) {
+        tcp.cork();
+        queueMicrotask(() => tcp?.uncork());
+      }
+      if (isOpen) socket.send(frame);
+      else early.push(frame);
+    },
+    // On a silent network, a closing handshake would keep the process alive.
+    close: () => (socket.terminate ? socket.terminate() : socket.close()),
+  };
+}

@@ -1,0 +1,301 @@
+// Drives the engine: gives it the time and what arrives, and carries out what it reports.
+
+import { ConnectionError, OutcomeUnknownError, RequestError } from "./errors.js";
+import { type RawEvent, type Response, type Update, toError } from "./messages.js";
+import type { Runtime, Socket } from "./runtime.js";
+import type { SessionEvent } from "./types.js";
+import { abortable } from "./waiting.js";
+import { type Engine, type Report, checkPath } from "./wasm/engine.js";
+
+/** Further calls wait here. A server keeps only so many replies for writes that are resent. */
+const IN_FLIGHT = 256;
+/** Timers stand still while the machine sleeps, so the clock is read at least this often. */
+const LONGEST_WAIT = 1000;
+const HEARTBEAT = '{"heartbeat":true}';
+const MESSAGE_TOO_BIG = 1009;
+
+export type Notice =
+  | SessionEvent
+  | { type: "watch"; event: RawEvent }
+  | { type: "missed"; path: string }
+  | { type: "closed"; error: Error };
+
+interface Call {
+  request: unknown;
+  /** The path of each operation. */
+  paths: string[];
+  deadline: number;
+  signal?: AbortSignal;
+  resolve(response: Response): void;
+  reject(error: unknown): void;
+}
+
+export function requirePath(path: string): void {
+  if (typeof path !== "string") throw new TypeError("a path must be a string");
+  const why = checkPath(path);
+  if (why) throw new RequestError("BAD_ARGUMENTS", `not a valid path: ${why}`, path);
+}
+
+export class Session {
+  id = 0n;
+  closed?: Error;
+  #engine: Engine;
+  #start: number;
+  #socket?: Socket;
+  #server = "";
+  /** The server's explanation of its next frame, or why the socket closed. */
+  #cause?: string;
+  #timer?: { at: number; cancel(): void };
+  #wasCertain = false;
+  #isFreed = false;
+  #lastId = 0;
+  #calls = new Map<number, Call>();
+  #backlog = new Set<Call>();
+  #recipes = new Map<number, (update: Update) => void>();
+  #listeners = new Set<(notice: Notice) => void>();
+  #batches: Report[][] = [];
+
+  constructor(
+    engine: Engine,
+    readonly runtime: Runtime,
+    readonly servers: string[],
+    readonly requestTimeout: number,
+  ) {
+    this.#engine = engine;
+    this.#start = runtime.now();
+  }
+
+  #now(): number {
+    return this.runtime.now() - this.#start;
+  }
+
+  isCertain(): boolean {
+    return !this.closed && this.#now() < this.#engine.certainUntil();
+  }
+
+  /** Returns a function that stops listening. */
+  listen(listener: (notice: Notice) => void): () => void {
+    if (this.closed) throw this.closed;
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  call(
+    request: unknown,
+    paths: string[],
+    signal?: AbortSignal,
+    isUrgent = false,
+  ): Promise<Response> {
+    const reply = new Promise<Response>((resolve, reject) => {
+      if (this.closed) throw this.closed;
+      const call = {
+        request,
+        paths,
+        signal,
+        resolve,
+        reject,
+        deadline: this.#now() + this.requestTimeout,
+      };
+      if (isUrgent || (this.#calls.size < IN_FLIGHT && this.#backlog.size === 0)) this.#send(call);
+      else this.#backlog.add(call);
+    });
+    return abortable(reply, signal);
+  }
+
+  /** Skips the backlog, as recipes do, so that it stays in order with their requests. */
+  callNow(request: unknown, path: string): Promise<Response> {
+    return this.call(request, [path], undefined, true);
+  }
+
+  #send(call: Call): void {
+    try {
+      call.signal?.throwIfAborted();
+      this.run((engine) => {
+        engine.call(++this.#lastId, call.request);
+        this.#calls.set(this.#lastId, call);
+      });
+    } catch (error) {
+      call.reject(error);
+    }
+  }
+
+  /** Starts a recipe. Returns a function that stops it. */
+  start(
+    path: string,
+    spec: unknown,
+    listener: (update: Update) => void,
+  ): (isDone?: boolean) => void {
+    requirePath(path);
+    const id = ++this.#lastId;
+    this.run((engine) => {
+      engine.start(id, path, spec);
+      this.#recipes.set(id, listener);
+    });
+    return (isDone = false) => this.run((engine) => engine.stop(id, isDone));
+  }
+
+  /** Tells everyone that the client is closing, so that holders stop before the session ends. */
+  #shutDown(error: Error): void {
+    this.closed = error;
+    this.#notify({ type: "closed", error });
+    for (const call of this.#backlog) call.reject(error);
+    this.#backlog.clear();
+  }
+
+  /** Closes the session after the requests in flight, or leaves it to expire after `limit`. */
+  async close(limit: number, why = "the client is closed"): Promise<void> {
+    const isAlive = this.isCertain();
+    this.#shutDown(new ConnectionError("CLOSED", why));
+    await new Promise<void>((done) => {
+      if (!isAlive || limit === 0) return done();
+      const cancel = this.runtime.after(limit, done);
+      const end = (): void => {
+        cancel();
+        done();
+      };
+      this.#send({ request: "Close", paths: [], deadline: Infinity, resolve: end, reject: end });
+    });
+    if (this.#isFreed) return;
+    this.#isFreed = true;
+    this.id = 0n;
+    this.#hangUp();
+    this.#timer?.cancel();
+    this.#engine.free();
+    for (const call of this.#calls.values())
+      call.reject(new OutcomeUnknownError(`no reply: ${why}`));
+  }
+
+  run(input: (engine: Engine) => void): void {
+    if (this.#isFreed) return;
+    const now = this.#now();
+    this.#engine.setTime(now);
+    input(this.#engine);
+    // A listener can call back into the client, and its frames must not overtake earlier ones.
+    if (this.#batches.push(this.#engine.reports()) > 1) return;
+    for (const batch of this.#batches) {
+      for (const report of batch) this.#carryOut(report);
+      this.#compareCertainty(now);
+      for (const call of this.#backlog) {
+        if (this.#calls.size >= IN_FLIGHT) break;
+        this.#backlog.delete(call);
+        this.#send(call);
+      }
+    }
+    this.#batches.length = 0;
+    const at = Math.min(this.#engine.deadline(), now + LONGEST_WAIT);
+    if (!this.#timer || at < this.#timer.at) {
+      this.#timer?.cancel();
+      this.#timer = {
+        at,
+        cancel: this.runtime.after(Math.max(1, Math.ceil(at - now)), () => this.wake()),
+      };
+    }
+  }
+
+  wake(): void {
+    this.#stopTimer();
+    const now = this.#now();
+    for (const call of [...this.#calls.values(), ...this.#backlog]) {
+      if (call.deadline > now) continue;
+      call.deadline = Infinity;
+      this.#backlog.delete(call);
+      call.reject(new OutcomeUnknownError(`no reply within ${this.requestTimeout} ms`));
+    }
+    this.run((engine) => engine.wake());
+  }
+
+  /** The next `run` starts a new timer. Hidden tabs delay it far less if a socket has started it. */
+  #stopTimer(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #compareCertainty(now: number): void {
+    if (this.#wasCertain === now < this.#engine.certainUntil()) return;
+    this.#wasCertain = !this.#wasCertain;
+    this.#notify({ type: this.#wasCertain ? "resumed" : "suspended" });
+  }
+
+  #notify(notice: Notice): void {
+    for (const listener of [...this.#listeners]) listener(notice);
+  }
+
+  #carryOut(report: Report): void {
+    switch (report.type) {
+      case "open":
+        return this.#open(this.servers[report.server]!);
+      case "send":
+        return this.#socket?.send(report.frame);
+      case "close":
+        return this.#hangUp();
+      case "done":
+      case "failed": {
+        const call = this.#calls.get(report.id);
+        this.#calls.delete(report.id);
+        if (report.type === "done") return call?.resolve(report.response);
+        report.error.message = this.#cause ?? report.error.message;
+        return call?.reject(toError(report.error, call.paths[report.error.index ?? 0] ?? ""));
+      }
+      case "recipe":
+        if (report.update.type === "failed" && this.#cause)
+          report.update.error.message = this.#cause;
+        this.#recipes.get(report.id)?.(report.update);
+        if (report.update.type === "ended") this.#recipes.delete(report.id);
+        return;
+      case "connected":
+        // A new session does not resume the previous one.
+        this.#wasCertain ||= this.id !== report.session;
+        this.id = report.session;
+        return this.#notify({ ...report, server: this.#server });
+      case "disconnected": {
+        this.#hangUp();
+        this.#stopTimer();
+        const reason =
+          this.#cause ?? (report.reason ? `the server hung up (${report.reason})` : "no answer");
+        return this.#notify({ type: "disconnected", server: this.#server, reason });
+      }
+      case "expired":
+        this.id = 0n;
+        return this.#notify({ type: "expired" });
+      default:
+        return this.#notify(report);
+    }
+  }
+
+  #hangUp(): void {
+    const socket = this.#socket;
+    this.#socket = undefined;
+    socket?.close();
+  }
+
+  #open(server: string): void {
+    const receive = (frame: Uint8Array): void => {
+      this.run((engine) => engine.receive(frame));
+      this.#cause = undefined;
+    };
+    this.#server = server;
+    try {
+      const socket = this.runtime.open(`${server}?causes&heartbeat`, {
+        message: (message) => {
+          if (socket !== this.#socket) return;
+          if (typeof message !== "string") receive(message);
+          else if (message !== HEARTBEAT) this.#cause = message;
+          else {
+            this.#stopTimer();
+            this.run((engine) => engine.ping());
+          }
+        },
+        closed: (reason, code) => {
+          if (socket !== this.#socket) return;
+          // Every server would refuse the resent request too.
+          if (code === MESSAGE_TOO_BIG) return void this.close(0, `the client gave up: ${reason}`);
+          this.#cause = reason;
+          receive(new Uint8Array());
+        },
+      });
+      this.#socket = socket;
+    } catch (error) {
+      void this.close(0, `cannot open ${server}: ${error}`);
+    }
+  }
+}

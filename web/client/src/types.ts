@@ -1,0 +1,128 @@
+// The values that the API takes and returns. All durations are in milliseconds.
+
+/** A znode's data. Strings are stored as UTF-8. */
+export type Data = string | Uint8Array;
+
+export interface Value {
+  readonly data: Uint8Array;
+  /** The data, decoded as UTF-8. */
+  readonly text: string;
+}
+
+export interface Znode extends Value {
+  readonly stat: Stat;
+}
+
+/** A znode's metadata, as in ZooKeeper. */
+export interface Stat {
+  czxid: bigint;
+  mzxid: bigint;
+  pzxid: bigint;
+  ctime: number;
+  mtime: number;
+  version: number;
+  cversion: number;
+  aversion: number;
+  /** The session that owns an ephemeral znode, or `0n`. */
+  ephemeralOwner: bigint;
+  dataLength: number;
+  numChildren: number;
+}
+
+export interface Acl {
+  /** `world`, `digest`, `ip`, `sasl`, `x509`, or `auth` for this client's own identities. */
+  scheme: string;
+  id: string;
+  /** Any letters of `cdrwa`: create, delete, read, write and admin. */
+  permissions: string;
+}
+
+/** A digest user, or the servers' admin token. */
+export type Credentials = { user: string; password: string } | { token: string };
+
+export interface Abortable {
+  /** Stops the wait. A write that was already sent may still be applied. */
+  signal?: AbortSignal;
+}
+
+export interface ReadOptions extends Abortable {
+  /** Includes every write that any client completed before the call. Other reads may be stale. */
+  linearizable?: boolean;
+}
+
+export interface WriteOptions extends Abortable {
+  /** Fails with `BAD_VERSION` unless this is the current version. */
+  version?: number;
+}
+
+export interface ZnodeOptions {
+  /** By default the znode is persistent. */
+  mode?: "persistent" | "ephemeral" | "container" | { ttl: number };
+  /** Appends a sequence number to the name. */
+  sequential?: boolean;
+  acl?: Acl[];
+}
+
+export type Operation =
+  | ({ op: "create"; path: string; data?: Data } & ZnodeOptions)
+  | { op: "set"; path: string; data: Data; version?: number }
+  | { op: "setAcl"; path: string; acl: Acl[]; version?: number }
+  | { op: "delete" | "check"; path: string; version?: number };
+
+export interface OperationResult {
+  /** For a sequential znode, this includes its number. */
+  path: string;
+  /** Absent after `delete` and `check`. */
+  stat?: Stat;
+}
+
+/** After an `overflow`, events may have been missed: read the znodes again. */
+export type WatchEvent =
+  | { type: "created" | "changed" | "deleted" | "children"; path: string; zxid: bigint }
+  | { type: "overflow"; path: string };
+
+/** While `suspended`, the session may have expired. After `expired`, the client opens a new one. */
+export type SessionEvent =
+  | { type: "connected"; server: string; session: bigint }
+  | { type: "disconnected"; server: string; reason: string }
+  | { type: "suspended" | "resumed" | "expired" };
+
+/** It ends with `break`, `close()` or its client, and throws if its signal aborts. */
+export interface Subscription<T> extends AsyncIterableIterator<T> {
+  close(): void;
+}
+
+/** A lock, a leadership, a group membership or a queue entry, while the callback has it. */
+export interface Hold {
+  /** The fencing token. Later holders get higher ones, so a resource can reject a former holder. */
+  readonly token: bigint;
+  /** Aborts when the hold is no longer certain. If timers are on time, nobody else has it yet. */
+  readonly signal: AbortSignal;
+  /** Checks against the clock whether the hold is certain, and aborts `signal` if it is not. */
+  readonly isHeld: () => boolean;
+}
+
+export interface HoldOptions {
+  /** Stops the wait, or aborts the hold's own signal. */
+  signal?: AbortSignal;
+  /** Tells operators who the holder is. */
+  name?: string;
+}
+
+export interface Member extends Value {
+  readonly name: string;
+  /** The zxid at which it joined. */
+  readonly token: bigint;
+}
+
+export interface Config {
+  version: number;
+  values: Record<string, string>;
+}
+
+/** Real time, or virtual time under `otterkeeper/testing`. */
+export interface Clock {
+  /** Close to `Date.now()`, but it never goes back. */
+  now(): number;
+  sleep(ms: number, options?: Abortable): Promise<void>;
+}

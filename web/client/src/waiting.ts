@@ -1,0 +1,86 @@
+// Promises and async iterators that an `AbortSignal` can end.
+
+import type { Subscription } from "./types.js";
+
+/** Calls `listener` when the signal aborts. Returns a function that stops listening. */
+export function onAbort(
+  signal: AbortSignal | undefined,
+  listener: (reason: unknown) => void,
+): () => void {
+  signal?.throwIfAborted();
+  const notify = (): void => listener(signal?.reason);
+  signal?.addEventListener("abort", notify, { once: true });
+  return () => signal?.removeEventListener("abort", notify);
+}
+
+export function abortable<T>(promise: Promise<T>, signal?: AbortSignal): Promise<T> {
+  if (!signal) return promise;
+  return new Promise((resolve, reject) => {
+    const settled = promise.then(resolve, reject);
+    void settled.then(onAbort(signal, reject));
+  });
+}
+
+/** Buffers values until they are read. */
+export class Stream<T> implements Subscription<T> {
+  #values = new Map<number, T>();
+  #read = 0;
+  #readers: (() => void)[] = [];
+  #cleanups: (() => void)[] = [];
+  #error?: { reason: unknown };
+  #isOpen = true;
+
+  constructor(signal?: AbortSignal) {
+    this.onEnd(onAbort(signal, (reason) => this.fail(reason)));
+  }
+
+  get size(): number {
+    return this.#values.size;
+  }
+
+  onEnd(cleanup: () => void): void {
+    if (this.#isOpen) this.#cleanups.push(cleanup);
+    else cleanup();
+  }
+
+  push(value: T): void {
+    if (this.#isOpen) this.#values.set(this.#read + this.size, value);
+    this.#readers.shift()?.();
+  }
+
+  /** Pushes a value that makes the unread ones obsolete. */
+  replace(value: T): void {
+    this.#values.clear();
+    this.push(value);
+  }
+
+  fail(reason: unknown): void {
+    if (this.#isOpen) this.#error = { reason };
+    this.close();
+  }
+
+  close(): void {
+    this.#isOpen = false;
+    this.#values.clear();
+    for (const call of [...this.#cleanups.splice(0), ...this.#readers.splice(0)]) call();
+  }
+
+  async next(): Promise<IteratorResult<T, undefined>> {
+    while (this.#isOpen && this.size === 0)
+      await new Promise<void>((wake) => this.#readers.push(wake));
+    if (this.#error) throw this.#error.reason;
+    if (!this.#isOpen) return { done: true, value: undefined };
+    const value = this.#values.get(this.#read) as T;
+    this.#values.delete(this.#read++);
+    return { done: false, value };
+  }
+
+  async return(): Promise<IteratorResult<T, undefined>> {
+    this.close();
+    return { done: true, value: undefined };
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+}

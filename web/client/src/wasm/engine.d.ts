@@ -1,0 +1,34 @@
+// The module that the build makes from the `engine` crate.
+
+import type { Failure, RawAcl, RawEvent, Response, Update } from "../messages.js";
+
+export type Report =
+  | { type: "open"; server: number }
+  | { type: "send"; frame: Uint8Array }
+  | { type: "close" | "expired" }
+  | { type: "connected"; server: number; session: bigint }
+  | { type: "disconnected"; reason?: string }
+  | { type: "watch"; event: RawEvent }
+  | { type: "missed"; path: string }
+  | { type: "done"; id: number; response: Response }
+  | { type: "failed"; id: number; error: Failure }
+  | { type: "recipe"; id: number; update: Update };
+
+export function load(): Promise<unknown>;
+export function checkPath(path: string): string | undefined;
+
+export class Engine {
+  constructor(servers: number, timeout: number, requestBytes: number, seed: bigint, acl?: RawAcl[]);
+  setTime(ms: number): void;
+  deadline(): number;
+  certainUntil(): number;
+  wake(): void;
+  ping(): void;
+  authenticated(): void;
+  call(id: number, request: unknown): void;
+  receive(frame: Uint8Array): void;
+  start(id: number, path: string, spec: unknown): void;
+  stop(id: number, isDone: boolean): void;
+  reports(): Report[];
+  free(): void;
+}

@@ -1,0 +1,81 @@
+// Persistent watches. A connection has one of each kind on a path, so subscriptions share them.
+
+import { OtterkeeperError } from "./errors.js";
+import { EVENTS, type RawEvent } from "./messages.js";
+import { type Session, requirePath } from "./session.js";
+import type { WatchEvent } from "./types.js";
+import { Stream, abortable } from "./waiting.js";
+
+/** Beyond this many unread events, an overflow replaces them. */
+const UNREAD = 100_000;
+
+type Mode = "Persistent" | "Recursive";
+
+function matches(path: string, mode: Mode, event: RawEvent): boolean {
+  if (mode === "Persistent") return event.path === path;
+  return (
+    event.kind !== "NodeChildrenChanged" &&
+    (path === "/" || `${event.path}/`.startsWith(`${path}/`))
+  );
+}
+
+export class Watches {
+  #users = new Map<string, number>();
+
+  constructor(readonly session: Session) {}
+
+  /** Counts a user of a watch. The returned function removes the watch after its last user. */
+  retain(path: string, mode: Mode): () => void {
+    const key = mode + path;
+    this.#users.set(key, (this.#users.get(key) ?? 0) + 1);
+    return () => {
+      const left = this.#users.get(key)! - 1;
+      this.#users.set(key, left);
+      if (left > 0) return;
+      this.#users.delete(key);
+      // The watch may have ended with its session.
+      this.session.callNow({ RemoveWatches: { path, kind: mode } }, path).catch(() => {});
+    };
+  }
+
+  async open(path: string, mode: Mode, signal?: AbortSignal): Promise<Stream<WatchEvent>> {
+    requirePath(path);
+    const stream = new Stream<WatchEvent>(signal);
+    const overflow = { type: "overflow", path } as const;
+    const add = (): Promise<unknown> =>
+      abortable(this.session.callNow({ AddWatch: { path, mode } }, path), signal);
+    let isLost = false;
+    let isOpen = true;
+    const restore = (): void => {
+      isLost = false;
+      // The overflow comes once the watch is back, so that reading again leaves no gap.
+      add().then(
+        () => stream.push(overflow),
+        (error) => {
+          const code = error instanceof OtterkeeperError && error.code;
+          if (code === "OUTCOME_UNKNOWN" && isOpen) restore();
+          else if (code !== "SESSION_EXPIRED") stream.fail(error);
+        },
+      );
+    };
+    stream.onEnd(() => (isOpen = false));
+    stream.onEnd(
+      this.session.listen((notice) => {
+        if (notice.type === "watch" && matches(path, mode, notice.event)) {
+          const { kind, ...event } = notice.event;
+          if (stream.size < UNREAD) stream.push({ type: EVENTS[kind], ...event });
+          else stream.replace(overflow);
+        } else if (notice.type === "expired") isLost = true;
+        else if (notice.type === "connected" && isLost) restore();
+        else if (notice.type === "missed" && notice.path === path) restore();
+        else if (notice.type === "closed") stream.close();
+      }),
+    );
+    stream.onEnd(this.retain(path, mode));
+    await add().catch((error) => {
+      stream.close();
+      throw error;
+    });
+    return stream;
+  }
+}
