@@ -13,7 +13,7 @@ const next = async (subscription) => (await subscription.next()).value;
 const forever =
   (client) =>
   ({ signal }) =>
-    client.clock.sleep(600_000, { signal });
+    client.clock.sleep(Infinity, { signal });
 const latest = { linearizable: true };
 const own = (permissions) => [{ scheme: "auth", id: "", permissions }];
 
@@ -45,7 +45,11 @@ simulated("bad input is refused, and the client goes on", async (client) => {
   await assert.rejects(client.create("/a", 7), TypeError);
   await assert.rejects(client.create("/a", "", { ephemeral: true }), /unknown option/);
   await assert.rejects(client.delete("/a", 3), TypeError);
-  await assert.rejects(client.delete("/a", { version: 0.5 }), /0.5/);
+  await assert.rejects(client.delete("/a", { version: 0.5 }), RangeError);
+  await assert.rejects(client.get("/".padEnd(5e6, "a")), RangeError);
+  await assert.rejects(client.updateConfig("/c", new Map()), TypeError);
+  await assert.rejects(client.lock("/l", assert.fail, { shared: "false" }), TypeError);
+  await assert.rejects(client.clock.sleep(NaN), RangeError);
   await assert.rejects(client.enqueue("/q", new Uint8Array(5e6)), { code: "MARSHALLING_ERROR" });
   await assert.rejects(client.create("/a", "", { signal: AbortSignal.abort() }), {
     name: "AbortError",
@@ -76,6 +80,23 @@ simulated("a lock is released on every path", async (a, b, cluster) => {
   assert.equal((await b.children("/l")).length, 1);
   await Promise.all([a.close(), closed]);
   assert.deepEqual(await b.children("/l", latest), []);
+});
+
+simulated("closing does not release a lock under its callback", async (other, _, cluster) => {
+  for (const cleanup of [1000, 5000]) {
+    const client = await cluster.connect();
+    let isWorking = true;
+    const work = client.lock("/l", async ({ signal }) => {
+      await forever(client)({ signal }).catch(() => client.clock.sleep(cleanup));
+      isWorking = false;
+    });
+    await cluster.advance(500);
+    await Promise.all([
+      client.close(),
+      assert.rejects(work),
+      other.lock("/l", () => assert.ok(!isWorking)),
+    ]);
+  }
 });
 
 simulated("a holder learns of a deletion, an expiry and its own pause", async (a, b, cluster) => {
@@ -125,6 +146,18 @@ simulated(
     assert.ok((await events.next()).done);
   },
 );
+
+simulated("a watch overflows on a server that lacks its history", async (a, b, cluster) => {
+  const events = await a.watch("/w", { recursive: true });
+  await b.create("/w");
+  await next(events);
+  cluster.disconnect(a);
+  for (let index = 0; index < 24; index++) await b.create(`/w/${index}`.padEnd(900_000, "x"));
+  await cluster.advance(5500);
+  const session = a.sessionId;
+  cluster.reconnect(a);
+  assert.deepEqual([await next(events), a.sessionId], [{ type: "overflow", path: "/w" }, session]);
+});
 
 simulated("queues, configuration, groups and elections", async (a, b) => {
   await a.enqueue("/q", "late");

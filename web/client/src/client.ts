@@ -83,7 +83,10 @@ export class Client {
     return stream;
   }
 
-  /** Aborts all holds and ends the session, which deletes its ephemeral znodes. */
+  /**
+   * Aborts all holds, waits for their callbacks, and ends the session. After three seconds, it
+   * leaves the session to expire instead.
+   */
   close(): Promise<void> {
     return (this.#closing ??= this.#session.close(CLOSE_LIMIT));
   }
@@ -289,6 +292,8 @@ export class Client {
     options: WriteOptions = {},
   ): Promise<number> {
     const { version, signal } = known(options, "version signal");
+    if (Symbol.iterator in Object(changes)) throw new TypeError("changes must be a plain object");
+    integer("version", version ?? 0, -(2 ** 31));
     const values = Object.entries(changes).map(([key, value]) => {
       if (!/^[^/]+$/.test(key)) throw new TypeError(`the key "${key}" is empty or has a slash`);
       return [key, value === null ? undefined : toBytes(value)];

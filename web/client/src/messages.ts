@@ -55,6 +55,15 @@ export const EVENTS = {
 export const OPEN: Acl[] = [{ scheme: "world", id: "anyone", permissions: "cdrwa" }];
 const BITS: Record<string, number> = { c: 4, d: 8, r: 1, w: 2, a: 16 };
 const MODES = { persistent: "Persistent", ephemeral: "Ephemeral", container: "Container" };
+const TYPES: Record<string, string> = {
+  name: "string",
+  version: "number",
+  shared: "boolean",
+  sequential: "boolean",
+  recursive: "boolean",
+  linearizable: "boolean",
+  faults: "boolean",
+};
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -103,7 +112,8 @@ export function fromAcl({ scheme, id, permissions }: Acl): RawAcl {
 
 function fromMode({ mode = "persistent", sequential }: ZnodeOptions): unknown {
   const suffix = sequential ? "Sequential" : "";
-  if (typeof mode === "object") return { [`Ttl${suffix}`]: { ms: mode.ttl } };
+  if (typeof mode === "object")
+    return { [`Ttl${suffix}`]: { ms: integer("ttl", mode.ttl, 1, 2 ** 40 - 1) } };
   if (!(mode in MODES)) throw new TypeError(`unknown mode "${mode}"`);
   return MODES[mode] + suffix;
 }
@@ -126,6 +136,7 @@ export function fromOperation(operation: Operation, defaultAcl: Acl[]): unknown 
     };
   }
   const { op, path, version = -1 } = known(operation, "op path data acl version");
+  integer("version", version, -(2 ** 31));
   switch (operation.op) {
     case "set":
       return { SetData: { path, version, data: toBytes(operation.data) } };
@@ -149,7 +160,9 @@ export function toError({ code, message, index }: Failure, path: string): Error 
 /** Refuses unknown options: a misspelt `acl`, `mode` or `version` would silently drop a guarantee. */
 export function known<T extends object>(options: T, names: string): T {
   if (typeof options !== "object") throw new TypeError(`expected an object with any of: ${names}`);
-  for (const name in options) {
+  for (const [name, value] of Object.entries(options)) {
+    if (value !== undefined && name in TYPES && typeof value !== TYPES[name])
+      throw new TypeError(`${name} must be a ${TYPES[name]}`);
     if (!names.split(" ").includes(name))
       throw new TypeError(`unknown option "${name}"; expected any of: ${names}`);
   }

@@ -61,7 +61,13 @@ export async function hold<T>(
       signal.throwIfAborted();
       isWorking = true;
       const isStillHeld = (): boolean => isWorking && isHeld();
-      result = await work({ token: held!.token, signal, isHeld: isStillHeld }, held!.data);
+      // It is registered before it starts, because the work itself may close the client.
+      const working = Promise.resolve().then(() => {
+        signal.throwIfAborted();
+        return work({ token: held!.token, signal, isHeld: isStillHeld }, held!.data);
+      });
+      session.working.add(working);
+      result = await working.finally(() => session.working.delete(working));
       isDone = isHeld();
     } catch (error) {
       // Node's own functions wrap the signal's reason in an `AbortError`.

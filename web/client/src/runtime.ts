@@ -28,13 +28,22 @@ export interface WebSocketLike {
   close(): void;
 }
 
+/** `setTimeout` fires at once beyond this. */
+const LONGEST_TIMER = 2 ** 31 - 1;
+
 export function clockOf(runtime: Runtime): Clock {
   return {
     now: () => runtime.now(),
-    sleep(ms, { signal } = {}) {
-      let cancel = (): void => {};
-      const slept = new Promise<void>((resolve) => (cancel = runtime.after(ms, resolve)));
-      return abortable(slept, signal).finally(cancel);
+    async sleep(ms, { signal } = {}) {
+      if (!(ms >= 0)) throw new RangeError("a duration must be 0 or more milliseconds");
+      do {
+        let cancel = (): void => {};
+        const slept = new Promise<void>(
+          (resolve) => (cancel = runtime.after(Math.min(ms, LONGEST_TIMER), resolve)),
+        );
+        await abortable(slept, signal).finally(cancel);
+        ms -= LONGEST_TIMER;
+      } while (ms > 0);
     },
   };
 }
@@ -66,7 +75,8 @@ export async function realRuntime(create?: (url: string) => WebSocketLike): Prom
       return () => clearTimeout(timer);
     },
     seed: () => crypto.getRandomValues(new BigUint64Array(1))[0]!,
-    open: (url, listener) => adapt((create?.(url) as WebSocket) ?? new Platform(url), listener),
+    open: (url, listener) =>
+      adapt(create ? (create(url) as WebSocket) : new Platform(url), listener),
   };
 }
 
@@ -76,18 +86,30 @@ interface Tcp {
   uncork(): void;
 }
 
+interface Refusal {
+  statusCode: number;
+  on(event: "data" | "end" | "error", listener: (body?: unknown) => void): void;
+}
+
 /** What `ws` adds. */
 interface Extras {
   on?(event: "upgrade", listener: (response: { socket?: Tcp }) => void): void;
+  on?(event: "unexpected-response", listener: (request: unknown, response: Refusal) => void): void;
   terminate?(): void;
 }
 
 function adapt(socket: WebSocket & Extras, listener: SocketListener): Socket {
+  if (typeof socket?.send !== "function") throw new TypeError("webSocket must return a WebSocket");
   const early: Uint8Array[] = [];
   let tcp: Tcp | undefined;
   let isOpen = false;
   socket.binaryType = "arraybuffer";
   socket.on?.("upgrade", (response) => (tcp = response.socket));
+  socket.on?.("unexpected-response", (_, response) => {
+    const explain = (body: unknown = ""): void =>
+      listener.closed(`HTTP ${response.statusCode} ${body}`.trim().slice(0, 400));
+    for (const event of ["data", "end", "error"] as const) response.on(event, explain);
+  });
   socket.onopen = () => {
     isOpen = true;
     for (const frame of early.splice(0)) socket.send(frame);

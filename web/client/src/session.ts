@@ -13,6 +13,8 @@ const IN_FLIGHT = 256;
 const LONGEST_WAIT = 1000;
 const HEARTBEAT = '{"heartbeat":true}';
 const MESSAGE_TOO_BIG = 1009;
+/** A server would hang up on a much longer one. */
+const LONGEST_PATH = 1 << 20;
 
 export type Notice =
   | SessionEvent
@@ -32,6 +34,8 @@ interface Call {
 
 export function requirePath(path: string): void {
   if (typeof path !== "string") throw new TypeError("a path must be a string");
+  if (path.length > LONGEST_PATH)
+    throw new RangeError(`a path may have ${LONGEST_PATH} characters`);
   const why = checkPath(path);
   if (why) throw new RequestError("BAD_ARGUMENTS", `not a valid path: ${why}`, path);
 }
@@ -39,6 +43,8 @@ export function requirePath(path: string): void {
 export class Session {
   id = 0n;
   closed?: Error;
+  /** The callbacks that run under a lock or another hold. */
+  readonly working = new Set<Promise<unknown>>();
   #engine: Engine;
   #start: number;
   #socket?: Socket;
@@ -142,7 +148,7 @@ export class Session {
     this.#backlog.clear();
   }
 
-  /** Closes the session after the requests in flight, or leaves it to expire after `limit`. */
+  /** Closes the session once all holders have stopped, or leaves it to expire after `limit`. */
   async close(limit: number, why = "the client is closed"): Promise<void> {
     const isAlive = this.isCertain();
     this.#shutDown(new ConnectionError("CLOSED", why));
@@ -153,7 +159,9 @@ export class Session {
         cancel();
         done();
       };
-      this.#send({ request: "Close", paths: [], deadline: Infinity, resolve: end, reject: end });
+      void Promise.allSettled(this.working).then(() =>
+        this.#send({ request: "Close", paths: [], deadline: Infinity, resolve: end, reject: end }),
+      );
     });
     if (this.#isFreed) return;
     this.#isFreed = true;

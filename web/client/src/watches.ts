@@ -12,6 +12,8 @@ const UNREAD = 100_000;
 type Mode = "Persistent" | "Recursive";
 
 function matches(path: string, mode: Mode, event: RawEvent): boolean {
+  // Before an overflow, the server guesses some events, which may have been delivered already.
+  if (event.zxid === 0n) return false;
   if (mode === "Persistent") return event.path === path;
   return (
     event.kind !== "NodeChildrenChanged" &&

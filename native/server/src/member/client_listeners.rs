@@ -56,6 +56,15 @@ impl ClientPorts {
         Ok(())
     }
 
+    /// Logs the ports that the system has chosen.
+    pub(super) fn log_chosen(&self) {
+        for port in self.0.iter().filter(|it| it.address.ends_with(":0")) {
+            if let Some(Ok(address)) = port.listener.as_ref().map(TcpListener::local_addr) {
+                tracing::info!("{} is served at {address}", port.flag);
+            }
+        }
+    }
+
     /// The listener of the first port, if it is open.
     pub(super) fn first(&self) -> Option<&TcpListener> {
         self.0.first()?.listener.as_ref()

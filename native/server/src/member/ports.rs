@@ -56,6 +56,7 @@ impl Ports {
         let mut zookeeper = ClientPorts::closed(server, &gate);
         if !is_mirror {
             zookeeper.open().await?;
+            zookeeper.log_chosen();
         }
         let admin = server.security.admin_listen.as_deref();
         let (metrics, commands) = (
