@@ -218,6 +218,29 @@ fn traces_keep_the_bytes_of_every_input() {
 }
 
 #[test]
+fn inputs_that_no_release_has_survive_a_trace() {
+    let request = Request::SetWatches(Default::default());
+    let inputs = vec![
+        NodeInput::client(ConnId(1), 2, NodeRequest::Resume { request, seen: 3 }),
+        NodeInput::EndSession {
+            tag: 4,
+            session: Default::default(),
+            at_once: true,
+        },
+    ];
+    let trace = CallTrace::from_iter([TraceStep::Call {
+        node: NodeId(1),
+        now: Time(6),
+        inputs,
+        digest: None,
+    }]);
+    assert_eq!(
+        wire::trace::decode_calls(&wire::trace::encode_calls(&trace)),
+        Ok(trace)
+    );
+}
+
+#[test]
 fn borrowed_views_follow_the_simulation() {
     let (mut old, mut new) = (
         Sim::new(SimConfig::new(3), 1),

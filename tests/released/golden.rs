@@ -110,14 +110,37 @@ fn golden_bytes_altered_do_no_harm() {
             let mut other_version = sample.to_vec();
             other_version[0] = 2;
             if kind.name == "part" {
-                // Version 2 exists, and must list removed members.
-                assert_eq!(try_bytes(&kind, &other_version), Err(WireError::Malformed));
-                other_version[0] = 3;
+                // Versions 2 and 3 exist, and must have an item that needs them.
+                for _ in 2..=3 {
+                    assert_eq!(try_bytes(&kind, &other_version), Err(WireError::Malformed));
+                    other_version[0] += 1;
+                }
             }
             let unknown = WireError::Version(other_version[0]);
             assert_eq!(try_bytes(&kind, &other_version), Err(unknown));
         }
     }
+}
+
+#[test]
+fn ending_a_session_has_its_own_version() {
+    use otterkeeper_core::base::id::SessionId;
+    use otterkeeper_core::service::command::LogCommand;
+
+    let bytes = [3, 0, 1, 2, 3, 9, 0];
+    let command = otterkeeper_core::wire::decode_log_command(&bytes).unwrap();
+    assert!(matches!(
+        command,
+        LogCommand::EndSession {
+            session: SessionId(9),
+            at_once: false,
+            ..
+        }
+    ));
+    assert_eq!(
+        otterkeeper_core::wire::encode_log_command(&command),
+        bytes[..]
+    );
 }
 
 #[test]

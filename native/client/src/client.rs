@@ -1,8 +1,7 @@
 //! The handle of a session: it connects, sends requests and waits for their replies.
 
 use core::time::Duration;
-use std::sync::MutexGuard;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use otterkeeper_protocol::base::id::{Index, SessionId};

@@ -1,8 +1,7 @@
 //! An async driver for recipes.
 
 use otterkeeper_protocol::client::Event;
-use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus};
-use otterkeeper_protocol::recipe::{Runner, RunnerOutput};
+use otterkeeper_protocol::recipe::{Out, Recipe, RecipeStatus, Runner, RunnerOutput};
 use otterkeeper_protocol::request::Error;
 use tokio::sync::mpsc;
 

@@ -12,8 +12,7 @@ use core::time::Duration;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use otterkeeper_client::Acl;
-use otterkeeper_client::{Client, ConnectError, ConnectOptions};
+use otterkeeper_client::{Acl, Client, ConnectError, ConnectOptions};
 use otterkeeper_node::request::Request;
 use otterkeeper_node::service::path::MIRROR;
 use serde_json::json;

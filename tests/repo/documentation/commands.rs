@@ -90,6 +90,7 @@ fn other_commands_are_understood() {
                     .as_ref()
                     .is_some_and(|why| !why.ends_with(RUNBOOK))
             })
+            .filter(|block| !matches!(&*block.language, "js" | "python" | "rust"))
             .map(|block| block.text);
         let is_command = |code: &String| {
             ["otterkeeper ", "cargo "]
@@ -283,8 +284,10 @@ fn calls(folder: &Path, text: &str) -> Vec<Vec<String>> {
     for program in ["otterkeeper", "cargo"] {
         write_program(&folder.join(program), RECORDER);
     }
+    // These would change the reader's own folders.
+    let script = format!("cd() {{ :; }}; mkdir() {{ :; }}; npm() {{ :; }}; CHECKOUT=.\n{text}");
     let shell = Command::new("/bin/bash")
-        .args(["-euc", text])
+        .args(["-euc", &script])
         .current_dir(root())
         .env_clear()
         .env("PATH", folder)
@@ -348,6 +351,9 @@ fn cargo(arguments: &[&str]) -> Result<(), String> {
         ["install", "--git", _, package, rest @ ..] => {
             cargo(&[&["build", "-p", package], rest].concat())
         }
+        ["install" | "add", _, "--path", path] => exists(format!("{path}/Cargo.toml")),
+        // These concern the reader's own package.
+        ["init" | "run"] | ["add", "tokio", ..] => takes(Command::new("cargo"), arguments),
         ["fuzz", "run", target, ..] => exists(format!("tests/fuzz/targets/{target}.rs")),
         [verb @ ("bench" | "build" | "run" | "test"), rest @ ..] => {
             let after = |flag: &str| {

@@ -59,8 +59,9 @@ class Row:
     # The observations that will differ, and the words in which `--check` must announce each.
     differs: dict = field(default_factory=dict)
     logs: tuple = ()
-    # Other words that `--check` must print.
+    # Differences that `--check` must announce, although no probe observes them.
     prints: tuple = ()
+    administrator: str = ""
 
 
 def write(path, text):

@@ -285,7 +285,7 @@ UNTRANSLATED = [
         "config-acl",
         env={"JVMFLAGS": SUPER},
         extras="operator",
-        prints=("/zookeeper/config, digest:ann:x:rw",),
+        administrator="/zookeeper/config, digest:ann:x:rw",
     ),
     Row("cert-reload", TLS + "client.certReload=true", extras="reload"),
     Row("member-cert-reload", ANY_HOST + "sslQuorumReloadCertFiles=true", servers=2),

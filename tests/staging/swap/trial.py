@@ -162,7 +162,7 @@ def compare(row, servers, theirs, plan):
         it: (theirs.get(it), ours.get(it)) for it in theirs | ours if theirs.get(it) != ours.get(it)
     }
     assert changes.keys() == row.differs.keys(), changes
-    assert all(it in plan for it in row.prints), plan
+    assert all(it in plan for it in (*row.prints, row.administrator)), plan
     announced = [line for line in plan.splitlines() if line.startswith("# will differ")]
     for key, (_, now) in changes.items():
         assert key != "tree", "data differs"

@@ -12,8 +12,7 @@ use super::{WireError, format};
 use crate::base::id::SessionId;
 use crate::config::FEATURE_LEVEL;
 use crate::request::{Batch, NodeRequest, Operation, Request};
-use crate::service::command::Origin;
-use crate::service::command::{LogCommand, WriteRequest};
+use crate::service::command::{LogCommand, Origin, WriteRequest};
 
 /// The commands that version 2 adds.
 #[derive(Serialize, Deserialize)]

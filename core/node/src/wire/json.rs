@@ -29,10 +29,9 @@ use serde::{Deserialize, Serialize};
 use self::shape::Cursor;
 use super::client::ServerFrame;
 use crate::base::id::{Index, SessionId};
-use crate::request::WatchCursor;
 use crate::request::{
     Acl, Change, CloseReason, Connect, CreateMode, Error, List, Once, Op, Read, ReadKind, Reconfig,
-    Reply, Request, SetWatches, Subject, WatchEvent, WatchKind, WatchMode,
+    Reply, Request, SetWatches, Subject, WatchCursor, WatchEvent, WatchKind, WatchMode,
 };
 
 mod answer;

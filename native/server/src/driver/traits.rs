@@ -8,8 +8,7 @@ use bytes::Bytes;
 use otterkeeper_node::base::id::{Index, NodeId, ReplicaId, SaveId, WriteId};
 use otterkeeper_node::members::{Configuration, Reader};
 use otterkeeper_node::node::{CloseCause, CloseReason, Records, RefusalCause, SavePart};
-use otterkeeper_node::request::WatchCursor;
-use otterkeeper_node::request::{Reply, WatchEvent};
+use otterkeeper_node::request::{Reply, WatchCursor, WatchEvent};
 use otterkeeper_node::wire::message::PeerMessage;
 
 /// Turns a reply into the bytes of a protocol.

@@ -25,8 +25,7 @@ use std::sync::Arc;
 use anyhow::{Context, anyhow, bail};
 use axum::serve::ListenerExt;
 use otterkeeper_server::os::open_files;
-use tokio::net::TcpListener;
-use tokio::net::TcpSocket;
+use tokio::net::{TcpListener, TcpSocket};
 
 use self::control::Control;
 use self::demo::Demo;

@@ -1,7 +1,6 @@
 //! The sessions of the real cluster, and which client watches what.
 
-use otterkeeper_web_model::live::Operation;
-use otterkeeper_web_model::live::{Live, Side};
+use otterkeeper_web_model::live::{Live, Operation, Side};
 use otterkeeper_web_model::state::Model;
 use yew::prelude::*;
 
@@ -31,12 +30,12 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
     let heads = columns.map(|key| html! { <th {key} scope="col">{ words.get(key) }</th> });
     let rows = live.told.iter().flatten().flat_map(|page| &page.rows);
     let rows = rows.enumerate().map(|(key, row)| {
-        let cells = row
-            .iter()
-            .enumerate()
-            .map(|(key, cell)| html! { <td {key}>{ cell.clone() }</td> });
-        let end = (!watches).then(|| end_button(props, model, &row[0]));
-        html! { <tr {key}>{ for cells }{ for end }</tr> }
+        let cells = row.iter().enumerate().map(|(key, cell)| {
+            // A column of its own would be scrolled out of sight.
+            let end = (key == 0 && !watches).then(|| end_button(props, model, cell));
+            html! { <td {key}>{ cell.clone() }{ for end }</td> }
+        });
+        html! { <tr {key}>{ for cells }</tr> }
     });
     let rows: Vec<Html> = rows.collect();
     let is_empty = rows.is_empty();
@@ -62,9 +61,9 @@ pub(super) fn side(props: &PanelProps, model: &Model, live: &Live) -> Html {
             { if missing.is_empty() { html! {} } else { html! { <p class="quote bad">{ words.with("live-missing", &[("members", missing.join(", ").into())]) }</p> } } }
             { refused.map(|why| html! { <p class="quote bad">{ why.text(words) }</p> }).unwrap_or_default() }
             { if is_refused { credentials(&props.handle, words, html! {}) } else { html! {} } }
-            { for (!watches).then(|| ending(props, model, live)) }
+            <div class="session-ending">{ for (!watches).then(|| ending(props, model, live)) }</div>
             <div class="wide" tabindex="0" role="region" aria-label={words.get(live.side.key())}>
-                <table class="grid" data-testid="live-rows"><thead><tr>{ for heads }<th scope="col">{ words.get("live-at") }</th>{ for (!watches).then(|| html! { <td /> }) }</tr></thead><tbody>{ rows }</tbody></table>
+                <table class="grid" data-testid="live-rows"><thead><tr>{ for heads }<th scope="col">{ words.get("live-at") }</th></tr></thead><tbody>{ rows }</tbody></table>
             </div>
             { if told.is_some() && is_empty && !is_refused { html! { <p class="empty">{ words.get("live-none") }</p> } } else { html! {} } }
             { for more }
@@ -83,7 +82,7 @@ fn end_button(props: &PanelProps, model: &Model, session: &str) -> Html {
     let onclick = Callback::from(move |_: MouseEvent| {
         live::change(&handle, |live| live.planned = Some(operation.clone()));
     });
-    html! { <td><button class="btn" data-testid={format!("live-end-{session}")} aria-label={label} {onclick}>{ model.words.get("live-end") }</button></td> }
+    html! { <div><button class="btn" data-testid={format!("live-end-{session}")} aria-label={label} {onclick}>{ model.words.get("live-end") }</button></div> }
 }
 
 /// The question before a session is ended, or the outcome.

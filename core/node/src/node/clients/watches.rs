@@ -10,10 +10,9 @@ use crate::node::cause::{Failure, RefusalCause};
 use crate::node::io::NodeOutput;
 use crate::node::replica::Replica;
 use crate::node::replica::reads::check_path;
-use crate::request::WatchCursor;
 use crate::request::{
-    Acl, Error, EventKind, Identity, Read, ReadKind, Request, Response, SetWatches, WatchEvent,
-    WatchKind, WatchMode,
+    Acl, Error, EventKind, Identity, Read, ReadKind, Request, Response, SetWatches, WatchCursor,
+    WatchEvent, WatchKind, WatchMode,
 };
 use crate::service::command::Change;
 use crate::service::watch::Watches;

@@ -9,8 +9,7 @@ use crate::base::id::{Index, NodeId, ReplicaId, SessionId};
 use crate::config::{ANY_ID_LEVEL, LASTING_CHANGES_LEVEL, REMOVALS_LEVEL};
 use crate::members::{self, BadChange, Configuration, Member};
 use crate::request::{Acl, Error, Identity, Reconfig, Response};
-use crate::service::command::{Applied, Asker, Change};
-use crate::service::command::{Origin, Reconfigure};
+use crate::service::command::{Applied, Asker, Change, Origin, Reconfigure};
 use crate::service::path;
 
 impl Machine {

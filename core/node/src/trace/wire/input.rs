@@ -8,8 +8,7 @@ use bytes::Bytes;
 use otterkeeper_protocol::wire::modifier::{self, Modifier};
 use serde::{Deserialize, Serialize};
 
-use crate::base::id::SessionId;
-use crate::base::id::{ConnId, NodeId, ReplicaId, SaveId, WriteId};
+use crate::base::id::{ConnId, NodeId, ReplicaId, SaveId, SessionId, WriteId};
 use crate::base::time::Span;
 use crate::config::Flaw;
 use crate::node::{Admin, NodeInput};

@@ -12,9 +12,8 @@ use bytes::Bytes;
 use serde::de::{Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::request::WatchCursor;
 use crate::request::{
-    Acl, ChangeKind, CloseReason, CreateMode, EventKind, Identity, Stat, WatchKind,
+    Acl, ChangeKind, CloseReason, CreateMode, EventKind, Identity, Stat, WatchCursor, WatchKind,
 };
 
 /// A request. The operation decides which other fields are allowed.

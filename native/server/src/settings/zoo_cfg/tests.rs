@@ -334,7 +334,7 @@ fn each_side_keeps_its_own_tls() {
     Case::of(&[
         ALONE,
         CLIENT_STORES,
-        "client.portUnification=true",
+        "client.portUnification=true\n",
         "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
     ])
     .gives("tls-cert=own.pem allow-plain=clients tls-client-auth=need");

@@ -16,8 +16,7 @@ use otterkeeper_server::net::http_client::fetch;
 use serde::Serialize;
 use tokio::time::sleep;
 
-use crate::cli::args::values::server;
-use crate::cli::args::values::session_id;
+use crate::cli::args::values::{server, session_id};
 use crate::cli::console::failure::{FAILED, MISUSED, UNREACHABLE};
 use crate::cli::console::terminal::print_error;
 

@@ -11,9 +11,8 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get, post};
 use axum::{Json, Router};
 use bytes::Bytes;
-use otterkeeper_api::dev::ExpireRequest;
 use otterkeeper_api::dev::{
-    DemoRequest, HealRequest, NodeRequest, ROOT, SplitRequest, Status, WriteRequest,
+    DemoRequest, ExpireRequest, HealRequest, NodeRequest, ROOT, SplitRequest, Status, WriteRequest,
 };
 use otterkeeper_server::api::http::{Refusal, from_json, no_route, page_file, wrong_method};
 use otterkeeper_server::security::Secret;

@@ -7,14 +7,12 @@ use core::net::{IpAddr, SocketAddr};
 use core::time::Duration;
 
 use axum::Json;
-use axum::extract::Path;
-use axum::extract::State;
-use axum::http::HeaderMap;
-use axum::http::StatusCode;
-use otterkeeper_api::clients::EndQuery;
-use otterkeeper_api::clients::{LONGEST_LIST, Sessions, SessionsQuery, Watches, WatchesQuery};
-use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::base::id::SessionId;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, StatusCode};
+use otterkeeper_api::clients::{
+    EndQuery, LONGEST_LIST, Sessions, SessionsQuery, Watches, WatchesQuery,
+};
+use otterkeeper_node::base::id::{NodeId, SessionId};
 use otterkeeper_node::request::Error;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
