@@ -128,7 +128,7 @@ fn ending_a_session_has_its_own_version() {
     use otterkeeper_core::service::command::LogCommand;
 
     let bytes = [3, 0, 1, 2, 3, 9, 0];
-    let command = otterkeeper_core::wire::decode_log_command(&bytes).unwrap();
+    let command = wire::decode_log_command(&bytes).unwrap();
     assert!(matches!(
         command,
         LogCommand::EndSession {
@@ -137,10 +137,7 @@ fn ending_a_session_has_its_own_version() {
             ..
         }
     ));
-    assert_eq!(
-        otterkeeper_core::wire::encode_log_command(&command),
-        bytes[..]
-    );
+    assert_eq!(wire::encode_log_command(&command), bytes[..]);
 }
 
 #[test]

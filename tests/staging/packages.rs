@@ -113,6 +113,8 @@ fn the_probes_work_when_clients_need_certificates() {
 /// Runs the manifest's three pods as processes with more variables, until their probes succeed.
 fn start_pods(more: &[(&str, String)]) {
     let manifest = shipped("kubernetes/otterkeeper.yaml");
+    let lines = manifest.split_inclusive('\n');
+    let manifest: String = lines.filter(|line| !line.trim().starts_with('#')).collect();
     // Each value as it stands after its name, a continued line included.
     let joined = manifest.replace("\\\n                ", "");
     let after = |text: &str, name: &str| {

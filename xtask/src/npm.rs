@@ -1,4 +1,5 @@
-//! `cargo xtask npm`: builds the npm package from `web/client`, and tests it as an application does.
+//! `cargo xtask npm`: builds the npm package from `web/client`, and tests it as an application
+//! does.
 
 use std::fs;
 use std::path::{Path, PathBuf};

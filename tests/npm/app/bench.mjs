@@ -1,5 +1,6 @@
 // `bench.mjs CLIENT OPERATION ADDRESS` prints requests per second, with 64 in flight and 100 bytes
-// each. `bench.mjs expiry` prints the real milliseconds that a simulated 30 s session takes to expire.
+// each. `bench.mjs expiry` prints the real milliseconds that a simulated 30 s session takes to
+// expire.
 
 import { once } from "node:events";
 import { promisify } from "node:util";

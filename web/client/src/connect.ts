@@ -10,15 +10,21 @@ import { abortable } from "./waiting.js";
 import { Engine, load } from "./wasm/engine.js";
 
 export interface ConnectOptions extends Abortable {
-  /** The servers' HTTP ports, each as `HOST:PORT` or a URL. A string may list several, with commas. */
+  /**
+   * The servers' HTTP ports, each as `HOST:PORT` or a URL. A string may list several, with commas.
+   */
   servers: string | string[];
   /** 10,000 ms by default. The servers clamp it to their range. */
   sessionTimeout?: number;
   /** How long `connect` keeps trying: 8,000 ms by default. */
   connectTimeout?: number;
-  /** How long a read or write waits, over all retries: 15,000 ms by default. Recipes have no limit. */
+  /**
+   * How long a read or write waits, over all retries: 15,000 ms by default. Recipes have no limit.
+   */
   requestTimeout?: number;
-  /** Longer writes are refused unsent: 2 MiB by default. Raise it with the servers' `request-bytes`. */
+  /**
+   * Longer writes are refused unsent: 2 MiB by default. Raise it with the servers' `request-bytes`.
+   */
   requestBytes?: number;
   auth?: Credentials;
   /** The ACL of all znodes that this client creates, unless a call names its own. */

@@ -1,4 +1,5 @@
-// Conversions between the API's values and the engine's, which are the Rust types as serde maps them.
+// Conversions between the API's values and the engine's, which are the Rust types as serde maps
+// them.
 
 import { OutcomeUnknownError, RequestError } from "./errors.js";
 import type { Acl, Data, Operation, Stat, Value, ZnodeOptions } from "./types.js";
@@ -157,7 +158,9 @@ export function toError({ code, message, index }: Failure, path: string): Error 
     : new RequestError(code, message, path, index);
 }
 
-/** Refuses unknown options: a misspelt `acl`, `mode` or `version` would silently drop a guarantee. */
+/**
+ * Refuses unknown options: a misspelt `acl`, `mode` or `version` would silently drop a guarantee.
+ */
 export function known<T extends object>(options: T, names: string): T {
   if (typeof options !== "object") throw new TypeError(`expected an object with any of: ${names}`);
   for (const [name, value] of Object.entries(options)) {

@@ -212,7 +212,9 @@ export class Session {
     this.run((engine) => engine.wake());
   }
 
-  /** The next `run` starts a new timer. Hidden tabs delay it far less if a socket has started it. */
+  /**
+   * The next `run` starts a new timer. Hidden tabs delay it far less if a socket has started it.
+   */
   #stopTimer(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

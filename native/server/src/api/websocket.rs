@@ -74,7 +74,8 @@ pub async fn serve(socket: WebSocket, hub: NodeHandle, address: String) {
     .await;
 }
 
-/// Serves one client that has these identities already. The WebSocket comes with its TCP socket, if that is known.
+/// Serves one client that has these identities already. The WebSocket comes with its TCP socket, if
+/// that is known.
 pub(crate) async fn serve_known(
     (mut socket, tcp): (WebSocket, Option<RawFd>),
     hub: NodeHandle,

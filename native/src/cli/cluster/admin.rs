@@ -45,7 +45,8 @@ enum Command {
     },
     /// List the sessions of the whole cluster.
     Sessions(operator::Operator),
-    /// Disconnect a session and stop renewing it. Its locks are released when its timeout has passed.
+    /// Disconnect a session and stop renewing it. Its locks are released when its timeout has
+    /// passed.
     EndSession(sessions::End),
     /// Transfer leadership to another member.
     Transfer(transfer::Args),

@@ -172,8 +172,8 @@ impl Clients {
         }
     }
 
-    /// Sends events for the changes after `since` that a watch would have heard. Returns false if the history does not
-    /// reach so far back.
+    /// Sends events for the changes after `since` that a watch would have heard. Returns false if
+    /// the history does not reach so far back.
     fn replay(
         &self,
         conn: ConnId,

@@ -2,8 +2,9 @@
 //!
 //! Pages of other sites must not use the server through a visitor's browser. A browser sends an `Origin` with
 //! every request that opens a WebSocket or changes something. It must be this server or an allowed
-//! origin, and `Host` must pass [`is_safe_name`]. Other programs send no `Origin` and may use any name.
-//! A browser sends a plain GET without one too: if it shows znodes, [`may_read`] tells browsers by another header.
+//! origin, and `Host` must pass [`is_safe_name`]. Other programs send no `Origin` and may use any
+//! name. A browser sends a plain GET without one too: if it shows znodes, [`may_read`] tells
+//! browsers by another header.
 
 use core::net::IpAddr;
 use std::rc::Rc;
