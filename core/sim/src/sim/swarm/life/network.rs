@@ -8,7 +8,7 @@ use otterkeeper_node::flow::is_bulk;
 use otterkeeper_node::lifecycle::{Greeting, Input, NoReply, Uid};
 
 use super::{SERVERS, World};
-use crate::base::id::NodeId;
+use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};
 use crate::node::{Node, NodeInput};
 use crate::wire::message::PeerMessage;
@@ -35,6 +35,8 @@ struct Link {
     number: u64,
     /// Whether a message was lost. The ends notice once the partition is over.
     is_broken: bool,
+    /// The configuration of each end at the handshake. A server looks again only when it changes.
+    admitted_at: [(NodeId, Option<Index>); 2],
 }
 
 enum Packet {
@@ -186,6 +188,9 @@ impl World {
                     || member
                         .zip(theirs)
                         .is_some_and(|(it, theirs)| it.replica != theirs)
+                        && !link
+                            .admitted_at
+                            .contains(&(id, self.configuration_index(id)))
                         && self.rng.chance(100)
                 {
                     self.unlink(id, peer);
@@ -199,6 +204,10 @@ impl World {
                 }
             }
         }
+    }
+
+    fn configuration_index(&self, id: NodeId) -> Option<Index> {
+        Some(self.server(id).view()?.configuration_index())
     }
 
     fn shake_hands(&mut self, caller: NodeId, callee: NodeId) -> Option<()> {
@@ -224,6 +233,7 @@ impl World {
         let link = Link {
             number: self.network.count,
             is_broken: false,
+            admitted_at: [caller, callee].map(|id| (id, self.configuration_index(id))),
         };
         self.network.links.insert(ends(caller, callee), link);
         for (id, notice) in notices {
