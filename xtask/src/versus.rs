@@ -6,8 +6,11 @@ mod client;
 mod deployed;
 mod ensemble;
 mod etcd;
+mod large;
 mod line;
 mod memory;
+mod observe;
+mod results;
 mod zookeeper;
 
 use core::time::Duration;
@@ -64,25 +67,40 @@ pub(crate) struct Args {
     #[arg(long)]
     memory: bool,
     /// Instead measures uneven load and overload alongside a light reader, on disks whose sync takes 1 ms (Linux)
-    #[arg(long, conflicts_with = "memory")]
+    #[arg(long, group = "compared", conflicts_with = "memory")]
     deployed: bool,
+    /// Instead measures two large trees on a real disk: speed, memory, restarts and backups (Linux)
+    #[arg(long, group = "compared", conflicts_with = "memory")]
+    large: bool,
+    /// With --large: the number of znodes in each tree
+    #[arg(long, default_value_t = 5_000_000, requires = "large")]
+    znodes: u32,
+    /// With --large: seconds of writes, which should include several snapshots
+    #[arg(long, default_value_t = 60, requires = "large")]
+    write_seconds: u32,
     /// Measures this server, such as an earlier release, instead of building one
     #[arg(long, value_name = "FILE", conflicts_with = "packed")]
     program: Option<PathBuf>,
-    /// With --deployed: measures this server too, such as an earlier release
-    #[arg(long, value_name = "FILE", requires = "deployed")]
+    /// With --deployed or --large: measures this server too, such as an earlier release
+    #[arg(long, value_name = "FILE", requires = "compared")]
     baseline: Option<PathBuf>,
     /// With --deployed: multiplies the size of each load, to see how memory grows
     #[arg(long, default_value_t = 1, requires = "deployed")]
     scale: usize,
-    /// With --deployed: runs only the loads whose names contain one of these strings
+    /// With --deployed or --large: runs only the loads whose names contain one of these strings
     #[arg(
         long,
         value_name = "TEXT,...",
         value_delimiter = ',',
-        requires = "deployed"
+        requires = "compared"
     )]
     load: Vec<String>,
+}
+
+impl Args {
+    fn selects(&self, load: &str) -> bool {
+        self.load.is_empty() || self.load.iter().any(|part| load.contains(part))
+    }
 }
 
 /// One row of the table: a kind of load.
@@ -111,10 +129,13 @@ pub(crate) fn versus(args: &Args, packed: &Path) -> Result<ExitCode> {
     if kinds.contains(&Kind::ZooKeeper) {
         zookeeper::install()?;
     }
-    if args.deployed || args.memory {
-        let held = match args.deployed {
-            true => deployed::measure(&kinds, args)?,
-            false => memory::measure(&kinds)?,
+    if args.deployed || args.large || args.memory {
+        let held = if args.deployed {
+            deployed::measure(&kinds, args)?
+        } else if args.large {
+            large::measure(&kinds, args)?
+        } else {
+            memory::measure(&kinds)?
         };
         return Ok(ExitCode::from(u8::from(!held)));
     }

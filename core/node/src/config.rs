@@ -43,6 +43,8 @@ pub(crate) const LASTING_CHANGES_LEVEL: u32 = 4;
 
 /// The feature level from which an administrator can end a session.
 pub(crate) const END_SESSION_LEVEL: u32 = 4;
+/// The feature level from which snapshots are compressed, and paced by the size of the tree.
+pub(crate) const LARGE_TREES_LEVEL: u32 = 4;
 
 /// The feature level from which members hold leases on sessions.
 #[doc(hidden)]
@@ -174,7 +176,8 @@ pub struct NodeConfig {
     /// Encoded bytes of the log in memory at which a snapshot is taken. A log that is shorter than the last
     /// snapshot, or than twice `keep_bytes`, waits.
     pub compact_bytes: u64,
-    /// Entries of the log in memory at which a snapshot is taken, whatever their size.
+    /// Entries of the log in memory at which a snapshot is taken. A large tree waits for more
+    /// (docs/design-rules.md#snapshots).
     pub compact_entries: u64,
     /// Entries that stay in the log although a snapshot covers them, so that slow followers do not need the snapshot.
     pub keep_entries: u64,

@@ -21,6 +21,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
 
+use bytes::Bytes;
+
 pub use self::access::digest_id;
 pub use self::boot::inheritance::Inheritance;
 pub use self::boot::sync_mark::reaches_mark;
@@ -58,7 +60,7 @@ use self::replica::known_identities::KnownIdentities;
 use self::replica::lag::Lag;
 use self::replica::recent_changes::RecentChanges;
 use self::snapshots::{Part, Snapshots};
-use crate::base::id::{ConnId, LogId};
+use crate::base::id::{ConnId, Index, LogId};
 use crate::base::rng::Rng;
 use crate::base::time::Time;
 use crate::compat::ConfigMemo;
@@ -70,6 +72,7 @@ use crate::request::Request;
 use crate::service::command::{Change, LogCommand};
 use crate::service::machine::Machine;
 use crate::service::session::Deadlines;
+use crate::service::tree::RepackCursor;
 use crate::service::watch::history::History;
 use crate::wire::message::PeerMessage;
 use crate::wire::{self, WireError, snapshot::Rebuild};
@@ -96,6 +99,8 @@ pub struct Node {
     spare_path: String,
     /// Whether the committed entries wait for the next step (`NodeConfig::apply_later_from`).
     applies_later: bool,
+    /// The last entry that this member has announced as slow to apply.
+    announced: Index,
     pub(crate) compat: ConfigMemo,
 }
 
@@ -111,6 +116,18 @@ impl Node {
         entropy: [u8; 32],
         now: Time,
     ) -> Result<Self, BootError> {
+        Self::load(config, boot, &mut core::iter::empty(), entropy, now)
+    }
+
+    /// Like [`Node::new`], for a snapshot that continues in `parts`, which are read one at a time.
+    #[doc(hidden)]
+    pub fn load(
+        config: NodeConfig,
+        boot: Boot,
+        parts: &mut dyn Iterator<Item = Bytes>,
+        entropy: [u8; 32],
+        now: Time,
+    ) -> Result<Self, BootError> {
         let (words, _) = entropy.as_chunks::<8>();
         let mut seed = words.iter().fold(0, |seed: u64, word| {
             Rng::new(seed ^ u64::from_be_bytes(*word)).next_u64()
@@ -123,9 +140,12 @@ impl Node {
         let mut bytes = 0;
         let meta = boot.snapshot.as_ref().map(|image| image.meta.clone());
         if let Some(image) = boot.snapshot {
-            machine = rebuild(&image)?;
+            let parts = image.parts.into_iter().chain(parts);
+            machine = rebuild(
+                image.meta.last,
+                parts.inspect(|part| bytes += part.len() as u64),
+            )?;
             (applied, stamp) = (image.meta.last, image.meta.stamp);
-            bytes = image.parts.iter().map(|part| part.len() as u64).sum();
         }
         let frozen = meta.clone().map(|meta| (meta, machine.clone()));
         let raft = Raft::new(
@@ -161,6 +181,7 @@ impl Node {
             changes: Vec::new(),
             spare_path: String::new(),
             applies_later: false,
+            announced: Index(0),
             compat: ConfigMemo::default(),
             replica: Replica {
                 now,
@@ -180,6 +201,27 @@ impl Node {
                 config,
             },
         })
+    }
+
+    /// Applies the committed entries of a new node, which its first step would do otherwise.
+    #[doc(hidden)]
+    pub fn replay(&mut self) -> Result<(), BootError> {
+        // While the snapshot is held, each change would copy a block.
+        self.snapshots.drop_unused(&self.replica);
+        self.announced = self.replica.raft.applicable();
+        self.apply_committed();
+        for output in self.replica.out.drain(..) {
+            if let NodeOutput::Halt(why) = output {
+                return Err(BootError(alloc::format!("{why}")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Packs a part of the tree more tightly, with no other effect. Returns where to continue.
+    #[doc(hidden)]
+    pub fn repack(&mut self, cursor: RepackCursor) -> Option<RepackCursor> {
+        self.replica.machine.tree.repack(cursor)
     }
 
     /// Handles the inputs in order, then due timers, then applies committed entries. Last it forms messages and one
@@ -339,7 +381,10 @@ impl Node {
                 Effect::Write { id, records } => {
                     replica.out.push(NodeOutput::Write { id, records })
                 }
-                Effect::Send { to, message } => replica.send(to, PeerMessage::Raft(message)),
+                Effect::Send { to, mut message } => {
+                    self.snapshots.amend(&mut message, replica);
+                    replica.send(to, PeerMessage::Raft(message));
+                }
                 Effect::Note(note) => replica.out.push(NodeOutput::Note(Note::Raft(note))),
                 Effect::Halt(why) => replica.halt(why),
                 Effect::Offered { from, meta } => self.snapshots.offered(from, meta, replica),
@@ -430,17 +475,16 @@ impl Node {
     }
 }
 
-fn rebuild(image: &SnapshotImage) -> Result<Machine, BootError> {
+fn rebuild(last: LogId, parts: impl Iterator<Item = Bytes>) -> Result<Machine, BootError> {
     let damaged = |error: WireError| {
         BootError(alloc::format!(
-            "the snapshot up to {} cannot be read, because {}: {REPLACE_MEMBER}",
-            image.meta.last,
+            "the snapshot up to {last} cannot be read, because {}: {REPLACE_MEMBER}",
             wire::snapshot::NEWEST_PART.describe(error)
         ))
     };
     let mut rebuild = Rebuild::new();
-    for part in &image.parts {
-        rebuild.add(part).map_err(damaged)?;
+    for part in parts {
+        rebuild.add(&part).map_err(damaged)?;
     }
     let machine = rebuild.finish().map_err(damaged)?;
     match machine.features() {

@@ -3,6 +3,7 @@
 mod bind;
 mod check;
 mod client_listeners;
+mod load;
 pub mod mirror;
 mod ports;
 mod preview;
@@ -17,7 +18,6 @@ use std::sync::Arc;
 
 use anyhow::{Context, anyhow, bail, ensure};
 use otterkeeper_node::lifecycle::Intent;
-use otterkeeper_node::node::Node;
 use tokio::task::spawn_local;
 
 use self::ports::{Ports, listed_settings};
@@ -34,7 +34,7 @@ use crate::peer::Links;
 use crate::peer::{Peers, Reserve};
 use crate::settings::{Predecessor, Settings, Setup, ZooCfg};
 use crate::storage::files::Patience;
-use crate::storage::identity::{self, Cluster, DataDir};
+use crate::storage::identity::{Cluster, DataDir};
 use crate::storage::store::Store;
 use crate::telemetry::{audit, logging};
 
@@ -158,7 +158,12 @@ async fn serve(
     };
     let reopen = || Store::open(&server.data, &peers.identity(), &patience);
     let store = store.map_or_else(reopen, Ok).with_context(unusable)?;
-    let (driver, hub) = start_node(&server, &cluster, store, &peers).with_context(unusable)?;
+    let (driver, hub) = tokio::select! {
+        biased;
+        () = stop.next() => return Ok(()),
+        started = start_node(&server, &cluster, store, &peers) => started.with_context(unusable)?,
+        never = zookeeper.serve_words(&server.words) => match never {},
+    };
     patience.set(true);
     hub.set_limits(server.limits);
     peers.attach(hub.clone());
@@ -226,7 +231,7 @@ fn start_audit_log(server: &Setup) -> anyhow::Result<()> {
 }
 
 /// Starts the node of a member that belongs to a cluster, and its disk.
-fn start_node(
+async fn start_node(
     server: &Setup,
     cluster: &Cluster,
     store: Store,
@@ -240,14 +245,13 @@ fn start_node(
         clock.keep_within(config.clock_drift_per_mille);
     }
     let connections = config.connections as usize;
-    let node = Node::new(config, store.boot, identity::random()?, clock.now());
-    let node = node.map_err(|error| anyhow!("{}", error.0))?;
+    let node = load::node(server.data.clone(), config, store.boot, clock.now()).await?;
     let signals = Arc::<DiskStatus>::default();
     let disk = Disk::start(store.wal, store.snapshots, &signals)?;
     let (driver, hub) = Driver::new(node, clock, connections, signals, disk, peers.transport());
     let snapshots = server.data.join("snapshots");
-    hub.flight().begin(server.flight_bytes, snapshots);
-    spawn_local(memory::free_when_calm(hub.clone()));
+    hub.flight().begin(server.flight_bytes, snapshots.clone());
+    spawn_local(memory::free_when_calm(hub.clone(), snapshots));
     backup::start(&server.backups, &cluster.id, &hub);
     Ok((driver, hub))
 }

@@ -1,7 +1,7 @@
 //! A blocking client of ZooKeeper's protocol for measurements: no retries, and no pings of its own.
 
 use core::time::Duration;
-use std::io::{Read, Write};
+use std::io::{BufReader, Read, Write};
 use std::net::TcpStream;
 
 use anyhow::{Context, Result, bail};
@@ -82,6 +82,32 @@ impl Client {
         (0..count).try_for_each(|_| self.answer())
     }
 
+    /// Sends many different requests, a window at a time.
+    pub(super) fn stream(
+        &mut self,
+        op: i32,
+        mut bodies: impl Iterator<Item = Vec<u8>>,
+    ) -> Result<()> {
+        let mut replies = BufReader::with_capacity(1 << 20, &self.0);
+        loop {
+            let window: Vec<_> = bodies
+                .by_ref()
+                .take(2_000)
+                .map(|it| framed(op, &it))
+                .collect();
+            if window.is_empty() {
+                return Ok(());
+            }
+            (&self.0).write_all(&window.concat())?;
+            for _ in window {
+                let reply = read_frame(&mut replies)?;
+                if reply.get(12..16) != Some(&[0; 4]) {
+                    bail!("the server refused a request: {reply:?}");
+                }
+            }
+        }
+    }
+
     /// Whether the server has this znode.
     pub(super) fn finds(&mut self, path: &str) -> Result<bool> {
         self.send(EXISTS, &read(path, false))?;
@@ -114,12 +140,16 @@ impl Client {
     }
 
     pub(super) fn frame(&mut self) -> Result<Vec<u8>> {
-        let mut length = [0; 4];
-        self.0.read_exact(&mut length)?;
-        let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-        self.0.read_exact(&mut frame)?;
-        Ok(frame)
+        read_frame(&self.0)
     }
+}
+
+fn read_frame(mut from: impl Read) -> Result<Vec<u8>> {
+    let mut length = [0; 4];
+    from.read_exact(&mut length)?;
+    let mut frame = vec![0; u32::from_be_bytes(length) as usize];
+    from.read_exact(&mut frame)?;
+    Ok(frame)
 }
 
 fn framed(op: i32, body: &[u8]) -> Vec<u8> {

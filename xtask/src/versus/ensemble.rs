@@ -1,6 +1,6 @@
 //! Three server processes on loopback, of Otterkeeper or of ZooKeeper. They die with this process.
 
-use core::net::Ipv4Addr;
+use core::net::{Ipv4Addr, SocketAddr};
 use core::time::Duration;
 use std::fs::{self, File};
 use std::io::{Read, Write};
@@ -57,6 +57,9 @@ pub(super) struct Setup {
     pub(super) certificates: Option<PathBuf>,
     /// The time of a round trip between two members, if they are far apart.
     pub(super) distance: Option<Duration>,
+    /// ZooKeeper's heap, and a folder with the snapshot that it starts from.
+    pub(super) heap_gib: u32,
+    pub(super) export: Option<PathBuf>,
 }
 
 impl Default for Setup {
@@ -68,6 +71,8 @@ impl Default for Setup {
             flags: Vec::new(),
             certificates: None,
             distance: None,
+            heap_gib: 1,
+            export: None,
         }
     }
 }
@@ -102,6 +107,13 @@ impl Ensemble {
             members: Vec::new(),
         };
         for at in 0..MEMBERS {
+            if let Some(export) = &ensemble.setup.export {
+                let place = ensemble.data(at).join("version-2");
+                fs::create_dir_all(&place)?;
+                for file in fs::read_dir(export.join("version-2"))?.flatten() {
+                    fs::copy(file.path(), place.join(file.file_name()))?;
+                }
+            }
             let member = ensemble.spawn(at)?;
             ensemble.members.push(member);
         }
@@ -145,7 +157,16 @@ impl Ensemble {
         format!("{}/*/log", self.folder().display())
     }
 
-    fn folder(&self) -> PathBuf {
+    pub(super) fn data(&self, at: usize) -> PathBuf {
+        self.folder().join(format!("{}/data", at + 1))
+    }
+
+    /// The HTTP port of a member of Otterkeeper.
+    pub(super) fn http(&self, at: usize) -> SocketAddr {
+        (Ipv4Addr::LOCALHOST, self.ports[at].peer).into()
+    }
+
+    pub(super) fn folder(&self) -> PathBuf {
         self.setup.folder.join(self.kind.name())
     }
 
@@ -219,7 +240,13 @@ impl Ensemble {
             Kind::ZooKeeper => {
                 // ZooKeeper listens at its own entry.
                 dialled[at] = own;
-                zookeeper::command(&folder, at, &dialled, self.setup.certificates.as_deref())?
+                zookeeper::command(
+                    &folder,
+                    at,
+                    &dialled,
+                    self.setup.certificates.as_deref(),
+                    self.setup.heap_gib,
+                )?
             }
             Kind::Otterkeeper => otterkeeper(&self.setup, &folder, (at, own), &dialled),
         };

@@ -107,6 +107,7 @@ pub(super) fn command(
     at: usize,
     members: &[Ports],
     certificates: Option<&Path>,
+    heap_gib: u32,
 ) -> Result<Command> {
     let Some(own) = members.get(at) else {
         bail!("there is no member {at}");
@@ -139,7 +140,11 @@ pub(super) fn command(
     fs::write(&file, config)?;
     let mut command = Command::new("java");
     command
-        .args(["-Xmx1g", "-cp", &format!("{}/*", jars().display())])
+        .args([
+            &format!("-Xmx{heap_gib}g"),
+            "-cp",
+            &format!("{}/*", jars().display()),
+        ])
         .arg("org.apache.zookeeper.server.quorum.QuorumPeerMain")
         .arg(file);
     Ok(command)

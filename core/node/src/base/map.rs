@@ -10,10 +10,12 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::mem;
-use core::ops::Range;
+use core::ops::{Add, Range, Sub};
 use core::slice;
 
 use super::prefix;
+
+mod batch;
 
 /// Items of a full page.
 const PAGE: usize = 64;
@@ -50,6 +52,47 @@ pub trait Item: Clone {
     const UNSEEN: usize = 0;
 
     fn key(&self) -> Key<'_>;
+
+    /// What this item adds to the sums of its map.
+    fn weight(&self) -> Weight {
+        Weight { count: 1, bytes: 0 }
+    }
+}
+
+/// The sums that a map keeps for each page, so that those of any range take two searches.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Weight {
+    pub(crate) count: usize,
+    pub(crate) bytes: usize,
+}
+
+impl Add for Weight {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self {
+            count: self.count + other.count,
+            bytes: self.bytes + other.bytes,
+        }
+    }
+}
+
+impl Sub for Weight {
+    type Output = Self;
+
+    fn sub(self, other: Self) -> Self {
+        Self {
+            count: self.count - other.count,
+            bytes: self.bytes - other.bytes,
+        }
+    }
+}
+
+fn weigh(items: &[impl Item]) -> Weight {
+    items
+        .iter()
+        .map(Item::weight)
+        .fold(Weight::default(), Add::add)
 }
 
 /// An ordered map with at most one item for each key.
@@ -70,8 +113,8 @@ enum Node<T> {
 #[derive(Clone)]
 struct Branch<T> {
     least: Least,
-    /// The number of items in the child and below.
-    count: usize,
+    /// The weight of the items in the child and below.
+    weight: Weight,
     child: Arc<Node<T>>,
 }
 
@@ -147,27 +190,19 @@ impl<T: Item> Map<T> {
         }
     }
 
-    /// The item with this key, and where it lies.
+    /// The item with this key, and its place.
     pub(crate) fn find(&self, key: Key<'_>) -> Option<(Place, &T)> {
-        let mut place = Place::default();
-        let mut node = &*self.root;
-        for level in 0..HEIGHT {
-            match node {
-                Node::Inner(page) => {
-                    let slot = page.slot(key);
-                    place = place.with(level, slot);
-                    node = &page.items[slot].child;
-                }
-                Node::Leaf(page) => {
-                    let slot = page.find(key)?;
-                    return Some((place.with(level, slot), &page.items[slot]));
-                }
-            }
-        }
-        None
+        self.last(key, Ordering::is_le)
+            .filter(|(_, item)| item.key() == key)
     }
 
-    /// The item at a place. After a change of the map it can be another one than `find` has returned, or none.
+    /// The last item whose key is `before` this one, and its place.
+    #[inline]
+    pub(crate) fn last(&self, key: Key<'_>, before: fn(Ordering) -> bool) -> Option<(Place, &T)> {
+        self.root.last(0, key, before)
+    }
+
+    /// The item at a place. After an insert or a removal, that can be any item, or none.
     pub(crate) fn at(&self, place: Place) -> Option<&T> {
         let mut node = &*self.root;
         for level in 0..HEIGHT {
@@ -179,20 +214,12 @@ impl<T: Item> Map<T> {
         None
     }
 
-    /// The item at a place that `find` has returned, to be changed in place. The change must keep the key.
-    pub(crate) fn at_mut(&mut self, place: Place) -> Option<&mut T> {
-        let mut node = Arc::make_mut(&mut self.root);
-        for level in 0..HEIGHT {
-            let slot = place.slot(level);
-            match node {
-                Node::Inner(page) => node = Arc::make_mut(&mut page.items.get_mut(slot)?.child),
-                Node::Leaf(page) => return page.items.get_mut(slot),
-            }
-        }
-        None
+    /// Changes the item at a place that a search has returned. The change must keep the key.
+    pub(crate) fn update<R>(&mut self, place: Place, change: impl FnOnce(&mut T) -> R) -> R {
+        update(&mut self.root, place, change).0
     }
 
-    /// The item with this key, to be changed in place. The change must keep the key.
+    /// The item with this key, to be changed in place. The change must keep its key and weight.
     pub fn get_mut(&mut self, key: Key<'_>) -> Option<&mut T> {
         let mut node = Arc::make_mut(&mut self.root);
         loop {
@@ -208,7 +235,16 @@ impl<T: Item> Map<T> {
 
     /// Inserts an item, and returns the earlier item with the same key.
     pub fn insert(&mut self, item: T) -> Option<T> {
-        let (old, split) = insert(&mut self.root, item);
+        self.add(item, false)
+    }
+
+    /// Appends an item whose key is greater than all others, without a search.
+    pub(crate) fn push(&mut self, item: T) {
+        self.add(item, true);
+    }
+
+    fn add(&mut self, item: T, is_last: bool) -> Option<T> {
+        let (old, split) = insert(&mut self.root, item, is_last);
         if let Some(right) = split {
             let left = Branch::new(self.root.clone());
             let mut page = Page::new();
@@ -239,6 +275,22 @@ impl<T: Item> Map<T> {
         }
     }
 
+    /// All items in order. Each page is freed as soon as it has been read.
+    pub(crate) fn into_items(self) -> impl Iterator<Item = T> {
+        let mut nodes = vec![self.root];
+        let leaves = core::iter::from_fn(move || {
+            loop {
+                match Arc::unwrap_or_clone(nodes.pop()?) {
+                    Node::Leaf(page) => return Some(page.items),
+                    Node::Inner(page) => {
+                        nodes.extend(page.items.into_iter().rev().map(|it| it.child))
+                    }
+                }
+            }
+        });
+        leaves.flatten()
+    }
+
     /// All items in order.
     pub fn iter(&self) -> Items<'_, T> {
         self.range(Key::least(0))
@@ -246,18 +298,21 @@ impl<T: Item> Map<T> {
 
     /// The number of items before `key`. As fast as `get`.
     pub fn rank(&self, key: Key<'_>) -> usize {
-        let (mut node, mut before) = (&*self.root, 0);
+        self.weight_before(key).count
+    }
+
+    pub(crate) fn weight_before(&self, key: Key<'_>) -> Weight {
+        let (mut node, mut before) = (&*self.root, Weight::default());
         loop {
             match node {
                 Node::Inner(page) => {
                     let slot = page.slot(key);
-                    before += page.items[..slot]
-                        .iter()
-                        .map(|branch| branch.count)
-                        .sum::<usize>();
+                    before = before + weigh(&page.items[..slot]);
                     node = &page.items[slot].child;
                 }
-                Node::Leaf(page) => return before + page.rank(key, Ordering::is_lt),
+                Node::Leaf(page) => {
+                    return before + weigh(&page.items[..page.rank(key, Ordering::is_lt)]);
+                }
             }
         }
     }
@@ -332,11 +387,41 @@ impl<'a, T> Iterator for Items<'a, T> {
     }
 }
 
-/// The recursion is as deep as the tree of pages: the logarithm of the number of items.
-fn insert<T: Item>(node: &mut Arc<Node<T>>, item: T) -> (Option<T>, Option<Branch<T>>) {
+/// Returns the result of the change, and the item's weight before and after it.
+fn update<T: Item, R>(
+    node: &mut Arc<Node<T>>,
+    place: Place,
+    change: impl FnOnce(&mut T) -> R,
+) -> (R, Weight, Weight) {
     match Arc::make_mut(node) {
         Node::Leaf(page) => {
-            let at = page.rank(item.key(), Ordering::is_lt);
+            let item = &mut page.items[place.slot(0)];
+            let before = item.weight();
+            (change(item), before, item.weight())
+        }
+        Node::Inner(page) => {
+            let branch = &mut page.items[place.slot(0)];
+            let below = Place(place.0 >> SLOT_BITS);
+            let (result, before, after) = update(&mut branch.child, below, change);
+            branch.weight = branch.weight + after - before;
+            (result, before, after)
+        }
+    }
+}
+
+/// The recursion is as deep as the tree of pages: the logarithm of the number of items.
+fn insert<T: Item>(
+    node: &mut Arc<Node<T>>,
+    item: T,
+    is_last: bool,
+) -> (Option<T>, Option<Branch<T>>) {
+    match Arc::make_mut(node) {
+        Node::Leaf(page) => {
+            let at = if is_last {
+                page.items.len()
+            } else {
+                page.rank(item.key(), Ordering::is_lt)
+            };
             if let Some(there) = page.items.get_mut(at)
                 && there.key() == item.key()
             {
@@ -349,13 +434,18 @@ fn insert<T: Item>(node: &mut Arc<Node<T>>, item: T) -> (Option<T>, Option<Branc
             (None, split)
         }
         Node::Inner(page) => {
-            let slot = page.slot(item.key());
-            let (old, split) = insert(&mut page.items[slot].child, item);
-            page.items[slot].count += usize::from(old.is_none());
+            let slot = if is_last {
+                page.items.len() - 1
+            } else {
+                page.slot(item.key())
+            };
+            let (left, added) = (&mut page.items[slot], item.weight());
+            let (old, split) = insert(&mut left.child, item, is_last);
+            left.weight = left.weight + added - weigh(old.as_slice());
             let Some(branch) = split else {
                 return (old, None);
             };
-            page.items[slot].count -= branch.count;
+            left.weight = left.weight - branch.weight;
             if slot == 0 {
                 // The first bound is only an upper estimate until now; after the split it must be exact.
                 page.items[0] = Branch::new(page.items[0].child.clone());
@@ -376,7 +466,7 @@ fn remove<T: Item>(node: &mut Arc<Node<T>>, key: Key<'_>) -> Option<T> {
         Node::Inner(page) => {
             let slot = page.slot(key);
             let old = remove(&mut page.items[slot].child, key)?;
-            page.items[slot].count -= 1;
+            page.items[slot].weight = page.items[slot].weight - old.weight();
             page.mend(slot);
             Some(old)
         }
@@ -391,11 +481,24 @@ impl<T: Item> Node<T> {
         }
     }
 
-    /// The number of items in the page and below.
-    fn count(&self) -> usize {
+    fn weight(&self) -> Weight {
         match self {
-            Self::Leaf(page) => page.items.len(),
-            Self::Inner(page) => page.items.iter().map(|branch| branch.count).sum(),
+            Self::Leaf(page) => weigh(&page.items),
+            Self::Inner(page) => weigh(&page.items),
+        }
+    }
+
+    fn last(&self, level: u32, key: Key<'_>, before: fn(Ordering) -> bool) -> Option<(Place, &T)> {
+        match self {
+            Self::Leaf(page) => {
+                let slot = page.rank(key, before).checked_sub(1)?;
+                Some((Place(0).with(level, slot), &page.items[slot]))
+            }
+            // A child that has lost its first items can start after the key.
+            Self::Inner(page) => (0..=page.slot(key)).rev().find_map(|slot| {
+                let (place, item) = page.items[slot].child.last(level + 1, key, before)?;
+                Some((place.with(level, slot), item))
+            }),
         }
     }
 }
@@ -412,7 +515,7 @@ impl<T: Item> Branch<T> {
                 first: key.first,
                 rest: key.rest.into(),
             },
-            count: child.count(),
+            weight: child.weight(),
             child,
         }
     }
@@ -428,6 +531,10 @@ impl<T: Item> Item for Branch<T> {
             first: self.least.first,
             rest: &self.least.rest,
         }
+    }
+
+    fn weight(&self) -> Weight {
+        self.weight
     }
 }
 
@@ -458,10 +565,10 @@ impl<T: Item> Page<Branch<T>> {
     fn join(&mut self, slot: usize) {
         let Branch {
             least,
-            count,
+            weight,
             child,
         } = self.remove(slot + 1);
-        self.items[slot].count += count;
+        self.items[slot].weight = self.items[slot].weight + weight;
         match (
             Arc::make_mut(&mut self.items[slot].child),
             Arc::unwrap_or_clone(child),

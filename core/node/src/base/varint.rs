@@ -86,6 +86,7 @@ impl<'a> Reader<'a> {
         self.number_of_several_bytes()
     }
 
+    #[inline]
     fn number_of_several_bytes(&mut self) -> Option<u64> {
         let mut number = 0;
         for (at, &byte) in self.0.iter().enumerate().take(LONGEST) {

@@ -9,7 +9,8 @@ use super::Node;
 use super::io::{NodeOutput, Note};
 use super::replica::Replica;
 use crate::base::id::{Index, SessionId};
-use crate::config::Flaw;
+use crate::base::time::Span;
+use crate::config::{Flaw, LONG_REQUEST_LEVEL};
 use crate::raft::SharedEntries;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, Payload};
@@ -17,7 +18,18 @@ use crate::request::{Error, Response, WatchCursor};
 use crate::service::command::{Applied, Asker, LogCommand, Origin, WriteRequest};
 use crate::service::machine::Machine;
 use crate::service::znode_write::ZnodeWrite;
+use crate::wire::message::PeerMessage;
 use crate::wire::{self, WireError};
+
+/// Deleting this many znodes takes a noticeable part of an election timeout.
+const MANY_DELETIONS: u64 = 60_000;
+/// Several times as long as a deletion takes.
+const PER_DELETION: Span = Span(8);
+
+enum Decoded<'a> {
+    ZnodeWrite(ZnodeWrite<'a>),
+    Other(LogCommand),
+}
 
 impl Node {
     /// Applies the entries up to `Raft::applicable`, one after the other. The events of an entry go out before the
@@ -32,10 +44,21 @@ impl Node {
             let index = self.replica.applied.index.next();
             if entries.get(index).is_none() {
                 entries = self.replica.raft.shared_entries(index);
+                self.prefetch(index, &entries);
             }
             let Some(entry) = entries.get(index) else {
                 return self.replica.halt(Halt::EntryMissing { index });
             };
+            let decoded = match &entry.payload {
+                Payload::Command(bytes) => Some(self.decode(bytes)),
+                _ => None,
+            };
+            if let Some(Ok(Decoded::Other(command))) = &decoded
+                && self.announce_if_slow(index, command)
+            {
+                self.applies_later = true;
+                return;
+            }
             self.clients.before_entry(&entry.payload, &mut self.replica);
             (self.replica.applied, self.replica.stamp) = (entry.id, entry.stamp);
             if let Payload::Membership(configuration) = &entry.payload {
@@ -43,12 +66,16 @@ impl Node {
                 let machine = &mut self.replica.machine;
                 let applied = machine.configured(moment, configuration, &mut self.changes);
                 self.publish(index, applied);
-            } else if let Payload::Command(bytes) = &entry.payload
-                && let Err(error) = self.apply_encoded(index, bytes)
-            {
-                // A leader must not propose commands above the feature level in the log.
-                let why = error.to_string();
-                return self.replica.halt(Halt::Unreadable { index, why });
+            }
+            match &decoded {
+                Some(Ok(Decoded::ZnodeWrite(write))) => self.apply_znode_write(index, write),
+                Some(Ok(Decoded::Other(command))) => self.apply(index, command),
+                Some(Err(error)) => {
+                    // A leader must not propose commands above the feature level in the log.
+                    let why = error.to_string();
+                    return self.replica.halt(Halt::Unreadable { index, why });
+                }
+                None => {}
             }
             self.replica.usual_note(Note::Applied { index });
             self.consistency_check.applied(index, &mut self.replica);
@@ -63,12 +90,46 @@ impl Node {
         }
     }
 
-    fn apply_encoded(&mut self, index: Index, bytes: &[u8]) -> Result<(), WireError> {
-        match self.replica.read_znode_write(bytes) {
-            Some(write) => self.apply_znode_write(index, &write),
-            None => self.apply(index, &wire::decode_log_command(bytes)?),
+    fn prefetch(&self, from: Index, entries: &SharedEntries) {
+        let (tree, last) = (&self.replica.machine.tree, self.replica.raft.applicable());
+        if tree.is_cold() && from < last {
+            let entries = (from.0..=last.0).map_while(|index| entries.get(Index(index)));
+            let paths = entries.filter_map(|entry| match &entry.payload {
+                Payload::Command(bytes) => wire::written_path(bytes),
+                _ => None,
+            });
+            tree.prefetch(paths, true);
         }
-        Ok(())
+    }
+
+    fn decode<'a>(&mut self, bytes: &'a [u8]) -> Result<Decoded<'a>, WireError> {
+        match self.replica.read_znode_write(bytes) {
+            Some(write) => Ok(Decoded::ZnodeWrite(write)),
+            None => wire::decode_log_command(bytes).map(Decoded::Other),
+        }
+    }
+
+    /// Warns the other members before this one stalls on a command, so that they start no election.
+    /// If it returns true, the command must wait until the warning has been sent.
+    fn announce_if_slow(&mut self, index: Index, command: &LogCommand) -> bool {
+        let replica = &mut self.replica;
+        let deletions = replica.machine.implied_deletions(command);
+        if deletions < MANY_DELETIONS
+            || index <= self.announced
+            || replica.machine.features() < LONG_REQUEST_LEVEL
+        {
+            return false;
+        }
+        self.announced = index;
+        replica
+            .raft
+            .expect_slow_apply(replica.now, PER_DELETION.times(deletions));
+        // A heartbeat carries the commit, so that all members stall together and not in turn.
+        replica.raft.begin_round(replica.now);
+        for peer in replica.raft.peers() {
+            replica.send(peer.id, PeerMessage::LongRequest);
+        }
+        true
     }
 
     pub(super) fn apply(&mut self, index: Index, command: &LogCommand) {

@@ -2,6 +2,7 @@
 //! writes of the log. A snapshot is a clone of the state machine, which shares its pages. Its parts are encoded when the
 //! disk or a peer asks for them, so that each step does a bounded piece of the work.
 
+mod policy;
 mod sending;
 
 use alloc::boxed::Box;
@@ -17,20 +18,15 @@ use super::io::{NodeOutput, Note, SavePart, SnapshotStage};
 use super::replica::Replica;
 use crate::base::id::{Index, LogId, NodeId, SaveId};
 use crate::base::time::{Span, Time};
-use crate::config::{Flaw, NodeConfig};
+use crate::config::Flaw;
 use crate::raft::Effect;
 use crate::raft::message::{Message as RaftMessage, SnapshotMeta};
 use crate::service::machine::{Machine, Retired};
 use crate::wire::message::PeerMessage;
 use crate::wire::snapshot::Rebuild;
 
-/// Parts handed to the disk and not yet reported.
-const PARTS_IN_FLIGHT: u64 = 2;
 /// Parts that may wait for the disk before this node stops asking for more.
 const PARTS_UNSAVED: u64 = 64;
-/// How many times `NodeConfig::compact_bytes` the log may hold for a peer that catches up from a
-/// snapshot.
-const CATCH_UP_LOGS: u64 = 8;
 /// Pages of an old snapshot that leave memory in one step: some hundred microseconds of work.
 const DROP_PAGES: usize = 32;
 /// Time between two steps that only free memory.
@@ -41,7 +37,7 @@ const STALLED_RETRIES: u32 = 4;
 /// The snapshots in memory, and those on their way to the disk.
 #[derive(Clone)]
 pub(super) struct Snapshots {
-    /// The newest complete snapshot, for peers to pull.
+    /// The newest complete snapshot, for peers to pull. A server holds it only while one does.
     newest: Option<Frozen>,
     /// The snapshot before it, for a peer that has pulled a part of it.
     previous: Option<Frozen>,
@@ -139,9 +135,9 @@ enum Incoming {
         retries: u32,
     },
     /// All parts have come and are to be saved.
-    Saving(Machine),
+    Saving(Box<Rebuild>),
     /// All parts are saved, and Raft is to put the snapshot in force.
-    Installing(Machine),
+    Installing(Box<Rebuild>),
 }
 
 impl Snapshots {
@@ -163,7 +159,9 @@ impl Snapshots {
     /// Does the next piece of work: begins a snapshot if the log has grown enough, saves a part, asks for a part.
     pub(super) fn step(&mut self, replica: &mut Replica) {
         self.take(false, replica);
-        self.save_next_part(replica);
+        for _ in 0..policy::pace(replica).per_step {
+            self.save_next_part(replica);
+        }
         self.drop_old(replica);
         self.add_part(replica);
         self.pull(replica);
@@ -192,7 +190,7 @@ impl Snapshots {
         }
         let is_freeing = !self.retired.is_empty() || replica.raft.is_freeing();
         match &self.taking {
-            Some(taking) if taking.has_next_part(replica) && self.has_room() => replica.now,
+            Some(taking) if taking.has_next_part(replica) && self.has_room(replica) => replica.now,
             _ if is_freeing && replica.config.lean => replica.now + DROP_EVERY,
             _ => Time::NEVER,
         }
@@ -201,12 +199,8 @@ impl Snapshots {
     /// Freezes the state if the log has grown enough, or in any case if an operator has `asked`.
     pub(super) fn take(&mut self, asked: bool, replica: &mut Replica) {
         let raft = &replica.raft;
-        // Entries that a peer still needs would outlast the snapshot, so they do not count.
-        let end = self.needed_after(replica).unwrap_or(raft.last().index);
-        let log_entries = end.0 + 1 - raft.first_index().0;
-        let log_bytes = raft.log_bytes() - raft.log_bytes_after(end);
-        let due = self.is_due(&replica.config, log_bytes, log_entries) && !raft.is_cutting();
         let covered = raft.snapshot().map_or(Index(0), |meta| meta.last.index);
+        let due = self.is_due(covered, replica) && !raft.is_cutting();
         let busy = self.taking.is_some() || self.receiving.is_some();
         if busy || !(due || asked) || replica.applied.index <= covered {
             return;
@@ -232,13 +226,6 @@ impl Snapshots {
         });
     }
 
-    /// The entry after which the log is kept for peers that catch up from a snapshot.
-    fn needed_after(&self, replica: &Replica) -> Option<Index> {
-        let limit = replica.config.compact_bytes.saturating_mul(CATCH_UP_LOGS);
-        let needed = replica.raft.catching_up_after(limit.max(self.bytes));
-        needed.filter(|_| !replica.config.has(Flaw::SnapshotPartPerRoundTrip))
-    }
-
     /// Compacts the log up to a snapshot. Some entries stay, for peers that are a little behind or are catching up.
     fn cut_log(&self, meta: SnapshotMeta, replica: &mut Replica) {
         let last = meta.last.index;
@@ -248,15 +235,9 @@ impl Snapshots {
         replica.raft.compact(meta, usual.min(needed));
     }
 
-    fn is_due(&self, config: &NodeConfig, log_bytes: u64, log_entries: u64) -> bool {
-        let bytes = config.compact_bytes.max(2 * config.keep_bytes);
-        let entries = config.compact_entries.max(2 * config.keep_entries);
-        bytes.max(self.bytes) < log_bytes || entries < log_entries
-    }
-
     /// Hands the next part of a snapshot of this node to the disk, if there is room.
     fn save_next_part(&mut self, replica: &mut Replica) {
-        if !self.has_room() {
+        if !self.has_room(replica) {
             return;
         }
         let Some(taking) = self.taking.as_mut().filter(|it| it.has_next_part(replica)) else {
@@ -298,10 +279,10 @@ impl Snapshots {
             self.cut_log(meta, replica);
         }
         if let Some(receiving) = &mut self.receiving
-            && let Incoming::Saving(machine) = &receiving.state
+            && let Incoming::Saving(rebuild) = &mut receiving.state
             && receiving.id <= saved
         {
-            receiving.state = Incoming::Installing(machine.clone());
+            receiving.state = Incoming::Installing(mem::replace(rebuild, Box::new(Rebuild::new())));
             replica.raft.install(receiving.meta.clone(), effects);
         }
     }
@@ -320,7 +301,7 @@ impl Snapshots {
         self.stop_taking();
         self.stop_receiving();
         let state = Incoming::Pulling {
-            rebuild: Box::new(Rebuild::new()),
+            rebuild: Box::new(Rebuild::over(&replica.machine)),
             cursor: Bytes::new(),
             ask_at: replica.now,
             retries: 0,
@@ -376,6 +357,25 @@ impl Snapshots {
         replica.send(receiving.from, PeerMessage::Raft(pull));
     }
 
+    /// The snapshot for peers to pull. If none is in memory, the current state becomes one.
+    fn offer(&mut self, replica: &Replica) -> Option<SnapshotMeta> {
+        if self.newest.is_none() && policy::freezes_on_demand(replica) {
+            let (meta, machine) = replica.frozen();
+            self.newest = Some(Frozen { meta, machine });
+        }
+        Some(self.newest.as_ref()?.meta.clone())
+    }
+
+    /// Changes Raft's offer of the snapshot on disk into one that this node can serve.
+    pub(super) fn amend(&mut self, message: &mut RaftMessage, replica: &Replica) {
+        if let RaftMessage::SnapshotOffer { meta, .. } = message
+            && policy::freezes_on_demand(replica)
+            && let Some(held) = self.offer(replica)
+        {
+            *meta = held;
+        }
+    }
+
     /// A peer asks for a part of a snapshot that it was offered.
     pub(super) fn pulled(
         &mut self,
@@ -385,16 +385,18 @@ impl Snapshots {
         replica: &mut Replica,
     ) {
         let term = replica.raft.term();
-        let mut kept = [&self.newest, &self.previous].into_iter().flatten();
-        if let Some(frozen) = kept.find(|frozen| frozen.meta.last == last) {
+        let kept = [&self.newest, &self.previous]
+            .into_iter()
+            .flatten()
+            .find(|it| it.meta.last == last);
+        if let Some(frozen) = kept {
             let sending = self.sending.entry(from).or_default();
             sending.pulled(last, cursor, replica);
             while let Some(part) = sending.next_part(frozen, replica) {
                 replica.send(from, PeerMessage::Raft(part));
             }
-        } else if let Some(newest) = &self.newest {
-            // Two newer snapshots came since the offer. Without a new offer, the peer would ask for this one for ever.
-            let meta = newest.meta.clone();
+        } else if let Some(meta) = self.offer(replica) {
+            // That snapshot is gone. Without a new offer, the peer would ask for it for ever.
             replica.send(
                 from,
                 PeerMessage::Raft(RaftMessage::SnapshotOffer { term, meta }),
@@ -493,19 +495,17 @@ impl Snapshots {
             *retries = 0;
             return replica.out.push(save);
         }
-        let rebuild = mem::replace(&mut **rebuild, Rebuild::new());
-        let Ok(machine) = rebuild.finish() else {
-            self.receiving = None;
-            return;
-        };
-        receiving.state = Incoming::Saving(machine);
+        if rebuild.check_totals().is_err() {
+            return self.stop_receiving();
+        }
+        receiving.state = Incoming::Saving(mem::replace(rebuild, Box::new(Rebuild::new())));
         replica.out.push(save);
     }
 
     /// Replaces the state by the received snapshot, which is durable and in force. Returns false if there is none.
     pub(super) fn install(&mut self, meta: &SnapshotMeta, replica: &mut Replica) -> bool {
         let Some(Receiving {
-            state: Incoming::Installing(machine),
+            state: Incoming::Installing(rebuild),
             meta: received,
             bytes,
             ..
@@ -514,8 +514,10 @@ impl Snapshots {
             return false;
         };
         debug_assert!(received == *meta);
-        let old = mem::replace(&mut replica.machine, machine.clone());
-        self.retired.push(old.retire());
+        // Letting go of the old state first allows the new one to reuse its memory.
+        replica.machine = Machine::empty();
+        let machine = rebuild.into_machine();
+        replica.machine = machine.clone();
         if replica.config.has(Flaw::SnapshotForgetsIncarnations) {
             replica.machine.sessions.forget_incarnations();
         }
@@ -549,7 +551,7 @@ impl Snapshots {
     fn stop_receiving(&mut self) {
         let retire = |receiving: Receiving| match receiving.state {
             Incoming::Pulling { rebuild, .. } => rebuild.retire(),
-            Incoming::Saving(machine) | Incoming::Installing(machine) => machine.retire(),
+            Incoming::Saving(rebuild) | Incoming::Installing(rebuild) => rebuild.retire(),
         };
         self.retired.extend(self.receiving.take().map(retire));
     }
@@ -564,6 +566,14 @@ impl Snapshots {
         if let Some(previous) = self.previous.take_if(is_unused) {
             self.retired.push(previous.machine.retire());
         }
+        if self.newest.is_some()
+            && policy::freezes_on_demand(replica)
+            && !replica.raft.expects_pull(policy::ABSENCE)
+        {
+            let held = [self.newest.take(), self.previous.take()];
+            self.retired
+                .extend(held.into_iter().flatten().map(|it| it.machine.retire()));
+        }
         // Under overload steps are rare, and snapshots would retire faster than they are freed.
         let pages = DROP_PAGES * self.retired.len();
         if let Some(old) = self.retired.last_mut()
@@ -573,8 +583,14 @@ impl Snapshots {
         }
     }
 
-    fn has_room(&self) -> bool {
-        self.issued.0 - self.saved.0 < PARTS_IN_FLIGHT
+    /// Frees at once what `drop_old` would free over many steps.
+    pub(super) fn drop_unused(&mut self, replica: &Replica) {
+        self.drop_old(replica);
+        self.retired.clear();
+    }
+
+    fn has_room(&self, replica: &Replica) -> bool {
+        self.issued.0 - self.saved.0 < policy::pace(replica).in_flight
     }
 
     /// Hashes the state that decides what this node does with snapshots.

@@ -397,4 +397,22 @@ impl<'a> View<'a> {
     pub fn is_halted(&self) -> bool {
         self.node.replica.halted
     }
+
+    /// The applied entries after the snapshot. They are copied only when they are read, which
+    /// another thread can do.
+    #[doc(hidden)]
+    pub fn applied_entries(&self) -> impl Iterator<Item = Entry> + Send + use<> {
+        let covered = self.snapshot().map_or(Index(0), |meta| meta.last.index);
+        let (mut chunks, mut next, applied) = (Vec::new(), covered.next(), self.applied());
+        while let chunk = self.node.replica.raft.shared_entries(next)
+            && let Some(end) = chunk.end()
+        {
+            chunks.push(chunk.into_entries(next));
+            next = end;
+        }
+        chunks
+            .into_iter()
+            .flatten()
+            .take_while(move |entry| entry.id.index <= applied)
+    }
 }

@@ -55,6 +55,13 @@ struct Chunk {
 pub(crate) struct SharedEntries(Option<Arc<Chunk>>);
 
 impl SharedEntries {
+    pub(crate) fn end(&self) -> Option<Index> {
+        Some(self.0.as_ref()?.slots.last()?.entry.id.index.next())
+    }
+
+    pub(crate) fn into_entries(self, from: Index) -> impl Iterator<Item = Entry> {
+        (from.0..).map_while(move |index| self.get(Index(index)).cloned())
+    }
     /// The entry at `index`, if it is one of these.
     pub(crate) fn get(&self, index: Index) -> Option<&Entry> {
         let chunk = self.0.as_ref()?;

@@ -11,7 +11,6 @@ use sha2::Sha256;
 
 use crate::base::hash;
 use crate::base::id::{Index, SessionId};
-use crate::base::map;
 use crate::base::time::Time;
 use crate::members::Configuration;
 use crate::request::{
@@ -25,10 +24,11 @@ use crate::service::command::{
 use crate::service::path;
 use crate::service::session::{Recall, Session, Sessions};
 pub use crate::service::stored::{StoredStat, StoredZnode};
-use crate::service::tree::{Facts, Record, Tree, Znode};
+use crate::service::tree::{self, Facts, Record, Tree, Znode};
 use crate::service::znode_write::{ZnodeOp, ZnodeWrite};
 
 mod cleaning;
+mod cost;
 mod filter;
 pub(crate) mod imported;
 mod members;
@@ -58,11 +58,11 @@ pub struct Machine {
 
 /// An abandoned version of the state, which drops its memory a few pages at a time.
 #[derive(Clone)]
-pub struct Retired(map::Retired<Record>);
+pub struct Retired(pub(crate) tree::Retired);
 
 impl Retired {
-    /// Drops up to `pages` pages of 64 znodes, and returns whether more are left. A page takes about 10
-    /// microseconds.
+    /// Drops up to `pages` pages of up to 1,024 znodes, and returns whether more are left. A page
+    /// takes about 10 microseconds.
     pub fn drop_pages(&mut self, pages: usize) -> bool {
         self.0.drop_pages(pages)
     }

@@ -159,11 +159,11 @@ impl Sessions {
 
     /// Brings the hash of the session of the last write up to date, before the sessions change in another way.
     fn hash_last(&mut self) {
-        if mem::take(&mut self.is_hash_old)
-            && let Some(last) = self.live.at_mut(self.last_found)
-        {
-            self.digest = last.hashed_again(self.digest);
-            last.hash = digest(last);
+        if mem::take(&mut self.is_hash_old) {
+            self.live.update(self.last_found, |last| {
+                self.digest = last.hashed_again(self.digest);
+                last.hash = digest(last);
+            });
         }
     }
 
@@ -305,8 +305,9 @@ impl Sessions {
             self.hash_last();
         }
         (self.last_found, self.is_hash_old) = (place, true);
-        let live = self.live.at_mut(place);
-        live.map(|live| live.session.next_number += 1).is_some()
+        self.live
+            .update(place, |live| live.session.next_number += 1);
+        true
     }
 
     pub(crate) fn close(&mut self, id: SessionId) {

@@ -1,37 +1,57 @@
-//! The znodes: one persistent map, ordered by depth and path, in which each znode is one packed record.
-//! Beside the map stand lists of ephemeral znodes by owner and of expirable znodes, and the access control
-//! lists.
+//! The znodes: one persistent map, ordered by depth and path, in which the records of adjacent
+//! znodes share a block. Beside the map stand lists of ephemeral znodes by owner and of expirable
+//! znodes, and the access control lists.
 
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
-use core::mem;
-
-use bytes::Bytes;
 
 use crate::base::hash;
 use crate::base::id::SessionId;
-use crate::base::map::{Item, Key, Map, Place, Retired};
+use crate::base::map::{self, Key, Map};
 use crate::config::Flaw;
-use crate::request::{Acl, CreateMode, Stat};
+use crate::request::Acl;
 use crate::service::acl;
 use crate::service::path;
 use crate::service::quota::{self, Limits, Usage};
 
 mod acls;
+mod block;
 mod guesses;
+mod loader;
 pub(crate) mod record;
+#[cfg(test)]
+mod tests;
+mod znode;
+mod znodes;
 
 pub(crate) use record::{Facts, Life, Owned, Record};
+pub use znode::Znode;
+pub(crate) use znodes::Place;
+use znodes::Znodes;
+
+pub(crate) type Retired = map::Retired<block::Block>;
+
+/// What a write changes in a znode.
+#[derive(Clone, Copy)]
+pub(crate) enum Edit<'a> {
+    Metadata,
+    /// The metadata and the data, which had `old_len` bytes.
+    Data {
+        data: Option<&'a [u8]>,
+        old_len: usize,
+    },
+}
 
 use acls::Acls;
-use guesses::{Guess, Guesses};
+pub(crate) use loader::Loader;
+pub use loader::RepackCursor;
 
 /// The tree of znodes. A clone shares everything.
 #[derive(Clone)]
 pub struct Tree {
-    znodes: Map<Record>,
-    guesses: Guesses,
+    znodes: Znodes,
     ephemerals: Map<Owned>,
     acls: Acls,
     /// The number of znodes that hold limits of a quota.
@@ -44,67 +64,17 @@ pub struct Tree {
     digest: u64,
     /// The bytes that were hashed for all changes so far.
     hashed_bytes: u64,
+    /// The bytes of all records.
+    record_bytes: u64,
+    /// Memory in which a record is put together for hashing. It is empty between changes.
+    buffer: Vec<u8>,
     pub(crate) flaw: Option<Flaw>,
-}
-
-/// A znode, borrowed from the tree.
-#[derive(Clone, Copy)]
-pub struct Znode<'a>(&'a Record);
-
-impl<'a> Znode<'a> {
-    /// The full path.
-    #[must_use]
-    pub fn path(&self) -> &'a str {
-        self.0.path()
-    }
-
-    /// The last element of the path; empty for the root.
-    #[must_use]
-    pub fn name(&self) -> &'a str {
-        path::name(self.0.path())
-    }
-
-    /// The data; `None` for null.
-    #[must_use]
-    pub fn data(&self) -> Option<&'a [u8]> {
-        self.0.data()
-    }
-
-    /// The znode's Stat.
-    #[must_use]
-    pub fn stat(&self) -> Stat {
-        let (facts, data) = self.0.open();
-        facts.stat(data)
-    }
-
-    /// The kind of znode. The tree does not store whether the znode was created as a sequential one.
-    #[must_use]
-    pub fn mode(&self) -> CreateMode {
-        match self.0.open().0.life() {
-            Life::Persistent => CreateMode::Persistent,
-            Life::Ephemeral(_) => CreateMode::Ephemeral,
-            Life::Container => CreateMode::Container,
-            Life::Ttl(ms) => CreateMode::Ttl { ms },
-        }
-    }
-
-    /// A copy of the data, and the Stat.
-    #[must_use]
-    pub fn read(&self) -> (Option<Bytes>, Stat) {
-        let (facts, data) = self.0.open();
-        (data.map(Bytes::copy_from_slice), facts.stat(data))
-    }
-
-    pub(crate) fn open(&self) -> (Facts, Option<&'a [u8]>) {
-        self.0.open()
-    }
 }
 
 impl Tree {
     pub(crate) fn new() -> Self {
         Self {
-            znodes: Map::new(),
-            guesses: Guesses::default(),
+            znodes: Znodes::default(),
             ephemerals: Map::new(),
             acls: Acls::new(),
             quotas: 0,
@@ -112,6 +82,8 @@ impl Tree {
             content_bytes: 0,
             digest: 0,
             hashed_bytes: 0,
+            record_bytes: 0,
+            buffer: Vec::new(),
             flaw: None,
         }
     }
@@ -122,20 +94,26 @@ impl Tree {
         self.find(path).map(|(_, znode)| znode)
     }
 
-    /// The znode at `path`, and where it lies until a znode is created or deleted.
+    /// The znode at `path`, and its place.
     pub(crate) fn find(&self, path: &str) -> Option<(Place, Znode<'_>)> {
-        let guess = self.guesses.of(path);
-        if let Some(place) = guess.as_ref().and_then(Guess::place)
-            && let Some(record) = self.znodes.at(place)
-            && record.key().rest == path.as_bytes()
-        {
-            return Some((place, Znode(record)));
+        self.znodes.find(path)
+    }
+
+    /// Whether the tree is too large for the processor's cache, so that `prefetch` pays.
+    #[doc(hidden)]
+    pub const fn is_cold(&self) -> bool {
+        self.count() > 100_000
+    }
+
+    /// Speeds up the coming accesses to a few znodes, by waiting for their memory together.
+    #[doc(hidden)]
+    pub fn prefetch<'a>(&self, paths: impl Iterator<Item = &'a str>, is_write: bool) {
+        const BATCH: usize = 32;
+        let mut keys = Vec::with_capacity(BATCH);
+        keys.extend(paths.take(BATCH).map(record::key));
+        if keys.len() > 1 {
+            self.znodes.prefetch(&keys, is_write);
         }
-        let (place, record) = self.znodes.find(record::key(path))?;
-        if let Some(guess) = guess {
-            guess.keep(place);
-        }
-        Some((place, Znode(record)))
     }
 
     /// The children of the znode at `path`, in byte order of their names.
@@ -149,50 +127,42 @@ impl Tree {
         path: &str,
         from: &str,
     ) -> impl Iterator<Item = Znode<'a>> + use<'a> {
-        let prefix = path::prefix(path).into_owned();
-        let depth = path::depth(path) as u64 + 1;
-        let from = alloc::format!("{prefix}{from}");
-        self.znodes
-            .range(Key {
-                first: depth,
-                rest: from.as_bytes(),
-            })
-            .take_while(move |record| {
-                let key = record.key();
-                key.first == depth && key.rest.starts_with(prefix.as_bytes())
-            })
-            .map(Znode)
+        self.level(path, path::depth(path) as u64 + 1, from)
+    }
+
+    /// The znodes of one depth below `path`, starting at the relative path `from`.
+    fn level<'a>(
+        &'a self,
+        path: &str,
+        depth: u64,
+        from: &str,
+    ) -> impl Iterator<Item = Znode<'a>> + use<'a> {
+        let [start, end] = bounds(path);
+        let all = self.znodes.range(key_at(depth, &(start + from)));
+        all.take_while(move |znode| znode.compare(key_at(depth, &end)).is_lt())
     }
 
     /// The number of znodes below the one at `path`. This costs two searches for each level of the subtree.
     #[must_use]
     pub fn count_below(&self, path: &str) -> u64 {
-        let prefix = path::prefix(path).into_owned();
-        let end = match prefix.strip_suffix('/') {
-            // '0' is the byte after the slash, so this key ends the subtree's part of the level.
-            Some(own) if path != "/" => alloc::format!("{own}0"),
-            _ => return self.count().saturating_sub(1),
-        };
-        let mut total = 0;
-        for depth in path::depth(path) as u64 + 1.. {
-            let rank = |rest: &str| {
-                self.znodes.rank(Key {
-                    first: depth,
-                    rest: rest.as_bytes(),
-                })
-            };
-            match rank(&end) - rank(&prefix) {
-                // Each level of a subtree has a znode if a deeper level has one.
-                0 => break,
-                count => total += count as u64,
-            }
-        }
-        total
+        self.weight_below(path).count as u64
+    }
+
+    fn weight_below(&self, path: &str) -> map::Weight {
+        let [start, end] = bounds(path);
+        let levels = (path::depth(path) as u64 + 1..).map(|depth| {
+            self.znodes.weight_before(key_at(depth, &end))
+                - self.znodes.weight_before(key_at(depth, &start))
+        });
+        // Each level of a subtree has a znode if a deeper level has one.
+        levels
+            .take_while(|level| level.count > 0)
+            .fold(map::Weight::default(), |sum, level| sum + level)
     }
 
     /// All znodes, ordered by depth and then by path.
     pub fn iter(&self) -> impl Iterator<Item = Znode<'_>> {
-        self.znodes.iter().map(Znode)
+        self.znodes.range(Key::least(0))
     }
 
     /// The number of znodes, including the four znodes of the system.
@@ -207,6 +177,11 @@ impl Tree {
         self.content_bytes
     }
 
+    /// About the size of a snapshot before compression.
+    pub(crate) const fn record_bytes(&self) -> u64 {
+        self.record_bytes
+    }
+
     /// A measure of the work that changes have caused. The simulator charges time for it.
     #[doc(hidden)]
     pub const fn hashed_bytes(&self) -> u64 {
@@ -219,38 +194,25 @@ impl Tree {
         self.quotas != 0
     }
 
-    /// The contents of the subtree at `path`. This looks at all of its znodes.
+    /// The contents of the subtree at `path`. This costs as much as [`Tree::count_below`].
     #[must_use]
     pub fn usage(&self, path: &str) -> Usage {
-        let count = |usage: Usage, znode: Znode<'_>| {
-            let bytes = znode.data().map_or(0, |data| data.len() as i64);
-            usage.plus(Usage { count: 1, bytes })
-        };
-        let all = self.get(path).into_iter().chain(self.below(path));
-        all.fold(Usage::default(), count)
+        let (own, below) = (self.get(path), self.weight_below(path));
+        let own_bytes = own.and_then(|it| it.data()).map_or(0, <[u8]>::len);
+        Usage {
+            count: i64::from(own.is_some()) + below.count as i64,
+            bytes: (own_bytes + below.bytes) as i64,
+        }
     }
 
     /// All znodes below the one at `path`. The znodes of one depth lie together, so each depth is one range.
-    fn below<'a>(&'a self, path: &str) -> impl Iterator<Item = Znode<'a>> + use<'a> {
-        let prefix: Arc<str> = path::prefix(path).into();
+    fn below<'a>(&'a self, path: &'a str) -> impl Iterator<Item = Znode<'a>> {
         let top = path::depth(path) as u64;
         let level = move |depth| {
-            let prefix = Arc::clone(&prefix);
-            let from = Key {
-                first: depth,
-                rest: prefix.as_bytes(),
-            };
-            let mut level = self
-                .znodes
-                .range(from)
-                .take_while(move |record| {
-                    let key = record.key();
-                    key.first == depth && key.rest.starts_with(prefix.as_bytes())
-                })
-                .peekable();
+            let mut level = self.level(path, depth, "").peekable();
             level.peek().is_some().then_some(level)
         };
-        (top + 1..).map_while(level).flatten().map(Znode)
+        (top + 1..).map_while(level).flatten()
     }
 
     /// All quotas: the subtree, its limits and its usage.
@@ -300,8 +262,11 @@ impl Tree {
 
     /// Whether the digest matches the znodes. This looks at all of them.
     pub(crate) fn is_digest_right(&self) -> bool {
-        let add = |sum: u64, record: &Record| sum.wrapping_add(hash::of_bytes(record.bytes()));
-        self.records(None).fold(0, add) == self.digest && self.acls.is_right()
+        let mut buffer = Vec::new();
+        let hashes = self
+            .iter()
+            .map(|it| hash::of_bytes(it.record(&mut buffer).bytes()));
+        hashes.fold(0, u64::wrapping_add) == self.digest && self.acls.is_right()
     }
 
     pub(crate) fn digest(&self) -> u64 {
@@ -348,73 +313,118 @@ impl Tree {
         self.acls.are_all_named()
     }
 
-    /// Adds a znode from a snapshot; returns `false` if its path is taken or its list is missing.
-    pub(crate) fn restore(&mut self, record: Record) -> bool {
-        let acl = record.facts().acl;
-        (acl == acls::OPEN || self.acl(acl).is_some()) && self.put(record).is_none()
+    /// Accounts for a znode of a snapshot, which a [`Loader`] stores. Returns `false` if its list
+    /// is missing.
+    pub(crate) fn restore(
+        &mut self,
+        record: Record<&[u8]>,
+        facts: &Facts,
+        data_len: usize,
+    ) -> bool {
+        let has_list = facts.acl == acls::OPEN || self.acl(facts.acl).is_some();
+        if has_list {
+            self.count_in(record, facts, data_len);
+        }
+        has_list
     }
 
-    /// The records after the key `after`, or all records.
-    pub(crate) fn records(&self, after: Option<Key<'_>>) -> impl Iterator<Item = &Record> {
-        let from = after.unwrap_or(Key::least(0));
-        self.znodes
-            .range(from)
-            .skip_while(move |record| after == Some(record.key()))
+    /// The znodes after the key `after`, or all of them.
+    pub(crate) fn after(&self, after: Option<Key<'_>>) -> impl Iterator<Item = Znode<'_>> {
+        let all = self.znodes.range(after.unwrap_or(Key::least(0)));
+        all.skip_while(move |znode| after.is_some_and(|key| znode.compare(key).is_eq()))
+    }
+
+    pub(crate) fn record_at(&self, place: Place) -> Option<Record> {
+        self.znodes.at(place).map(Znode::to_record)
     }
 
     /// Inserts a record, and returns the earlier record of the same path. A znode never changes its owner.
     pub(crate) fn put(&mut self, record: Record) -> Option<Record> {
-        self.count_in(&record);
-        if let Some(there) = self.znodes.get_mut(record.key()) {
-            let old = mem::replace(there, record);
-            self.count_out(&old);
-            return Some(old);
-        }
-        self.insert(record);
-        None
+        let Some((place, znode)) = self.find(record.path()) else {
+            self.put_new(record);
+            return None;
+        };
+        let (old, (facts, data)) = (znode.to_record(), record.open());
+        let (old_facts, old_data) = old.open();
+        self.acls.count_in(facts.acl);
+        self.acls.count_out(old_facts.acl);
+        self.change(
+            place,
+            &facts,
+            Edit::Data {
+                data,
+                old_len: length(old_data),
+            },
+        );
+        Some(old)
     }
 
-    /// Changes the znode that `find` has found at `place`, but not its access control list. `grown` is the difference
-    /// between the lengths of the data.
-    pub(crate) fn change(&mut self, place: Place, grown: i64, change: impl FnOnce(&mut Record)) {
-        let Some(record) = self.znodes.at_mut(place) else {
-            return;
-        };
-        let before = hash::of_bytes(record.bytes());
-        change(record);
-        let after = hash::of_bytes(record.bytes());
-        self.hashed_bytes += 2 * record.bytes().len() as u64;
-        self.digest = self.digest.wrapping_sub(before).wrapping_add(after);
-        self.content_bytes = self.content_bytes.wrapping_add_signed(grown);
+    /// Changes the znode that `find` has found at `place`, but not its access control list.
+    pub(crate) fn change(&mut self, place: Place, facts: &Facts, edit: Edit<'_>) {
+        let (slot, buffer) = (place.slot, &mut self.buffer);
+        let measure = |record: Record<&[u8]>| (hash::of_bytes(record.0), record.0.len() as u64);
+        let (before, after, outgrown) = self.znodes.blocks.update(place.block, |block| {
+            let before = measure(block.record(slot, buffer));
+            let kept = |block| Znode { block, slot }.data();
+            let (numbers, old_len, new) = match edit {
+                Edit::Metadata => {
+                    let data = kept(block);
+                    (record::numbers_of(facts, data), length(data), None)
+                }
+                Edit::Data { data, old_len } => {
+                    (record::numbers_of(facts, data), old_len, Some(data))
+                }
+            };
+            if block.rewrite(
+                slot,
+                numbers.bytes(),
+                old_len,
+                new.map(Option::unwrap_or_default),
+            ) {
+                return (before, measure(block.record(slot, buffer)), None);
+            }
+            let znode = Znode { block, slot };
+            let record = Record::new(&znode.to_path(), facts, new.unwrap_or(znode.data()));
+            (before, measure(record.borrow()), Some((record, old_len)))
+        });
+        if let Some((record, old_len)) = outgrown {
+            self.znodes.remove(place, old_len);
+            self.znodes.insert(record.borrow(), length(record.data()));
+        }
+        self.buffer.clear();
+        self.digest = self.digest.wrapping_sub(before.0).wrapping_add(after.0);
+        self.record_bytes = self.record_bytes - before.1 + after.1;
+        self.hashed_bytes += before.1 + after.1;
+        if let Edit::Data { data, old_len } = edit {
+            self.content_bytes = self.content_bytes - old_len as u64 + length(data) as u64;
+        }
     }
 
     /// Inserts the record of a new znode.
     pub(crate) fn put_new(&mut self, record: Record) {
-        self.count_in(&record);
-        self.insert(record);
+        debug_assert!(self.get(record.path()).is_none());
+        let (facts, data) = record.open();
+        self.count_in(record.borrow(), &facts, length(data));
+        self.index_by_owner(record.borrow(), &facts);
+        self.znodes.insert(record.borrow(), length(data));
     }
 
-    fn insert(&mut self, record: Record) {
-        let facts = record.facts();
+    pub(crate) fn index_by_owner(&mut self, record: Record<&[u8]>, facts: &Facts) {
         if let Some(list) = self.list(facts.life()) {
             list.insert(Owned::new(facts.owner, record.path()));
         }
-        let old = self.znodes.insert(record);
-        debug_assert!(old.is_none());
-        self.guesses.grown(self.znodes.len());
     }
 
     /// Removes the record of `path`.
     pub(crate) fn take(&mut self, path: &str) -> Option<Record> {
-        let old = self.znodes.remove(record::key(path))?;
-        let facts = old.facts();
+        let (place, znode) = self.find(path)?;
+        let old = znode.to_record();
+        let (facts, data) = old.open();
+        self.znodes.remove(place, length(data));
         if let Some(list) = self.list(facts.life()) {
-            list.remove(Key {
-                first: facts.owner.0,
-                rest: path.as_bytes(),
-            });
+            list.remove(key_at(facts.owner.0, path));
         }
-        self.count_out(&old);
+        self.count_out(old.borrow(), &facts, length(data));
         Some(old)
     }
 
@@ -437,35 +447,48 @@ impl Tree {
         self.expirables.range(from)
     }
 
-    pub(crate) fn retire(self) -> Retired<Record> {
-        self.znodes.retire()
+    pub(crate) fn retire(self) -> Retired {
+        self.znodes.blocks.retire()
     }
 
-    fn count_in(&mut self, new: &Record) {
-        let (facts, data) = new.open();
+    fn count_in(&mut self, new: Record<&[u8]>, facts: &Facts, data_len: usize) {
+        self.record_bytes += new.bytes().len() as u64;
         self.acls.count_in(facts.acl);
         self.hashed_bytes += new.bytes().len() as u64;
         self.quotas += u64::from(holds_limits(new));
-        self.content_bytes += content_bytes(new, data);
+        self.content_bytes += (new.key().rest.len() + data_len) as u64;
         self.digest = self.digest.wrapping_add(hash::of_bytes(new.bytes()));
     }
 
-    fn count_out(&mut self, old: &Record) {
-        let (facts, data) = old.open();
+    fn count_out(&mut self, old: Record<&[u8]>, facts: &Facts, data_len: usize) {
+        self.record_bytes -= old.bytes().len() as u64;
         self.acls.count_out(facts.acl);
         self.hashed_bytes += old.bytes().len() as u64;
         self.quotas -= u64::from(holds_limits(old));
-        self.content_bytes -= content_bytes(old, data);
+        self.content_bytes -= (old.key().rest.len() + data_len) as u64;
         self.digest = self.digest.wrapping_sub(hash::of_bytes(old.bytes()));
     }
 }
 
 /// Whether the znode holds the limits of a quota.
-fn holds_limits(record: &Record) -> bool {
+fn holds_limits(record: Record<&[u8]>) -> bool {
     record.key().rest.starts_with(path::QUOTA.as_bytes())
         && quota::of_limits(record.path()).is_some()
 }
 
-fn content_bytes(record: &Record, data: Option<&[u8]>) -> u64 {
-    (record.key().rest.len() + data.map_or(0, <[u8]>::len)) as u64
+fn length(data: Option<&[u8]>) -> usize {
+    data.map_or(0, <[u8]>::len)
+}
+
+const fn key_at(first: u64, path: &str) -> Key<'_> {
+    Key {
+        first,
+        rest: path.as_bytes(),
+    }
+}
+
+/// The paths below `path` lie between these two strings, because '0' is the byte after the slash.
+fn bounds(path: &str) -> [String; 2] {
+    let parent = if path == "/" { "" } else { path };
+    ["/", "0"].map(|end| [parent, end].concat())
 }

@@ -14,13 +14,14 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::codec::append;
 use super::{WireError, format};
 use crate::base::id::SessionId;
-use crate::base::map::{Item, Key};
+use crate::base::map::Key;
+use crate::config::LARGE_TREES_LEVEL;
 use crate::request::Acl;
 use crate::service::command::Origin;
 use crate::service::machine::{Constants, Machine, Members, Retired};
 use crate::service::session::{Answers, Session, Sessions};
-use crate::service::tree::Record;
 use crate::service::tree::record::FIRST_TTL_LIKE;
+use crate::service::tree::{Loader, Record};
 
 const TOTALS: u8 = 0;
 const SESSION: u8 = 1;
@@ -141,14 +142,15 @@ impl Machine {
         };
         // This spares nearly all states the decoding of each record.
         let has_marked = self.sessions.from(FIRST_TTL_LIKE).next().is_some();
-        let mut records = self.tree.records(behind).peekable();
-        while let Some(record) = records.next() {
+        let (mut znodes, mut buffer) = (self.tree.after(behind).peekable(), Vec::new());
+        while let Some(znode) = znodes.next() {
+            let record = znode.record(&mut buffer);
             let mut kind = ZNODE;
             if has_marked && record.facts().has_ttl_like_session {
                 kind = MARKED_ZNODE;
             }
             put(kind, &Raw(record.bytes()), &mut out);
-            if limit <= out.len() && records.peek().is_some() {
+            if limit <= out.len() && znodes.peek().is_some() {
                 return (out.into(), Some(Cursor::Znode(record.key()).write()));
             }
         }
@@ -203,6 +205,48 @@ pub struct Rebuild {
     machine: Machine,
     totals: Option<Totals>,
     last_session: SessionId,
+    /// Absent if the snapshot is only checked.
+    loader: Option<Loader>,
+    znodes: u64,
+    /// The depth and the path of the last znode.
+    last_key: (u64, Vec<u8>),
+}
+
+/// Checks a snapshot as [`Rebuild`] does, but keeps none of its znodes.
+#[doc(hidden)]
+pub fn check(parts: impl Iterator<Item = Bytes>) -> Result<Counts, WireError> {
+    let mut rebuild = Rebuild {
+        loader: None,
+        ..Rebuild::new()
+    };
+    for part in parts {
+        rebuild.add(&part)?;
+    }
+    rebuild.check_totals()?;
+    Ok(Counts {
+        znodes: rebuild.znodes,
+        sessions: rebuild.machine.session_count(),
+    })
+}
+
+/// What a snapshot holds.
+#[doc(hidden)]
+pub struct Counts {
+    pub znodes: u64,
+    pub sessions: u64,
+}
+
+/// Whether the feature level allows the snapshot with this first part to be stored compressed.
+#[doc(hidden)]
+#[must_use]
+pub fn may_compress(first_part: &[u8]) -> bool {
+    let [_version, TOTALS, rest @ ..] = first_part else {
+        return false;
+    };
+    let constants = take::<Totals>(rest)
+        .ok()
+        .and_then(|(totals, _)| totals.constants);
+    constants.is_some_and(|it| it.features >= LARGE_TREES_LEVEL)
 }
 
 impl Rebuild {
@@ -214,6 +258,17 @@ impl Rebuild {
             machine: Machine::empty(),
             totals: None,
             last_session: SessionId(0),
+            loader: Some(Loader::default()),
+            znodes: 0,
+            last_key: (0, Vec::new()),
+        }
+    }
+
+    /// Like [`Rebuild::new`], but needs no memory for the znodes that `old` has too.
+    pub(crate) fn over(old: &Machine) -> Self {
+        Self {
+            loader: Some(Loader::over(&old.tree)),
+            ..Self::new()
         }
     }
 
@@ -243,16 +298,27 @@ impl Rebuild {
     /// # Errors
     /// If a part is missing or the digest differs.
     pub fn finish(self) -> Result<Machine, WireError> {
-        let Self {
-            machine, totals, ..
-        } = self;
-        let totals = totals.ok_or(WireError::Malformed)?;
+        self.check_totals()?;
+        Ok(self.into_machine())
+    }
+
+    /// `check_totals` must have succeeded.
+    pub(crate) fn into_machine(mut self) -> Machine {
+        self.loader
+            .unwrap_or_default()
+            .finish(&mut self.machine.tree);
+        self.machine
+    }
+
+    pub(crate) fn check_totals(&self) -> Result<(), WireError> {
+        let machine = &self.machine;
+        let totals = self.totals.as_ref().ok_or(WireError::Malformed)?;
         let whole = totals.sessions == machine.session_count()
-            && totals.znodes == machine.tree.count()
+            && totals.znodes == self.znodes
             && machine.tree.has_no_idle_acl()
             && totals.digest == machine.digest();
         if whole {
-            Ok(machine)
+            Ok(())
         } else {
             Err(WireError::Malformed)
         }
@@ -261,7 +327,30 @@ impl Rebuild {
     /// Abandons the state machine, whose memory the caller drops a few pages at a time.
     #[must_use]
     pub fn retire(self) -> Retired {
-        self.machine.retire()
+        Retired(self.loader.unwrap_or_default().retire())
+    }
+
+    fn add_znode(&mut self, kind: u8, bytes: &[u8]) -> Option<()> {
+        let (record, facts, data) = Record::parse(bytes)?;
+        let (key, data_len) = (record.key(), data.map_or(0, <[u8]>::len));
+        let (depth, path) = &mut self.last_key;
+        let tree = &mut self.machine.tree;
+        // Ascending keys also rule out duplicates.
+        if (key.first, key.rest) <= (*depth, path)
+            || facts.has_ttl_like_session != (kind == MARKED_ZNODE)
+            || !tree.restore(record, &facts, data_len)
+        {
+            return None;
+        }
+        *depth = key.first;
+        path.clear();
+        path.extend_from_slice(key.rest);
+        self.znodes += 1;
+        if let Some(loader) = &mut self.loader {
+            tree.index_by_owner(record, &facts);
+            loader.push(record, data_len);
+        }
+        Some(())
     }
 
     /// Adds one item, and returns the bytes after it.
@@ -276,7 +365,7 @@ impl Rebuild {
                 self.totals = Some(totals);
                 Ok(rest)
             }
-            (REMOVED, Some(_)) if machine.tree.count() == 0 => {
+            (REMOVED, Some(_)) if self.znodes == 0 => {
                 let (removed, rest) = take::<Vec<_>>(bytes)?;
                 if removed.is_empty() {
                     return Err(WireError::Malformed);
@@ -284,7 +373,7 @@ impl Rebuild {
                 Arc::make_mut(&mut machine.members).removed = removed;
                 Ok(rest)
             }
-            (SESSION | IMPORTED_SESSION, Some(_)) if machine.tree.count() == 0 => {
+            (SESSION | IMPORTED_SESSION, Some(_)) if self.znodes == 0 => {
                 let ((id, session, kept), rest) =
                     take::<(SessionId, Session, Option<Answers>)>(bytes)?;
                 let answers = match kept {
@@ -300,11 +389,11 @@ impl Rebuild {
                 self.last_session = id;
                 Ok(rest)
             }
-            (REVOKED, Some(_)) if machine.tree.count() == 0 => {
+            (REVOKED, Some(_)) if self.znodes == 0 => {
                 machine.sessions.set_revoked(self.last_session, true);
                 Ok(bytes)
             }
-            (ACL, Some(_)) if machine.tree.count() == 0 => {
+            (ACL, Some(_)) if self.znodes == 0 => {
                 let ((number, list), rest) = take::<(u32, Vec<Acl>)>(bytes)?;
                 match machine.tree.restore_acl(number, &list) {
                     true => Ok(rest),
@@ -313,12 +402,8 @@ impl Rebuild {
             }
             (ZNODE | MARKED_ZNODE, Some(_)) => {
                 let (bytes, rest) = take::<&[u8]>(bytes)?;
-                let record = Record::parse(bytes).ok_or(WireError::Malformed)?;
-                let fits_kind = record.facts().has_ttl_like_session == (kind == MARKED_ZNODE);
-                match fits_kind && machine.tree.restore(record) {
-                    true => Ok(rest),
-                    false => Err(WireError::Malformed),
-                }
+                self.add_znode(kind, bytes).ok_or(WireError::Malformed)?;
+                Ok(rest)
             }
             _ => Err(WireError::Malformed),
         }

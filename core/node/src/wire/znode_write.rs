@@ -28,6 +28,28 @@ const LITTLE_ROOM: usize = 256;
 /// Reads a command that writes one znode. `None` for all others, and for bytes that are no command. The identities are
 /// found, but not checked.
 pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
+    let ([session, epoch, number], ids, op) = split(bytes)?;
+    let (op, []) = postcard::take_from_bytes(op).ok()? else {
+        return None;
+    };
+    Some(ZnodeWrite {
+        session: SessionId(session),
+        epoch: Index(epoch),
+        number,
+        ids,
+        op,
+    })
+}
+
+/// The path of a command with a single operation, without decoding the rest.
+pub(crate) fn written_path(bytes: &[u8]) -> Option<&str> {
+    let (_kind, path): (u8, &str) = postcard::from_bytes(split(bytes)?.2).ok()?;
+    Some(path)
+}
+
+/// The numbers that identify a write, its encoded identities, and its encoded operation.
+#[inline]
+fn split(bytes: &[u8]) -> Option<([u64; 3], &[u8], &[u8])> {
     let mut reader = Reader(body(format::COMMAND, bytes).ok()?);
     if reader.number()? != u64::from(WRITE) {
         return None;
@@ -43,16 +65,7 @@ pub(crate) fn read_znode_write(bytes: &[u8]) -> Option<ZnodeWrite<'_>> {
     if reader.number()? != u64::from(OP) {
         return None;
     }
-    let (op, []) = postcard::take_from_bytes(reader.0).ok()? else {
-        return None;
-    };
-    Some(ZnodeWrite {
-        session: SessionId(session),
-        epoch: Index(epoch),
-        number,
-        ids,
-        op,
-    })
+    Some(([session, epoch, number], ids, reader.0))
 }
 
 /// Reads the identities that [`read_znode_write`] has found.

@@ -125,7 +125,13 @@ pub fn depth(path: &str) -> usize {
     if path == "/" {
         0
     } else {
-        path.bytes().filter(|&byte| byte == b'/').count()
+        // Sums of single bytes vectorise far better than those of words.
+        let count = |chunk: &[u8]| chunk.iter().map(|it| u8::from(*it == b'/')).sum::<u8>();
+        path.as_bytes()
+            .chunks(128)
+            .map(count)
+            .map(usize::from)
+            .sum()
     }
 }
 

@@ -2,13 +2,16 @@
 //! kept for the next entries. Once writes are rare, a snapshot replaces that log, and the system gets the memory back.
 
 use core::time::Duration;
+use std::path::PathBuf;
 
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::node::{Admin, View};
+use otterkeeper_node::service::tree::RepackCursor;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use crate::driver::NodeHandle;
+use crate::storage::snapshots::name_of;
 
 /// Time between two looks at the log.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
@@ -18,20 +21,44 @@ const BUSY_LOOKS: u32 = 12;
 const CALM_BYTES: u64 = 256 << 10;
 /// A shorter log is not worth a snapshot.
 const SHORT_BYTES: u64 = 1 << 20;
+/// Fewer changes are not worth repacking the tree.
+const MANY_CHANGES: u64 = 50_000;
 
 /// Frees memory whenever this server is calm.
-pub(crate) async fn free_when_calm(handle: NodeHandle) {
+pub(crate) async fn free_when_calm(handle: NodeHandle, snapshots: PathBuf) {
+    let progress = || handle.with_view(|view| (view.applied().0, view.machine().tree().count()));
+    let mut packed = progress();
     for look in (1..=BUSY_LOOKS).cycle() {
         let before = handle.with_view(|view| view.applied());
         sleep(LOOK_EVERY).await;
-        let sizes = handle.with_view(|view| Sizes::of(view, before));
+        let file = handle.with_view(|view| Some(snapshots.join(name_of(view.snapshot()?.last))));
+        let length = spawn_blocking(|| Some(file?.metadata().ok()?.len())).await;
+        let sizes =
+            handle.with_view(|view| Sizes::of(view, before, length.ok().flatten().unwrap_or(0)));
         if sizes.is_snapshot_due() {
             // An error means that the server stops.
             let _ = handle.admin(Admin::TakeSnapshot).await;
         } else if sizes.is_calm() || look == BUSY_LOOKS {
+            let (index, znodes) = progress();
+            let changes = (index - packed.0).max(znodes.abs_diff(packed.1));
+            if sizes.is_calm() && changes > (znodes / 8).max(MANY_CHANGES) {
+                packed = (index, znodes);
+                repack(&handle).await;
+            }
+            collect(false);
             // On another thread, because gigabytes take longer than heartbeats can wait.
-            let _ = spawn_blocking(give_back).await;
+            let _ = spawn_blocking(|| collect(true)).await;
         }
+    }
+}
+
+/// Writes leave blocks half empty and of many sizes, whose gaps the allocator cannot return.
+async fn repack(handle: &NodeHandle) {
+    let step = |cursor| handle.0.node.borrow_mut().repack(cursor);
+    let mut cursor = RepackCursor::default();
+    while let Some(next) = step(cursor) {
+        cursor = next;
+        sleep(Duration::from_millis(1)).await;
     }
 }
 
@@ -41,19 +68,19 @@ struct Sizes {
     recent: u64,
     /// The entries since the last snapshot.
     log: u64,
-    /// All paths and data.
-    znodes: u64,
+    /// The file of the last snapshot.
+    snapshot: u64,
     /// The setting `compact-bytes`.
     compact: u64,
 }
 
 impl Sizes {
-    fn of(view: View<'_>, before: Index) -> Self {
+    fn of(view: View<'_>, before: Index, snapshot: u64) -> Self {
         let covered = view.snapshot().map_or(Index(0), |meta| meta.last.index);
         Self {
             recent: view.log_bytes_after(before),
             log: view.log_bytes_after(covered),
-            znodes: view.machine().tree().data_bytes(),
+            snapshot,
             compact: view.settings().compact_bytes,
         }
     }
@@ -64,13 +91,15 @@ impl Sizes {
 
     /// A snapshot writes all znodes, so it must free a part of the memory that matters beside them.
     fn is_snapshot_due(&self) -> bool {
-        let least = (self.compact / 4).max(self.znodes / 16).max(SHORT_BYTES);
+        let least = (self.compact / 4).max(self.snapshot / 3).max(SHORT_BYTES);
         self.is_calm() && least < self.log
     }
 }
 
-/// Returns free memory to the system. By itself the allocator does so only while it is busy.
-fn give_back() {
+/// Gathers what other threads have freed of this one's memory, and may return free memory to the
+/// system. By itself the allocator does so only while it is busy.
+#[cfg_attr(not(feature = "mimalloc"), expect(unused_variables))]
+fn collect(gives_back: bool) {
     #[cfg(feature = "mimalloc")]
     {
         use mimalloc as _;
@@ -80,7 +109,7 @@ fn give_back() {
         // The allocator ignores the call on a thread that has never used it.
         drop(core::hint::black_box(Box::new(0)));
         // SAFETY: the allocator is linked, and the call touches only memory that is free.
-        unsafe { mi_collect(true) };
+        unsafe { mi_collect(gives_back) };
     }
 }
 
@@ -94,15 +123,15 @@ mod tests {
             ([0, 60, 100, 32], true),
             ([1, 60, 100, 32], false),
             ([0, 7, 1, 32], false),
-            ([0, 60, 1_000, 32], false),
+            ([0, 60, 200, 32], false),
             ([0, 60, 100, 1_000], false),
             ([0, 1, 0, 0], false),
         ] {
-            let [recent, log, znodes, compact] = mib.map(|mib: u64| mib << 20);
+            let [recent, log, snapshot, compact] = mib.map(|mib: u64| mib << 20);
             let sizes = Sizes {
                 recent,
                 log,
-                znodes,
+                snapshot,
                 compact,
             };
             assert_eq!(sizes.is_snapshot_due(), is_due, "{mib:?}");

@@ -18,7 +18,7 @@ use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
 use otterkeeper_node::service::path;
 
 use super::jute_stream::{Input, malformed};
-use super::tree::{List, Tree, Znode, is_ephemeral};
+use super::tree::{List, Tree, Znode};
 use crate::net::jute::{Decode as _, Write as _};
 
 /// The number of the list that permits everything.
@@ -106,24 +106,31 @@ pub fn write(machine: &Machine, to: &mut impl Write) -> io::Result<()> {
     out.bytes.int(2);
     out.bytes.long(-1);
     out.bytes.int(0);
-    let znodes = || {
+    let paths = || {
         machine
-            .stored()
-            .filter(|znode| !is_ephemeral(machine, znode))
+            .tree()
+            .iter()
+            .filter(|it| !it.mode().is_ephemeral())
+            .map(|it| it.to_path())
     };
     let (mut lists, mut numbers) = (Vec::new(), BTreeMap::new());
-    for list in znodes().filter_map(|znode| znode.acl) {
-        numbers.entry(list).or_insert_with(|| {
-            lists.push(list);
-            lists.len() as i64
-        });
+    for path in paths() {
+        if let Some(list) = machine.stored_as(&path).and_then(|it| it.acl)
+            && !numbers.contains_key(list)
+        {
+            lists.push(list.to_vec());
+            numbers.insert(list.to_vec(), lists.len() as i64);
+        }
     }
     out.bytes.int(lists.len() as i32);
     for (number, list) in (1..).zip(&lists) {
         out.bytes.long(number);
         out.bytes.acl(list);
     }
-    for znode in znodes() {
+    for path in paths() {
+        let znode = machine
+            .stored_as(&path)
+            .expect("the path is from this tree");
         let acl_number = znode.acl.map_or(OPEN, |list| numbers[list]);
         put(&mut out.bytes, &znode, acl_number);
         out.send(CHUNK)?;

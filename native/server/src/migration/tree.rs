@@ -12,7 +12,7 @@ use otterkeeper_node::config::{MAX_COUNTER, MAX_REQUEST_BYTES, NodeConfig};
 use otterkeeper_node::request::Acl;
 use otterkeeper_node::service::acl;
 use otterkeeper_node::service::machine::{Machine, StoredStat, StoredZnode};
-use otterkeeper_node::service::path::{self, depth};
+use otterkeeper_node::service::path::{self};
 use otterkeeper_node::service::quota::{self, Usage};
 
 use super::transaction::{CONTAINER, Change, Create, TTL, Transaction};
@@ -281,18 +281,19 @@ impl Tree {
         }
         self.add_system();
         self.count_quotas();
-        let stored = self.znodes.iter().map(|(path, znode)| znode.stored(path));
-        let mut all = stored.collect::<anyhow::Result<Vec<_>>>()?;
-        all.iter().try_for_each(check_size)?;
-        // The new tree has them in this order, and is made faster so.
-        all.sort_by_key(|znode| depth(znode.path));
+        let stored = || self.znodes.iter().map(|(path, znode)| znode.stored(path));
+        stored().try_for_each(|znode| check_size(&znode?))?;
         let max_depth = NodeConfig::new(Default::default(), Vec::new()).max_depth;
         let last = LogId {
             term: Term(1),
             index: Index(self.zxid),
         };
         let stamp = Time(0) + Span::from_ms(self.time_ms);
-        Ok((Machine::of_stored(secret, max_depth, all), last, stamp))
+        Ok((
+            Machine::of_stored(secret, max_depth, stored().flatten()),
+            last,
+            stamp,
+        ))
     }
 
     /// Adds the znodes of the system, some of which old versions do not have.

@@ -4,7 +4,7 @@
 use std::io;
 use std::path::Path;
 
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use otterkeeper_node::base::id::{Index, LogId, NodeId, Term};
 use otterkeeper_node::base::time::Time;
 use otterkeeper_node::lifecycle::{Input, Intent, Settings, Uid};
@@ -16,7 +16,7 @@ use otterkeeper_node::service::machine::Machine;
 use super::files::{Dir, Patience};
 use super::identity::{self, DataDir, Identity};
 use super::snapshots::Snapshots;
-use super::store::Store;
+use super::store::{self, Store};
 use super::wal::{SEGMENT_BYTES, Wal};
 use crate::os::clock::Clock;
 
@@ -65,7 +65,7 @@ pub fn recover(path: &Path, own: Member) -> anyhow::Result<(Uid, Machine)> {
     run(path, own.id, Intent::Recover, |identity, level| {
         let mut store = Store::open(path, identity, &Patience::default())?;
         let term = store.boot.vote.term.next();
-        let data = Inheritance::of_disk(store.boot).map_err(|error| anyhow!(error.0))?;
+        let data = store::load(path, store.boot, Inheritance::load)?;
         let (meta, state) =
             data.at_level(level)
                 .found(own, identity::random()?, Clock::start().now());

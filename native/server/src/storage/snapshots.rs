@@ -6,14 +6,15 @@
 #[doc(hidden)]
 pub mod file;
 
-use std::io;
+use std::fs;
+use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 
 use otterkeeper_node::base::id::LogId;
 use otterkeeper_node::node::{SavePart, SnapshotImage};
 use otterkeeper_node::raft::message::SnapshotMeta;
 
-use self::file::{Flaw, MAGIC};
+use self::file::{Encoder, Flaw, Reader};
 use super::files::{File, Files, patiently};
 use super::identity::START_ANEW;
 
@@ -28,12 +29,8 @@ pub struct Snapshots<F: Files> {
 
 /// A snapshot file that is being written.
 struct Unfinished<F> {
-    meta: SnapshotMeta,
+    encoder: Encoder,
     file: F,
-    /// Offset of the next piece.
-    end: u64,
-    /// Number of parts written so far.
-    parts: u32,
     /// Whether the file has data that is not synced.
     dirty: bool,
 }
@@ -60,18 +57,15 @@ impl<F: Files> Snapshots<F> {
     /// # Errors
     /// If the file is missing or damaged. The text says what to do.
     pub fn load(&self, meta: &SnapshotMeta) -> Result<SnapshotImage, String> {
-        let name = name_of(meta.last);
-        let bytes = (self.files.open(&name).and_then(|file| file.read_all())).map_err(|error| {
-            format!("the snapshot {name}, which the log needs, cannot be read: {error}")
-        })?;
-        let damaged = || format!("the snapshot {name} is damaged: {START_ANEW}");
-        match file::read(&bytes.into()) {
-            Ok(image) if image.meta == *meta => Ok(image),
-            Err(flaw @ Flaw::Version(_)) => {
-                Err(format!("the snapshot {name} cannot be read: {flaw}"))
-            }
-            _ => Err(damaged()),
-        }
+        let read = || {
+            let bytes = self.files.open(&name_of(meta.last))?.read_all()?;
+            reader(&bytes[..], meta)?.collect::<io::Result<_>>()
+        };
+        let parts = read().map_err(|error| explain(meta, &error))?;
+        Ok(SnapshotImage {
+            meta: meta.clone(),
+            parts,
+        })
     }
 
     /// Writes one part of a snapshot. With the last part the snapshot becomes durable and gets its final
@@ -80,20 +74,21 @@ impl<F: Files> Snapshots<F> {
     /// # Errors
     /// If the operating system reports an error.
     pub fn save(&mut self, part: &SavePart) -> io::Result<()> {
-        let continues =
-            |open: &Unfinished<F::File>| open.meta == part.meta && open.parts == part.number;
+        let continues = |open: &Unfinished<F::File>| {
+            open.encoder.meta == part.meta && open.encoder.parts == part.number
+        };
         let mut open = match self.open.take().filter(continues) {
             Some(open) => open,
             None => self.begin(part)?,
         };
-        patiently(&self.files, || open.piece(&part.bytes))?;
-        open.parts += 1;
+        let at = open.encoder.end;
+        let bytes = open.encoder.part(&part.bytes, part.last);
+        patiently(&self.files, || open.file.write_at(at, &bytes))?;
+        open.dirty = true;
         if !part.last {
             self.open = Some(open);
             return Ok(());
         }
-        let count = open.parts.to_le_bytes();
-        patiently(&self.files, || open.piece(&count))?;
         open.file.sync()?;
         self.files.rename(RECEIVING, &name_of(part.meta.last))?;
         patiently(&self.files, || self.files.sync_names())
@@ -131,40 +126,41 @@ impl<F: Files> Snapshots<F> {
         if part.number != 0 {
             return Err(io::Error::other("a snapshot chunk arrived out of order"));
         }
-        let file = patiently(&self.files, || {
-            let mut file = self.files.create(RECEIVING)?;
-            file.write_at(0, MAGIC)?;
-            Ok(file)
-        })?;
-        let end = MAGIC.len() as u64;
-        let mut open = Unfinished {
-            meta: part.meta.clone(),
-            file,
-            end,
-            parts: 0,
-            dirty: true,
-        };
-        let description = file::description(&part.meta);
-        patiently(&self.files, || open.piece(&description))?;
-        Ok(open)
+        Ok(Unfinished {
+            encoder: Encoder::new(part.meta.clone()),
+            file: patiently(&self.files, || self.files.create(RECEIVING))?,
+            dirty: false,
+        })
     }
 }
 
-impl<F: File> Unfinished<F> {
-    fn piece(&mut self, bytes: &[u8]) -> io::Result<()> {
-        let piece = file::piece(self.end, bytes);
-        self.file.write_at(self.end, &piece)?;
-        self.end += piece.len() as u64;
-        self.dirty = true;
-        Ok(())
-    }
+/// A snapshot that is being read from its file.
+pub(crate) type FileReader = Reader<BufReader<fs::File>>;
+
+/// Opens a snapshot. It stays readable even if a running server replaces it.
+pub(crate) fn open(folder: &Path, meta: &SnapshotMeta) -> io::Result<FileReader> {
+    reader(
+        BufReader::new(fs::File::open(folder.join(name_of(meta.last)))?),
+        meta,
+    )
 }
 
-/// Reads a snapshot from the folder of a running server. `None` if it is not there any more, or damaged.
-pub(crate) fn read(folder: &Path, meta: &SnapshotMeta) -> Option<SnapshotImage> {
-    let bytes = std::fs::read(folder.join(name_of(meta.last))).ok()?;
-    let image = file::read(&bytes.into()).ok()?;
-    (image.meta == *meta).then_some(image)
+fn reader<R: BufRead>(from: R, meta: &SnapshotMeta) -> io::Result<Reader<R>> {
+    let reader = Reader::open(from)?;
+    if reader.meta != *meta {
+        return Err(io::Error::other(Flaw::Foreign));
+    }
+    Ok(reader)
+}
+
+/// Tells the operator why the snapshot that the log names cannot be read.
+pub(super) fn explain(meta: &SnapshotMeta, error: &io::Error) -> String {
+    let name = name_of(meta.last);
+    match Flaw::of(error) {
+        None => format!("the snapshot {name}, which the log needs, cannot be read: {error}"),
+        Some(Flaw::Version(_)) => format!("the snapshot {name} cannot be read: {error}"),
+        Some(_) => format!("the snapshot {name} is damaged: {START_ANEW}"),
+    }
 }
 
 pub(crate) fn name_of(last: LogId) -> String {

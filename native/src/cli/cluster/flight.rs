@@ -52,7 +52,7 @@ struct Save {
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let Command::Save(args) = &args.command;
-    let output = Output::open(&args.file)?;
+    let mut output = Output::open(&args.file)?;
     let mut bytes = Vec::new();
     let runtime = tokio::runtime::LocalRuntime::new()?;
     let (saved, silent) = runtime.block_on(gather(args, &mut bytes))?;
@@ -66,7 +66,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         let seconds = recorder.saved.since(*first).as_ms() / 1_000;
         format!("member {}: the last {seconds} s", recorder.id)
     });
-    output.finish(&bytes, &lines.collect::<Vec<_>>().join("\n"))?;
+    output.write(&bytes)?;
+    output.finish(&lines.collect::<Vec<_>>().join("\n"))?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -20,6 +20,7 @@ use otterkeeper_server::os::atomic_file::AtomicFile;
 use otterkeeper_server::storage::export_format::writer::Frozen;
 use otterkeeper_server::storage::identity::{self};
 use otterkeeper_server::storage::new_cluster::{self, next_steps};
+use otterkeeper_server::storage::store;
 use tokio::time::timeout;
 
 use self::survivor::{Survivor, unusable};
@@ -152,7 +153,7 @@ fn export(survivor: Survivor, file: &Path) -> anyhow::Result<ExitCode> {
         survivor.last_entry(),
         survivor.last().0.index,
     );
-    let inheritance = Inheritance::of_disk(survivor.boot).map_err(|error| anyhow!(error.0))?;
+    let inheritance = store::load(&survivor.path, survivor.boot, Inheritance::load)?;
     let (_, machine) = inheritance.found(own, identity::random()?, Clock::start().now());
     let ids = vec![Identity {
         scheme: SUPER.into(),

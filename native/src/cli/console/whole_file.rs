@@ -13,18 +13,25 @@ pub(crate) fn is_standard(path: &Path) -> bool {
 
 /// Reads a file or a pipe. Returns its name for messages, and its bytes.
 pub(crate) fn read(path: &Path) -> anyhow::Result<(String, Vec<u8>)> {
+    let (name, mut input) = open(path)?;
+    let mut bytes = Vec::new();
+    input
+        .read_to_end(&mut bytes)
+        .with_context(|| format!("cannot read {name}"))?;
+    Ok((name, bytes))
+}
+
+/// Like [`read`], for input that may not fit into memory.
+pub(crate) fn open(path: &Path) -> anyhow::Result<(String, Box<dyn Read + Send>)> {
     if !is_standard(path) {
         let name = path.display().to_string();
-        let bytes = fs::read(path).with_context(|| format!("cannot read {name}"))?;
-        return Ok((name, bytes));
+        let file = fs::File::open(path).with_context(|| format!("cannot read {name}"))?;
+        return Ok((name, Box::new(file)));
     }
     if io::stdin().is_terminal() {
         bail!("standard input is a terminal: pipe the file in, or specify its path");
     }
-    let mut bytes = Vec::new();
-    let read = io::stdin().read_to_end(&mut bytes);
-    read.context("cannot read standard input")?;
-    Ok(("standard input".to_owned(), bytes))
+    Ok(("standard input".to_owned(), Box::new(io::stdin())))
 }
 
 /// Where binary output goes: a new private file, or standard output.
@@ -47,21 +54,23 @@ impl Output {
         Ok(Self { name, file })
     }
 
-    /// Writes the bytes, and then a summary for people, which stays out of a pipe.
-    pub(crate) fn finish(self, bytes: &[u8], summary: &str) -> anyhow::Result<()> {
+    pub(crate) fn write(&mut self, bytes: &[u8]) -> anyhow::Result<()> {
+        let written = match &mut self.file {
+            Some(new) => new.file.write_all(bytes),
+            None => io::stdout().write_all(bytes),
+        };
+        written.with_context(|| format!("cannot write to {}", self.name))
+    }
+
+    /// Completes the output, and prints a summary for people, which stays out of a pipe.
+    pub(crate) fn finish(self, summary: &str) -> anyhow::Result<()> {
         let unusable = || format!("cannot write to {}", self.name);
-        match self.file {
-            Some(mut new) => {
-                let written = new.file.write_all(bytes).and_then(|()| new.keep());
-                written.with_context(unusable)?;
-                writeln!(io::stdout(), "{summary}")?;
-            }
-            None => {
-                let mut out = io::stdout().lock();
-                let written = out.write_all(bytes).and_then(|()| out.flush());
-                written.with_context(unusable)?;
-                writeln!(io::stderr(), "{summary}")?;
-            }
+        if let Some(new) = self.file {
+            new.keep().with_context(unusable)?;
+            writeln!(io::stdout(), "{summary}")?;
+        } else {
+            io::stdout().flush().with_context(unusable)?;
+            writeln!(io::stderr(), "{summary}")?;
         }
         Ok(())
     }

@@ -7,12 +7,13 @@ use std::path::{Path, PathBuf};
 use axum::http::Request;
 use hyper::body::Incoming;
 use otterkeeper_node::request::{CreateMode, Error, ReadKind};
+use otterkeeper_node::service::machine::Machine;
 use otterkeeper_server::migration::snapshot;
 use otterkeeper_server::os::atomic_file::AtomicFile;
 use otterkeeper_server::storage::export_format::End;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::backup;
+use super::backup_file;
 use crate::cli::args::values::present_znode;
 use crate::cli::console::failure::Failure;
 use crate::cli::console::progress::progress;
@@ -80,16 +81,8 @@ pub(crate) async fn run(args: Args, session: &mut Session<'_>) -> Result<(), Fai
 async fn for_zookeeper(session: &Session<'_>, directory: &Path) -> Result<(), Failure> {
     let place = directory.join("version-2");
     refuse_used(directory, &place)?;
-    let mut bytes = Vec::new();
-    let mut body = ask(session, "/api/v1/backup").await?;
-    let bar = progress(None, "bytes read");
-    while let Some(part) = next_part(&mut body).await {
-        let part = part.map_err(|error| cut_off(&error.to_string()))?;
-        bytes.extend_from_slice(&part);
-        bar.inc(part.len() as u64);
-    }
-    bar.finish_and_clear();
-    let parsed = backup::parse("the server's response", bytes);
+    let body = ask(session, "/api/v1/backup").await?;
+    let parsed = backup_file::receive::<Machine>(&session.client.server(), body, |_| Ok(())).await;
     let (meta, machine) = parsed.map_err(|error| cut_off(&error.to_string()))?;
     let write = || {
         fs::create_dir_all(&place)?;

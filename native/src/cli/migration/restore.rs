@@ -6,9 +6,11 @@ use std::process::ExitCode;
 
 use otterkeeper_node::lifecycle::Intent;
 use otterkeeper_node::node::Inheritance;
+use otterkeeper_node::service::machine::Machine;
+use otterkeeper_node::wire::snapshot::Counts;
 use otterkeeper_server::storage::new_cluster::next_steps;
 
-use super::backup::{contents, read};
+use super::backup_file::{read, summary};
 use crate::cli::args::place::PlaceArgs;
 
 /// Create the data directory of a new single-member cluster from a backup.
@@ -26,8 +28,9 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let place = args.place.place()?;
-    let (meta, machine) = read(&args.file)?;
-    let restored = contents(&meta, &machine);
+    let (meta, machine) = read::<Machine>(&args.file)?;
+    let (znodes, sessions) = (machine.tree().count(), machine.session_count());
+    let restored = summary(&meta, Counts { znodes, sessions });
     let cluster = place.found(
         Intent::Restore,
         Inheritance::new(machine, meta.last, meta.stamp),

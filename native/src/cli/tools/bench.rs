@@ -32,7 +32,7 @@ use serde_json::{Value, json};
 use self::floor::Floor;
 use self::link::Link;
 use self::load::Stage;
-use self::wire::{Session, Template};
+use self::wire::{Keys, Session, Template};
 use crate::cli::console::progress::styled_progress;
 
 /// Limit on the wait for a reply while the znodes are created.
@@ -71,11 +71,17 @@ pub(crate) struct Args {
     #[arg(long, default_value_t = 100, value_parser = within(0..=1_000_000))]
     value_bytes: u32,
     /// Number of znodes that are read and written at random.
-    #[arg(long, default_value_t = 1_000, value_parser = within(1..=wire::KEYS_MAX))]
+    #[arg(long, default_value_t = 1_000, value_parser = within(1..=100_000_000))]
     keys: u32,
     /// Parent of these znodes. It is created if it is missing.
     #[arg(long, default_value = "/bench")]
     root: String,
+    /// Skip creating the znodes, because an earlier run with the same --keys has left them.
+    #[arg(long, conflicts_with = "churn")]
+    reuse: bool,
+    /// Write a different random value each time, so that snapshots cannot compress them.
+    #[arg(long)]
+    random_values: bool,
     /// Seconds of warm-up before the measurement.
     #[arg(long, value_name = "SECONDS", default_value = "0.7", value_parser = seconds)]
     warm_up: Duration,
@@ -118,6 +124,16 @@ pub(crate) struct Args {
     /// Print the results as one line of JSON.
     #[arg(long)]
     json: bool,
+}
+
+impl Args {
+    fn keys(&self) -> Keys<'_> {
+        Keys::new(&self.root, self.keys)
+    }
+
+    fn write(&self, value: &[u8]) -> Template {
+        Template::set_data(self.keys(), value, self.random_values)
+    }
 }
 
 /// Runs the measurement and prints it.
@@ -172,13 +188,14 @@ fn measure_load(args: &Args) -> anyhow::Result<Value> {
         window: args.rate.map_or(args.window as usize, |_| 0),
         reads_percent: args.reads,
         keys: args.keys,
-        read: Template::get_data(&args.root),
-        write: Template::set_data(&args.root, &value),
+        read: Template::get_data(args.keys()),
+        write: args.write(&value),
         churn: args.churn.then(|| {
             let root = churn_root(args);
+            let keys = Keys::new(&root, args.connections);
             [
-                Template::create_key(&root, &value),
-                Template::delete_key(&root),
+                Template::create_key(keys, &value),
+                Template::delete_key(keys),
             ]
         }),
         interval: (args.rate).map(|rate| Duration::from_secs(args.connections.into()) / rate),
@@ -252,7 +269,7 @@ fn measure_failover(args: &Args) -> anyhow::Result<Value> {
     set_up(args, &servers, &value)?;
     let plan = failover::Plan {
         servers: &servers,
-        write: Template::set_data(&args.root, &value),
+        write: args.write(&value),
         keys: args.keys,
         span: args.seconds,
         kill: args.kill_pid.map(|pid| (pid, args.after)),
@@ -294,23 +311,24 @@ fn set_up(args: &Args, servers: &[SocketAddr], value: &[u8]) -> anyhow::Result<(
         let root = churn_root(args);
         refused(&root, link.call(&Template::create(&root, b""), 0, 0)?)?;
     }
-    let write = Template::set_data(&args.root, value);
-    for first in (0..args.keys).step_by(SETUP_WINDOW as usize) {
+    let write = args.write(value);
+    let missing = if args.reuse { 0 } else { args.keys };
+    for first in (0..missing).step_by(SETUP_WINDOW as usize) {
         let keys = first..args.keys.min(first + SETUP_WINDOW);
         for key in keys.clone() {
-            link.queue(&Template::create(&wire::key(&args.root, key), value), 0, 0);
+            link.queue(&Template::create(&args.keys().path(key), value), 0, 0);
         }
         // An earlier run may have left values of another size.
         let mut earlier = Vec::new();
         for key in keys {
             match link.answer()? {
                 NODE_EXISTS if 0 < args.reads => earlier.push(key),
-                code => refused(&wire::key(&args.root, key), code)?,
+                code => refused(&args.keys().path(key), code)?,
             }
         }
         earlier.iter().for_each(|&key| link.queue(&write, key, 0));
         for key in earlier {
-            refused(&wire::key(&args.root, key), link.answer()?)?;
+            refused(&args.keys().path(key), link.answer()?)?;
         }
     }
     link.close();

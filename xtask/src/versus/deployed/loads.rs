@@ -8,13 +8,12 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 
-use super::Figures;
-use super::observe::{ELECTIONS, LOST, beside_reader, memory, ms_since};
 use crate::versus::client::{
     CLOSE, CREATE, Client, EPHEMERAL, GET_CHILDREN, MULTI, PERSISTENT, SET_DATA, create, multi,
     read, set,
 };
 use crate::versus::ensemble::Ensemble;
+use crate::versus::observe::{ELECTIONS, Figures, LOST, beside_reader, memory, ms_since};
 use crate::versus::{Args, number, placed, run_bench};
 
 const LARGE_WRITES: usize = 200;

@@ -45,7 +45,7 @@ fn check_node(node: &Node<Pair>) {
             assert!(!page.items.is_empty());
             check_page(page);
             for branch in &page.items {
-                assert_eq!(branch.count, branch.child.count());
+                assert_eq!(branch.weight, branch.child.weight());
                 check_node(&branch.child);
             }
         }
@@ -107,7 +107,7 @@ fn run(step: Step, map: &mut Map<Pair>, model: &mut Model) {
                 .map(|(place, pair)| (place, pair.clone()));
             if let Some((place, pair)) = &found {
                 assert_eq!(map.at(*place), Some(pair));
-                assert_eq!(map.at_mut(*place), Some(&mut pair.clone()));
+                assert_eq!(map.update(*place, |it| it.clone()), *pair);
             }
             let there = map.get_mut(key.key());
             assert_eq!(found.map(|(_, pair)| pair).as_ref(), there.as_deref());

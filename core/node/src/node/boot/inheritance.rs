@@ -4,6 +4,8 @@
 use alloc::format;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
+
 use crate::base::id::{Index, LogId, NodeId, Term};
 use crate::base::time::Time;
 use crate::config::{FEATURE_LEVEL, Flaw, IMPORTED_SESSIONS_LEVEL, NodeConfig};
@@ -56,8 +58,14 @@ impl Inheritance {
     /// # Errors
     /// If the snapshot or an entry is damaged, or of a later version.
     pub fn of_disk(boot: Boot) -> Result<Self, BootError> {
+        Self::load(boot, &mut core::iter::empty())
+    }
+
+    /// Like [`Inheritance::of_disk`], for a snapshot that continues in `parts`.
+    #[doc(hidden)]
+    pub fn load(boot: Boot, parts: &mut dyn Iterator<Item = Bytes>) -> Result<Self, BootError> {
         let config = NodeConfig::new(NodeId(1), Vec::new());
-        let replica = Node::new(config, boot, [0; 32], Time(0))?.replica;
+        let replica = Node::load(config, boot, parts, [0; 32], Time(0))?.replica;
         let mut own = Self::new(replica.machine, replica.applied, replica.stamp);
         while let Some(entry) = replica.raft.entry(own.last.index.next()) {
             wire::apply_entry(&mut own.state, entry).map_err(|error| {

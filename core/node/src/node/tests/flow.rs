@@ -1,5 +1,7 @@
 //! Windows between members, and limits on what one command or reply may hold.
 
+mod large;
+
 use alloc::collections::VecDeque;
 
 use super::*;

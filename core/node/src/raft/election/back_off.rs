@@ -24,6 +24,8 @@ pub(in crate::raft) struct BackOff {
     outrun_since: Time,
     /// Until when members may be busy with a very long entry.
     busy_until: Time,
+    /// How much longer they wait for each other until then.
+    patience: Span,
 }
 
 impl BackOff {
@@ -33,6 +35,7 @@ impl BackOff {
             slow_until: Time(0),
             outrun_since: Time::NEVER,
             busy_until: Time(0),
+            patience: PATIENCE,
         }
     }
 }
@@ -79,8 +82,21 @@ impl Raft {
         self.expect_stalls(MAX_REQUEST_BYTES.into());
     }
 
+    /// Members will need up to this long to apply an entry.
+    pub(crate) fn expect_slow_apply(&mut self, now: Time, duration: Span) {
+        self.expect_long_entry(now);
+        self.back_off.patience = self.back_off.patience.max(duration);
+        let usual = self.timer.armed + self.timer.timeout;
+        if self.timer.due > usual {
+            self.timer.due = self.timer.due.max(usual + duration);
+        }
+    }
+
     /// Members will be busy with an entry of this size. That also extends the election timeout that is running.
     pub(in crate::raft) fn expect_stalls(&mut self, bytes: u64) {
+        if self.now >= self.back_off.busy_until {
+            self.back_off.patience = PATIENCE;
+        }
         let until = self.now + self.config.transfer_time(bytes);
         self.back_off.busy_until = self.back_off.busy_until.max(until);
         // Not twice, and not a timeout that was cut short because the leader's link broke.
@@ -92,9 +108,10 @@ impl Raft {
 
     /// What is added to the time for which a peer may be silent, if it was last heard at `heard`.
     pub(in crate::raft) fn patience(&self, heard: Time) -> Span {
-        match heard < self.back_off.busy_until {
-            true => PATIENCE,
-            false => Span(0),
+        if heard < self.back_off.busy_until {
+            self.back_off.patience
+        } else {
+            Span(0)
         }
     }
 

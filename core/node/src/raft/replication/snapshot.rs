@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use super::progress::{Progress, Stream};
 use crate::base::id::{Index, LogId, NodeId};
+use crate::base::time::Span;
 use crate::config::Flaw;
 use crate::raft::disk::{Cut, Origin};
 use crate::raft::halt::Halt;
@@ -68,6 +69,39 @@ impl Raft {
             (is_there && is_in_log && self.log.bytes_after(after) <= limit_bytes).then_some(after)
         };
         leadership.peers.iter().filter_map(needs).min()
+    }
+
+    /// The peers of a leader that have answered within this time.
+    fn heard_within(&self, silence: Span) -> impl Iterator<Item = &Progress> {
+        let peers = match &self.state {
+            State::Leader(leadership) => &leadership.peers[..],
+            _ => &[],
+        };
+        peers
+            .iter()
+            .filter(move |peer| self.now < peer.heard + silence)
+    }
+
+    /// Like `offers_snapshot`, but without peers that have been silent for this long.
+    pub(crate) fn expects_pull(&self, silence: Span) -> bool {
+        self.heard_within(silence)
+            .any(|peer| matches!(peer.stream, Stream::Snapshot { .. }))
+    }
+
+    /// The entry after which peers will need the log if they come back.
+    pub(crate) fn awaited_after(&self, silence: Span, limit_bytes: u64) -> Option<Index> {
+        // A new leader knows nothing about its predecessor's log, and keeps what it has.
+        let base = self.log.base().index;
+        let needs = |peer: &Progress| {
+            if peer.matched == Index(0) && peer.next > base {
+                base
+            } else {
+                peer.matched
+            }
+        };
+        let all = self.heard_within(silence).map(needs);
+        all.filter(|after| *after >= base && self.log.bytes_after(*after) <= limit_bytes)
+            .min()
     }
 
     /// Replaces the log by a received snapshot whose parts are saved. `Effect::Installed` follows once that

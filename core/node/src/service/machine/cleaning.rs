@@ -75,7 +75,7 @@ fn if_expired(znode: Znode<'_>, now_ms: u64) -> Option<ExpiredZnode> {
         Life::Persistent | Life::Ephemeral(_) => false,
     };
     (over && facts.num_children == 0).then(|| ExpiredZnode {
-        path: znode.path().into(),
+        path: znode.to_path(),
         czxid: facts.czxid,
         mzxid: facts.mzxid,
     })

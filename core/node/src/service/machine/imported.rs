@@ -11,7 +11,7 @@ use crate::request::Password;
 use crate::service::command::{MirroredChange, MirroredZnode, Origin};
 use crate::service::session::Session;
 use crate::service::stored::StoredStat;
-use crate::service::tree::record::is_ttl_like;
+use crate::service::tree::record::{Record, is_ttl_like};
 
 /// The name of the change that carries a mirror's sessions. No znode has it, because it is not a path.
 const SESSIONS: &str = "sessions";
@@ -75,11 +75,10 @@ impl Machine {
         let own = all.take_while(|owned| owned.owner() == id);
         let paths: Vec<String> = own.map(|owned| owned.path().into()).collect();
         for path in paths {
-            if let Some(mut record) = self.tree.take(&path) {
+            if let Some(record) = self.tree.take(&path) {
                 let mut facts = record.facts();
                 facts.has_ttl_like_session = true;
-                record.set_facts(&facts);
-                self.tree.put_new(record);
+                self.tree.put_new(Record::new(&path, &facts, record.data()));
             }
         }
     }

@@ -51,18 +51,29 @@ impl Machine {
     /// The stored form of the znode at this path.
     #[must_use]
     pub fn stored_at(&self, path: &str) -> Option<StoredZnode<'_>> {
-        self.tree.get(path).map(|znode| self.stored_form(znode))
+        self.tree
+            .get(path)
+            .map(|znode| self.stored_form(znode.path(), znode))
     }
 
-    /// All znodes, parents before their children.
+    /// Like [`Machine::stored_at`], without the memory that [`Znode::path`] needs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stored_as<'a>(&'a self, path: &'a str) -> Option<StoredZnode<'a>> {
+        Some(self.stored_form(path, self.tree.get(path)?))
+    }
+
+    /// All znodes, parents before their children. Their paths need memory: see [`Znode::path`].
     pub fn stored(&self) -> impl Iterator<Item = StoredZnode<'_>> {
-        self.tree.iter().map(|znode| self.stored_form(znode))
+        self.tree
+            .iter()
+            .map(|znode| self.stored_form(znode.path(), znode))
     }
 
-    fn stored_form<'a>(&'a self, znode: Znode<'a>) -> StoredZnode<'a> {
+    fn stored_form<'a>(&'a self, path: &'a str, znode: Znode<'a>) -> StoredZnode<'a> {
         let (facts, data) = znode.open();
         StoredZnode {
-            path: znode.path(),
+            path,
             data,
             acl: self.tree.acl(facts.acl).map(|list| &**list),
             stat: StoredStat {

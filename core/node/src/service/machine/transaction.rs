@@ -12,14 +12,14 @@ use core::mem;
 use bytes::Bytes;
 
 use crate::base::id::{Index, SessionId};
-use crate::base::map::Place;
+
 use crate::config::Flaw;
 use crate::request::{Acl, CreateMode, Error, EventKind, Identity, MAX_TTL_MS, Op, Response, Stat};
 use crate::service::acl;
 use crate::service::command::{Change, ExpiredZnode};
 use crate::service::path;
 use crate::service::quota::{self, Limits, Usage};
-use crate::service::tree::{Facts, Life, Record, Tree};
+use crate::service::tree::{Edit, Facts, Life, Place, Record, Tree};
 use crate::service::znode_write::ZnodeOp;
 
 /// The changes of the tree by one log entry.
@@ -318,6 +318,7 @@ impl<'a> Transaction<'a> {
         };
         let (mut facts, old) = znode.open();
         self.permit(&facts, Acl::WRITE)?;
+        let old_len = old.map_or(0, <[u8]>::len);
         let bytes = length(data) - length(old);
         let more = Usage { count: 0, bytes };
         self.admit(path, more)?;
@@ -325,7 +326,7 @@ impl<'a> Transaction<'a> {
         facts.version = next_version(facts.version);
         facts.mzxid = self.zxid;
         facts.mtime_ms = self.now_ms;
-        self.change(place, bytes, |record| record.set(&facts, data));
+        self.change(place, &facts, Edit::Data { data, old_len });
         self.count(path, more);
         self.changed(EventKind::NodeDataChanged, path, facts.acl);
         Ok(Response::Stat(facts.stat(data)))
@@ -374,7 +375,7 @@ impl<'a> Transaction<'a> {
         let is_flawed = Flaw::ParentCopiedPerChild.is(self.tree.flaw);
         match self.deferred.as_mut().filter(|_| !is_flawed) {
             Some(deferred) => drop(deferred.insert(path.into(), facts)),
-            None => self.change(place, 0, |record| record.set_facts(&facts)),
+            None => self.change(place, &facts, Edit::Metadata),
         }
     }
 
@@ -407,11 +408,20 @@ impl<'a> Transaction<'a> {
     /// Removes a znode that has no children.
     fn remove(&mut self, path: &str) {
         let parent_path = path::parent(path);
-        let mut parent_acl = 0;
-        if let Some((place, mut facts)) = self.find(parent_path) {
+        let (mut parent_acl, zxid) = (0, self.zxid);
+        let mut lose_child = |facts: &mut Facts| {
             parent_acl = facts.acl;
             facts.num_children = facts.num_children.saturating_sub(1);
-            facts.pzxid = self.zxid;
+            facts.pzxid = zxid;
+        };
+        if let Some(facts) = self
+            .deferred
+            .as_mut()
+            .and_then(|it| it.get_mut(parent_path))
+        {
+            lose_child(facts);
+        } else if let Some((place, mut facts)) = self.find(parent_path) {
+            lose_child(&mut facts);
             self.set_facts(parent_path, place, facts);
         }
         let old = self.tree.take(path);
@@ -485,14 +495,11 @@ impl<'a> Transaction<'a> {
     }
 
     /// Changes a znode whose path and access control list stay.
-    fn change(&mut self, place: Place, grown: i64, change: impl FnOnce(&mut Record)) {
-        let journal = self.journal.as_mut();
-        self.tree.change(place, grown, |record| {
-            if let Some(journal) = journal {
-                journal.push(Undo::Put(record.clone()));
-            }
-            change(record);
-        });
+    fn change(&mut self, place: Place, facts: &Facts, edit: Edit<'_>) {
+        if let Some(journal) = &mut self.journal {
+            journal.extend(self.tree.record_at(place).map(Undo::Put));
+        }
+        self.tree.change(place, facts, edit);
     }
 
     fn put(&mut self, record: Record) {

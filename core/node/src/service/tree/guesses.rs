@@ -7,7 +7,6 @@ use alloc::sync::Arc;
 use core::iter;
 use core::sync::atomic::{AtomicU64, Ordering};
 
-use crate::base::hash;
 use crate::base::map::Place;
 
 /// How many places are kept: as many as fit into the processor's first cache.
@@ -39,11 +38,7 @@ impl Guesses {
         }
     }
 
-    pub(super) fn of(&self, path: &str) -> Option<Guess<'_>> {
-        if self.0.is_empty() {
-            return None;
-        }
-        let hash = hash::of_bytes(path.as_bytes());
+    pub(super) fn of(&self, hash: u64) -> Option<Guess<'_>> {
         Some(Guess {
             kept: self.0.get(hash as usize % GUESSES)?,
             mark: hash >> PLACE_BITS,

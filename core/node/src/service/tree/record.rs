@@ -1,4 +1,4 @@
-//! One znode, packed into one piece of shared memory: its key, its counters and its data.
+//! One znode, packed into bytes: its key, its counters and its data.
 //!
 //! A snapshot carries the same bytes, and the digest hashes them, so the layout is frozen with the snapshot
 //! format.
@@ -12,7 +12,8 @@
 //! of `acl` is [`Facts::has_ttl_like_session`].
 
 use alloc::sync::Arc;
-use core::iter;
+
+use alloc::vec::Vec;
 use core::str;
 
 use crate::base::id::{Index, SessionId};
@@ -24,9 +25,9 @@ use crate::service::path;
 /// The twelve numbers after the path.
 type Numbers = varint::Numbers<{ 12 * varint::LONGEST }>;
 
-/// A znode. A change makes a new record.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Record(Arc<[u8]>);
+/// A znode on its way into or out of the tree.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Record<B = Vec<u8>>(pub(super) B);
 
 /// The metadata of a znode, without path and data.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -136,74 +137,42 @@ impl Facts {
 impl Record {
     pub(crate) fn new(path: &str, facts: &Facts, data: Option<&[u8]>) -> Self {
         let (front, numbers) = (numbers_before(path), numbers_of(facts, data));
-        Self::joined([
-            front.bytes(),
-            path.as_bytes(),
-            numbers.bytes(),
-            data.unwrap_or_default(),
-        ])
-    }
-
-    fn joined(pieces: [&[u8]; 4]) -> Self {
-        let len = pieces.iter().map(|piece| piece.len()).sum();
-        let mut bytes: Arc<[u8]> = iter::repeat_n(0, len).collect();
-        if let Some(bytes) = Arc::get_mut(&mut bytes) {
-            fill(bytes, &pieces);
-        }
-        Self(bytes)
-    }
-
-    /// Changes the metadata and the data. Mostly the length stays, and no snapshot shares the memory: then the record
-    /// stays where it is.
-    pub(crate) fn set(&mut self, facts: &Facts, data: Option<&[u8]>) {
-        let numbers = numbers_of(facts, data);
-        let pieces = [numbers.bytes(), data.unwrap_or_default()];
-        let kept = self.front().len();
-        let len = kept + pieces[0].len() + pieces[1].len();
-        match Arc::get_mut(&mut self.0) {
-            Some(bytes) if bytes.len() == len => fill(&mut bytes[kept..], &pieces),
-            _ => *self = Self::joined([self.front(), pieces[0], pieces[1], &[]]),
-        }
-    }
-
-    /// As `set`, but the data stays.
-    pub(crate) fn set_facts(&mut self, facts: &Facts) {
-        let data = self.data();
-        let numbers = numbers_of(facts, data);
         let data = data.unwrap_or_default();
-        let (kept, data_at) = (self.front().len(), self.0.len() - data.len());
-        match Arc::get_mut(&mut self.0) {
-            Some(bytes) if data_at - kept == numbers.bytes().len() => {
-                fill(&mut bytes[kept..data_at], &[numbers.bytes()]);
-            }
-            _ => {
-                let data = &self.0[data_at..];
-                *self = Self::joined([self.front(), numbers.bytes(), data, &[]]);
-            }
-        }
+        Self([front.bytes(), path.as_bytes(), numbers.bytes(), data].concat())
     }
 
-    /// The bytes up to the end of the path.
-    fn front(&self) -> &[u8] {
-        let mut fields = Fields(Reader(&self.0));
-        fields.number();
-        let path_len = fields.number();
-        fields.bytes(path_len);
-        &self.0[..self.0.len() - fields.0.0.len()]
+    pub(crate) fn borrow(&self) -> Record<&[u8]> {
+        Record(&self.0)
     }
+}
 
+impl<'a> Record<&'a [u8]> {
     /// Reads a record from a snapshot; `None` unless `new` could have made these bytes.
-    pub(crate) fn parse(bytes: &[u8]) -> Option<Self> {
-        let record = Self(bytes.into());
-        let (path, (facts, data)) = (record.path(), record.open());
-        let (front, numbers) = (numbers_before(path), numbers_of(&facts, data));
-        let pieces = [front.bytes(), path.as_bytes(), numbers.bytes()];
-        let rest = pieces.into_iter().try_fold(bytes, <[u8]>::strip_prefix)?;
-        (rest == data.unwrap_or_default() && path.starts_with('/')).then_some(record)
+    pub(crate) fn parse(bytes: &'a [u8]) -> Option<(Self, Facts, Option<&'a [u8]>)> {
+        let (key, tail) = split(bytes);
+        let path = str::from_utf8(key.rest).ok()?;
+        let (numbers, rest) = read_numbers(tail)?;
+        let (facts, data) = decode(numbers, rest);
+        // A number that is longer than it needs to be changes the total.
+        let front = varint::length(key.first) + varint::length(path.len() as u64);
+        let lengths = numbers.iter().map(|it| varint::length(*it));
+        let is_exact = numbers == encode(&facts, data)
+            && front + lengths.sum::<usize>() + path.len() + rest.len() == bytes.len()
+            && rest.len() == data.map_or(0, <[u8]>::len)
+            && path.starts_with('/')
+            && key.first == path::depth(path) as u64;
+        is_exact.then_some((Self(bytes), facts, data))
+    }
+}
+
+impl<B: AsRef<[u8]>> Record<B> {
+    pub(crate) fn bytes(&self) -> &[u8] {
+        self.0.as_ref()
     }
 
-    pub(crate) fn bytes(&self) -> &[u8] {
-        &self.0
+    /// Orders znodes by depth and then by path, so that the children of a znode are adjacent.
+    pub(crate) fn key(&self) -> Key<'_> {
+        split(self.bytes()).0
     }
 
     pub(crate) fn path(&self) -> &str {
@@ -220,46 +189,58 @@ impl Record {
 
     /// The metadata and the data.
     pub(crate) fn open(&self) -> (Facts, Option<&[u8]>) {
-        let mut fields = Fields(Reader(&self.0));
-        fields.number();
-        let path_len = fields.number();
-        fields.bytes(path_len);
-        let czxid = fields.number();
-        let mzxid = czxid.wrapping_add(fields.number());
-        let pzxid = czxid.wrapping_add(fields.number());
-        let ctime_ms = fields.number();
-        let mut facts = Facts {
-            czxid: Index(czxid),
-            mzxid: Index(mzxid),
-            pzxid: Index(pzxid),
-            ctime_ms,
-            mtime_ms: ctime_ms.wrapping_add(fields.number()),
-            version: (fields.number() as u32).cast_signed(),
-            counter: (fields.number() as u32).cast_signed(),
-            num_children: fields.number() as u32,
-            aversion: (fields.number() as u32).cast_signed(),
-            owner: SessionId(fields.number()),
-            ..Facts::default()
-        };
-        let acl = fields.number();
-        facts.acl = acl as u32;
-        facts.has_ttl_like_session = acl & TTL_LIKE_SESSION != 0 && is_ttl_like(facts.owner);
-        let data = fields.number().checked_sub(1).map(|len| fields.bytes(len));
-        (facts, data)
+        open(split(self.bytes()).1)
     }
 }
 
-/// Orders znodes by depth and then by path, so that the children of a znode lie together.
-impl Item for Record {
-    fn key(&self) -> Key<'_> {
-        let mut fields = Fields(Reader(&self.0));
-        let first = fields.number();
-        let len = fields.number();
-        Key {
+/// The key of a record, and the bytes after its path.
+#[inline]
+pub(super) fn split(record: &[u8]) -> (Key<'_>, &[u8]) {
+    let mut reader = Reader(record);
+    let mut key = || {
+        let (first, len) = (reader.number()?, reader.number()?);
+        Some(Key {
             first,
-            rest: fields.bytes(len),
-        }
+            rest: reader.bytes(len)?,
+        })
+    };
+    (key().unwrap_or(Key::least(0)), reader.0)
+}
+
+/// Decodes the bytes after a record's path.
+pub(super) fn open(tail: &[u8]) -> (Facts, Option<&[u8]>) {
+    let (numbers, rest) = read_numbers(tail).unwrap_or_default();
+    decode(numbers, rest)
+}
+
+#[inline(always)]
+fn read_numbers(tail: &[u8]) -> Option<([u64; 12], &[u8])> {
+    let (mut numbers, mut reader) = ([0; 12], Reader(tail));
+    for number in &mut numbers {
+        *number = reader.number()?;
     }
+    Some((numbers, reader.0))
+}
+
+#[inline(always)]
+fn decode(numbers: [u64; 12], rest: &[u8]) -> (Facts, Option<&[u8]>) {
+    let [czxid, mzxid, pzxid, ctime_ms, mtime_ms, others @ ..] = numbers;
+    let [version, counter, children, aversion, owner, acl, data_len] = others;
+    let facts = Facts {
+        czxid: Index(czxid),
+        mzxid: Index(czxid.wrapping_add(mzxid)),
+        pzxid: Index(czxid.wrapping_add(pzxid)),
+        ctime_ms,
+        mtime_ms: ctime_ms.wrapping_add(mtime_ms),
+        version: version as i32,
+        counter: counter as i32,
+        num_children: children as u32,
+        aversion: aversion as i32,
+        owner: SessionId(owner),
+        has_ttl_like_session: acl & TTL_LIKE_SESSION != 0 && is_ttl_like(SessionId(owner)),
+        acl: acl as u32,
+    };
+    (facts, (data_len > 0).then_some(rest))
 }
 
 /// The key of the znode at this path.
@@ -303,15 +284,6 @@ impl Item for Owned {
     }
 }
 
-/// Writes the pieces one after another. They are as long as `bytes`.
-fn fill(mut bytes: &mut [u8], pieces: &[&[u8]]) {
-    for piece in pieces {
-        let (place, rest) = bytes.split_at_mut(piece.len());
-        place.copy_from_slice(piece);
-        bytes = rest;
-    }
-}
-
 /// The numbers before the path.
 fn numbers_before(path: &str) -> Numbers {
     let mut numbers = Numbers::new();
@@ -321,34 +293,31 @@ fn numbers_before(path: &str) -> Numbers {
 }
 
 /// The numbers between the path and the data.
-fn numbers_of(facts: &Facts, data: Option<&[u8]>) -> Numbers {
+#[inline]
+pub(super) fn numbers_of(facts: &Facts, data: Option<&[u8]>) -> Numbers {
     let mut numbers = Numbers::new();
-    numbers.put(facts.czxid.0);
-    numbers.put(facts.mzxid.0.wrapping_sub(facts.czxid.0));
-    numbers.put(facts.pzxid.0.wrapping_sub(facts.czxid.0));
-    numbers.put(facts.ctime_ms);
-    numbers.put(facts.mtime_ms.wrapping_sub(facts.ctime_ms));
-    numbers.put(u64::from(facts.version.cast_unsigned()));
-    numbers.put(u64::from(facts.counter.cast_unsigned()));
-    numbers.put(u64::from(facts.num_children));
-    numbers.put(u64::from(facts.aversion.cast_unsigned()));
-    numbers.put(facts.owner.0);
-    numbers.put(u64::from(facts.acl) | (u64::from(facts.has_ttl_like_session) * TTL_LIKE_SESSION));
-    numbers.put(data.map_or(0, |data| data.len() as u64 + 1));
+    for number in encode(facts, data) {
+        numbers.put(number);
+    }
     numbers
 }
 
-/// Reads what `numbers_of` wrote; beyond the end come zeroes and empty bytes.
-struct Fields<'a>(Reader<'a>);
-
-impl<'a> Fields<'a> {
-    fn number(&mut self) -> u64 {
-        self.0.number().unwrap_or(0)
-    }
-
-    fn bytes(&mut self, len: u64) -> &'a [u8] {
-        self.0.bytes(len).unwrap_or_default()
-    }
+#[inline(always)]
+fn encode(facts: &Facts, data: Option<&[u8]>) -> [u64; 12] {
+    [
+        facts.czxid.0,
+        facts.mzxid.0.wrapping_sub(facts.czxid.0),
+        facts.pzxid.0.wrapping_sub(facts.czxid.0),
+        facts.ctime_ms,
+        facts.mtime_ms.wrapping_sub(facts.ctime_ms),
+        facts.version.cast_unsigned().into(),
+        facts.counter.cast_unsigned().into(),
+        facts.num_children.into(),
+        facts.aversion.cast_unsigned().into(),
+        facts.owner.0,
+        u64::from(facts.acl) | (u64::from(facts.has_ttl_like_session) * TTL_LIKE_SESSION),
+        data.map_or(0, |data| data.len() as u64 + 1),
+    ]
 }
 
 #[cfg(test)]
@@ -359,14 +328,14 @@ mod tests {
     fn only_bytes_that_new_makes_are_parsed() {
         let record = Record::new("/a/b", &Facts::default(), Some(b"xyz"));
         let bytes = record.bytes();
-        assert_eq!(Record::parse(bytes).as_ref(), Some(&record));
+        assert_eq!(Record::parse(bytes).unwrap().0, record.borrow());
         assert_eq!(Record::parse(&[bytes, &[0]].concat()), None);
         for at in 0..bytes.len() {
             assert_eq!(Record::parse(&bytes[..at]), None);
             for byte in 0..=u8::MAX {
                 let damaged = [&bytes[..at], &[byte], &bytes[at + 1..]].concat();
-                if let Some(read) = Record::parse(&damaged) {
-                    assert_eq!(read, Record::new(read.path(), &read.facts(), read.data()));
+                if let Some((read, facts, data)) = Record::parse(&damaged) {
+                    assert_eq!(read, Record::new(read.path(), &facts, data).borrow());
                 }
             }
         }

@@ -168,6 +168,9 @@ struct Ask {
     is_write: bool,
 }
 
+/// How many pipelined requests are looked at in advance.
+const PREFETCH_FRAMES: usize = 32;
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
     /// Neither a four-letter word nor a first packet has come.
@@ -314,7 +317,12 @@ impl Connection {
     fn understand(&mut self, buffer: &mut BytesMut, waker: &Waker) -> Result<bool, End> {
         let before = self.out.borrow().window.asked();
         let now = self.server.hub.now();
+        let mut prefetched = 0_usize;
         while self.may_read() {
+            if prefetched == 0 {
+                prefetched = self.prefetch(buffer);
+            }
+            prefetched -= 1;
             let Some(length) = buffer.first_chunk::<4>().copied() else {
                 break;
             };
@@ -357,6 +365,26 @@ impl Connection {
             self.marks.push_back((received, Instant::now()));
         }
         Ok(before < received)
+    }
+
+    /// Looks up the znodes of pipelined reads together. Returns how many frames that covers.
+    fn prefetch(&self, mut buffer: &[u8]) -> usize {
+        self.server.hub.with_view(|view| {
+            let (tree, mut count) = (view.machine().tree(), 0);
+            if !tree.is_cold() {
+                return usize::MAX;
+            }
+            let frames = core::iter::from_fn(|| {
+                count += 1;
+                let (length, rest) = buffer.split_first_chunk()?;
+                let frame;
+                (frame, buffer) = rest.split_at_checked(u32::from_be_bytes(*length) as usize)?;
+                Some(frame)
+            });
+            let reads = frames.take(PREFETCH_FRAMES).filter_map(decode::get_data);
+            tree.prefetch(reads.map(|(_, path)| path), false);
+            count
+        })
     }
 
     /// The length of a packet, unless it is beyond the limit.

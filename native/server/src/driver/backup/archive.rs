@@ -122,7 +122,7 @@ fn parse_time(text: &str) -> Option<SystemTime> {
 mod tests {
     use core::time::Duration;
 
-    use super::super::file::framed;
+    use super::super::file::tests::sample;
     use super::*;
 
     fn at(seconds: u64) -> SystemTime {
@@ -130,7 +130,7 @@ mod tests {
     }
 
     fn pieces() -> impl Iterator<Item = Vec<u8>> {
-        framed(b"meta".to_vec(), ["otter"].into_iter())
+        sample(4).into_iter()
     }
 
     #[test]

@@ -1,81 +1,71 @@
 //! The bytes of a backup, piece by piece, so that neither writing nor verifying one needs it all in memory.
 
-use core::iter::once;
-use std::io::{self, BufRead, ErrorKind, Read};
+use std::io::{self, BufRead};
 
 use otterkeeper_node::raft::message::SnapshotMeta;
 use otterkeeper_node::service::machine::Machine;
+use otterkeeper_node::wire::snapshot::check;
 
-use crate::storage::snapshots::file::{MAGIC, description, piece};
+use crate::storage::snapshots::file::{Encoder, Reader};
 
 /// Bytes that are encoded at once.
 const PART_BYTES: u64 = 256 << 10;
 
 /// The backup of this state.
 pub(crate) fn encode(meta: &SnapshotMeta, machine: &Machine) -> impl Iterator<Item = Vec<u8>> {
-    let parts = machine.parts(PART_BYTES).map(|(bytes, _)| bytes);
-    framed(description(meta), parts)
+    let mut encoder = Encoder::new(meta.clone());
+    machine
+        .parts(PART_BYTES)
+        .map(move |(part, is_last)| encoder.part(&part, is_last))
 }
 
-pub(super) fn framed(
-    description: Vec<u8>,
-    parts: impl Iterator<Item = impl AsRef<[u8]>>,
-) -> impl Iterator<Item = Vec<u8>> {
-    let first = [MAGIC, &piece(MAGIC.len() as u64, &description)[..]].concat();
-    let (mut end, mut count) = (first.len() as u64, 0_u32);
-    let rest = parts.map(Some).chain([None]).map(move |part| {
-        let piece = match part {
-            Some(part) => piece(end, part.as_ref()),
-            None => piece(end, &count.to_le_bytes()),
-        };
-        end += piece.len() as u64;
-        count += 1;
-        piece
-    });
-    once(first).chain(rest)
-}
-
-/// Checks that a backup is complete, and that each piece matches its checksum.
-pub(super) fn verify(mut file: impl BufRead) -> io::Result<()> {
-    let damaged = || io::Error::new(ErrorKind::InvalidData, "the file is damaged or incomplete");
-    let mut head = [0; 8];
-    file.read_exact(&mut head)?;
-    if head != *MAGIC {
-        return Err(damaged());
-    }
-    let (mut at, mut pieces, mut bytes) = (MAGIC.len() as u64, 0_u32, Vec::new());
-    while !file.fill_buf()?.is_empty() {
-        file.read_exact(&mut head)?;
-        let length = u32::from_le_bytes([head[0], head[1], head[2], head[3]]);
-        bytes.clear();
-        (&mut file).take(length.into()).read_to_end(&mut bytes)?;
-        if !piece(at, &bytes).starts_with(&head) {
-            return Err(damaged());
-        }
-        at += (head.len() + bytes.len()) as u64;
-        pieces += 1;
-    }
-    // The last piece counts those between the description and itself.
-    match pieces.checked_sub(2) {
-        Some(parts) if bytes == parts.to_le_bytes() => Ok(()),
-        _ => Err(damaged()),
-    }
+/// Checks that a backup is complete, and matches its checksums and its digest.
+pub(super) fn verify(file: impl BufRead + Send) -> io::Result<()> {
+    let checked = Reader::open(file)?.feed(|parts| check(parts))?;
+    checked
+        .map(drop)
+        .map_err(|error| io::Error::other(error.to_string()))
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
+    use otterkeeper_node::base::id::{LogId, NodeId};
+    use otterkeeper_node::base::time::Time;
+    use otterkeeper_node::members::Configuration;
+    use otterkeeper_node::node::Inheritance;
+
     use super::*;
+
+    /// A backup of several pieces.
+    pub(in crate::driver::backup) fn sample(level: u32) -> Vec<Vec<u8>> {
+        let own = Configuration::of_voters(vec![NodeId(1)]).members()[0].clone();
+        let data = Inheritance::new(
+            Machine::of_stored([1; 32], 10, []),
+            LogId::default(),
+            Time(0),
+        );
+        let (meta, machine) = data.at_level(level).found(own, [2; 32], Time(1));
+        let mut encoder = Encoder::new(meta);
+        machine
+            .parts(20)
+            .map(|(part, is_last)| encoder.part(&part, is_last))
+            .collect()
+    }
 
     #[test]
     fn every_cut_and_every_changed_byte_is_noticed() {
-        let pieces = framed(b"meta".to_vec(), ["otter", "raft"].into_iter());
-        let whole: Vec<u8> = pieces.flatten().collect();
-        verify(&whole[..]).unwrap();
-        for at in 0..whole.len() {
-            assert!(verify(&whole[..at]).is_err(), "cut at {at}");
-            let mut changed = whole.clone();
-            changed[at] ^= 1;
-            assert!(verify(&changed[..]).is_err(), "changed at {at}");
+        for (level, magic) in [(3, b"OTTERSN1"), (4, b"OTTERSN2")] {
+            let whole = sample(level).concat();
+            assert!(whole.starts_with(magic));
+            verify(&whole[..]).unwrap();
+            assert!(verify(&[&whole[..], &[0]].concat()[..]).is_err());
+            for at in 0..whole.len() {
+                assert!(verify(&whole[..at]).is_err(), "cut at {at}");
+                let mut changed = whole.clone();
+                // This also turns each version into the other.
+                changed[at] ^= 3;
+                assert!(verify(&changed[..]).is_err(), "changed at {at}");
+            }
         }
     }
 }

@@ -22,7 +22,8 @@ impl Tree {
     /// What a mirror still has of a ZooKeeper that is lost.
     pub(crate) fn of_mirror(mirror: &Machine) -> Self {
         let mut tree = Self::default();
-        for znode in mirror.stored() {
+        for path in mirror.tree().iter().map(|it| it.to_path()) {
+            let znode = mirror.stored_as(&path).expect("the path is from this tree");
             let acl = tree.list(znode.acl.unwrap_or_default().to_vec());
             let stat = StoredStat {
                 num_children: 0,
@@ -69,12 +70,12 @@ impl Tree {
     pub(crate) fn differences(&self, mirror: &Machine) -> anyhow::Result<BTreeSet<Box<str>>> {
         let mut paths = BTreeSet::new();
         for (path, znode) in &self.znodes {
-            if mirror.stored_at(path) != Some(znode.stored(path)?) {
+            if mirror.stored_as(path) != Some(znode.stored(path)?) {
                 paths.insert(path.clone());
             }
         }
-        let gone = mirror.stored().map(|znode| znode.path);
-        let gone = gone.filter(|path| !self.znodes.contains_key(*path));
+        let gone = mirror.tree().iter().map(|znode| znode.to_path());
+        let gone = gone.filter(|path| !self.znodes.contains_key(&**path));
         paths.extend(gone.map(Box::from));
         Ok(paths)
     }

@@ -28,7 +28,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         name: "compact-entries",
         placeholder: "NUMBER",
         default: Preset::Is("1000000"),
-        purpose: "Number of log entries that triggers a snapshot, regardless of their size.",
+        purpose: "Number of log entries that triggers a snapshot. If the tree is larger than \
+                  --compact-bytes, the log must also reach a third of the tree's size.",
         caution: "Low values keep the disk busy with snapshots; high values slow down startup.",
         value: Value::Number(&(0..=u64::MAX), |server, number| {
             server.node.compact_entries = number

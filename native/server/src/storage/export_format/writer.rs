@@ -26,9 +26,9 @@ impl Frozen {
         if self.machine.tree().get(&self.root).is_none() {
             return Err((Error::NoNode, self.root.clone()));
         }
-        for znode in self.znodes() {
-            let refused = |error| (error, znode.path().to_owned());
-            self.read(ReadKind::Exists, znode.path()).map_err(refused)?;
+        for (path, _) in self.znodes() {
+            self.read(ReadKind::Exists, &path)
+                .map_err(|error| (error, path))?;
         }
         Ok(())
     }
@@ -40,11 +40,12 @@ impl Frozen {
 
     /// The exported znodes. What the system keeps in its own znodes belongs to this cluster; quotas have their own
     /// lines.
-    fn znodes(&self) -> impl Iterator<Item = Znode<'_>> {
+    fn znodes(&self) -> impl Iterator<Item = (String, Znode<'_>)> {
         let quotas = path::prefix(path::QUOTA);
         let is_own = move |path: &str| path::is_system(path) || path.starts_with(&*quotas);
         let all = subtree(self.machine.tree(), &self.root);
-        all.filter(move |znode| self.root != "/" || znode.path() == "/" || !is_own(znode.path()))
+        all.map(|znode| (znode.to_path(), znode))
+            .filter(move |(path, _)| self.root != "/" || path == "/" || !is_own(path))
     }
 
     /// The path relative to the root; `None` for one outside the subtree.
@@ -64,12 +65,12 @@ impl Frozen {
             zxid: self.zxid.0.to_string(),
         })?;
         let mut end = End::default();
-        for znode in self.znodes() {
-            let Ok(Reply::Acl { acl, .. }) = self.read(ReadKind::Acl, znode.path()) else {
+        for (path, znode) in self.znodes() {
+            let Ok(Reply::Acl { acl, .. }) = self.read(ReadKind::Acl, &path) else {
                 // Without its last line, no reader accepts the file.
                 return Ok(());
             };
-            let path = self.relative(znode.path()).unwrap_or_default();
+            let path = self.relative(&path).unwrap_or_default();
             end.hidden_hashes += u64::from(acl.iter().any(is_hidden));
             let line = ZnodeLine::new(path, znode.data(), acl, znode.mode(), &znode.stat());
             end.znodes += 1;
@@ -103,7 +104,7 @@ fn subtree<'a>(tree: &'a Tree, root: &str) -> impl Iterator<Item = Znode<'a>> + 
                 continue;
             };
             if 0 < znode.stat().num_children {
-                levels.push(tree.children(znode.path()));
+                levels.push(tree.children(&znode.to_path()));
             }
             return Some(znode);
         }

@@ -1,20 +1,34 @@
 //! The bytes of a snapshot file. A backup is such a file too.
 //!
 //! ```text
-//! file  = "OTTERSN1" | piece (`snapshot?` of `wal`) | piece (part) ... | piece (number of parts 4)
-//! piece = length 4 | checksum 4 | bytes     the checksum (CRC-32C) covers offset in the file, length, bytes
+//! file  = "OTTERSN" | version | piece (`snapshot?` of `wal`) | piece (part) ... | piece (count 4)
+//! piece = length 4 | checksum 4 | bytes
 //! ```
+//!
+//! The checksum (CRC-32C) covers the piece's offset in the file, its length and its bytes. The last
+//! piece counts the parts. In version 2, which needs feature level 4, each part is a raw Snappy
+//! block.
 
 use core::fmt;
+use core::iter;
+use std::io::{self, BufRead, ErrorKind, Read};
+use std::sync::mpsc::sync_channel;
+use std::thread;
 
 use bytes::Bytes;
 use otterkeeper_node::node::SnapshotImage;
 use otterkeeper_node::raft::message::SnapshotMeta;
+use otterkeeper_node::wire::snapshot::may_compress;
 
-use crate::storage::wal::layout::{Reader, put_meta};
+use crate::storage::wal::layout::{self, put_meta};
 
-/// The beginning of each file: what it is, and the version of the format as a digit.
-pub(crate) const MAGIC: &[u8; 8] = b"OTTERSN1";
+const MAGIC: &[u8; 7] = b"OTTERSN";
+const PLAIN: u8 = b'1';
+const COMPRESSED: u8 = b'2';
+/// Snappy's longest copy turns 3 bytes into 64.
+const MAX_EXPANSION: usize = 22;
+/// Parts that are read ahead of their use.
+const READ_AHEAD: usize = 8;
 
 /// Why a file cannot be read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,82 +41,220 @@ pub enum Flaw {
     Damaged(usize),
 }
 
+impl Flaw {
+    /// The flaw behind an error of a [`Reader`], unless reading itself has failed.
+    pub fn of(error: &io::Error) -> Option<Self> {
+        error.get_ref()?.downcast_ref().copied()
+    }
+
+    fn into_error(self) -> io::Error {
+        io::Error::new(ErrorKind::InvalidData, self)
+    }
+}
+
 impl fmt::Display for Flaw {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Foreign => f.write_str("it is not a snapshot"),
             Self::Version(found) => write!(
                 f,
-                "it has format version {found}, but this program reads version {}",
-                char::from(MAGIC[7])
+                "it has format version {found}, but this program reads versions 1 and 2"
             ),
             Self::Damaged(at) => write!(f, "it is damaged or incomplete starting at byte {at}"),
         }
     }
 }
 
-/// A piece for this offset of the file.
-pub(crate) fn piece(at: u64, bytes: &[u8]) -> Vec<u8> {
-    let length = u32::try_from(bytes.len()).expect("a part is smaller than 4 GiB");
-    let mut piece = Vec::with_capacity(8 + bytes.len());
-    piece.extend(length.to_le_bytes());
-    piece.extend(checksum(at, bytes).to_le_bytes());
-    piece.extend_from_slice(bytes);
-    piece
+impl core::error::Error for Flaw {}
+
+/// Turns the parts of a snapshot into the bytes of its file.
+pub(crate) struct Encoder {
+    pub(super) meta: SnapshotMeta,
+    /// The bytes and the parts so far.
+    pub(super) end: u64,
+    pub(super) parts: u32,
+    compressor: Option<snap::raw::Encoder>,
 }
 
-/// The description of a snapshot, which is the first piece.
-pub(crate) fn description(meta: &SnapshotMeta) -> Vec<u8> {
-    let mut description = Vec::new();
-    put_meta(&mut description, Some(meta));
-    description
+impl Encoder {
+    pub(crate) const fn new(meta: SnapshotMeta) -> Self {
+        Self {
+            meta,
+            end: 0,
+            parts: 0,
+            compressor: None,
+        }
+    }
+
+    /// The next bytes of the file.
+    pub(crate) fn part(&mut self, part: &[u8], is_last: bool) -> Vec<u8> {
+        let mut out = Vec::new();
+        if self.parts == 0 {
+            self.compressor = may_compress(part).then(snap::raw::Encoder::new);
+            out.extend(MAGIC);
+            out.push(self.compressor.as_ref().map_or(PLAIN, |_| COMPRESSED));
+            let mut description = Vec::new();
+            put_meta(&mut description, Some(&self.meta));
+            self.piece(&description, &mut out);
+        }
+        let compressed = self
+            .compressor
+            .as_mut()
+            .map(|it| it.compress_vec(part).expect("a part is smaller than 4 GiB"));
+        self.piece(compressed.as_deref().unwrap_or(part), &mut out);
+        self.parts += 1;
+        if is_last {
+            self.piece(&self.parts.to_le_bytes(), &mut out);
+        }
+        self.end += out.len() as u64;
+        out
+    }
+
+    fn piece(&self, bytes: &[u8], out: &mut Vec<u8>) {
+        let length = u32::try_from(bytes.len()).expect("a part is smaller than 4 GiB");
+        let checksum = checksum(self.end + out.len() as u64, bytes);
+        out.extend(length.to_le_bytes());
+        out.extend(checksum.to_le_bytes());
+        out.extend_from_slice(bytes);
+    }
+}
+
+/// Reads a file part by part. It is intact only if the parts end without an error.
+pub struct Reader<R> {
+    pub meta: SnapshotMeta,
+    pieces: Pieces<R>,
+    is_compressed: bool,
+    parts: u32,
+    has_ended: bool,
+}
+
+impl<R: BufRead> Reader<R> {
+    pub fn open(mut from: R) -> io::Result<Self> {
+        let head = take(&mut from, MAGIC.len() + 1)?;
+        let is_compressed = match head.strip_prefix(MAGIC) {
+            Some([PLAIN]) => false,
+            Some([COMPRESSED]) => true,
+            Some(&[digit @ b'0'..=b'9']) => return Err(Flaw::Version(digit.into()).into_error()),
+            _ => return Err(Flaw::Foreign.into_error()),
+        };
+        let mut pieces = Pieces {
+            from,
+            at: head.len(),
+        };
+        let meta = layout::Reader(&pieces.next()?).meta().flatten();
+        let meta = meta.ok_or_else(|| Flaw::Damaged(head.len()).into_error())?;
+        Ok(Self {
+            meta,
+            pieces,
+            is_compressed,
+            parts: 0,
+            has_ended: false,
+        })
+    }
+
+    fn next_part(&mut self) -> io::Result<Option<Bytes>> {
+        let at = self.pieces.at;
+        let mut piece = self.pieces.next()?;
+        if self.pieces.from.fill_buf()?.is_empty() {
+            if piece == self.parts.to_le_bytes() {
+                return Ok(None);
+            }
+            return Err(Flaw::Damaged(self.pieces.at).into_error());
+        }
+        if self.is_compressed {
+            piece = decompress(&piece).ok_or_else(|| Flaw::Damaged(at).into_error())?;
+        }
+        self.parts += 1;
+        Ok(Some(piece.into()))
+    }
+
+    /// Checks the rest of the file, and keeps nothing.
+    pub(crate) fn verify(mut self) -> io::Result<()> {
+        self.try_for_each(|part| part.map(drop))
+    }
+
+    /// Passes the parts to `build` while another thread reads ahead. An error in the file takes
+    /// precedence over whatever was built.
+    pub fn feed<T>(self, build: impl FnOnce(&mut dyn Iterator<Item = Bytes>) -> T) -> io::Result<T>
+    where
+        R: Send,
+    {
+        thread::scope(|scope| {
+            let (sender, parts) = sync_channel(READ_AHEAD);
+            thread::Builder::new()
+                .name("read".into())
+                .spawn_scoped(scope, move || {
+                    self.into_iter().all(|part| sender.send(part).is_ok())
+                })?;
+            let mut failure = None;
+            let built = build(&mut iter::from_fn(|| {
+                parts
+                    .recv()
+                    .ok()?
+                    .map_err(|error| failure = Some(error))
+                    .ok()
+            }));
+            failure.map_or(Ok(built), Err)
+        })
+    }
+}
+
+impl<R: BufRead> Iterator for Reader<R> {
+    type Item = io::Result<Bytes>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        if self.has_ended {
+            return None;
+        }
+        let next = self.next_part().transpose();
+        self.has_ended = !matches!(next, Some(Ok(_)));
+        next
+    }
 }
 
 /// Reads a whole file.
 pub fn read(bytes: &Bytes) -> Result<SnapshotImage, Flaw> {
-    let [kind @ .., version] = MAGIC;
-    match bytes.strip_prefix(kind).and_then(<[u8]>::first) {
-        Some(found) if found == version => {}
-        Some(found) if found.is_ascii_digit() => return Err(Flaw::Version(char::from(*found))),
-        _ => return Err(Flaw::Foreign),
-    }
-    let mut pieces = Pieces {
-        bytes,
-        at: MAGIC.len(),
-    };
-    let header = pieces.next().ok_or(Flaw::Damaged(MAGIC.len()))?;
-    let meta = Reader(&header).meta().flatten();
-    let meta = meta.ok_or(Flaw::Damaged(MAGIC.len()))?;
-    let mut parts: Vec<_> = pieces.by_ref().collect();
-    let count = parts.len().saturating_sub(1) as u64;
-    let closing = parts.pop().unwrap_or_default();
-    match pieces.at == bytes.len() && closing[..] == (count as u32).to_le_bytes() {
-        true => Ok(SnapshotImage { meta, parts }),
-        false => Err(Flaw::Damaged(pieces.at)),
-    }
+    let image = Reader::open(&bytes[..]).and_then(|reader| {
+        Ok(SnapshotImage {
+            meta: reader.meta.clone(),
+            parts: reader.collect::<io::Result<_>>()?,
+        })
+    });
+    image.map_err(|error| Flaw::of(&error).unwrap_or(Flaw::Foreign))
 }
 
-/// The pieces of a file, up to the first damaged one.
-struct Pieces<'a> {
-    bytes: &'a Bytes,
+struct Pieces<R> {
+    from: R,
     at: usize,
 }
 
-impl Iterator for Pieces<'_> {
-    type Item = Bytes;
-
-    fn next(&mut self) -> Option<Bytes> {
-        let mut reader = Reader(self.bytes.get(self.at..)?);
-        let length = reader.u32()? as usize;
-        let expected = reader.u32()?;
-        let piece = reader.take(length)?;
-        if checksum(self.at as u64, piece) != expected {
-            return None;
+impl<R: Read> Pieces<R> {
+    fn next(&mut self) -> io::Result<Vec<u8>> {
+        let damaged = || Flaw::Damaged(self.at).into_error();
+        let head = take(&mut self.from, 8)?;
+        let mut fields = layout::Reader(&head);
+        let (length, expected) = fields.u32().zip(fields.u32()).ok_or_else(damaged)?;
+        let piece = take(&mut self.from, length as usize)?;
+        if piece.len() != length as usize || checksum(self.at as u64, &piece) != expected {
+            return Err(damaged());
         }
-        let start = self.at + 8;
-        self.at = start + length;
-        Some(self.bytes.slice(start..self.at))
+        self.at += head.len() + piece.len();
+        Ok(piece)
     }
+}
+
+/// Reads up to `length` bytes. The length may be damaged, so memory grows only with what arrives.
+fn take(from: impl Read, length: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(length.min(1 << 20));
+    from.take(length as u64).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+fn decompress(piece: &[u8]) -> Option<Vec<u8>> {
+    if snap::raw::decompress_len(piece).ok()? > piece.len() * MAX_EXPANSION {
+        return None;
+    }
+    snap::raw::Decoder::new().decompress_vec(piece).ok()
 }
 
 fn checksum(at: u64, bytes: &[u8]) -> u32 {

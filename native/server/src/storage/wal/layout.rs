@@ -260,13 +260,13 @@ pub(crate) fn put_meta(out: &mut Vec<u8>, meta: Option<&SnapshotMeta>) {
 }
 
 /// The records of a group. `None` stands for an invalid record and ends the iteration.
-pub(super) fn read_records(bytes: &[u8]) -> impl Iterator<Item = Option<Record>> + '_ {
+pub(super) fn read_records(bytes: &Bytes) -> impl Iterator<Item = Option<Record>> + '_ {
     let mut reader = Reader(bytes);
     core::iter::from_fn(move || {
         if reader.0.is_empty() {
             return None;
         }
-        let record = reader.record();
+        let record = reader.record(bytes);
         if record.is_none() {
             reader.0 = &[];
         }
@@ -288,7 +288,8 @@ pub(super) fn version_of(records: &[u8]) -> Option<u32> {
 pub(crate) struct Reader<'a>(pub(crate) &'a [u8]);
 
 impl<'a> Reader<'a> {
-    fn record(&mut self) -> Option<Record> {
+    /// A command shares the memory of `group`, which this reader is reading.
+    fn record(&mut self, group: &Bytes) -> Option<Record> {
         let length = self.u32()? as usize;
         let mut body = Reader(self.take(length)?);
         let record = match body.u8()? {
@@ -330,7 +331,7 @@ impl<'a> Reader<'a> {
                         let bytes = body.take(body.0.len())?;
                         Payload::Membership(wire::decode_configuration(bytes).ok()?)
                     }
-                    _ => Payload::Command(Bytes::copy_from_slice(body.take(body.0.len())?)),
+                    _ => Payload::Command(group.slice_ref(body.take(body.0.len())?)),
                 };
                 Record::Entry(Entry { id, stamp, payload })
             }
@@ -446,10 +447,11 @@ mod tests {
         let mut bytes = Vec::new();
         all.iter().for_each(|record| put_record(&mut bytes, record));
         assert_eq!(version_of(&bytes), Some(VERSION));
+        let bytes = Bytes::from(bytes);
         let read: Vec<_> = read_records(&bytes).map(Option::unwrap).collect();
         assert_eq!(read, all);
         for cut in 0..bytes.len() {
-            read_records(&bytes[..cut]).for_each(drop);
+            read_records(&bytes.slice(..cut)).for_each(drop);
         }
     }
 

@@ -5,6 +5,7 @@ use core::fmt;
 use std::collections::VecDeque;
 use std::io;
 
+use bytes::Bytes;
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::node::reaches_mark;
 use otterkeeper_node::raft::message::Entry;
@@ -429,7 +430,7 @@ impl Replay {
             }
             self.synced = self.synced.max(group.synced);
             self.is_closed = group.records.is_empty() && group.synced == end;
-            for record in layout::read_records(group.records) {
+            for record in layout::read_records(&Bytes::copy_from_slice(group.records)) {
                 let record = record.ok_or_else(|| damaged("a record is malformed"))?;
                 self.record(record).map_err(|what| damaged(&what))?;
             }

@@ -1,7 +1,7 @@
 //! What the data directory of a stopped member says about its cluster. Reading it changes nothing.
 
 use core::time::Duration;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, bail};
@@ -17,6 +17,7 @@ use otterkeeper_server::storage::identity::Identity;
 use otterkeeper_server::storage::store::Store;
 
 pub(super) struct Survivor {
+    pub(super) path: PathBuf,
     pub(super) identity: Identity,
     pub(super) boot: Boot,
     /// The last members that it knew.
@@ -41,6 +42,7 @@ impl Survivor {
                 .context("its cluster never had a leader, so there is nothing to recover")?;
             Ok(Self {
                 can_serve: matches!(identity.record(path)?.state, State::Member(_)),
+                path: path.into(),
                 identity,
                 boot,
                 members,

@@ -1,6 +1,7 @@
 //! The part of ZooKeeper's protocol that the load generator needs, from the client's side, and from that of the floor
 //! servers. Requests are templates in which only number, key and counter change, so that creating one costs a copy.
 
+use core::ops::Range;
 use std::io;
 
 /// The operations in use.
@@ -14,7 +15,7 @@ const CLOSE: i32 = -11;
 /// Limit on the size of a reply in bytes.
 const LIMIT_BYTES: usize = 16 << 20;
 
-/// Number of digits of a key in its path.
+/// The fewest digits of a key in its path.
 const KEY_DIGITS: usize = 6;
 
 /// The request that opens or resumes a session.
@@ -72,8 +73,9 @@ pub(super) fn reply(body: &[u8]) -> io::Result<(i32, i32)> {
 #[derive(Clone)]
 pub(super) struct Template {
     bytes: Vec<u8>,
-    key_at: Option<usize>,
-    value_at: Option<usize>,
+    key_at: Range<usize>,
+    /// The bytes of the value that change with each request.
+    value_at: Range<usize>,
 }
 
 impl Template {
@@ -81,8 +83,8 @@ impl Template {
     fn new(out: Vec<u8>) -> Self {
         Self {
             bytes: sealed(out),
-            key_at: None,
-            value_at: None,
+            key_at: 0..0,
+            value_at: 0..0,
         }
     }
 
@@ -99,44 +101,51 @@ impl Template {
         Self::new(out)
     }
 
-    /// Creates a key below `root`.
-    pub(super) fn create_key(root: &str, value: &[u8]) -> Self {
-        Self::create(&key(root, 0), value).keyed(root)
+    /// Creates a key.
+    pub(super) fn create_key(keys: Keys<'_>, value: &[u8]) -> Self {
+        Self::create(&keys.path(0), value).keyed(keys)
     }
 
-    /// Deletes a key below `root` in any version.
-    pub(super) fn delete_key(root: &str) -> Self {
+    /// Deletes a key in any version.
+    pub(super) fn delete_key(keys: Keys<'_>) -> Self {
         let mut out = header(DELETE);
-        put_bytes(&mut out, key(root, 0).as_bytes());
+        put_bytes(&mut out, keys.path(0).as_bytes());
         out.extend((-1_i32).to_be_bytes());
-        Self::new(out).keyed(root)
+        Self::new(out).keyed(keys)
     }
 
-    /// Marks the key in a request that begins with a path below `root`.
-    fn keyed(self, root: &str) -> Self {
-        let key_at = Some(header(0).len() + 4 + root.len() + 1);
+    /// Marks the key in a request that begins with its path.
+    fn keyed(self, keys: Keys<'_>) -> Self {
+        let path_at = header(0).len() + 4;
+        let key_at = path_at + keys.root.len() + 1..path_at + keys.path(0).len();
         Self { key_at, ..self }
     }
 
-    /// Overwrites a key below `root` in any version. The first 8 bytes of the value hold a counter.
-    pub(super) fn set_data(root: &str, value: &[u8]) -> Self {
+    /// Overwrites a key in any version. The first 8 bytes of the value hold a counter, and the rest
+    /// changes only if it `is_random`.
+    pub(super) fn set_data(keys: Keys<'_>, value: &[u8], is_random: bool) -> Self {
         let mut out = header(SET_DATA);
-        put_bytes(&mut out, key(root, 0).as_bytes());
+        put_bytes(&mut out, keys.path(0).as_bytes());
         put_bytes(&mut out, value);
-        let value_at = (8 <= value.len()).then(|| out.len() - value.len());
+        let start = out.len() - value.len();
+        let value_at = start..if is_random {
+            out.len()
+        } else {
+            out.len().min(start + 8)
+        };
         out.extend((-1_i32).to_be_bytes());
         Self {
             value_at,
-            ..Self::new(out).keyed(root)
+            ..Self::new(out).keyed(keys)
         }
     }
 
-    /// Reads a key below `root` without registering a watch.
-    pub(super) fn get_data(root: &str) -> Self {
+    /// Reads a key without registering a watch.
+    pub(super) fn get_data(keys: Keys<'_>) -> Self {
         let mut out = header(GET_DATA);
-        put_bytes(&mut out, key(root, 0).as_bytes());
+        put_bytes(&mut out, keys.path(0).as_bytes());
         out.push(0);
-        Self::new(out).keyed(root)
+        Self::new(out).keyed(keys)
     }
 
     /// Makes a server catch up with the leader.
@@ -157,15 +166,15 @@ impl Template {
         out.extend_from_slice(&self.bytes);
         let bytes = &mut out[start..];
         bytes[4..8].copy_from_slice(&xid.to_be_bytes());
-        if let Some(at) = self.key_at {
-            let mut rest = key;
-            for digit in bytes[at..at + KEY_DIGITS].iter_mut().rev() {
-                *digit = b'0' + (rest % 10) as u8;
-                rest /= 10;
-            }
+        let mut rest = key;
+        for digit in bytes[self.key_at.clone()].iter_mut().rev() {
+            *digit = b'0' + (rest % 10) as u8;
+            rest /= 10;
         }
-        if let Some(at) = self.value_at {
-            bytes[at..at + 8].copy_from_slice(&count.to_be_bytes());
+        let mut next = count;
+        for word in bytes[self.value_at.clone()].chunks_exact_mut(8) {
+            word.copy_from_slice(&next.to_be_bytes());
+            next = (next ^ next >> 29).wrapping_mul(0x9E37_79B9_7F4A_7C15);
         }
     }
 }
@@ -218,13 +227,25 @@ pub(super) fn answer(asked: &Asked, value: &[u8], out: &mut Vec<u8>) {
     out[start..start + 4].copy_from_slice(&length.to_be_bytes());
 }
 
-/// Path of a key.
-pub(super) fn key(root: &str, key: u32) -> String {
-    format!("{root}/{key:0width$}", width = KEY_DIGITS)
+/// The numbered children of a znode.
+#[derive(Clone, Copy)]
+pub(super) struct Keys<'a> {
+    root: &'a str,
+    digits: usize,
 }
 
-/// Number of keys that have different paths.
-pub(super) const KEYS_MAX: u32 = 10_u32.pow(KEY_DIGITS as u32);
+impl<'a> Keys<'a> {
+    pub(super) fn new(root: &'a str, count: u32) -> Self {
+        Self {
+            root,
+            digits: KEY_DIGITS.max((count - 1).to_string().len()),
+        }
+    }
+
+    pub(super) fn path(self, key: u32) -> String {
+        format!("{}/{key:0width$}", self.root, width = self.digits)
+    }
+}
 
 fn header(operation: i32) -> Vec<u8> {
     let mut out = vec![0; 8];
@@ -269,7 +290,7 @@ mod tests {
     #[test]
     fn key_and_counter_are_changed_in_place() {
         let mut out = Vec::new();
-        Template::set_data("/bench", &[7; 10]).put(3, 42, 5, &mut out);
+        Template::set_data(Keys::new("/bench", 50), &[7; 10], false).put(3, 42, 5, &mut out);
         let (body, length) = frame(&out).expect("a frame").expect("a whole one");
         assert_eq!(length, out.len());
         assert_eq!(&body[12..25], b"/bench/000042");

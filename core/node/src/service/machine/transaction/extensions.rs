@@ -89,7 +89,7 @@ impl Transaction<'_> {
         while let Some(path) = paths.get(visited) {
             self.permit(&self.facts(path)?, Acl::DELETE)?;
             let children = self.tree.children(path);
-            paths.extend(children.map(|child| String::from(child.path())));
+            paths.extend(children.map(|child| child.to_path()));
             visited += 1;
         }
         for path in paths.iter().rev() {

@@ -9,10 +9,9 @@ use std::path::PathBuf;
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use otterkeeper_node::base::id::Index;
 use otterkeeper_node::flight::Piece;
 use otterkeeper_node::flight::wire::{begin, put_piece};
-use otterkeeper_node::node::{SnapshotImage, View};
+use otterkeeper_node::node::View;
 use otterkeeper_node::raft::message::{Entry, SnapshotMeta};
 use serde::Deserialize;
 use tokio::task::spawn_blocking;
@@ -22,7 +21,7 @@ use crate::api::http::guard::Clearance;
 use crate::api::http::input::{Params, flag};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{SiteHandle, may_read, running};
-use crate::storage::snapshots;
+use crate::storage::snapshots::{self, FileReader};
 
 /// Entries in one piece.
 const ENTRIES: usize = 1_000;
@@ -42,7 +41,7 @@ pub(in crate::api::http) struct FlightQuery {
 /// The committed entries in memory, and the snapshot before them.
 struct Log {
     snapshot: Option<SnapshotMeta>,
-    entries: Vec<Entry>,
+    entries: Box<dyn Iterator<Item = Entry> + Send + Sync>,
 }
 
 pub(in crate::api::http) async fn flight(
@@ -69,8 +68,8 @@ pub(in crate::api::http) async fn flight(
         let Ok(image) = snapshot_of(log.as_ref(), folder).await else {
             continue;
         };
-        let entries = log.map_or_else(Vec::new, |log| log.entries);
-        let body = slot.answer(move |out| write(pieces, image, &entries, &out));
+        let entries = log.into_iter().flat_map(|log| log.entries);
+        let body = slot.answer(move |out| write(pieces, image, entries, &out));
         let kind = [(header::CONTENT_TYPE, "application/octet-stream")];
         return Ok((kind, body).into_response());
     }
@@ -86,26 +85,24 @@ fn nothing() -> Refusal {
 impl Log {
     fn of(node: View<'_>) -> Self {
         let snapshot = node.snapshot().cloned();
-        let first = snapshot.as_ref().map_or(Index(0), |meta| meta.last.index);
-        let entries = (first.0 + 1..=node.applied().0).map_while(|at| node.entry(Index(at)));
-        let entries = entries.cloned().collect();
+        let entries = Box::new(node.applied_entries());
         Self { snapshot, entries }
     }
 }
 
-/// Reads the snapshot before a log.
-async fn snapshot_of(log: Option<&Log>, folder: PathBuf) -> Result<Option<SnapshotImage>, ()> {
+/// Opens the snapshot before a log.
+async fn snapshot_of(log: Option<&Log>, folder: PathBuf) -> Result<Option<FileReader>, ()> {
     let Some(meta) = log.and_then(|log| log.snapshot.clone()) else {
         return Ok(None);
     };
-    let image = spawn_blocking(move || snapshots::read(&folder, &meta)).await;
+    let image = spawn_blocking(move || snapshots::open(&folder, &meta).ok()).await;
     image.ok().flatten().map(Some).ok_or(())
 }
 
 fn write(
     pieces: Vec<Piece>,
-    image: Option<SnapshotImage>,
-    entries: &[Entry],
+    image: Option<FileReader>,
+    entries: impl Iterator<Item = Entry>,
     out: &Outflow,
 ) -> Result<(), Gone> {
     out.send(begin())?;
@@ -115,13 +112,14 @@ fn write(
         out.send(bytes)
     };
     pieces.iter().try_for_each(send)?;
-    if let Some(SnapshotImage { meta, parts }) = image {
-        send(&Piece::Snapshot(meta))?;
-        parts
-            .into_iter()
-            .try_for_each(|part| send(&Piece::Part(part)))?;
+    if let Some(mut parts) = image {
+        send(&Piece::Snapshot(parts.meta.clone()))?;
+        // Without its end, no reader accepts the recording.
+        parts.try_for_each(|part| send(&Piece::Part(part.map_err(|_| Gone)?)))?;
     }
-    let mut entries = entries.chunks(ENTRIES);
-    entries.try_for_each(|entries| send(&Piece::Entries(entries.to_vec())))?;
+    let mut entries = entries.peekable();
+    while entries.peek().is_some() {
+        send(&Piece::Entries(entries.by_ref().take(ENTRIES).collect()))?;
+    }
     send(&Piece::End)
 }

@@ -7,8 +7,10 @@ use std::{fs, thread};
 
 use anyhow::{Result, anyhow};
 
-use super::Figures;
 use crate::versus::client::{Client, GET_DATA, read};
+
+/// The labels and values of one load's figures.
+pub(super) type Figures = Vec<(&'static str, f64)>;
 
 pub(super) const ELECTIONS: &str = "elections";
 pub(super) const LOST: &str = "connections lost";

@@ -1,0 +1,45 @@
+//! Loads the tree and replays the log on another thread, so that probes are answered meanwhile.
+
+use std::path::PathBuf;
+use std::thread;
+use std::time::Instant;
+
+use anyhow::{Context, anyhow};
+use otterkeeper_node::base::time::Time;
+use otterkeeper_node::config::NodeConfig;
+use otterkeeper_node::node::{Boot, Node};
+use tokio::sync::oneshot;
+
+use crate::storage::{identity, store};
+
+pub(super) async fn node(
+    data: PathBuf,
+    config: NodeConfig,
+    boot: Boot,
+    now: Time,
+) -> anyhow::Result<Node> {
+    let entropy = identity::random()?;
+    if boot.snapshot.is_none() && boot.log.is_empty() {
+        return Node::new(config, boot, entropy, now).map_err(|error| anyhow!(error.0));
+    }
+    let load = move || {
+        let begun = Instant::now();
+        let mut node = store::load(&data, boot, |boot, parts| {
+            Node::load(config, boot, parts, entropy, now)
+        })?;
+        let entries = node.view().commit().0 - node.view().applied().0;
+        tracing::info!("replaying {entries} log entries");
+        node.replay().map_err(|error| anyhow!(error.0))?;
+        let znodes = node.view().machine().tree().count();
+        tracing::info!("loaded {znodes} znodes in {:.1?}", begun.elapsed());
+        Ok(node)
+    };
+    let (sender, loaded) = oneshot::channel();
+    // A task of the runtime would keep a stopped server from exiting.
+    thread::Builder::new()
+        .name("load".into())
+        .spawn(|| drop(sender.send(load())))?;
+    loaded
+        .await
+        .context("loading panicked; this is a bug, please report it")?
+}

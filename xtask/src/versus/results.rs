@@ -1,0 +1,101 @@
+//! The figures of several servers over several rounds, and their table.
+
+use std::path::PathBuf;
+
+use comfy_table::{CellAlignment, Table, presets};
+
+use super::ensemble::Kind;
+use super::observe::{self, Figures};
+use super::{Args, median, server};
+
+pub(super) const BASELINE: &str = "baseline";
+
+/// A column of the table.
+pub(super) struct Contestant {
+    pub(super) name: &'static str,
+    pub(super) kind: Kind,
+    pub(super) program: PathBuf,
+    /// For each load that has run, its name, and its figures unless it has failed.
+    pub(super) results: Vec<(String, Option<Figures>)>,
+}
+
+impl Contestant {
+    pub(super) fn all(kinds: &[Kind], args: &Args) -> Vec<Self> {
+        let contestant = |name, kind, program| Self {
+            name,
+            kind,
+            program,
+            results: Vec::new(),
+        };
+        let own = kinds.iter().map(|it| contestant(it.name(), *it, server()));
+        let baseline = args.baseline.clone();
+        let baseline = baseline.map(|it| contestant(BASELINE, Kind::Otterkeeper, it));
+        own.chain(baseline).collect()
+    }
+}
+
+/// Prints the table. Returns whether Otterkeeper did every job without harming anyone.
+pub(super) fn conclude(contestants: &[Contestant]) -> bool {
+    println!("\n{}\n", table(contestants));
+    let ours = contestants
+        .iter()
+        .filter(|it| it.name == Kind::Otterkeeper.name());
+    let is_harmless = |figures: &Figures| figures.iter().all(|it| !observe::is_harm(*it));
+    let mut results = ours.flat_map(|it| &it.results);
+    results.all(|(_, figures)| figures.as_ref().is_some_and(is_harmless))
+}
+
+/// Each figure's median and range over the rounds, with a column for each server.
+fn table(contestants: &[Contestant]) -> Table {
+    let mut rows: Vec<(&str, &str)> = Vec::new();
+    for (name, figures) in contestants.iter().flat_map(|it| &it.results) {
+        let labels = figures
+            .iter()
+            .flatten()
+            .filter(|it| observe::is_shown(**it));
+        for label in [""].into_iter().chain(labels.map(|(label, _)| *label)) {
+            if !rows.contains(&(name, label)) {
+                let last = rows.iter().rposition(|(of, _)| of == name);
+                rows.insert(last.map_or(rows.len(), |last| last + 1), (name, label));
+            }
+        }
+    }
+    let mut table = Table::new();
+    table.load_preset(presets::ASCII_MARKDOWN);
+    let names = contestants.iter().map(|it| it.name);
+    table.set_header(["median (range)"].into_iter().chain(names));
+    for (name, label) in rows {
+        let head = match label {
+            "" => format!("**{name}**"),
+            label => label.to_owned(),
+        };
+        let cells = contestants.iter().map(|it| cell(it, name, label));
+        table.add_row([head].into_iter().chain(cells));
+    }
+    for column in table.column_iter_mut().skip(1) {
+        column.set_cell_alignment(CellAlignment::Right);
+    }
+    table
+}
+
+/// A figure of one server; without a label, how often the load has failed.
+fn cell(contestant: &Contestant, name: &str, label: &str) -> String {
+    let rounds = || contestant.results.iter().filter(|(of, _)| of == name);
+    let figures = rounds().flat_map(|(_, figures)| figures.iter().flatten());
+    let values: Vec<f64> = figures.filter(|it| it.0 == label).map(|it| it.1).collect();
+    let failed = rounds().filter(|(_, figures)| figures.is_none()).count();
+    if label.is_empty() && 0 < failed {
+        return format!("failed {failed} of {}", rounds().count());
+    }
+    if values.is_empty() {
+        return String::new();
+    }
+    let least = values.iter().copied().fold(f64::INFINITY, f64::min);
+    let most = values.iter().copied().fold(0.0, f64::max);
+    let middle = median(values);
+    let digits = if 0.0 < middle && middle < 10.0 { 2 } else { 0 };
+    match least < most {
+        true => format!("{middle:.digits$} ({least:.digits$} to {most:.digits$})"),
+        false => format!("{middle:.digits$}"),
+    }
+}
