@@ -362,3 +362,18 @@ fn golden_entries_and_messages_know_their_length() {
         }
     }
 }
+
+#[test]
+fn a_compressed_backup_opens() {
+    let file = bytes::Bytes::from_static(include_bytes!("version-2.backup"));
+    assert!(file.starts_with(b"OTTERSN2"));
+    let mut rebuild = wire::Rebuild::new();
+    for part in otterkeeper::snapshots::file::read(&file).unwrap().parts {
+        rebuild.add(&part).unwrap();
+    }
+    let machine = rebuild.finish().unwrap();
+    assert_eq!(
+        machine.tree().get("/otter").unwrap().data(),
+        Some(&[b'x'; 2_000][..])
+    );
+}

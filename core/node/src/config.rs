@@ -45,6 +45,8 @@ pub(crate) const LASTING_CHANGES_LEVEL: u32 = 4;
 pub(crate) const END_SESSION_LEVEL: u32 = 4;
 /// The feature level from which snapshots are compressed, and paced by the size of the tree.
 pub(crate) const LARGE_TREES_LEVEL: u32 = 4;
+/// The feature level from which a leader under light load reports each commit at once.
+pub(crate) const PROMPT_COMMITS_LEVEL: u32 = 4;
 
 /// The feature level from which members hold leases on sessions.
 #[doc(hidden)]

@@ -65,7 +65,7 @@ use crate::base::rng::Rng;
 use crate::base::time::Time;
 use crate::compat::ConfigMemo;
 use crate::config::Flaw;
-use crate::config::{FEATURE_LEVEL, NodeConfig};
+use crate::config::{FEATURE_LEVEL, NodeConfig, PROMPT_COMMITS_LEVEL};
 use crate::raft::halt::REPLACE_MEMBER;
 use crate::raft::{Effect, Raft};
 use crate::request::Request;
@@ -128,13 +128,8 @@ impl Node {
         entropy: [u8; 32],
         now: Time,
     ) -> Result<Self, BootError> {
-        let (words, _) = entropy.as_chunks::<8>();
-        let mut seed = words.iter().fold(0, |seed: u64, word| {
-            Rng::new(seed ^ u64::from_be_bytes(*word)).next_u64()
-        });
-        let mut rng = Rng::new(seed);
-        seed = rng.next_u64();
-        let incarnation = rng.next_u64();
+        let mut rng = rng_of(&entropy);
+        let (seed, incarnation) = (rng.next_u64(), rng.next_u64());
 
         let (mut machine, mut applied, mut stamp) = (Machine::new(), LogId::default(), Time(0));
         let mut bytes = 0;
@@ -433,6 +428,8 @@ impl Node {
                 self.begin_leadership();
             }
         }
+        let level = self.replica.machine.features();
+        self.replica.raft.set_prompt(level >= PROMPT_COMMITS_LEVEL);
         if self.replica.has_leases() {
             self.replica.deadlines.grant_grace();
         }
@@ -473,6 +470,11 @@ impl Node {
             expiry::extend_deadlines(late, &mut self.replica);
         }
     }
+}
+
+fn rng_of(entropy: &[u8; 32]) -> Rng {
+    let mix = |seed: u64, word: &[u8; 8]| Rng::new(seed ^ u64::from_be_bytes(*word)).next_u64();
+    Rng::new(entropy.as_chunks().0.iter().fold(0, mix))
 }
 
 fn rebuild(last: LogId, parts: impl Iterator<Item = Bytes>) -> Result<Machine, BootError> {

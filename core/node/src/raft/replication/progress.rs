@@ -186,9 +186,13 @@ impl Progress {
         let (first, last) = self.awaited;
         let is_awaited = self.sent_commit < last && first <= known;
         let is_busy = self.is_in_reserve || self.pace <= COMMIT_DELAY;
-        match config.spares_messages && !is_awaited && is_busy {
-            true => self.sent_at + COMMIT_DELAY,
-            false => Time(0),
+        // Commits of single entries mean light load, where a message is cheap and a stale read is
+        // not.
+        let is_light = config.is_prompt && known == self.sent_commit.next();
+        if config.spares_messages && !is_awaited && is_busy && !is_light {
+            self.sent_at + COMMIT_DELAY
+        } else {
+            Time(0)
         }
     }
 

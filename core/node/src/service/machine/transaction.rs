@@ -3,6 +3,8 @@
 
 mod extensions;
 
+pub(super) use extensions::MAX_REMOVED;
+
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;

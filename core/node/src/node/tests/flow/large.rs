@@ -93,3 +93,19 @@ fn a_leader_warns_its_followers_before_it_ends_a_large_session() {
     trio.pass(5);
     assert_eq!(left(&trio), 0);
 }
+
+#[test]
+fn all_members_apply_a_lone_write_without_a_timer() {
+    let mut trio = Trio::new(|config| *config = config.clone().for_server());
+    // Enough writes to put a follower in reserve. No time passes meanwhile.
+    for _ in 0..50 {
+        trio.set(1);
+        (0..30).for_each(|turn| trio.step(turn % 3));
+        assert!(
+            trio.nodes
+                .iter()
+                .all(|it| it.view().applied().0 == trio.last(LEADER))
+        );
+    }
+    assert_eq!(trio.replies, 50);
+}

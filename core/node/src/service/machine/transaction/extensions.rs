@@ -10,7 +10,7 @@ use crate::service::path;
 
 /// Limit on the znodes that the recursive removals of one transaction delete. A short request could otherwise hold up every
 /// member for seconds. All members must agree on it, so changing it needs a new feature level.
-const MAX_REMOVED: u32 = 100_000;
+pub(in crate::service::machine) const MAX_REMOVED: u32 = 100_000;
 
 impl Transaction<'_> {
     /// Runs a write that may contain any operation.
