@@ -274,7 +274,13 @@ impl Snapshots {
             .take_if(|taking| taking.cursor.is_none() && taking.id <= saved)
         {
             let meta = taken.frozen.meta.clone();
-            self.keep(taken.frozen, taken.bytes);
+            if policy::freezes_on_demand(replica) {
+                // Offering it would make a peer on a slow link start again.
+                self.retired.push(taken.frozen.machine.retire());
+                self.bytes = taken.bytes;
+            } else {
+                self.keep(taken.frozen, taken.bytes);
+            }
             note(meta.last.index, SnapshotStage::InForce, replica);
             self.cut_log(meta, replica);
         }
@@ -357,11 +363,13 @@ impl Snapshots {
         replica.send(receiving.from, PeerMessage::Raft(pull));
     }
 
-    /// The snapshot for peers to pull. If none is in memory, the current state becomes one.
+    /// The snapshot for peers to pull. If the log continues from none in memory, the current state
+    /// becomes one.
     fn offer(&mut self, replica: &Replica) -> Option<SnapshotMeta> {
-        if self.newest.is_none() && policy::freezes_on_demand(replica) {
+        let is_outdated = |it: &Frozen| it.meta.last.index.next() < replica.raft.first_index();
+        if self.newest.as_ref().is_none_or(is_outdated) && policy::freezes_on_demand(replica) {
             let (meta, machine) = replica.frozen();
-            self.newest = Some(Frozen { meta, machine });
+            self.keep(Frozen { meta, machine }, self.bytes);
         }
         Some(self.newest.as_ref()?.meta.clone())
     }
