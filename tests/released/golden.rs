@@ -365,9 +365,9 @@ fn golden_entries_and_messages_know_their_length() {
 
 #[test]
 fn a_compressed_backup_opens() {
-    let file = bytes::Bytes::from_static(include_bytes!("version-2.backup"));
+    let file = Bytes::from_static(include_bytes!("version-2.backup"));
     assert!(file.starts_with(b"OTTERSN2"));
-    let mut rebuild = wire::Rebuild::new();
+    let mut rebuild = Rebuild::new();
     for part in otterkeeper::snapshots::file::read(&file).unwrap().parts {
         rebuild.add(&part).unwrap();
     }

@@ -345,6 +345,12 @@ pub(crate) struct Retired<T> {
 }
 
 impl<T: Item> Retired<T> {
+    /// Abandons another map too.
+    pub(crate) fn and(mut self, map: Map<T>) -> Self {
+        self.nodes.push(map.root);
+        self
+    }
+
     /// Drops up to `pages` pages, and returns whether more are left.
     pub(crate) fn drop_pages(&mut self, pages: usize) -> bool {
         for _ in 0..pages {

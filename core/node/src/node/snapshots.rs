@@ -28,7 +28,7 @@ use crate::wire::snapshot::Rebuild;
 /// Parts that may wait for the disk before this node stops asking for more.
 const PARTS_UNSAVED: u64 = 64;
 /// Pages of an old snapshot that leave memory in one step: some hundred microseconds of work.
-const DROP_PAGES: usize = 32;
+const DROP_PAGES: usize = 512;
 /// Time between two steps that only free memory.
 const DROP_EVERY: Span = Span::from_ms(1);
 /// A pull that brought nothing for this many retries gives way to a newer offer.
@@ -524,7 +524,8 @@ impl Snapshots {
         debug_assert!(received == *meta);
         // Letting go of the old state first allows the new one to reuse its memory.
         replica.machine = Machine::empty();
-        let machine = rebuild.into_machine();
+        let (machine, old) = rebuild.into_machine();
+        self.retired.push(old);
         replica.machine = machine.clone();
         if replica.config.has(Flaw::SnapshotForgetsIncarnations) {
             replica.machine.sessions.forget_incarnations();

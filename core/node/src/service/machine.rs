@@ -61,10 +61,10 @@ pub struct Machine {
 pub struct Retired(pub(crate) tree::Retired);
 
 impl Retired {
-    /// Drops up to `pages` pages of up to 1,024 znodes, and returns whether more are left. A page
-    /// takes about 10 microseconds.
+    /// Drops up to `pages` pages of 64 znodes, and returns whether more are left. The number is
+    /// rounded up to a multiple of 16.
     pub fn drop_pages(&mut self, pages: usize) -> bool {
-        self.0.drop_pages(pages)
+        self.0.drop_pages(pages.div_ceil(tree::SLOTS))
     }
 }
 

@@ -7,6 +7,7 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
+pub(crate) use self::block::SLOTS;
 use crate::base::hash;
 use crate::base::id::SessionId;
 use crate::base::map::{self, Key, Map};

@@ -299,15 +299,16 @@ impl Rebuild {
     /// If a part is missing or the digest differs.
     pub fn finish(self) -> Result<Machine, WireError> {
         self.check_totals()?;
-        Ok(self.into_machine())
+        Ok(self.into_machine().0)
     }
 
-    /// `check_totals` must have succeeded.
-    pub(crate) fn into_machine(mut self) -> Machine {
-        self.loader
+    /// The new state, and what is left of the old one. `check_totals` must have succeeded.
+    pub(crate) fn into_machine(mut self) -> (Machine, Retired) {
+        let old = self
+            .loader
             .unwrap_or_default()
             .finish(&mut self.machine.tree);
-        self.machine
+        (self.machine, Retired(old))
     }
 
     pub(crate) fn check_totals(&self) -> Result<(), WireError> {

@@ -135,6 +135,10 @@ impl Trio {
                     self.replies += usize::from(reply.result.is_ok())
                 }
                 NodeOutput::Done { tag, result } => self.done.push((tag, result)),
+                NodeOutput::Hangup {
+                    reason: CloseCause::Closed,
+                    ..
+                } => {}
                 NodeOutput::Hangup { .. } | NodeOutput::Halt(_) => panic!("{output:?}"),
                 _ => {}
             }

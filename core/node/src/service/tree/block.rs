@@ -26,7 +26,7 @@ use crate::base::map::{Item, Key, Weight};
 use crate::base::{hash, prefix, varint};
 
 /// The most znodes in a block.
-pub(super) const SLOTS: usize = 16;
+pub(crate) const SLOTS: usize = 16;
 /// The most bytes of a block's entries, which a write may have to copy. A larger record gets its
 /// own block.
 const BYTES: usize = 4_096;

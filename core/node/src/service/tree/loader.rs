@@ -1,8 +1,9 @@
 //! Builds the znodes of a snapshot from its sorted records, without searching.
 //!
-//! A member that receives a snapshot needs its old tree until the transfer has succeeded. To avoid
-//! holding two trees, the loader stores only the records that differ, and merges the rest in at the
-//! end.
+//! A member that receives a snapshot needs its old tree until the transfer has succeeded. The new
+//! tree shares the blocks that have not changed. If changes are so scattered that this would come
+//! close to holding two trees, the loader stores only the records that differ from then on, and
+//! merges the rest in at the end, in one step.
 
 use alloc::vec::Vec;
 
@@ -14,14 +15,24 @@ use crate::base::map::{Item, Key, Map};
 
 /// The bytes that are repacked at once: about a millisecond of work.
 const REPACK_BYTES: usize = 512 << 10;
+/// The share of the old znodes that may be in memory twice, as a divisor.
+const COPIED_SHARE: usize = 8;
+/// The znodes of an empty tree, which are never worth a merge.
+const SYSTEM_ZNODES: usize = 4;
 
 #[derive(Clone, Default)]
 pub(crate) struct Loader {
     new: Packer,
+    /// The old block that the latest records have matched from its start, and their number.
+    run: Option<(Block, usize)>,
+    /// How many more unchanged znodes may be copied into `new`.
+    allowance: usize,
+    /// The records that differ, once the allowance is used up.
+    changed: Option<Packer>,
     old: Map<Block>,
     /// The first old znode that no record has passed yet.
     cursor: Option<(Block, usize)>,
-    /// For each old block up to the cursor, which znodes are unchanged.
+    /// For each old block up to the cursor, which znodes are left for the merge.
     kept: Vec<[bool; SLOTS]>,
     buffer: Vec<u8>,
 }
@@ -33,6 +44,7 @@ impl Loader {
         Self {
             cursor: old.iter().next().map(|block| (block.clone(), 0)),
             kept: Vec::from([[false; SLOTS]]),
+            allowance: tree.znodes.len() / COPIED_SHARE + SYSTEM_ZNODES,
             old,
             ..Self::default()
         }
@@ -40,14 +52,57 @@ impl Loader {
 
     /// Adds a record, whose key must be greater than all earlier ones.
     pub(crate) fn push(&mut self, record: Record<&[u8]>, data_len: usize) {
-        if !self.keep_old(record) {
+        let slot = self.find_old(record);
+        if !self.extends_run(slot) {
+            self.copy_run();
+            if slot.is_some() && self.allowance == 0 {
+                self.changed.get_or_insert_default();
+            }
+            if slot == Some(0)
+                && self.changed.is_none()
+                && let Some((block, _)) = &self.cursor
+                && self.new.ends_before(block.key())
+            {
+                self.run = Some((block.clone(), 0));
+            }
+        }
+        if let Some((block, len)) = self.run.take() {
+            if len + 1 == block.len() {
+                self.new.share(block);
+            } else {
+                self.run = Some((block, len + 1));
+            }
+        } else if let Some(changed) = &mut self.changed {
+            match slot.zip(self.kept.last_mut()) {
+                Some((slot, kept)) => kept[slot] = true,
+                None => changed.push(record, data_len),
+            }
+        } else {
+            self.allowance -= usize::from(slot.is_some());
             self.new.push(record, data_len);
         }
     }
 
-    /// Moves the cursor past this record's key. Returns whether the old tree has the same record.
-    fn keep_old(&mut self, record: Record<&[u8]>) -> bool {
-        while let (Some((block, slot)), Some(kept)) = (&mut self.cursor, self.kept.last_mut()) {
+    fn extends_run(&self, slot: Option<usize>) -> bool {
+        let both = self.run.as_ref().zip(self.cursor.as_ref());
+        both.is_some_and(|((run, len), (block, _))| slot == Some(*len) && run.key() == block.key())
+    }
+
+    /// Copies the start of a block that has turned out to differ.
+    fn copy_run(&mut self) {
+        if let Some((block, len)) = self.run.take() {
+            for slot in 0..len {
+                let record = block.record(slot, &mut self.buffer);
+                self.new.push(record, block.entry(slot).data_len());
+            }
+            self.allowance = self.allowance.saturating_sub(len);
+        }
+    }
+
+    /// Moves the cursor past this record's key. If the old tree has the same record, returns its
+    /// slot in the cursor's block.
+    fn find_old(&mut self, record: Record<&[u8]>) -> Option<usize> {
+        while let Some((block, slot)) = &mut self.cursor {
             if *slot == block.len() {
                 self.cursor = self
                     .old
@@ -61,26 +116,24 @@ impl Loader {
             if old.key() > record.key() {
                 break;
             }
-            let is_same = old == record;
-            kept[*slot] = is_same;
             *slot += 1;
-            if is_same {
-                return true;
+            if old == record {
+                return Some(*slot - 1);
             }
         }
-        false
+        None
     }
 
-    /// Gives `tree` its znodes. If nothing else holds the old tree, it shrinks as the new one
-    /// grows.
-    pub(crate) fn finish(mut self, tree: &mut Tree) {
-        let new = self.new.finish();
-        if self.old.is_empty() {
-            tree.znodes = new;
-            return;
-        }
-        let mut merged = Packer::default();
-        let mut new = new.blocks.into_items().peekable();
+    /// Gives `tree` its znodes, and returns what is left of the old tree. If nothing else holds
+    /// that, it shrinks during a merge as the new one grows.
+    pub(crate) fn finish(mut self, tree: &mut Tree) -> Retired {
+        self.copy_run();
+        let Some(changed) = self.changed else {
+            tree.znodes = self.new.finish();
+            return self.old.retire();
+        };
+        let mut merged = self.new;
+        let mut new = changed.finish().blocks.into_items().peekable();
         let (mut next, mut buffer) = (0, Vec::new());
         // Adds the new records before an old one and then that, or else all that are left.
         let mut add = |old: Option<(Record<&[u8]>, usize)>| {
@@ -111,10 +164,12 @@ impl Loader {
         }
         add(None);
         tree.znodes = merged.finish();
+        Map::default().retire()
     }
 
     pub(crate) fn retire(self) -> Retired {
-        self.new.znodes.blocks.retire()
+        let changed = self.changed.unwrap_or_default().znodes.blocks;
+        self.new.znodes.blocks.retire().and(changed)
     }
 }
 
@@ -165,11 +220,9 @@ struct Packer {
 impl Packer {
     fn push(&mut self, record: Record<&[u8]>, data_len: usize) {
         let key = record.key();
-        if let Some(full) = self
-            .open
-            .take_if(|it| it.key().first != key.first || !it.has_room(record))
-        {
-            self.znodes.push(full);
+        let is_full = |it: &Block| it.key().first != key.first || !it.has_room(record);
+        if self.open.as_ref().is_some_and(is_full) {
+            self.close();
         }
         let block = self
             .open
@@ -177,10 +230,27 @@ impl Packer {
         block.insert(block.len(), record, data_len);
     }
 
-    fn finish(mut self) -> Znodes {
-        if let Some(last) = self.open {
-            self.znodes.push(last);
+    /// A block's key can be less than that of its first znode, so a new znode may lie in between.
+    fn ends_before(&self, key: Key<'_>) -> bool {
+        self.open
+            .as_ref()
+            .is_none_or(|it| it.compare(it.len() - 1, key).is_lt())
+    }
+
+    fn share(&mut self, block: Block) {
+        self.close();
+        self.znodes.push(block);
+    }
+
+    fn close(&mut self) {
+        if let Some(mut block) = self.open.take() {
+            block.shrink();
+            self.znodes.push(block);
         }
+    }
+
+    fn finish(mut self) -> Znodes {
+        self.close();
         self.znodes
     }
 }

@@ -102,8 +102,13 @@ fn the_tree_and_its_clones_match_an_ordered_map() {
         let (mut tree, mut model, mut rng) = (Tree::new(), Model::new(), Rng::new(seed));
         for (round, delete_percent) in [0, 30, 95, 95, 10, 50].into_iter().enumerate() {
             let (frozen, frozen_model) = (tree.clone(), model.clone());
-            for _ in 0..5_000 {
+            let mut recent = tree.clone();
+            for left in (0..5_000).rev() {
                 write(&mut tree, &mut model, &mut rng, delete_percent);
+                // Few enough changes for the loader to share most blocks.
+                if left == 20 << seed {
+                    recent = tree.clone();
+                }
             }
             check(&tree, &model);
             check(&frozen, &frozen_model);
@@ -113,7 +118,11 @@ fn the_tree_and_its_clones_match_an_ordered_map() {
             }
             check(&repacked, &model);
             assert!(repacked.znodes.blocks.len() < tree.znodes.blocks.len());
-            for mut loader in [Loader::default(), Loader::over(&frozen)] {
+            for mut loader in [
+                Loader::default(),
+                Loader::over(&frozen),
+                Loader::over(&recent),
+            ] {
                 let mut loaded = tree.clone();
                 model
                     .values()

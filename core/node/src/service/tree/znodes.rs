@@ -200,8 +200,7 @@ impl Znodes {
     }
 
     /// Appends a block that comes after all others.
-    pub(super) fn push(&mut self, mut block: Block) {
-        block.shrink();
+    pub(super) fn push(&mut self, block: Block) {
         self.len += block.len();
         self.blocks.push(block);
         self.guesses.grown(self.len);

@@ -13,7 +13,8 @@ fn large() -> Trio {
         config.snapshot_part_bytes = 10_000;
     });
     for number in 0..TREE_BYTES / 1_000 {
-        trio.ask(write(&format!("create /{number} {}", "x".repeat(1_000))));
+        trio.ask(write(&format!("create /{number}")));
+        trio.ask(write(&format!("set /{number} {}", "x".repeat(1_000))));
         trio.pass(1);
     }
     trio.pass(100);
@@ -41,11 +42,7 @@ fn snapshots_are_in_proportion_to_the_log_and_differ_between_members() {
 fn an_absent_member_needs_a_snapshot_only_if_that_is_smaller_than_the_log() {
     for (bytes, snapshots) in [(1_000, 0), (10_000, 1)] {
         let mut trio = large();
-        trio.ask(Request::Write(Op::create(
-            "/b",
-            None,
-            CreateMode::Persistent,
-        )));
+        trio.ask(write("create /b"));
         for (tag, member) in [(1, LEADER), (2, FAR)] {
             trio.tell(
                 member,
