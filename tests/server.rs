@@ -9,6 +9,7 @@ pub(crate) mod gathered;
 mod guards;
 mod joining;
 pub(crate) mod lifecycle;
+mod loading;
 mod members;
 pub(crate) mod promises;
 mod protocol;

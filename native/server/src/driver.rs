@@ -29,7 +29,7 @@ use std::time::Instant;
 
 use otterkeeper_node::base::id::{ConnId, Index, NodeId, SaveId, Term, WriteId};
 use otterkeeper_node::members::Configuration;
-use otterkeeper_node::node::{Node, NodeInput, NodeOutput, Note};
+use otterkeeper_node::node::{Node, NodeInput, NodeOutput, Note, SnapshotStage};
 use otterkeeper_node::raft::message::Message as RaftMessage;
 use otterkeeper_node::raft::note::Note as RaftNote;
 use otterkeeper_node::raft::note::Role;
@@ -291,6 +291,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
                         "session {session} has expired: its client was not heard from within the timeout"
                     )
                 }),
+                NodeOutput::Note(Note::Snapshot { last, stage }) => log_transfer(last, stage),
                 NodeOutput::Note(_) => {}
                 NodeOutput::Halt(why) => return Err(why.to_string()),
                 _ => return Err("the node gave an unknown output; please report this bug".into()),
@@ -376,4 +377,12 @@ async fn let_ready_tasks_run() {
         Poll::Pending
     })
     .await;
+}
+
+fn log_transfer(last: Index, stage: SnapshotStage) {
+    match stage {
+        SnapshotStage::Offered => tracing::info!("copying the leader's snapshot at entry {last}"),
+        SnapshotStage::Installed => tracing::info!("installed the snapshot at entry {last}"),
+        _ => {}
+    }
 }

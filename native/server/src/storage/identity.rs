@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
 use otterkeeper_node::lifecycle::{Fingerprint, Import, Record, Uid};
+use otterkeeper_node::raft::halt::REPLACE_MEMBER;
 use serde::{Deserialize, Serialize};
 
 use super::files::{create_directory, create_file};
@@ -18,7 +19,9 @@ pub(super) const VERSION: u32 = 2;
 pub(super) const OLD_VERSION: u32 = 1;
 
 /// What to do about a data directory that has lost something.
-pub(crate) const START_ANEW: &str = otterkeeper_node::raft::halt::REPLACE_MEMBER;
+pub(crate) fn start_anew() -> String {
+    format!("{REPLACE_MEMBER}. If there is no other member, restore a backup")
+}
 
 /// The file with which releases up to 0.1.2 mark a directory that they have not finished filling.
 pub(super) const UNFINISHED: &str = "unfinished";
@@ -211,7 +214,8 @@ impl Identity {
         let text = fs::read_to_string(path.join("identity")).map_err(of_file("identity"))?;
         let damaged = |error: serde_json::Error| {
             io::Error::other(format!(
-                "its identity file is damaged ({error}): {START_ANEW}"
+                "its identity file is damaged ({error}): {}",
+                start_anew()
             ))
         };
         // The version comes first, because another version may have other fields.
@@ -254,7 +258,8 @@ impl DataDir {
             return Err(io::Error::other(match &*name {
                 "log" | "snapshots" => format!(
                     "its identity file is missing, and this member's {name} cannot be read without \
-                     it: {START_ANEW}"
+                     it: {}",
+                    start_anew()
                 ),
                 _ => format!(
                     "it is not empty ({name}): specify an empty directory or an existing data \

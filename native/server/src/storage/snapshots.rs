@@ -16,7 +16,7 @@ use otterkeeper_node::raft::message::SnapshotMeta;
 
 use self::file::{Encoder, Flaw, Reader};
 use super::files::{File, Files, patiently};
-use super::identity::START_ANEW;
+use super::identity::start_anew;
 
 /// Name of a snapshot file that is not complete.
 const RECEIVING: &str = "receiving.tmp";
@@ -159,7 +159,7 @@ pub(super) fn explain(meta: &SnapshotMeta, error: &io::Error) -> String {
     match Flaw::of(error) {
         None => format!("the snapshot {name}, which the log needs, cannot be read: {error}"),
         Some(Flaw::Version(_)) => format!("the snapshot {name} cannot be read: {error}"),
-        Some(_) => format!("the snapshot {name} is damaged: {START_ANEW}"),
+        Some(_) => format!("the snapshot {name} is damaged: {}", start_anew()),
     }
 }
 

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use otterkeeper_node::lifecycle::Phase;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_local;
 
@@ -144,6 +145,7 @@ pub(super) fn stopping() -> Refusal {
 
 /// The node of this server, if it belongs to a cluster.
 pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
+    check_loaded(site)?;
     let hub = site
         .hub
         .get()
@@ -157,6 +159,19 @@ pub(super) fn running(site: &Site) -> Result<&NodeHandle, Refusal> {
         ));
     }
     Ok(hub)
+}
+
+/// Fails while a member is loading its data.
+pub(super) fn check_loaded(site: &Site) -> Result<(), Refusal> {
+    if site.hub.get().is_none()
+        && site.peers.cluster().is_some()
+        && !matches!(site.peers.status().phase, Phase::Yielded | Phase::Filling)
+    {
+        return Err(Refusal::unavailable(
+            "this member is still loading its data",
+        ));
+    }
+    Ok(())
 }
 
 /// What a member without a cluster waits for.

@@ -14,7 +14,7 @@ use super::layout::{self, Place, Record, SECTOR, State};
 use super::segment::{FILLING, Preparation, segment_name};
 use super::{IfAbsent, mark};
 use crate::storage::files::{File, Files};
-use crate::storage::identity::START_ANEW;
+use crate::storage::identity::start_anew;
 
 /// Why the log cannot be opened.
 #[derive(Debug)]
@@ -33,7 +33,8 @@ impl fmt::Display for WalError {
                 f,
                 "the log is damaged ({what}); nothing was changed. Do not delete individual \
                  files: this member could forget a vote or an entry that it acknowledged. To \
-                 replace this member, {START_ANEW}. If there is no other member, restore a backup"
+                 replace this member, {}",
+                start_anew()
             ),
         }
     }

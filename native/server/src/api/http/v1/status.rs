@@ -1,5 +1,7 @@
 //! The state of this server as JSON: `/api/v1/status`, and `/api/status` in its older shape.
 
+use core::time::Duration;
+
 use axum::Json;
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -21,7 +23,7 @@ use crate::api::http::config_acl;
 use crate::api::http::guard::is_administrator;
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{Site, SiteHandle, running};
+use crate::api::http::site::{Site, SiteHandle, check_loaded, running};
 use crate::api::warnings;
 use crate::driver::NodeHandle;
 
@@ -70,6 +72,7 @@ pub(in crate::api::http) async fn show(
     Extension(arrival): Extension<Arrival>,
     headers: HeaderMap,
 ) -> Result<Json<Status>, Refusal> {
+    loaded(&site).await?;
     let is_admin = is_administrator(&site, &arrival, &headers)
         .await
         .unwrap_or(false);
@@ -89,6 +92,18 @@ pub(in crate::api::http) async fn show(
         })
     })
     .await
+}
+
+/// Gives a member a second to finish loading. Without its node it would report `forming`, which
+/// `recover` takes as proof that the member has no data.
+async fn loaded(site: &SiteHandle) -> Result<(), Refusal> {
+    for _ in 0..100 {
+        if site.get(check_loaded).await?.is_ok() {
+            return Ok(());
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    site.get(check_loaded).await?
 }
 
 fn of_member(site: &Site, hub: &NodeHandle, view: View<'_>, is_admin: bool) -> MemberStatus {
@@ -164,6 +179,7 @@ pub(in crate::api::http) async fn show_older(
     Extension(arrival): Extension<Arrival>,
     headers: HeaderMap,
 ) -> Result<Response, Refusal> {
+    loaded(&site).await?;
     let is_admin = is_administrator(&site, &arrival, &headers)
         .await
         .unwrap_or(false);
