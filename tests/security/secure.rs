@@ -7,6 +7,7 @@ use std::thread::{JoinHandle, spawn};
 
 use otterkeeper_client::{Client, ClientError, ConnectOptions, CreateMode, Tls};
 use otterkeeper_tests::credentials::Credentials;
+use otterkeeper_tests::process::temp_folder;
 use otterkeeper_tests::process::{
     Cluster, Signal, http, otterkeeper, python, signal, wait_until, word,
 };
@@ -177,13 +178,7 @@ fn a_running_cluster_changes_over_to_tls() {
     let plain = Writer::start(&cluster, "plain", None);
     let mut both = credentials.flags();
     both.push("--allow-plain=clients,members".into());
-    restart_all(&mut cluster, both, &plain, |server, args| {
-        let output = otterkeeper(&[args, &["--server", server]].concat());
-        (
-            output.status.success(),
-            String::from_utf8_lossy(&output.stdout).into_owned(),
-        )
-    });
+    restart_all(&mut cluster, both, &plain, run_plain);
     let written = [plain.stop()];
     let encrypted = Writer::start(&cluster, "encrypted", Some(credentials.tls()));
     restart_all(
@@ -210,6 +205,89 @@ fn a_running_cluster_changes_over_to_tls() {
     for (found, written) in found.into_iter().zip(written) {
         assert_eq!(found, written as usize);
     }
+}
+
+fn run_plain(server: &str, args: &[&str]) -> (bool, String) {
+    let output = otterkeeper(&[args, &["--server", server]].concat());
+    let said = String::from_utf8_lossy(&output.stdout).into_owned();
+    (output.status.success(), said)
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn secrets_change_by_rolling_restarts() {
+    let folder = temp_folder();
+    let flags = |own: &str, others: &[&str]| {
+        let mut flags = Vec::new();
+        for setting in ["member-secret", "admin-token"] {
+            flags.push(format!("--{setting}={own}"));
+            for other in others {
+                let file = folder.path().join(other);
+                fs::write(&file, format!("\u{FEFF}{other}\r\n")).unwrap();
+                flags.push(format!("--accept-{setting}=@{}", file.display()));
+            }
+        }
+        flags
+    };
+    let mut cluster = Cluster::launch(3, &as_str(&flags("old", &[])));
+    let server = cluster.member(0).http.clone();
+    let is_admin = |token| run_plain(&server, &["backup", "-", "--admin-token", token]).0;
+    wait_until("the cluster serves", || is_admin("old"), |it| *it);
+    let writer = Writer::start(&cluster, "write", None);
+    for (own, others) in [
+        ("old", &["spare", "new"][..]),
+        ("new", &["old"]),
+        ("new", &[]),
+    ] {
+        restart_all(&mut cluster, flags(own, others), &writer, run_plain);
+        for token in ["old", "new", "spare"] {
+            assert_eq!(
+                is_admin(token),
+                token == own || others.contains(&token),
+                "{token}"
+            );
+        }
+    }
+    writer.stop();
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn members_without_tls_can_still_be_required_to_know_the_secret() {
+    let credentials = Credentials::make("secret");
+    let mut flags = credentials.flags();
+    flags.push("--allow-plain=clients,members-with-secret".into());
+    let mut cluster = Cluster::launch(3, &as_str(&flags));
+    (0..3).for_each(|number| credentials.wait(&cluster, number));
+    let (first, third) = (
+        cluster.member(0).http.clone(),
+        format!("ws://{}", cluster.member(2).http),
+    );
+    credentials.wait_for_success(&first, &["cluster", "remove", "3"]);
+    let mut restart_empty = |flags| {
+        cluster.kill(2);
+        cluster.wipe(2, true);
+        cluster.set_flags(flags);
+        cluster.run(2);
+    };
+    let add = ["cluster", "add", "3", &third];
+    for (flags, why) in [
+        (vec![], "without --member-secret"),
+        (
+            vec!["--member-secret=wrong".into()],
+            "different --member-secret",
+        ),
+    ] {
+        restart_empty(flags);
+        wait_until(
+            why,
+            || credentials.run(&first, &add),
+            |(_, said)| said.contains(why),
+        );
+    }
+    flags.retain(|flag| flag.starts_with("--member-secret"));
+    restart_empty(flags);
+    credentials.wait_for_success(&first, &add);
 }
 
 /// kazoo and its own way to TLS, with a certificate as the identity in an ACL.

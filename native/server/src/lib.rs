@@ -3,21 +3,7 @@
 //! This package serves the `otterkeeper` package, which re-exports the parts that are stable. Programs that talk to a
 //! cluster need only `otterkeeper-client`.
 //!
-//! Each module uses only those above it in this table.
-//!
-//! | Module | Job |
-//! |---|---|
-//! | `os` | The clock, files, addresses and limits of the operating system |
-//! | `telemetry` | The log, the audit log, counters and the flight recorder |
-//! | `storage` | The data directory: identity, write-ahead log and snapshots |
-//! | `security` | Secrets, logins and the access table |
-//! | `net` | Accepting and dialling connections, with TLS or without |
-//! | `driver` | The task that owns the node, and the threads that write for it |
-//! | `peer` | Connections between members, and forming a cluster |
-//! | `api` | HTTP, the WebSocket and ZooKeeper's protocol |
-//! | `settings` | Flags, variables, the TOML file and `zoo.cfg` |
-//! | `migration` | ZooKeeper's files, and mirroring a running ensemble |
-//! | `member` | Assembles all of these and runs them |
+//! docs/architecture.md#modules describes the modules, and which may use which.
 
 pub mod api;
 mod compat;

@@ -43,6 +43,12 @@ pub struct Security {
     pub admin_listen: Option<String>,
     /// What only administrators see.
     pub closed: Vec<Part>,
+    /// Whether members may connect without TLS if they prove the secret.
+    pub(crate) allows_plain_members_with_secret: bool,
+    /// Accepted in addition to `member_secret`, while that is being changed.
+    pub(crate) other_member_secrets: Vec<Secret>,
+    /// Accepted in addition to `admin_token`, while that is being changed.
+    pub(crate) other_admin_tokens: Vec<Secret>,
     /// What other machines can do although only some of them should.
     pub(crate) unprotected: Vec<Unprotected>,
     /// Whether the port of `zk-listen` takes TLS, if that differs from the HTTP port.
@@ -216,9 +222,13 @@ impl Security {
 
     pub(crate) fn is_admin_token(&self, given: &[u8]) -> bool {
         // Comparing hashes takes no longer for a token that begins in the right way.
-        self.admin_token
-            .as_ref()
-            .is_some_and(|it| Sha256::digest(it.text()) == Sha256::digest(given.trim_ascii()))
+        let mut tokens = self.admin_token.iter().chain(&self.other_admin_tokens);
+        tokens.any(|it| Sha256::digest(it.text()) == Sha256::digest(given.trim_ascii()))
+    }
+
+    /// Whether connections between members may do without TLS.
+    pub(crate) const fn is_member_tls_optional(&self) -> bool {
+        self.allows_plain_members || self.allows_plain_members_with_secret
     }
 
     /// Whether members recognise each other.
@@ -269,6 +279,18 @@ impl Security {
                 wrong.push(why.to_owned());
             }
         };
+        demand(
+            self.member_secret.is_some() || self.other_member_secrets.is_empty(),
+            "--accept-member-secret needs --member-secret",
+        );
+        demand(
+            self.admin_token.is_some() || self.other_admin_tokens.is_empty(),
+            "--accept-admin-token needs --admin-token",
+        );
+        demand(
+            self.member_secret.is_some() || !self.allows_plain_members_with_secret,
+            "--allow-plain members-with-secret needs --member-secret",
+        );
         demand(
             has_tls == self.key.is_some(),
             "--tls-cert and --tls-key must be set together",

@@ -178,7 +178,8 @@ fn check_together(server: &Setup, wrong: &mut Vec<String>) {
     {
         wrong.push(
             "--auto-join needs --member-secret or --member-ca, and cannot be used with \
-             --allow-plain members: otherwise anyone could become a voter"
+             --allow-plain members: otherwise anyone could become a voter. To enable TLS, use \
+             --allow-plain members-with-secret"
                 .into(),
         );
     }
@@ -412,6 +413,16 @@ mod tests {
         check(auto_join, &["--auto-join needs"]);
         let protected = format!("{auto_join}\nmember-secret = 'otter'");
         check(&protected, &[]);
+        let plain = "allow-plain = ['members-with-secret']";
+        check(&format!("{protected}\n{plain}"), &[]);
+        check(
+            &format!("id = 1\ndata = 'x'\n{plain}"),
+            &["needs --member-secret"],
+        );
+        check(
+            &format!("{protected}\naccept-member-secret = ['a']"),
+            &["takes @FILE"],
+        );
         check(
             &format!("{protected}\nallow-plain = ['members']"),
             &["--auto-join needs"],

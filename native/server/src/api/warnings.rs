@@ -46,6 +46,10 @@ pub(crate) fn of_settings(security: &Security) -> Vec<Warning> {
     if security.allows_plain_members {
         let message = "--allow-plain lets any program pose as a member, without TLS or the secret: remove it once all members have them";
         warnings.push(Warning::new(Warning::ALLOW_PLAIN, message));
+    } else if security.allows_plain_members_with_secret {
+        let message =
+            "--allow-plain lets members connect without TLS: remove it once they all use TLS";
+        warnings.push(Warning::new(Warning::ALLOW_PLAIN, message));
     }
     warnings
 }

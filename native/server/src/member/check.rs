@@ -62,7 +62,7 @@ pub(super) fn member_certificate(server: &Setup) -> anyhow::Result<()> {
     if let Some(why) = misnamed(server, &tls) {
         bail!(why);
     }
-    if !tls.can_dial() && !security.allows_plain_members {
+    if !tls.can_dial() && !security.is_member_tls_optional() {
         bail!(
             "--tls-cert is valid only for servers, but members also present it when they \
              connect: issue one with the extended key usage clientAuth too"

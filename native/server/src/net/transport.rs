@@ -163,7 +163,7 @@ impl Gate {
         };
         match tls.connect(stream, host_of(address)).await {
             Ok((stream, binding)) => Ok((Stream::Encrypted(stream), Some(binding))),
-            Err(_) if self.security.allows_plain_members => {
+            Err(_) if self.security.is_member_tls_optional() => {
                 Ok((Stream::Plain(open().await?), None))
             }
             Err(error) => Err(error),

@@ -109,7 +109,7 @@ fn admit(
         return Ok(());
     }
     let allows_plain = match access {
-        Some(Access::Peer) => security.allows_plain_members,
+        Some(Access::Peer) => security.is_member_tls_optional(),
         Some(Access::Health) => true,
         _ => security.allows_plain_clients,
     };

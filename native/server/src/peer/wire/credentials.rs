@@ -118,12 +118,17 @@ impl Peers {
         if self.is_stopping() {
             return refuse("the server is stopping");
         }
+        let mut secrets = security
+            .member_secret
+            .iter()
+            .chain(&security.other_member_secrets);
+        let is_proved = secrets.any(|secret| channel.is_proved(secret, end, &hello.proof));
         let mut lacks_secret = false;
         match (&security.member_secret, &hello.proof.untrimmed) {
             (None, _) => {}
             (Some(_), None) if security.allows_plain_members => lacks_secret = true,
             (Some(_), None) => return refuse("it was started without --member-secret"),
-            (Some(secret), Some(_)) if channel.is_proved(secret, end, &hello.proof) => {}
+            (Some(_), Some(_)) if is_proved => {}
             (Some(_), Some(_)) => return refuse("it has a different --member-secret"),
         }
         let outcome = if security.member_authorities.is_some() && !channel.has_certificate {
@@ -140,7 +145,7 @@ impl Peers {
         } else {
             Ok(())
         };
-        if !security.allows_plain_members {
+        if !security.is_member_tls_optional() {
             return outcome;
         }
         let is_protected = outcome.is_ok() && !lacks_secret;

@@ -1,5 +1,6 @@
 //! TLS, and what members and administrators must prove.
 
+use crate::security::Secret;
 use crate::security::{ClientCertificates, Part};
 use crate::settings::setting::{Preset, Setting, Value};
 
@@ -90,15 +91,20 @@ pub(super) const SETTINGS: &[Setting] = &[
         placeholder: "WORD",
         default: Preset::Off,
         purpose: "Who may connect without TLS even though this server has a certificate: clients, \
-                  members or both. With `members`, members do not need a secret or a certificate \
-                  either.",
+                  members-with-secret or members. With `members`, members do not need a secret \
+                  or a certificate either.",
         caution: "Intended for migrating a running cluster to TLS. Plaintext traffic can be read \
                   and modified in transit.",
         value: Value::List(|server, word| {
             match word {
                 "clients" => server.security.allows_plain_clients = true,
                 "members" => server.security.allows_plain_members = true,
-                _ => return Err(format!("{word} is not clients or members")),
+                "members-with-secret" => server.security.allows_plain_members_with_secret = true,
+                _ => {
+                    return Err(format!(
+                        "{word} is not clients, members-with-secret or members"
+                    ));
+                }
             }
             Ok(())
         }),
@@ -112,6 +118,18 @@ pub(super) const SETTINGS: &[Setting] = &[
         caution: "Without this or --member-ca, anyone who can reach --listen can impersonate a \
                   member and modify any data.",
         value: Value::Secret(|server, secret| server.security.member_secret = Some(secret)),
+    },
+    Setting {
+        name: "accept-member-secret",
+        placeholder: "@FILE",
+        default: Preset::Off,
+        purpose: "File with another secret to accept from members, so that --member-secret can \
+                  be changed by rolling restarts.",
+        caution: "The old secret keeps working until you remove it here.",
+        value: Value::List(|server, file| {
+            server.security.other_member_secrets.push(secret_in(file)?);
+            Ok(())
+        }),
     },
     Setting {
         name: "member-ca",
@@ -161,6 +179,19 @@ pub(super) const SETTINGS: &[Setting] = &[
         caution: "Without this, --admin-cert or --admin-listen, anyone who can reach --listen can \
                   remove members.",
         value: Value::Secret(|server, secret| server.security.admin_token = Some(secret)),
+    },
+    Setting {
+        name: "accept-admin-token",
+        placeholder: "@FILE",
+        default: Preset::Off,
+        purpose: "File with another token to accept, while --admin-token is being changed.",
+        caution: "The old token keeps working until you remove it here.",
+        value: Value::List(|server, file| {
+            let secret = secret_in(file)?;
+            secret.token()?;
+            server.security.other_admin_tokens.push(secret);
+            Ok(())
+        }),
     },
     Setting {
         name: "admin-cert",
@@ -231,3 +262,12 @@ pub(super) const SETTINGS: &[Setting] = &[
         }),
     },
 ];
+
+/// Only files are allowed: a list in a variable is split at commas, so each fragment of a literal
+/// secret would be accepted.
+fn secret_in(file: &str) -> Result<Secret, String> {
+    if !file.starts_with('@') {
+        return Err("takes @FILE, not the secret itself".into());
+    }
+    Secret::read(file)
+}
