@@ -1,0 +1,7 @@
+apiVersion: v2
+name: otterkeeper
+description: A coordination service with ZooKeeper's data model and protocol
+type: application
+version: 0.1.3
+appVersion: 0.1.3
+keywords: [zookeeper, raft, coordination]

@@ -1,0 +1,23 @@
+#!/bin/sh
+# Fails if scaling to $REPLICAS would delete the pod of a member.
+
+# If no pod goes, ask nothing: an upgrade or rollback must be able to repair a broken cluster.
+# DNS reveals pods that were added without the chart.
+if [ "${OLD_REPLICAS:-0}" -le "$REPLICAS" ] && ! getent hosts "$NAME-$REPLICAS.$NAME-members"; then
+  exit 0
+fi
+ids=$(otterkeeper cluster config | sed -n 's/^server\.\([0-9]*\)=.*/\1/p' | sort -rn)
+if [ -z "$ids" ]; then
+  echo "Cannot shrink to $REPLICAS: the cluster does not answer, so its members are unknown."
+  exit 1
+fi
+
+status=0
+for id in $ids; do
+  if [ "$id" -gt "$REPLICAS" ]; then
+    echo "Cannot shrink to $REPLICAS while $id is a member. First run:"
+    echo "  kubectl exec -n $NAMESPACE $NAME-0 -- otterkeeper cluster remove $id"
+    status=1
+  fi
+done
+exit "$status"

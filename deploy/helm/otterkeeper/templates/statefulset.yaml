@@ -1,0 +1,95 @@
+{{- $name := include "otterkeeper.fullname" . -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  annotations:
+    otterkeeper/tls: {{ include "otterkeeper.tlsMode" . }}
+spec:
+  serviceName: {{ $name }}-members
+  replicas: {{ .Values.replicas }}
+  # No member is ready before all have started.
+  podManagementPolicy: Parallel
+  # A new member is ready as a learner. This gives it time to become a voter.
+  minReadySeconds: 3
+  selector:
+    matchLabels: { app: {{ $name }} }
+  template:
+    metadata:
+      labels: { app: {{ $name }} }
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
+    spec:
+      {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (dict "app" $name)) }}
+      {{- if eq .Values.antiAffinity "preferred" }}
+      {{- $term = dict "weight" 100 "podAffinityTerm" $term }}
+      {{- end }}
+      affinity:
+        podAntiAffinity:
+          {{ .Values.antiAffinity }}DuringSchedulingIgnoredDuringExecution:
+            {{- list $term | toYaml | nindent 12 }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints: {{ toJson . }}
+      {{- end }}
+      {{- include "otterkeeper.pod" . | nindent 6 }}
+      containers:
+        - {{ include "otterkeeper.container" . | indent 10 | trim }}
+            - { name: data, mountPath: /data }
+          args:
+            {{- .Files.Get "files/serve.sh" | list | toYaml | nindent 12 }}
+          envFrom:
+            - configMapRef: { name: {{ $name }}-members }
+          env:
+            {{- include "otterkeeper.env" . | nindent 12 }}
+            - name: POD
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            {{- $settings := dict "data" "/data/member" "listen" "0.0.0.0:8080" "zk-listen" "0.0.0.0:2181" "auto-join" true "member-secret" "@/secrets/member-secret" }}
+            {{- $settings = merge $settings .Values.settings }}
+            {{- /* The Service's other names are private ones, which are always allowed. */}}
+            {{- $hosts := list (printf "%s.$(NAMESPACE)" $name) (get $settings "host-name" | join ",") }}
+            {{- $_ := set $settings "host-name" (compact $hosts) }}
+            {{- with .Values.clusterId }}
+            {{- $_ := set $settings "cluster-id" . }}
+            {{- end }}
+            {{- if eq (include "otterkeeper.tlsMode" .) "optional" }}
+            {{- $_ := set $settings "allow-plain" "clients,members-with-secret" }}
+            {{- end }}
+            {{- if .Values.monitoring.enabled }}
+            {{- $_ := set $settings "metrics-listen" "0.0.0.0:7000" }}
+            {{- end }}
+            {{- range $key, $value := $settings }}
+            {{- /* Without toJson, a million would become 1e+06. */}}
+            - name: OTTERKEEPER_{{ upper $key | replace "-" "_" }}
+              value: {{ ternary (toJson $value) (join "," $value) (kindIs "float64" $value) | quote }}
+            {{- end }}
+          ports:
+            - { name: http, containerPort: 8080 }
+            - { name: zookeeper, containerPort: 2181 }
+            {{- if .Values.monitoring.enabled }}
+            - { name: metrics, containerPort: 7000 }
+            {{- end }}
+          # The probes are answered without TLS, regardless of the settings.
+          startupProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 1
+            failureThreshold: {{ int .Values.startupSeconds }}
+          livenessProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 2
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.persistence.size }} }

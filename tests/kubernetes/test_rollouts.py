@@ -1,0 +1,144 @@
+"""Changes to a running cluster, under a real control plane: `cargo xtask test --kubernetes`."""
+
+import re
+
+import pytest
+from container import certificates, wait_until
+from control_plane import ControlPlane
+from installation import NAME, Installation, manual
+from kazoo.client import KazooClient
+
+
+@pytest.fixture(scope="module")
+def plane(tmp_path_factory):
+    plane = ControlPlane(tmp_path_factory.mktemp("plane"))
+    try:
+        plane.start()
+        yield plane
+    finally:
+        plane.stop()
+
+
+@pytest.fixture
+def site(plane, tmp_path):
+    site = Installation(plane, tmp_path.name.replace("_", "-"), tmp_path)
+    yield site
+    site.stop()
+
+
+def test_growing_losing_a_volume_and_shrinking(site):
+    site.upgrade("replicas=1")
+    site.start_workload(1)
+    with site.change("grow from 1 to 3", 3, stops=0):
+        site.upgrade("replicas=3")
+    # This pod once had only itself as a peer.
+    with site.change("a lost volume", 3, stops=1):
+        old = site.kubelet.node.claim(f"data-{NAME}-0")
+        site.sh(*manual("Replace a lost volume"))
+    assert site.kubelet.node.claim(f"data-{NAME}-0") != old
+    with site.change("grow from 3 to 5", 5, stops=0):
+        site.upgrade("replicas=5")
+    with site.change("refuse to shrink", 5, stops=0):
+        assert "check-size" in site.sh(f"helm rollback {NAME} 1", fails=True)
+        site.sh(f"helm rollback {NAME}")
+        assert "check-size" in site.upgrade("replicas=3", fails=True)
+    commands = re.findall(r"kubectl exec .* -- (.*)", site.logs("check-size"))
+    assert commands == [f"otterkeeper cluster remove {member}" for member in [5, 4]]
+    with site.change("shrink from 5 to 3", 3, stops=2, removed=[3, 4]):
+        for command in commands:
+            site.container().exec(command)
+        site.upgrade("replicas=3")
+        site.sh(f"kubectl delete pvc data-{NAME}-3 data-{NAME}-4")
+    with site.change("grow again", 4, stops=0):
+        site.upgrade("replicas=4")
+        add = "otterkeeper cluster add 4 >&2 && echo added || true"
+        wait_until("the member is added", lambda: site.container().exec(add))
+
+
+def test_a_new_image_and_new_secrets(site):
+    site.upgrade("image.tag=0.1.2")
+    site.start_workload(3)
+    old = site.kubelet.node.secret(NAME)
+    with site.change("a new image, with the cluster ID", 3, stops=3):
+        site.upgrade(f"image.tag=,clusterId={site.cluster}")
+    assert site.kubelet.node.secret(NAME) == old
+    with site.change("a new member secret and admin token", 3, stops=9):
+        site.sh(*manual("Change the secrets"))
+    new = site.kubelet.node.secret(NAME)
+    assert new.keys() == old.keys() and not set(new.values()) & set(old.values())
+    backup = "otterkeeper backup - >/dev/null --admin-token "
+    site.container().exec(backup + new["admin-token"])
+    assert "administrator" in site.container().exec(backup + old["admin-token"], fails=True)
+    with site.change("roll back", 3, stops=3):
+        site.sh(f"helm rollback {NAME} 1")
+    assert site.kubelet.node.secret(NAME) == new
+    site.sh(f"kubectl delete secret {NAME}")
+    assert "would reject a new one" in site.upgrade("replicas=3", fails=True)
+
+
+def test_tls_backups_and_a_restore(site, tmp_path):
+    site.upgrade("replicas=3")
+    site.start_workload(3)
+    files = certificates(tmp_path / "tls", NAME)
+    flags = " ".join(f"--from-file={key}={file}" for key, file in files.items())
+    site.sh(f"kubectl create secret generic {NAME}-tls {flags}")
+    assert "allowPlain" in site.upgrade(f"tls.secretName={NAME}-tls", fails=True)
+    allow, require = manual("Enable TLS")
+    with site.change("enable TLS", 3, stops=6):
+        site.sh(allow)
+        site.workload.use_tls(files["ca.crt"])
+        site.sh(require)
+    plain = f"env -i /image/otterkeeper get / --server {NAME}:8080"
+    assert "requires TLS" in site.container().exec(plain, fails=True)
+    site.container().exec("otterkeeper cluster status")
+
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    site.api("POST", "persistentvolumeclaims", {"metadata": {"name": "backups"}, "spec": spec})
+    folder = site.kubelet.node.claim("backups")
+    oldest, *kept = [
+        folder / f"{name}0101T000000Z.backup"
+        for name in [f"{NAME}.2001", f"{NAME}.2002", "other.2000"]
+    ]
+    for file in [oldest, *kept]:
+        file.touch()
+    written = {name for name, _ in site.workload.writes}
+    site.upgrade("'backup.existingClaim=backups,backup.keep=2,backup.schedule=* * * * *'")
+    wait_until("a backup displaces the oldest", lambda: not oldest.exists())
+    assert all(file.exists() for file in kept)
+    [backup] = set(folder.iterdir()) - set(kept)
+
+    site.workload.stop()
+    site.sh(manual("Restore a backup")[0].replace("FILE", backup.name))
+    old, site.cluster = site.cluster, None
+    site.settle(3)
+    assert site.cluster != old
+    client = KazooClient(site.kubelet.address, use_ssl=True, ca=str(files["ca.crt"]))
+    client.start()
+    assert written <= set(client.get_children("/writes"))
+    client.stop()
+
+
+def test_adopting_the_manifest_of_0_1_2(site):
+    secret, _ = manual("Without Helm")
+    site.sh(f"{secret}git show b7afb89:deploy/kubernetes/otterkeeper.yaml | kubectl apply -f -")
+    site.start_workload(3)
+    site.sh(f"kubectl scale statefulset {NAME} --replicas 5")
+    site.settle(5)
+    [steps] = manual("From the manifest of 0.1.2")
+    with site.change("adopt five members of 0.1.2", 5, stops=5):
+        assert "replicas=5" in site.sh(steps.replace('"$replicas"', "3"), fails=True)
+        site.sh(steps)
+    assert site.container().env["OTTERKEEPER_PEER"].count("ws://") == 5
+    site.container().exec("otterkeeper cluster raise-level")
+    with site.change("grow from 5 to 7", 7, stops=0):
+        site.upgrade("replicas=7")
+
+
+def test_applying_the_plain_manifest_after_scaling(site):
+    secret, apply = manual("Without Helm")
+    site.sh(secret + apply)
+    site.start_workload(3)
+    with site.change("apply after kubectl scale", 3, stops=2, removed=[3, 4]):
+        site.sh(f"kubectl scale statefulset {NAME} --replicas 5")
+        wait_until("the pod refuses to join", lambda: "raise the chart's" in site.logs("4"))
+        site.sh(apply)
