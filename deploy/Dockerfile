@@ -8,6 +8,7 @@ FROM debian:bookworm-slim
 RUN groupadd --gid 10001 otterkeeper && useradd --uid 10001 --gid 10001 --create-home --home-dir /data otterkeeper
 COPY --from=build /otterkeeper/target/dist/root/usr/bin/otterkeeper /usr/bin/otterkeeper
 COPY --from=build /otterkeeper/target/dist/root/usr/share/otterkeeper /usr/share/otterkeeper
+COPY --from=build /otterkeeper/LICENSE /otterkeeper/target/dist/root/usr/share/doc/otterkeeper/THIRD-PARTY-NOTICES.txt /usr/share/doc/otterkeeper/
 # With zkServer.sh, the data directory and ports come from zoo.cfg, not from the defaults below.
 RUN printf '%s\n' '#!/bin/sh' 'unset OTTERKEEPER_DATA OTTERKEEPER_LISTEN OTTERKEEPER_ZK_LISTEN' \
     'exec /usr/share/otterkeeper/bin/zkServer.sh "$@"' > /usr/local/bin/zkServer.sh && chmod 755 /usr/local/bin/zkServer.sh

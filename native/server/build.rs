@@ -19,6 +19,7 @@ const OWN: [&str; 4] = [
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
+    println!("cargo::rustc-check-cfg=cfg(packaged_page)");
     // The draft is read at run time, but its folder must exist at compile time.
     if env::var_os("CARGO_FEATURE_DRAFT").is_some()
         && let Err(error) = fs::create_dir_all(DRAFT)
@@ -26,6 +27,11 @@ fn main() {
         println!("cargo::error=cannot create {DRAFT}: {error}");
     }
     if env::var_os("CARGO_FEATURE_PAGE").is_none() {
+        return;
+    }
+    // `cargo xtask crates` puts the page into the package. Only packages have `Cargo.toml.orig`.
+    if Path::new("Cargo.toml.orig").is_file() && Path::new("page/index.html").is_file() {
+        println!("cargo::rustc-cfg=packaged_page");
         return;
     }
     println!("cargo::rerun-if-changed={PAGE}");
@@ -42,9 +48,7 @@ fn build() -> Result<(), String> {
         .canonicalize()
         .map_err(|error| error.to_string())?;
     if !root.join("xtask").is_dir() {
-        return Err(
-            "the feature `page` needs the whole repository: `cargo install --git` has it".into(),
-        );
+        return Err("this package lacks the page: make it with `cargo xtask crates`".into());
     }
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     for name in OWN {

@@ -34,7 +34,8 @@ const note = (text) => process.stderr.write(`${text}\n`);
 
 function sizes() {
   const files = readdirSync(www, { recursive: true, withFileTypes: true });
-  const plain = files.filter((file) => file.isFile() && !/[.](br|gz)$/.test(file.name));
+  // The page never downloads the licence notices.
+  const plain = files.filter((file) => file.isFile() && !/NOTICES|[.](br|gz)$/.test(file.name));
   const size = (file) => {
     const path = join(file.parentPath, file.name);
     const bytes = (suffix) => statSync(path + suffix).size;

@@ -27,6 +27,11 @@ function staged(name, body) {
   });
 }
 
+test("the package has the licences of the libraries in its WebAssembly", () => {
+  const notices = join(app, "node_modules/otterkeeper/THIRD-PARTY-NOTICES.txt");
+  assert.match(readFileSync(notices, "utf8"), /^wasm-bindgen v/m);
+});
+
 const others = tool("RUNTIMES").split(delimiter).filter(Boolean);
 for (const runtime of [node, "chromium", ...others]) {
   const name = /tools\/([^/]+)/.exec(runtime)?.[1] ?? runtime.split("/").pop();

@@ -1,7 +1,6 @@
-//! What `deploy` ships does what it says: the sample configuration and the unit of systemd start a server, the
-//! Kubernetes manifest starts a cluster, and the packages hold what they should.
+//! What `deploy` ships does what it says: the sample configuration and the unit of systemd start a
+//! server, and the packages hold what they should.
 
-use std::collections::BTreeMap;
 use std::env;
 use std::fs;
 use std::os::unix::net::UnixDatagram;
@@ -9,7 +8,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use otterkeeper::config::SETTINGS;
-use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
     PATIENCE, Process, Signal, binary, free_ports, http, readdress, signal, skip, temp_folder,
     wait_until,
@@ -93,154 +91,6 @@ fn the_unit_starts_the_sample_configuration() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test --full"]
-fn the_manifest_starts_a_cluster() {
-    start_pods(&[]);
-}
-
-#[test]
-#[ignore = "needs a built server: cargo xtask test --full"]
-fn the_probes_work_when_clients_need_certificates() {
-    let credentials = Credentials::make("pods");
-    start_pods(&[
-        ("OTTERKEEPER_TLS_CERT", credentials.path("1.pem")),
-        ("OTTERKEEPER_TLS_KEY", credentials.path("1-key.pem")),
-        ("OTTERKEEPER_TLS_CA", credentials.path("authority.pem")),
-        ("OTTERKEEPER_TLS_CLIENT_AUTH", "need".into()),
-    ]);
-}
-
-/// Runs the manifest's three pods as processes with more variables, until their probes succeed.
-fn start_pods(more: &[(&str, String)]) {
-    let manifest = shipped("kubernetes/otterkeeper.yaml");
-    let lines = manifest.split_inclusive('\n');
-    let manifest: String = lines.filter(|line| !line.trim().starts_with('#')).collect();
-    // Each value as it stands after its name, a continued line included.
-    let joined = manifest.replace("\\\n                ", "");
-    let after = |text: &str, name: &str| {
-        let (_, rest) = text.split_once(name)?;
-        let value = rest.split(['\n', ',']).next()?;
-        Some(value.trim().trim_matches('"').to_owned())
-    };
-    let (_, settings) = joined.split_once("env:").expect("it sets variables");
-    let (settings, _) = settings.split_once("ports:").expect("it opens ports");
-    let mut variables = BTreeMap::new();
-    for variable in settings.split("- name: ").skip(1) {
-        let (name, value) = variable.split_once('\n').expect("it has a value");
-        let value = match value.trim().strip_prefix("value: ") {
-            Some(value) => value.trim_matches('"').to_owned(),
-            None => "a secret".to_owned(),
-        };
-        let is_setting = SETTINGS.iter().any(|setting| setting.variable() == name);
-        assert!(
-            is_setting || settings.contains(&format!("$({name})")),
-            "{name}"
-        );
-        variables.insert(name.to_owned(), value);
-    }
-    assert!(variables.contains_key("OTTERKEEPER_ADMIN_TOKEN"));
-    let (_, command) = joined.split_once("\"-c\", \"").expect("a shell starts it");
-    let (command, _) = command.split_once("\"]").expect("a shell starts it");
-
-    let scratch = temp_folder();
-    let file = |name: &str| scratch.path().join(name).display().to_string();
-    let ports = free_ports(6);
-    let folder = binary().parent().expect("a binary lies in a folder");
-    let path = format!("{}:/usr/bin:/bin", folder.display());
-    let mut pods = Vec::new();
-    for pod in 0..3 {
-        let local = |value: &String| {
-            let mut value = value
-                .replace("0.0.0.0:8080", &format!("127.0.0.1:{}", ports[pod]))
-                .replace("0.0.0.0:2181", &format!("127.0.0.1:{}", ports[pod + 3]))
-                .replace("/data", &file(&pod.to_string()));
-            for (other, port) in ports.iter().take(3).enumerate() {
-                let name = format!("otterkeeper-{other}.otterkeeper-members:8080");
-                value = value.replace(&name, &format!("127.0.0.1:{port}"));
-            }
-            value
-        };
-        let variables = variables.iter().map(|(name, value)| (name, local(value)));
-        let name = format!("otterkeeper-{pod}");
-        let command = local(&command.replace("$HOSTNAME", &name));
-        let mut shell = Command::new("sh");
-        shell
-            .args(["-c", &command])
-            .env_clear()
-            .envs(variables)
-            .envs(more.iter().cloned())
-            .env("PATH", &path)
-            .env("HOSTNAME", &name);
-        pods.push(Process::logged(&name, &mut shell));
-    }
-    for probe in ["livenessProbe:", "readinessProbe:"] {
-        let (_, probe) = manifest.split_once(probe).expect("there is a probe");
-        let route = after(probe, "path: ").expect("it asks for something");
-        for port in &ports[..3] {
-            let address = format!("127.0.0.1:{port}");
-            let what = format!("{route} at {address} succeeds");
-            wait_until(
-                &what,
-                || http(&address, "GET", &route),
-                |reply| matches!(reply, Some((200, _))),
-            );
-        }
-    }
-}
-
-/// The controls of the Pod Security Standard `restricted`, and of `baseline`, which it includes.
-#[test]
-fn the_manifest_meets_the_restricted_profile() {
-    let manifest = shipped("kubernetes/otterkeeper.yaml");
-    let (pod, container) = manifest.split_once("\n      containers:").unwrap();
-    // The lines of the block that follows a key at this depth.
-    let block = |text: &str, depth: usize, key: &str| {
-        let indent = " ".repeat(depth);
-        let (_, rest) = text.split_once(&format!("\n{indent}{key}:\n")).unwrap();
-        let lines = rest
-            .lines()
-            .map_while(|line| line.strip_prefix(&format!("{indent}  ")));
-        lines.map(str::to_owned).collect::<Vec<_>>()
-    };
-    let (of_pod, of_container) = (
-        block(pod, 6, "securityContext"),
-        block(container, 10, "securityContext"),
-    );
-    for (context, line) in [
-        (&of_pod, "runAsNonRoot: true"),
-        (&of_pod, "runAsUser: 10001"),
-        (&of_pod, "seccompProfile: { type: RuntimeDefault }"),
-        (&of_container, "allowPrivilegeEscalation: false"),
-        (&of_container, "capabilities: { drop: [ALL] }"),
-    ] {
-        assert!(context.iter().any(|own| own == line), "{line}");
-    }
-    assert_eq!(
-        manifest.matches("image:").count(),
-        1,
-        "another container needs its own context"
-    );
-    assert!(
-        block(container, 6, "volumes")
-            .iter()
-            .all(|volume| volume.contains("emptyDir"))
-    );
-    for forbidden in [
-        "hostNetwork",
-        "hostPID",
-        "hostIPC",
-        "hostPort",
-        "privileged",
-        "procMount",
-        "sysctls",
-        "seLinux",
-        "Unconfined",
-    ] {
-        assert!(!manifest.contains(forbidden), "{forbidden}");
-    }
-}
-
-#[test]
 #[ignore = "needs a built server and systemd-analyze: cargo xtask test --full"]
 fn systemd_accepts_the_unit() {
     let scratch = temp_folder();
@@ -311,6 +161,8 @@ fn the_packages_hold_what_a_system_needs() {
             "usr/share/man/man1/otterkeeper-serve.1.gz",
             "usr/share/bash-completion/completions/otterkeeper",
             "usr/share/doc/otterkeeper/deploy/monitoring/alerts.yml",
+            "usr/share/doc/otterkeeper/deploy/helm/otterkeeper/Chart.yaml",
+            "usr/share/doc/otterkeeper/THIRD-PARTY-NOTICES.txt",
         ] {
             assert!(
                 list.lines().any(|line| line.ends_with(file)),
@@ -318,4 +170,23 @@ fn the_packages_hold_what_a_system_needs() {
             );
         }
     }
+}
+
+#[test]
+#[ignore = "needs the packages: cargo xtask test --full"]
+fn the_notices_cover_the_server_and_its_page() {
+    let root = package("root").expect("the packaged files");
+    let notices =
+        fs::read_to_string(root.join("usr/share/doc/otterkeeper/THIRD-PARTY-NOTICES.txt")).unwrap();
+    // The last two are the authors of C code that crates bundle: AWS-LC and mimalloc.
+    for text in [
+        "\ntokio ",
+        "\nyew ",
+        "Tokio Contributors",
+        "OpenSSL",
+        "Daan Leijen",
+    ] {
+        assert!(notices.contains(text), "{text}");
+    }
+    assert!(!notices.contains("\nproptest "));
 }

@@ -12,7 +12,7 @@ use anyhow::{Context, Result, ensure};
 use crate::files::{copy, files};
 use crate::screen::say;
 use crate::step::Step;
-use crate::{install, page};
+use crate::{install, notices, page, toolchain};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Where a system has the server.
@@ -91,7 +91,12 @@ fn lay_out(server: &Path, root: &Path) -> Result<()> {
         put(&crate::root().join(file), &documents.join(file))?;
     }
     copy(&crate::root().join("docs"), &documents.join("docs"))?;
-    for folder in ["monitoring", "kubernetes"] {
+    let host = toolchain::host()?;
+    notices::write(
+        &[("otterkeeper", &host), ("otterkeeper-web", toolchain::PAGE)],
+        &documents,
+    )?;
+    for folder in ["monitoring", "kubernetes", "helm"] {
         copy(&deploy.join(folder), &documents.join("deploy").join(folder))?;
     }
     for (shell, place) in COMPLETIONS {
@@ -159,6 +164,7 @@ fn debian(folder: &Path, root: &Path) -> Result<PathBuf> {
     }
     let control = fs::read_to_string(source.join("control"))?
         .replace("{version}", VERSION)
+        .replace("{maintainer}", &maintainer())
         .replace("{architecture}", &architecture)
         .replace("{kilobytes}", &bytes.div_ceil(1_024).to_string())
         // The binary needs no newer one than that of this machine.
@@ -196,6 +202,7 @@ fn follow_debian_policy(source: &Path, root: &Path) -> Result<()> {
     put(&source.join("copyright"), &documents.join("copyright"))?;
     let changelog = fs::read_to_string(source.join("changelog"))?
         .replace("{version}", VERSION)
+        .replace("{maintainer}", &maintainer())
         .replace("{date}", &said(Command::new("date").arg("-uR"))?);
     fs::write(documents.join("changelog"), changelog)?;
     Step::new("compress the changelog", "gzip")
@@ -207,6 +214,13 @@ fn follow_debian_policy(source: &Path, root: &Path) -> Result<()> {
         fs::set_permissions(documents.join(document), fs::Permissions::from_mode(0o644))?;
     }
     Ok(())
+}
+
+/// Whoever builds the package, from the variables that Debian's own tools read.
+fn maintainer() -> String {
+    let name = std::env::var("DEBFULLNAME").unwrap_or_else(|_| "Unofficial build".into());
+    let address = std::env::var("DEBEMAIL").unwrap_or_else(|_| "nobody@unset.invalid".into());
+    format!("{name} <{address}>")
 }
 
 /// The one line that a program prints.

@@ -2,6 +2,7 @@
 //! that needs no root lands below `target/`.
 
 pub(crate) mod browser;
+pub(crate) mod conda;
 pub(crate) mod system;
 
 use core::time::Duration;
@@ -31,6 +32,7 @@ const ESLINT: &str = "9.39.1";
 const TYPESCRIPT: &str = "5.9.3";
 const TYPESCRIPT_ESLINT: &str = "8.46.2";
 const PYTEST: &str = "pytest==8.4.2";
+const PYYAML: &str = "PyYAML==6.0.3";
 const DENO: &str = "2.9.6";
 const BUN: &str = "1.5.0";
 /// The oldest Node that the npm package supports, and one that has its own WebSocket.
@@ -198,24 +200,17 @@ fn node_from(major: u32) -> Result<PathBuf> {
     {
         return Ok(node);
     }
-    Step::new(&format!("install Node {major}"), "micromamba")
-        .args(&[
-            "create",
-            "-y",
-            "-c",
-            "conda-forge",
-            &format!("nodejs={major}"),
-            "-p",
-        ])
-        .args(&[&folder])
-        .advice(&format!("install Node {major} or later, or micromamba"))
-        .run()?;
+    conda::create(&format!("nodejs={major}"), &folder)?;
     Ok(folder.join("bin/node"))
 }
 
-/// A Python with kazoo and pytest.
+/// A Python with kazoo, pytest and PyYAML.
 pub(crate) fn python_with_pytest() -> Result<PathBuf> {
-    python("pytest", &[KAZOO, PYTEST], "import kazoo, pytest")
+    python(
+        "pytest",
+        &[KAZOO, PYTEST, PYYAML],
+        "import kazoo, pytest, yaml",
+    )
 }
 
 /// Installs Ruff, and returns the Python that has it.

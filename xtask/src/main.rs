@@ -9,11 +9,13 @@ compile_error!(
 
 #[path = "../../web/model/core_hash.rs"]
 mod core_hash;
+mod crates;
 mod dist;
 mod files;
 mod http;
 mod install;
 mod nemesis;
+mod notices;
 mod npm;
 mod page;
 mod play;
@@ -46,6 +48,7 @@ fn main() -> ExitCode {
         } => web::web(measure, picture, publish.as_deref()),
         Command::Npm { measure } => npm::npm(measure),
         Command::Dist => dist::dist(),
+        Command::Crates => crates::crates(),
         Command::Nemesis(args) => nemesis::nemesis(&args),
         Command::Versus(args) => versus::versus(&args, &dist::program()),
     });
@@ -100,6 +103,8 @@ enum Command {
     },
     /// Packages the server and its page in target/dist, as an archive and a Debian package
     Dist,
+    /// Packages the crates in target/package, and builds each one from its package
+    Crates,
     /// Benchmarks the server against ZooKeeper 3.9.5, with three processes each
     Versus(versus::Args),
 }

@@ -12,7 +12,7 @@ use crate::files::copy;
 use crate::screen::say;
 use crate::step::Step;
 use crate::toolchain::{self, Toolchain};
-use crate::{install, page, server};
+use crate::{install, notices, page, server};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -79,6 +79,8 @@ pub(crate) fn pack() -> Result<PathBuf> {
         crate::root().join("docs/javascript.md"),
         package.join("README.md"),
     )?;
+    let linked = ["otterkeeper-js-engine", "otterkeeper-js-simulator"];
+    notices::write(&linked.map(|name| (name, toolchain::PAGE)), &package)?;
     Step::new("pack the npm package", "npm")
         .args(&["pack", "--pack-destination", ".."])
         .directory(&package)

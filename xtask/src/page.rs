@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow};
 
 use crate::files::{copy, files, fingerprint, replace};
+use crate::notices;
 use crate::step::{Step, both};
 use crate::toolchain::{self, Toolchain};
 use crate::{install, texts};
@@ -47,6 +48,7 @@ pub(crate) fn optimised() -> Result<PathBuf> {
     let module = compiled("page");
     let mut inputs = files(&crate::root().join("www"))?;
     inputs.extend([module.clone(), tool("page-bind")?, tool("page-pack")?]);
+    inputs.push(crate::root().join("xtask/src/notices.rs"));
     inputs.extend(wasm_opt.iter().chain(&esbuild).cloned());
     let page = crate::target("www");
     rebuild(&page, inputs, |fresh| {
@@ -61,6 +63,8 @@ pub(crate) fn optimised() -> Result<PathBuf> {
         if let Some(program) = &esbuild {
             shorten(program, fresh)?;
         }
+        // After `keep_offline`, so that visitors download the notices only on request.
+        notices::write(&[("otterkeeper-web", toolchain::PAGE)], fresh)?;
         compress(&files(fresh)?)
     })?;
     Ok(page)

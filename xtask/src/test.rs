@@ -1,6 +1,7 @@
 //! `cargo xtask test`: which tests run when, and what they need. A step that fails stops only those that need its
 //! result.
 
+mod chart;
 mod checks;
 mod junit;
 mod needs;
@@ -70,6 +71,9 @@ pub(crate) struct Options {
     /// Only this: the npm package in Node 20 and 22, Deno, Bun and Chromium
     #[arg(long, group = "extent")]
     runtimes: bool,
+    /// Only this: the Helm chart's rollouts, under a real control plane without containers
+    #[arg(long, group = "extent")]
+    kubernetes: bool,
     /// Adds the results to those in this file, so that the last line covers several runs and counts each test once
     #[arg(long, value_name = "FILE")]
     tally: Option<PathBuf>,
@@ -77,7 +81,12 @@ pub(crate) struct Options {
 
 impl Options {
     fn has_main(&self) -> bool {
-        !self.quick && !self.rest && !self.against_zookeeper && !self.swap && !self.runtimes
+        !self.quick
+            && !self.rest
+            && !self.against_zookeeper
+            && !self.swap
+            && !self.runtimes
+            && !self.kubernetes
     }
 
     fn has_rest(&self) -> bool {
@@ -92,7 +101,10 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
         Some(file) => Report::load(file)?,
         None => Report::default(),
     };
-    let all = checks::LINTS.iter().chain(&checks::BUILDS);
+    let all = checks::LINTS
+        .iter()
+        .chain(&checks::BUILDS)
+        .chain(&checks::RELEASE);
     for name in all
         .map(|(name, _)| *name)
         .chain([checks::FORMAT.0, PLAY, PLAY_RELEASE])
@@ -118,6 +130,9 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
     if options.runtimes {
         let run = |runner: Runner| npm_package(&report, &runner.server, true);
         report.prepare(Runner::build(&report).and_then(run));
+    }
+    if options.kubernetes {
+        report.prepare(chart::roll_out(&report));
     }
     if options.swap {
         report.prepare(swap(&report));
@@ -216,6 +231,7 @@ fn rest(report: &Report) -> Result<()> {
                 |step| step,
             );
             checks::run(report, &checks::LINTS);
+            checks::run(report, &checks::RELEASE);
             releases
         },
     );
@@ -236,6 +252,7 @@ fn rest(report: &Report) -> Result<()> {
             );
         }
         report.prepare(npm_package(report, &runner.server, false));
+        report.prepare(chart::render(report, &runner.server));
         let Some((page, server)) = shipped else {
             return Ok(());
         };

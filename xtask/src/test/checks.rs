@@ -7,7 +7,7 @@ use anyhow::Result;
 
 use super::released;
 use super::report::Report;
-use crate::install;
+use crate::install::{self, conda};
 use crate::step::Step;
 use crate::toolchain::{self, Toolchain};
 
@@ -48,6 +48,9 @@ pub(super) const BUILDS: [Check; 3] = [
     ("server, xtask and tests for macOS", mac),
 ];
 
+/// These need programs from conda-forge, so `--quick` leaves them out.
+pub(super) const RELEASE: [Check; 2] = [("licences and sources", deny), ("actionlint", actionlint)];
+
 /// Python and JavaScript files that this commit already had are older than their linters, and are left out,
 /// wherever they have moved since.
 const BEFORE_LINTERS: &str = "382689b";
@@ -79,11 +82,27 @@ fn ruff(what: &str) -> Result<()> {
 fn shellcheck(what: &str) -> Result<()> {
     let scripts = [
         "deploy/zkServer.sh",
+        "deploy/helm/otterkeeper/files/backup.sh",
+        "deploy/helm/otterkeeper/files/check-size.sh",
+        "deploy/helm/otterkeeper/files/serve.sh",
         "tests/staging/swap/pki.sh",
         "tests/security/key_stores/make.sh",
     ];
     Step::new(what, "shellcheck")
         .args(&scripts.map(|script| crate::root().join(script)))
+        .run()
+        .map(drop)
+}
+
+fn deny(what: &str) -> Result<()> {
+    Step::new(what, conda::program(conda::CARGO_DENY)?)
+        .args(&["--locked", "--workspace", "check", "licenses", "sources"])
+        .run()
+        .map(drop)
+}
+
+fn actionlint(what: &str) -> Result<()> {
+    Step::new(what, conda::program(conda::ACTIONLINT)?)
         .run()
         .map(drop)
 }

@@ -14,7 +14,7 @@ pub(super) fn check(options: &Options) -> Result<()> {
     let has_page = options.has_main() || options.has_rest();
     let has_lints = options.quick || options.has_rest();
     let has_zookeeper = options.long || options.against_zookeeper || options.swap;
-    let needs_linux = options.has_rest() || has_zookeeper;
+    let needs_linux = options.has_rest() || has_zookeeper || options.kubernetes;
     ensure!(
         cfg!(target_os = "linux") || !needs_linux,
         "this suite needs Linux; `cargo xtask test` and `cargo xtask test --quick` run here"
@@ -24,10 +24,13 @@ pub(super) fn check(options: &Options) -> Result<()> {
         (has_page || has_lints, &[NODE]),
         (has_page, &[CHROMIUM, KOREAN_FONT, CURL, TIMEOUT]),
         (has_lints, &[SHELLCHECK]),
-        (needs_linux, &[KERBEROS]),
+        (options.has_rest() || has_zookeeper, &[KERBEROS]),
         (options.has_rest(), &[PROMETHEUS, FAKETIME]),
         (has_zookeeper, &[JAVA]),
-        (options.has_rest() || options.swap, &[BUBBLEWRAP]),
+        (
+            options.has_rest() || options.swap || options.kubernetes,
+            &[BUBBLEWRAP],
+        ),
         (options.swap, &[JETTY]),
     ];
     let wanted = table.into_iter().filter(|(is_wanted, _)| *is_wanted);

@@ -11,7 +11,8 @@ const PACKINGS: [(&str, &str); 2] = [("br", ".br"), ("gzip", ".gz")];
 
 #[cfg(any(feature = "page", feature = "draft"))]
 #[derive(rust_embed::RustEmbed)]
-#[cfg_attr(feature = "page", folder = "../../target/www")]
+#[cfg_attr(packaged_page, folder = "page")]
+#[cfg_attr(all(feature = "page", not(packaged_page)), folder = "../../target/www")]
 #[cfg_attr(not(feature = "page"), folder = "../../target/draft")]
 struct Files;
 
@@ -34,6 +35,7 @@ pub fn file(path: &str, headers: &HeaderMap) -> Response {
         Some("css") => "text/css; charset=utf-8",
         Some("wasm") => "application/wasm",
         Some("svg") => "image/svg+xml",
+        Some("txt") => "text/plain; charset=utf-8",
         _ => "application/octet-stream",
     };
     let (packing, file) = packed.map_or((None, plain), |(name, file)| (Some(name), file));
