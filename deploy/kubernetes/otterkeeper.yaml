@@ -83,13 +83,13 @@ spec:
       # The variables for the Services would look like misspelt settings.
       enableServiceLinks: false
       securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
         runAsNonRoot: true
         runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        # Otherwise every start makes the private files accessible to the group.
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+        seccompProfile:
+          type: RuntimeDefault
       volumes:
         - { name: tmp, emptyDir: {} }
         - name: secrets

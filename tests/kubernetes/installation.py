@@ -56,7 +56,7 @@ class Installation:
             "all pods are ready",
             lambda: [it.is_ready for it in pods().values()] == [True] * replicas,
         )
-        config = f"otterkeeper cluster config --server {NAME}:8080"
+        config = f"otterkeeper cluster config --server {NAME}:8080 --auth digest:ann:secret"
         wait_until(
             "all pods vote", lambda: self.container().exec(config).count("participant") == replicas
         )

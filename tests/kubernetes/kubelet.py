@@ -27,7 +27,7 @@ class Pod:
         self.api("POST", f"pods/{self.name}/binding", binding)
         phase = "Pending"
         while not self.stop_with:
-            if phase in ["Pending", "Running"] and self.has_volumes():
+            if phase in ["Pending", "Running"] and self.can_start():
                 self.container = Container(self.node, self.manifest, self.address)
                 self.report(phase := "Running", False)
                 self.watch()
@@ -40,10 +40,12 @@ class Pod:
         options = {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}}
         self.api("DELETE", f"pods/{self.name}", options)
 
-    def has_volumes(self):
+    def can_start(self):
         claims = [it.get("persistentVolumeClaim") for it in self.manifest["spec"]["volumes"]]
         claims = [self.node.find("persistentvolumeclaims", it["claimName"]) for it in claims if it]
-        return all(it and "deletionTimestamp" not in it["metadata"] for it in claims)
+        sources = self.manifest["spec"]["containers"][0].get("envFrom", [])
+        maps = [self.node.find("configmaps", it["configMapRef"]["name"]) for it in sources]
+        return all(it and "deletionTimestamp" not in it["metadata"] for it in claims + maps)
 
     def watch(self):
         """Runs the probes until the container has exited or must stop."""

@@ -55,6 +55,21 @@ def test_growing_losing_a_volume_and_shrinking(site):
         wait_until("the member is added", lambda: site.container().exec(add))
 
 
+def test_repairing_an_install_and_reinstalling(site):
+    site.upgrade("settings.log-level=wrong,settings.enforce-auth=digest")
+    wait_until("the pod fails", lambda: "log-level" in site.logs("0"))
+    site.upgrade("settings.log-level=info")
+    site.sh(f"kubectl delete pod -l app={NAME} --ignore-not-found")
+    site.settle(3)
+    site.container().exec("otterkeeper cluster remove 3")
+    site.upgrade("replicas=2")
+    site.sh(f"kubectl delete pvc data-{NAME}-2; helm uninstall {NAME}")
+    wait_until("the pods are gone", lambda: not site.kubelet.members())
+    assert "larger cluster" in site.upgrade("replicas=1", fails=True)
+    site.upgrade("replicas=2")
+    site.settle(2)
+
+
 def test_a_new_image_and_new_secrets(site):
     site.upgrade("image.tag=0.1.2")
     site.start_workload(3)
@@ -102,6 +117,8 @@ def test_tls_backups_and_a_restore(site, tmp_path):
     for file in [oldest, *kept]:
         file.touch()
     written = {name for name, _ in site.workload.writes}
+    site.upgrade(f"clusterId={site.cluster}")
+    site.settle(3)
     site.upgrade("'backup.existingClaim=backups,backup.keep=2,backup.schedule=* * * * *'")
     wait_until("a backup displaces the oldest", lambda: not oldest.exists())
     assert all(file.exists() for file in kept)

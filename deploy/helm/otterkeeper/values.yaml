@@ -16,6 +16,7 @@ imagePullSecrets: []
 fullnameOverride: ""
 
 # A Secret with the keys member-secret and admin-token. By default, the chart creates one.
+# To switch a running cluster to another Secret, copy the current values into it.
 existingSecret: ""
 
 # Set this once the cluster exists, so that pods with empty volumes never found another one.
@@ -48,6 +49,7 @@ backup:
 
 monitoring:
   # Serve /metrics without TLS on port 7000, and create a PodMonitor for the Prometheus Operator.
+  # It sends no token, so leave metrics out of admin-only.
   enabled: false
   labels: {}
 
@@ -55,6 +57,20 @@ monitoring:
 settings: {}
 # Other environment variables, for settings that come from a Secret.
 extraEnv: []
+# For files that settings name, such as a keytab.
+extraVolumes: []
+extraVolumeMounts: []
+
+# On OpenShift, set the three IDs to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  # Otherwise every start makes the private files accessible to the group.
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
 
 # "required" gives each member its own node. Use "preferred" on a laptop.
 antiAffinity: required

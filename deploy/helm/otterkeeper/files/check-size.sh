@@ -6,9 +6,11 @@
 if [ "${OLD_REPLICAS:-0}" -le "$REPLICAS" ] && ! getent hosts "$NAME-$REPLICAS.$NAME-members"; then
   exit 0
 fi
-ids=$(otterkeeper cluster config | sed -n 's/^server\.\([0-9]*\)=.*/\1/p' | sort -rn)
+# The members according to the leader. Unlike `cluster config`, this works under enforce-auth.
+ids=$(otterkeeper cluster status --json | sed 's/"status":/\n/g' | grep '"role":"leader"' |
+  grep -o '"id":[0-9]*,"standing"' | tr -cd '0-9\n' | sort -run)
 if [ -z "$ids" ]; then
-  echo "Cannot shrink to $REPLICAS: the cluster does not answer, so its members are unknown."
+  echo "Cannot shrink to $REPLICAS: no leader answers, so the members are unknown."
   exit 1
 fi
 

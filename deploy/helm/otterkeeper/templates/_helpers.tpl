@@ -18,13 +18,7 @@ automountServiceAccountToken: false
 # The variables for the Services would look like misspelt settings.
 enableServiceLinks: false
 securityContext:
-  runAsNonRoot: true
-  runAsUser: 10001
-  runAsGroup: 10001
-  fsGroup: 10001
-  # Otherwise every start makes the private files accessible to the group.
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: { type: RuntimeDefault }
+  {{- toYaml .Values.podSecurityContext | nindent 2 }}
 {{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
 {{- if $value }}
 {{ $key }}: {{ toJson $value }}
@@ -37,6 +31,9 @@ volumes:
   {{- with .Values.tls.secretName }}
   - name: tls
     secret: { secretName: {{ quote . }} }
+  {{- end }}
+  {{- range .Values.extraVolumes }}
+  - {{ toJson . }}
   {{- end }}
 {{- end }}
 
@@ -56,6 +53,9 @@ volumeMounts:
   {{- if .Values.tls.secretName }}
   # Without subPath, so that renewed certificates reach the pod.
   - { name: tls, mountPath: /tls, readOnly: true }
+  {{- end }}
+  {{- range .Values.extraVolumeMounts }}
+  - {{ toJson . }}
   {{- end }}
 {{- end }}
 

@@ -11,6 +11,8 @@ spec:
       # A job that hangs would block all later ones.
       activeDeadlineSeconds: 3600
       template:
+        metadata:
+          annotations: {{ toJson .Values.podAnnotations }}
         spec:
           restartPolicy: Never
           {{- include "otterkeeper.pod" . | nindent 10 }}

@@ -5,6 +5,12 @@
 {{- if and .Release.IsInstall (gt $replicas (int .Values.replicas)) }}
 {{- fail (printf "the StatefulSet %s already has more pods: adopt it with --set replicas=%d" $name $replicas) }}
 {{- end }}
+{{- range untilStep (int .Values.replicas) 7 1 }}
+{{- $claim := printf "data-%s-%d" $name . }}
+{{- if and (not $live) (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim) }}
+{{- fail (printf "the volume %s is from a larger cluster: install with as many replicas as before, or delete it if its member was removed" $claim) }}
+{{- end }}
+{{- end }}
 {{- $to := include "otterkeeper.tlsMode" . }}
 {{- $from := dig "metadata" "annotations" "otterkeeper/tls" $to $live }}
 {{- if and (gt $replicas 0) (ne $from $to) (not (has "optional" (list $from $to))) }}
@@ -20,7 +26,10 @@ metadata:
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 0
+  activeDeadlineSeconds: 240
   template:
+    metadata:
+      annotations: {{ toJson .Values.podAnnotations }}
     spec:
       restartPolicy: Never
       {{- include "otterkeeper.pod" . | nindent 6 }}

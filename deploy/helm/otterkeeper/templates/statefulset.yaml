@@ -61,7 +61,7 @@ spec:
             {{- range $key, $value := $settings }}
             {{- /* Without toJson, a million would become 1e+06. */}}
             - name: OTTERKEEPER_{{ upper $key | replace "-" "_" }}
-              value: {{ ternary (toJson $value) (join "," $value) (kindIs "float64" $value) | quote }}
+              value: {{ ternary (toJson $value) (join "," $value) (kindIs "float64" $value) | replace "$$" "$$$$" | quote }}
             {{- end }}
           ports:
             - { name: http, containerPort: 8080 }
