@@ -9,7 +9,7 @@ use anyhow::Result;
 
 use self::loads::{GROUPS, Group, Stage};
 use super::ensemble::{Ensemble, Kind, Setup};
-use super::results::{BASELINE, Contestant, conclude};
+use super::results::{Contestant, conclude};
 use super::{Args, folder, ready, warm_up};
 use crate::screen::say;
 use crate::step::Step;
@@ -72,10 +72,9 @@ fn run(group: &Group, contestant: &mut Contestant, setup: &Setup, args: &Args) {
     for (name, load) in group.loads {
         let name = name(args.scale);
         let is_asked = args.selects(&name);
-        // Some loads take a minute if they fail, or on an earlier release. Those run once.
+        // Some loads take a minute if they fail, so they are not repeated.
         let earlier = contestant.results.iter().find(|(of, _)| *of == name);
-        let is_slow = contestant.name == BASELINE && !name.contains("100 B");
-        if !is_asked || earlier.is_some_and(|(_, figures)| figures.is_none() || is_slow) {
+        if !is_asked || earlier.is_some_and(|(_, figures)| figures.is_none()) {
             continue;
         }
         let started = running

@@ -8,7 +8,7 @@ use super::ensemble::Kind;
 use super::observe::{self, Figures};
 use super::{Args, median, server};
 
-pub(super) const BASELINE: &str = "baseline";
+const BASELINE: &str = "baseline";
 
 /// A column of the table.
 pub(super) struct Contestant {

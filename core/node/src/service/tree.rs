@@ -140,7 +140,15 @@ impl Tree {
     ) -> impl Iterator<Item = Znode<'a>> + use<'a> {
         let [start, end] = bounds(path);
         let all = self.znodes.range(key_at(depth, &(start + from)));
-        all.take_while(move |znode| znode.compare(key_at(depth, &end)).is_lt())
+        // One comparison is enough for a block that lies wholly inside.
+        let mut is_block_inside = false;
+        all.take_while(move |znode| {
+            let end = key_at(depth, &end);
+            if znode.slot == 0 {
+                is_block_inside = znode.block.compare(znode.block.len() - 1, end).is_lt();
+            }
+            is_block_inside || znode.compare(end).is_lt()
+        })
     }
 
     /// The number of znodes below the one at `path`. This costs two searches for each level of the subtree.

@@ -21,6 +21,8 @@ const BUSY_LOOKS: u32 = 12;
 const CALM_BYTES: u64 = 256 << 10;
 /// A shorter log is not worth a snapshot.
 const SHORT_BYTES: u64 = 1 << 20;
+/// The most bytes of snapshot for each byte of log.
+const AMPLIFICATION: u64 = 3;
 /// Fewer changes are not worth repacking the tree.
 const MANY_CHANGES: u64 = 50_000;
 
@@ -28,14 +30,18 @@ const MANY_CHANGES: u64 = 50_000;
 pub(crate) async fn free_when_calm(handle: NodeHandle, snapshots: PathBuf) {
     let progress = || handle.with_view(|view| (view.applied().0, view.machine().tree().count()));
     let mut packed = progress();
+    let (mut credit, mut paid_for) = (0, None);
     for look in (1..=BUSY_LOOKS).cycle() {
         let before = handle.with_view(|view| view.applied());
         sleep(LOOK_EVERY).await;
         let file = handle.with_view(|view| Some(snapshots.join(name_of(view.snapshot()?.last))));
+        let is_new = paid_for != file;
+        paid_for.clone_from(&file);
         let length = spawn_blocking(|| Some(file?.metadata().ok()?.len())).await;
         let sizes =
             handle.with_view(|view| Sizes::of(view, before, length.ok().flatten().unwrap_or(0)));
-        if sizes.is_snapshot_due() {
+        credit = sizes.credit_after(credit, is_new);
+        if sizes.is_snapshot_due(credit) {
             // An error means that the server stops.
             let _ = handle.admin(Admin::TakeSnapshot).await;
         } else if sizes.is_calm() || look == BUSY_LOOKS {
@@ -89,10 +95,21 @@ impl Sizes {
         self.recent < CALM_BYTES
     }
 
-    /// A snapshot writes all znodes, so it must free a part of the memory that matters beside them.
-    fn is_snapshot_due(&self) -> bool {
-        let least = (self.compact / 4).max(self.snapshot / 3).max(SHORT_BYTES);
-        self.is_calm() && least < self.log
+    /// The bytes of snapshot that the log has allowed, but that were not written. Compression
+    /// leaves some under load, and they pay for an early snapshot when the load ends.
+    fn credit_after(&self, credit: u64, has_new_snapshot: bool) -> u64 {
+        let spent = if has_new_snapshot { self.snapshot } else { 0 };
+        (credit + AMPLIFICATION * self.recent)
+            .saturating_sub(spent)
+            .min(2 * self.snapshot)
+    }
+
+    /// A snapshot writes all znodes, so it must save memory or restart time that matters beside
+    /// them.
+    fn is_snapshot_due(&self, credit: u64) -> bool {
+        let least = (self.compact / 4).max(self.snapshot / 32).max(SHORT_BYTES);
+        let is_affordable = credit.max(AMPLIFICATION * self.log) >= self.snapshot;
+        self.is_calm() && self.log > least && is_affordable
     }
 }
 
@@ -134,7 +151,32 @@ mod tests {
                 snapshot,
                 compact,
             };
-            assert_eq!(sizes.is_snapshot_due(), is_due, "{mib:?}");
+            assert_eq!(sizes.is_snapshot_due(0), is_due, "{mib:?}");
         }
+    }
+
+    #[test]
+    fn early_snapshots_stay_within_the_budget() {
+        let mut sizes = Sizes {
+            recent: 0,
+            log: 0,
+            snapshot: 400 << 20,
+            compact: 32 << 20,
+        };
+        let (mut credit, mut is_new, mut logged, mut taken) = (0, false, 0, Vec::new());
+        // A burst, with one regular snapshot and a tail of 50 MiB, and then a trickle.
+        for look in 0..10_000 {
+            sizes.recent = if look < 7 { 50 << 20 } else { 100 << 10 };
+            sizes.log += sizes.recent;
+            logged += sizes.recent;
+            credit = sizes.credit_after(credit, is_new);
+            is_new = look == 5 || sizes.is_snapshot_due(credit);
+            if is_new {
+                sizes.log = 0;
+                taken.push(look);
+            }
+            assert!(taken.len() as u64 * sizes.snapshot <= 3 * logged);
+        }
+        assert_eq!(taken[..2], [5, 7]);
     }
 }
