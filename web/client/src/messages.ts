@@ -65,6 +65,8 @@ const TYPES: Record<string, string> = {
   linearizable: "boolean",
   faults: "boolean",
 };
+/** The lists that `known` has split, because it runs for every request. */
+const optionNames = new Map<string, string[]>();
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -163,10 +165,12 @@ export function toError({ code, message, index }: Failure, path: string): Error 
  */
 export function known<T extends object>(options: T, names: string): T {
   if (typeof options !== "object") throw new TypeError(`expected an object with any of: ${names}`);
+  let allowed = optionNames.get(names);
+  if (!allowed) optionNames.set(names, (allowed = names.split(" ")));
   for (const [name, value] of Object.entries(options)) {
     if (value !== undefined && name in TYPES && typeof value !== TYPES[name])
       throw new TypeError(`${name} must be a ${TYPES[name]}`);
-    if (!names.split(" ").includes(name))
+    if (!allowed.includes(name))
       throw new TypeError(`unknown option "${name}"; expected any of: ${names}`);
   }
   return options;

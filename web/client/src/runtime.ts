@@ -80,6 +80,9 @@ export async function realRuntime(create?: (url: string) => WebSocketLike): Prom
   };
 }
 
+/** Frames per system call. The server starts on these while the rest of a burst is encoded. */
+const BATCH = 16;
+
 interface Tcp {
   writableCorked: number;
   cork(): void;
@@ -103,7 +106,9 @@ function adapt(socket: WebSocket & Extras, listener: SocketListener): Socket {
   const early: Uint8Array[] = [];
   let tcp: Tcp | undefined;
   let isOpen = false;
-  socket.binaryType = "arraybuffer";
+  let batched = 0;
+  // `ws` would copy each message to make an ArrayBuffer of it.
+  if ((socket as WebSocketLike).binaryType !== "nodebuffer") socket.binaryType = "arraybuffer";
   socket.on?.("upgrade", (response) => (tcp = response.socket));
   socket.on?.("unexpected-response", (_, response) => {
     const explain = (body: unknown = ""): void =>
@@ -115,7 +120,9 @@ function adapt(socket: WebSocket & Extras, listener: SocketListener): Socket {
     for (const frame of early.splice(0)) socket.send(frame);
   };
   socket.onmessage = ({ data }) =>
-    listener.message(typeof data === "string" ? data : new Uint8Array(data));
+    listener.message(
+      typeof data === "string" || data instanceof Uint8Array ? data : new Uint8Array(data),
+    );
   // Browsers give no reason, not even an HTTP status.
   socket.onerror = (event) =>
     listener.closed(
@@ -127,11 +134,13 @@ function adapt(socket: WebSocket & Extras, listener: SocketListener): Socket {
     send(frame) {
       // Requests that are made together share one system call.
       if (tcp?.writableCorked === 0) {
+        batched = 0;
         tcp.cork();
         queueMicrotask(() => tcp?.uncork());
       }
       if (isOpen) socket.send(frame);
       else early.push(frame);
+      if (++batched === BATCH) tcp?.uncork();
     },
     // On a silent network, a closing handshake would keep the process alive.
     close: () => (socket.terminate ? socket.terminate() : socket.close()),
