@@ -222,3 +222,15 @@ fn a_saved_incident_shows_the_same_forth_and_back() {
     let replayed = data.replay(&recording.digests).expect("it can be read");
     assert_eq!((replayed.differs, 0 < replayed.equal), (None, true));
 }
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn replay_says_where_a_flight_recording_opens() {
+    let (bytes, ..) = save(&Cluster::start(1), 0, &[]);
+    let folder = temp_folder();
+    let file = folder.path().join("saved");
+    fs::write(&file, bytes).expect("it can be written");
+    let output = otterkeeper(&["replay", &file.to_string_lossy()]);
+    assert_eq!(output.status.code(), Some(1));
+    assert!(has(&output.stderr, "is a flight recording"), "{output:?}");
+}

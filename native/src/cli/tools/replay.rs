@@ -6,6 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, anyhow};
 use clap::ValueEnum;
+use otterkeeper_node::flight;
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::scenario::export::{Export, Kind, as_rust_test};
 use otterkeeper_sim::scenario::{RunRecord, play};
@@ -57,6 +58,11 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let (file, bytes) = whole_file::read(&args.file)?;
     if let Some(script) = script(&bytes) {
         return again(&args, &file, script);
+    }
+    if bytes.starts_with(flight::wire::MAGIC) {
+        return Err(anyhow!(
+            "{file} is a flight recording: open it in the web page"
+        ));
     }
     if args.export.is_some() {
         return Err(anyhow!(
