@@ -46,6 +46,17 @@ for (const runtime of [node, "chromium", ...others]) {
     });
   }
   if (runtime === "chromium") continue;
+  test(`promise callbacks take no virtual time in ${name}`, async () => {
+    const script = `
+      import { simulate } from "otterkeeper/testing";
+      await simulate(async (cluster) => {
+        const { clock } = await cluster.connect();
+        const before = clock.now();
+        for (let turn = 0; turn < 1000; turn++) await null;
+        console.log(String(clock.now() - before));
+      });`;
+    assert.equal((await run(runtime, [save("turns.mjs", script)])).stdout.trim(), "0");
+  });
   test(`the kit finds the missing fencing check in ${name}`, async () => {
     const example = save(
       "fencing.mjs",

@@ -3,6 +3,12 @@
 import type { Runtime, Socket, SocketListener } from "../runtime.js";
 import type { Simulator } from "../wasm/simulator.js";
 
+type Timers = { setImmediate(callback: (value?: unknown) => void): void };
+declare const process: { getBuiltinModule(name: "node:timers"): Timers };
+
+/** Deno delivers messages between promise callbacks, so it needs another way to wait for them. */
+const immediate = "Deno" in globalThis && process.getBuiltinModule("node:timers").setImmediate;
+
 export class World {
   /** The faults so far, each with its time. */
   readonly log: string[] = [];
@@ -39,6 +45,7 @@ export class World {
     const { port1, port2 } = new MessageChannel();
     const settle = (): Promise<unknown> =>
       new Promise((resolve) => {
+        if (immediate) return immediate(resolve);
         port1.onmessage = resolve;
         port2.postMessage(0);
       });
