@@ -131,11 +131,11 @@ spec:
             - { name: NAME, value: "otterkeeper" }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            # Pod 0 first: the Service may have no ready pod, or still list a member that was just removed.
-            - { name: OTTERKEEPER_SERVER, value: "otterkeeper-0.otterkeeper-members:8080,otterkeeper:8080" }
             - { name: OTTERKEEPER_ADMIN_TOKEN, value: "@/secrets/admin-token" }
             - name: POD
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            # Not the Service: `otterkeeper cluster` needs an address that stays with one member.
+            - { name: OTTERKEEPER_SERVER, value: "$(POD).otterkeeper-members:8080" }
             - name: OTTERKEEPER_AUTO_JOIN
               value: "true"
             - name: OTTERKEEPER_DATA

@@ -174,3 +174,11 @@ def test_the_pods_form_a_cluster(values, tmp_path, request):
         for suffix in ["", ".default", ".default.svc", ".default.svc.cluster.local"]:
             headers = {"Host": f"otterkeeper{suffix}:8080", "Accept-Encoding": "gzip"}
             wait_until(headers, lambda: get(first.address, 8080, "/api/v1/znodes/", headers))
+
+
+def test_commands_in_a_member_pod_avoid_the_load_balancer():
+    objects = yaml.safe_load_all(template({}))
+    [members] = [it for it in objects if it and it["kind"] == "StatefulSet"]
+    env = members["spec"]["template"]["spec"]["containers"][0]["env"]
+    servers = [it["value"] for it in env if it["name"] == "OTTERKEEPER_SERVER"]
+    assert servers == ["$(POD).otterkeeper-members:8080"]

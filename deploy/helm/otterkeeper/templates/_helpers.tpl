@@ -59,14 +59,12 @@ volumeMounts:
   {{- end }}
 {{- end }}
 
-{{/* The variables with which the command line reaches the cluster. */}}
+{{/* The variables that members and jobs share. */}}
 {{- define "otterkeeper.env" -}}
 {{- $name := include "otterkeeper.fullname" . -}}
 - { name: NAME, value: {{ quote $name }} }
 - name: NAMESPACE
   valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-# Pod 0 first: the Service may have no ready pod, or still list a member that was just removed.
-- { name: OTTERKEEPER_SERVER, value: "{{ $name }}-0.{{ $name }}-members:8080,{{ $name }}:8080" }
 - { name: OTTERKEEPER_ADMIN_TOKEN, value: "@/secrets/admin-token" }
 {{- if .Values.tls.secretName }}
 - { name: OTTERKEEPER_TLS_CERT, value: /tls/tls.crt }
@@ -76,6 +74,13 @@ volumeMounts:
 {{- range .Values.extraEnv }}
 - {{ toJson . }}
 {{- end }}
+{{- end }}
+
+{{- define "otterkeeper.jobEnv" -}}
+{{- $name := include "otterkeeper.fullname" . -}}
+# Pod 0 first: the Service may have no ready pod, or still list a member that was just removed.
+- { name: OTTERKEEPER_SERVER, value: "{{ $name }}-0.{{ $name }}-members:8080,{{ $name }}:8080" }
+{{ include "otterkeeper.env" . }}
 {{- end }}
 
 {{- define "otterkeeper.jobResources" -}}

@@ -24,7 +24,7 @@ spec:
               args:
                 {{- .Files.Get "files/backup.sh" | list | toYaml | nindent 16 }}
               env:
-                {{- include "otterkeeper.env" . | nindent 16 }}
+                {{- include "otterkeeper.jobEnv" . | nindent 16 }}
                 - { name: KEEP, value: {{ quote .Values.backup.keep }} }
               {{- include "otterkeeper.jobResources" . | nindent 14 }}
 {{- end }}

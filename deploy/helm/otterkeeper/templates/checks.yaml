@@ -38,7 +38,7 @@ spec:
           args:
             {{- .Files.Get "files/check-size.sh" | list | toYaml | nindent 12 }}
           env:
-            {{- include "otterkeeper.env" . | nindent 12 }}
+            {{- include "otterkeeper.jobEnv" . | nindent 12 }}
             - { name: REPLICAS, value: {{ quote .Values.replicas }} }
             # Read when the job starts, because a rollback runs it without rendering it again.
             - name: OLD_REPLICAS

@@ -44,6 +44,8 @@ spec:
             {{- include "otterkeeper.env" . | nindent 12 }}
             - name: POD
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            # Not the Service: `otterkeeper cluster` needs an address that stays with one member.
+            - { name: OTTERKEEPER_SERVER, value: "$(POD).{{ $name }}-members:8080" }
             {{- $settings := dict "data" "/data/member" "listen" "0.0.0.0:8080" "zk-listen" "0.0.0.0:2181" "auto-join" true "member-secret" "@/secrets/member-secret" }}
             {{- $settings = merge $settings .Values.settings }}
             {{- /* The Service's other names are private ones, which are always allowed. */}}
