@@ -17,6 +17,7 @@ use crate::raft::message::{Entry, Payload};
 use crate::request::{Error, Response, WatchCursor};
 use crate::service::command::{Applied, Asker, LogCommand, Origin, WriteRequest};
 use crate::service::machine::Machine;
+use crate::service::tree::Tree;
 use crate::service::znode_write::ZnodeWrite;
 use crate::wire::message::PeerMessage;
 use crate::wire::{self, WireError};
@@ -38,14 +39,19 @@ impl Node {
         if self.applies_later {
             return;
         }
-        let mut in_a_row = 0;
+        let (mut in_a_row, mut prefetched) = (0, 0);
         let mut entries = SharedEntries::default();
         while self.replica.applied.index < self.replica.raft.applicable() && !self.replica.halted {
             let index = self.replica.applied.index.next();
             if entries.get(index).is_none() {
                 entries = self.replica.raft.shared_entries(index);
-                self.prefetch(index, &entries);
+                prefetched = 0;
             }
+            if prefetched == 0 {
+                self.prefetch(index, &entries);
+                prefetched = Tree::PREFETCH_BATCH;
+            }
+            prefetched -= 1;
             let Some(entry) = entries.get(index) else {
                 return self.replica.halt(Halt::EntryMissing { index });
             };
@@ -94,7 +100,8 @@ impl Node {
         let (tree, last) = (&self.replica.machine.tree, self.replica.raft.applicable());
         if tree.is_cold() && from < last {
             let entries = (from.0..=last.0).map_while(|index| entries.get(Index(index)));
-            let paths = entries.filter_map(|entry| match &entry.payload {
+            let batch = entries.take(Tree::PREFETCH_BATCH);
+            let paths = batch.filter_map(|entry| match &entry.payload {
                 Payload::Command(bytes) => wire::written_path(bytes),
                 _ => None,
             });

@@ -15,8 +15,11 @@ use crate::members::Configuration;
 
 /// Entries in a chunk, and so the most that are copied when a clone and its original diverge.
 const CHUNK: u64 = 32;
-/// Chunks that are freed in one step beside those that make up for new entries, so that no step stalls after a large cut.
-const FREED_AT_ONCE: usize = 64;
+/// A server's chunks are larger than the tree's blocks. In the same size class, they would share
+/// memory pages with long-lived data, and a cut would leave holes that cannot be returned.
+const LEAN_CHUNK: u64 = 128;
+/// Entries freed per step beyond those that were added, so that no step stalls after a large cut.
+const FREED_AT_ONCE: u64 = 2_048;
 
 #[derive(Clone)]
 struct Slot {
@@ -77,8 +80,8 @@ pub(super) struct Log {
     base: LogId,
     base_stamp: Time,
     base_sum: Sum,
-    /// Chunk k of the log holds indexes k * CHUNK + 1 ..= (k + 1) * CHUNK; the first may lack its
-    /// beginning, or still hold entries that were cut.
+    /// With a `chunk_len` of n, chunk k holds indexes k * n + 1 ..= (k + 1) * n. The first may lack
+    /// its beginning.
     chunks: CowDeque<Chunk>,
     /// Dropped chunks that are not freed yet.
     stale: Vec<Arc<Chunk>>,
@@ -286,7 +289,8 @@ impl Log {
         self.last = entry.id;
         self.last_stamp = entry.stamp;
         self.last_sum = self.last_sum.with(&entry, self.is_hashed);
-        let begins_chunk = (entry.id.index.0 - 1).is_multiple_of(CHUNK);
+        let chunk_len = self.chunk_len();
+        let begins_chunk = (entry.id.index.0 - 1).is_multiple_of(chunk_len);
         let first = entry.id.index;
         let slot = Slot {
             entry,
@@ -297,7 +301,7 @@ impl Log {
                 Some(chunk) => chunk.slots.push(slot),
                 None => {
                     // With room for the whole chunk, because a cloned vector has none to grow.
-                    let mut slots = Vec::with_capacity(CHUNK as usize);
+                    let mut slots = Vec::with_capacity(chunk_len as usize);
                     slots.extend_from_slice(&chunk.slots);
                     slots.push(slot);
                     let first = chunk.first;
@@ -306,8 +310,8 @@ impl Log {
             },
             _ => {
                 // A simulation keeps many clones whose last chunk stays short.
-                let room = if self.is_hashed { 8 } else { CHUNK as usize };
-                let mut slots = Vec::with_capacity(room);
+                let room = if self.is_hashed { 8 } else { chunk_len };
+                let mut slots = Vec::with_capacity(room as usize);
                 slots.push(slot);
                 self.chunks.push_back(Arc::new(Chunk { first, slots }));
             }
@@ -342,6 +346,14 @@ impl Log {
         while self.chunks.front().is_some_and(ends_before) {
             self.stale.extend(self.chunks.pop_front());
         }
+        // The rest of the cut entries can be large, and a quiet node would hold them forever.
+        if let Some(chunk) = self.chunks.get_mut(0)
+            && chunk.first <= base
+        {
+            let chunk = Arc::make_mut(chunk);
+            chunk.slots.drain(..=(base.0 - chunk.first.0) as usize);
+            chunk.first = base.next();
+        }
     }
 
     /// Drops all entries and continues after the snapshot.
@@ -359,12 +371,10 @@ impl Log {
 
     /// Frees some of the dropped chunks: more than have been added since, or overload would pile them up.
     pub(super) fn free_some(&mut self) {
-        let added = self.last.index.0.saturating_sub(self.freed_at.0) / CHUNK;
+        let added = self.last.index.0.saturating_sub(self.freed_at.0);
         self.freed_at = self.last.index;
-        let keep = self
-            .stale
-            .len()
-            .saturating_sub(FREED_AT_ONCE + added as usize);
+        let chunks = (FREED_AT_ONCE + added) / self.chunk_len();
+        let keep = self.stale.len().saturating_sub(chunks as usize);
         self.stale.truncate(keep);
     }
 
@@ -378,6 +388,10 @@ impl Log {
         slot.entry.id == self.last
             && sum.hash == self.last_sum.hash
             && sum.bytes == self.last_sum.bytes
+    }
+
+    const fn chunk_len(&self) -> u64 {
+        if self.is_hashed { CHUNK } else { LEAN_CHUNK }
     }
 
     fn totals_at(&self, index: Index) -> (LogId, Time, Sum) {
@@ -411,7 +425,7 @@ impl Log {
         if index <= self.base.index || self.last.index < index {
             return None;
         }
-        let number = |index: Index| (index.0 - 1) / CHUNK;
+        let number = |index: Index| (index.0 - 1) / self.chunk_len();
         let front = self.chunks.front()?;
         let place = number(index) - number(front.first);
         self.chunks.get(place as usize)
@@ -526,6 +540,8 @@ mod tests {
         assert_eq!(log.base().index.0, base);
         assert_eq!(log.last().index.0, base + plain.len() as u64);
         assert!(log.is_consistent());
+        let held: usize = log.chunks.iter().map(|chunk| chunk.slots.len()).sum();
+        assert_eq!(held, plain.len(), "no entry outlives its cut");
         let bytes = |entries: &[Entry]| entries.iter().map(Entry::encoded_bytes).sum();
         assert_eq!(log.bytes(), bytes(plain));
         assert_eq!(log.entry(Index(base)), None);

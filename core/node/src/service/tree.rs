@@ -73,6 +73,9 @@ pub struct Tree {
 }
 
 impl Tree {
+    /// The most paths that one call of `prefetch` looks at.
+    pub(crate) const PREFETCH_BATCH: usize = 32;
+
     pub(crate) fn new() -> Self {
         Self {
             znodes: Znodes::default(),
@@ -109,9 +112,8 @@ impl Tree {
     /// Speeds up the coming accesses to a few znodes, by waiting for their memory together.
     #[doc(hidden)]
     pub fn prefetch<'a>(&self, paths: impl Iterator<Item = &'a str>, is_write: bool) {
-        const BATCH: usize = 32;
-        let mut keys = Vec::with_capacity(BATCH);
-        keys.extend(paths.take(BATCH).map(record::key));
+        let mut keys = Vec::with_capacity(Self::PREFETCH_BATCH);
+        keys.extend(paths.take(Self::PREFETCH_BATCH).map(record::key));
         if keys.len() > 1 {
             self.znodes.prefetch(&keys, is_write);
         }
