@@ -9,6 +9,20 @@ pub mod zookeeper;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use otterkeeper_node::members::Configuration;
+use otterkeeper_node::node::View;
+
+/// The members, without any change that is under way.
+fn settled_members(view: View<'_>) -> &Configuration {
+    let settled = view.machine().members().settled();
+    // A new cluster has a leader a moment before it applies its first list of members.
+    if settled.members().is_empty() {
+        view.configuration()
+    } else {
+        settled
+    }
+}
+
 /// A date as clients and operators get it; 0 for an earlier one.
 fn ms_since_1970(time: SystemTime) -> u64 {
     let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();

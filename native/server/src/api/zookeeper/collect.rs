@@ -11,6 +11,7 @@ use otterkeeper_node::raft::view::PeerView;
 
 use super::four_letter_words::{self, Facts, MoreFacts};
 use super::{Monitor, Server};
+use crate::api::settled_members;
 use crate::os::open_files;
 
 impl Monitor {
@@ -63,7 +64,7 @@ impl Server {
                 membership: match word {
                     "conf" => {
                         let members = view.machine().members();
-                        let text = members.settled().text(members.version());
+                        let text = settled_members(view).text(members.version());
                         configuration::shown(&text, Reader::ZooKeeper)
                     }
                     _ => String::new(),

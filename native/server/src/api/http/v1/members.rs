@@ -22,6 +22,7 @@ use crate::api::cluster_report::standing_name;
 use crate::api::http::input::{Params, from_json};
 use crate::api::http::refusal::Refusal;
 use crate::api::http::site::{Site, SiteHandle, in_text, on_node, running};
+use crate::api::settled_members;
 use crate::driver::NodeHandle;
 use crate::os::address::host_port_of;
 
@@ -381,11 +382,7 @@ async fn outcome(hub: &NodeHandle, id: NodeId, request: Reconfigure) -> Result<(
 /// The members and their roles, after the change that is under way.
 fn roles(view: &View<'_>) -> Vec<(NodeId, MemberRole)> {
     let members = view.machine().members();
-    // The log of a new cluster has no members yet.
-    let settled = match members.settled().members() {
-        [] => view.configuration(),
-        _ => members.settled(),
-    };
+    let settled = settled_members(*view);
     let target = members.pending().map_or(settled, |change| &change.target);
     let members = target.members().iter();
     members.map(|member| (member.id, member.standing)).collect()
