@@ -96,11 +96,11 @@ impl<'a> Directories<'a> {
     fn prepare(self, mut tree: Tree, survey: &mut Survey) -> anyhow::Result<()> {
         let (znodes, zxid) = (tree.count() as u64, tree.zxid());
         let sessions = tree.keep_sessions();
-        let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
+        let kept = tree.sessions();
+        let (machine, last, stamp) = tree.into_machine(identity::random()?)?;
         let config = machine.stored_at(path::CONFIG).and_then(|it| it.acl);
         survey.config_acl = Some(config.unwrap_or_default().to_vec());
-        survey.data =
-            Some(new_cluster::of_zookeeper(machine, last, stamp).with_sessions(tree.sessions()));
+        survey.data = Some(new_cluster::of_zookeeper(machine, last, stamp).with_sessions(kept));
         survey.state = Served { zxid, znodes };
         survey.summary = format!(
             "will import {znodes} znodes as of zxid {zxid:#x} from {}. {sessions}",

@@ -249,10 +249,7 @@ mod tests {
         });
         let mut file = Vec::new();
         write(&Machine::of_stored([1; 32], 10, stored), &mut file).unwrap();
-        let (read, ..) = read_file(&file[..])
-            .unwrap()
-            .build_machine([1; 32])
-            .unwrap();
+        let (read, ..) = read_file(&file[..]).unwrap().into_machine([1; 32]).unwrap();
         for (path, acl) in &znodes {
             assert_eq!(read.stored_at(path).unwrap().acl, Some(&acl[..]));
         }

@@ -20,6 +20,9 @@ use super::transaction::{CONTAINER, Change, Create, TTL, Transaction};
 mod mirrored;
 mod sessions;
 
+/// How many znodes exist in both trees at once during an import.
+const BATCH: usize = 256;
+
 #[derive(Default)]
 pub struct Tree {
     znodes: BTreeMap<Box<str>, Znode>,
@@ -271,7 +274,31 @@ impl Tree {
     ///
     /// # Errors
     /// If an access control list is missing.
+    pub fn into_machine(mut self, secret: [u8; 32]) -> anyhow::Result<(Machine, LogId, Time)> {
+        let (mut machine, last, stamp) = self.begin_machine(secret)?;
+        // The new tree reuses the memory that this one frees.
+        drop(self.owned);
+        let mut rest = self.znodes.into_iter();
+        while rest.len() > 0 {
+            let batch: Vec<_> = rest.by_ref().take(BATCH).collect();
+            machine.extend_stored(batch.iter().flat_map(|(path, znode)| znode.stored(path)));
+        }
+        Ok((machine, last, stamp))
+    }
+
+    /// Like [`Tree::into_machine`], for a mirror, which goes on applying transactions to this tree.
     pub fn build_machine(&mut self, secret: [u8; 32]) -> anyhow::Result<(Machine, LogId, Time)> {
+        let (mut machine, last, stamp) = self.begin_machine(secret)?;
+        machine.extend_stored(
+            self.znodes
+                .iter()
+                .flat_map(|(path, znode)| znode.stored(path)),
+        );
+        Ok((machine, last, stamp))
+    }
+
+    /// Checks that every znode can be stored, and returns a state that has none of them yet.
+    fn begin_machine(&mut self, secret: [u8; 32]) -> anyhow::Result<(Machine, LogId, Time)> {
         // Members drop messages whose indexes come near an overflow.
         if self.zxid >= MAX_COUNTER / 2 {
             bail!(
@@ -281,19 +308,16 @@ impl Tree {
         }
         self.add_system();
         self.count_quotas();
-        let stored = || self.znodes.iter().map(|(path, znode)| znode.stored(path));
-        stored().try_for_each(|znode| check_size(&znode?))?;
+        for (path, znode) in &self.znodes {
+            check_size(&znode.stored(path)?)?;
+        }
         let max_depth = NodeConfig::new(Default::default(), Vec::new()).max_depth;
         let last = LogId {
             term: Term(1),
             index: Index(self.zxid),
         };
         let stamp = Time(0) + Span::from_ms(self.time_ms);
-        Ok((
-            Machine::of_stored(secret, max_depth, stored().flatten()),
-            last,
-            stamp,
-        ))
+        Ok((Machine::of_stored(secret, max_depth, []), last, stamp))
     }
 
     /// Adds the znodes of the system, some of which old versions do not have.

@@ -79,7 +79,8 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         server.directory.display(),
         snapshot.map_or_else(String::new, |path| format!(" after {}", path.display())),
     )?;
-    let (machine, last, stamp) = tree.build_machine(identity::random()?)?;
+    let kept = tree.sessions();
+    let (machine, last, stamp) = tree.into_machine(identity::random()?)?;
     if !args.allow_incomplete && !doubts.is_empty() {
         bail!(needs_consent(&doubts));
     }
@@ -88,7 +89,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     }
     if let Some(place) = place {
         let data = new_cluster::of_zookeeper(machine, last, stamp);
-        let cluster = place.found(Intent::Import, data.with_sessions(tree.sessions()))?;
+        let cluster = place.found(Intent::Import, data.with_sessions(kept))?;
         writeln!(out, "{}", new_cluster::next_steps(cluster))?;
     }
     Ok(ExitCode::SUCCESS)

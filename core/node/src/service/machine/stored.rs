@@ -19,12 +19,18 @@ impl Machine {
             features: FIRST_LEVEL,
             max_depth,
         });
-        for znode in znodes {
-            let record = machine.record(&znode);
-            machine.tree.put(record);
-        }
-        machine.tree.sweep_acls();
+        machine.extend_stored(znodes);
         machine
+    }
+
+    /// Continues [`Machine::of_stored`], so that the caller can free its znodes batch by batch.
+    #[doc(hidden)]
+    pub fn extend_stored<'a>(&mut self, znodes: impl IntoIterator<Item = StoredZnode<'a>>) {
+        for znode in znodes {
+            let record = self.record(&znode);
+            self.tree.put(record);
+        }
+        self.tree.sweep_acls();
     }
 
     /// The record of a stored znode.
