@@ -14,5 +14,6 @@ mod members;
 pub(crate) mod promises;
 mod protocol;
 mod rust_client;
+mod snapshots;
 mod stays_up;
 mod websocket;

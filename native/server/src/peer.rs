@@ -55,6 +55,7 @@ use self::membership::relocation::Said;
 pub(crate) use self::membership::relocation::own_address;
 pub(crate) use self::question::NotAsked;
 use self::question::{Answerer, Questions};
+use self::wire::compression::Compressor;
 pub(crate) use self::wire::credentials::{Channel, NONCE};
 use self::wire::lane::{Lane, LaneKind};
 use self::wire::last_append::LastAppend;
@@ -325,17 +326,23 @@ impl Peers {
 }
 
 /// The driver's way to the other members.
-pub(crate) struct Links(Peers);
+pub(crate) struct Links {
+    peers: Peers,
+    compressor: Compressor,
+}
 
 impl Peers {
     pub(crate) fn transport(&self) -> Links {
-        Links(self.clone())
+        Links {
+            peers: self.clone(),
+            compressor: Compressor::default(),
+        }
     }
 }
 
 impl Transport for Links {
     fn enqueue(&mut self, to: NodeId, message: &PeerMessage) -> bool {
-        let Peers(shared) = &self.0;
+        let Peers(shared) = &self.peers;
         let peers = shared.peers.borrow();
         let Some(lane) = peers.get(&to).map(|peer| peer.lane(lane_of(message))) else {
             return false;
@@ -343,7 +350,8 @@ impl Transport for Links {
         if !lane.up.get() {
             return false;
         }
-        let queued = lane.push(Frame::Binary(shared.encoded.encode(message)));
+        let plain = shared.encoded.encode(message);
+        let queued = lane.push(Frame::Binary(self.compressor.compress(message, plain)));
         if !queued && let Some(hub) = &*shared.hub.borrow() {
             hub.peer_lost(to);
         }
@@ -351,7 +359,7 @@ impl Transport for Links {
     }
 
     fn transmit(&mut self) {
-        let Peers(shared) = &self.0;
+        let Peers(shared) = &self.peers;
         shared.encoded.clear();
         for lane in shared.peers.borrow().values().flat_map(|peer| &peer.lanes) {
             lane.flush();
@@ -359,7 +367,7 @@ impl Transport for Links {
     }
 
     fn set_members(&mut self, configuration: &Configuration) {
-        self.0.follow(configuration);
+        self.peers.follow(configuration);
     }
 }
 

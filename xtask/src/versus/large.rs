@@ -20,8 +20,8 @@ use crate::screen::say;
 
 mod trees;
 
-/// Long enough for a server to notice that it is quiet, take a snapshot and return memory.
-const QUIET: Duration = Duration::from_secs(30);
+/// Long enough for a server to notice that it is quiet, take its turn at a snapshot and free memory.
+const QUIET: Duration = Duration::from_secs(40);
 const START_LIMIT: Duration = Duration::from_secs(300);
 const POLL: Duration = Duration::from_millis(10);
 /// The writes that a member misses: a minute's worth at 5,000 a second.

@@ -15,7 +15,7 @@ pub struct Format {
     pub version: u8,
 }
 
-/// Messages between members.
+/// Messages between members. Version 2 is taken: servers use it for compressed messages.
 pub const MESSAGE: Format = Format {
     name: "message",
     version: 1,

@@ -3,6 +3,7 @@
 
 use core::time::Duration;
 use std::path::PathBuf;
+use std::time::UNIX_EPOCH;
 
 use otterkeeper_node::base::id::Index;
 use otterkeeper_node::node::{Admin, View};
@@ -33,7 +34,8 @@ pub(crate) async fn free_when_calm(handle: NodeHandle, snapshots: PathBuf) {
     let (mut credit, mut paid_for) = (0, None);
     for look in (1..=BUSY_LOOKS).cycle() {
         let before = handle.with_view(|view| view.applied());
-        sleep(LOOK_EVERY).await;
+        let (turn, wait) = next_turn(UNIX_EPOCH.elapsed().unwrap_or_default());
+        sleep(wait).await;
         let file = handle.with_view(|view| Some(snapshots.join(name_of(view.snapshot()?.last))));
         let is_new = paid_for != file;
         paid_for.clone_from(&file);
@@ -42,8 +44,11 @@ pub(crate) async fn free_when_calm(handle: NodeHandle, snapshots: PathBuf) {
             handle.with_view(|view| Sizes::of(view, before, length.ok().flatten().unwrap_or(0)));
         credit = sizes.credit_after(credit, is_new);
         if sizes.is_snapshot_due(credit) {
-            // An error means that the server stops.
-            let _ = handle.admin(Admin::TakeSnapshot).await;
+            // All members become calm together, so they take turns at large snapshots.
+            if sizes.snapshot <= sizes.compact || handle.with_view(|view| has_turn(view, turn)) {
+                // An error means that the server stops.
+                let _ = handle.admin(Admin::TakeSnapshot).await;
+            }
         } else if sizes.is_calm() || look == BUSY_LOOKS {
             let (index, znodes) = progress();
             let changes = (index - packed.0).max(znodes.abs_diff(packed.1));
@@ -56,6 +61,20 @@ pub(crate) async fn free_when_calm(handle: NodeHandle, snapshots: PathBuf) {
             let _ = spawn_blocking(|| collect(true)).await;
         }
     }
+}
+
+/// The number of the next look, and the time until then. Members agree on both if their clocks do.
+fn next_turn(since_1970: Duration) -> (u64, Duration) {
+    // A very short interval would make a busy server look calm.
+    let turn = (since_1970 + LOOK_EVERY / 2).as_secs() / LOOK_EVERY.as_secs() + 1;
+    let start = Duration::from_secs(turn * LOOK_EVERY.as_secs());
+    (turn, start.saturating_sub(since_1970))
+}
+
+fn has_turn(view: View<'_>, turn: u64) -> bool {
+    let members = view.configuration().members();
+    let rank = members.iter().position(|it| it.id == view.settings().id);
+    rank.is_none_or(|rank| turn % members.len() as u64 == rank as u64)
 }
 
 /// Writes leave blocks half empty and of many sizes, whose gaps the allocator cannot return.
@@ -152,6 +171,19 @@ mod tests {
                 compact,
             };
             assert_eq!(sizes.is_snapshot_due(0), is_due, "{mib:?}");
+        }
+    }
+
+    #[test]
+    fn looks_align_with_the_clock_and_skip_no_turn() {
+        for (now_ms, turn, wait_ms) in [
+            (49_999, 11, 5_001),
+            (50_000, 11, 5_000),
+            (52_499, 11, 2_501),
+            (52_500, 12, 7_500),
+        ] {
+            let next = next_turn(Duration::from_millis(now_ms));
+            assert_eq!(next, (turn, Duration::from_millis(wait_ms)));
         }
     }
 

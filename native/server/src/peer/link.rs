@@ -23,6 +23,7 @@ use tokio_tungstenite::tungstenite::{Error, Message as Frame};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
 use super::membership::relocation::Said;
+use super::wire::compression::decompress;
 use super::wire::credentials::{Channel, End, NONCE};
 use super::wire::handshake::{Handshake, Hello, receive_handshake, send_handshake};
 use super::wire::lane::LaneKind;
@@ -378,7 +379,7 @@ impl Peers {
                 peer.traffic.count_received(frame.len());
             }
             match frame {
-                Frame::Binary(bytes) => match decode(&bytes) {
+                Frame::Binary(bytes) => match decode(bytes) {
                     Ok(message) => {
                         if let Some(hub) = &*self.0.hub.borrow() {
                             hub.receive(from, message);
@@ -401,10 +402,11 @@ impl Peers {
     }
 }
 
-fn decode(bytes: &Bytes) -> Result<PeerMessage, WireError> {
+fn decode(received: Bytes) -> Result<PeerMessage, WireError> {
+    let bytes = decompress(received)?;
     match bytes.len() {
-        ..SHARED_BYTES => wire::decode_peer_message(bytes),
-        _ => wire::decode_peer_message_shared(bytes),
+        ..SHARED_BYTES => wire::decode_peer_message(&bytes),
+        _ => wire::decode_peer_message_shared(&bytes),
     }
 }
 

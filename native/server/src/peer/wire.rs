@@ -1,5 +1,6 @@
 //! What travels over a connection between members: the handshake, credentials, queues of frames and pings.
 
+pub(super) mod compression;
 pub(super) mod credentials;
 pub(super) mod handshake;
 pub(super) mod lane;

@@ -1,0 +1,92 @@
+//! Compresses snapshot parts between members, from the same feature level on as in files.
+//!
+//! Version 2 of a peer message is the byte 2, then a version 1 message as a raw Snappy block.
+
+use bytes::Bytes;
+use otterkeeper_node::raft::message::Message as RaftMessage;
+use otterkeeper_node::wire::WireError;
+use otterkeeper_node::wire::message::PeerMessage;
+use otterkeeper_node::wire::snapshot::may_compress;
+use snap::raw::{Decoder, Encoder, decompress_len};
+
+const COMPRESSED: u8 = 2;
+/// Compressing a longer message would stall the node's thread.
+const MAX_BYTES: usize = 2 << 20;
+
+#[derive(Default)]
+pub(in crate::peer) struct Compressor {
+    is_allowed: bool,
+}
+
+impl Compressor {
+    /// The bytes to send for `message`, whose version 1 encoding is `plain`.
+    pub(in crate::peer) fn compress(&mut self, message: &PeerMessage, plain: Bytes) -> Bytes {
+        let PeerMessage::Raft(RaftMessage::SnapshotPart { cursor, bytes, .. }) = message else {
+            return plain;
+        };
+        // Only a snapshot's first part contains the feature level.
+        if cursor.is_empty() {
+            self.is_allowed = may_compress(bytes);
+        }
+        if !self.is_allowed || plain.len() > MAX_BYTES {
+            return plain;
+        }
+        match Encoder::new().compress_vec(&plain) {
+            Ok(block) if block.len() < plain.len() => [&[COMPRESSED], &block[..]].concat().into(),
+            _ => plain,
+        }
+    }
+}
+
+/// The version 1 encoding of a received message.
+pub(in crate::peer) fn decompress(received: Bytes) -> Result<Bytes, WireError> {
+    let [COMPRESSED, block @ ..] = &*received else {
+        return Ok(received);
+    };
+    if !decompress_len(block).is_ok_and(|length| length <= MAX_BYTES) {
+        return Err(WireError::Malformed);
+    }
+    let plain = Decoder::new().decompress_vec(block);
+    plain.map(Bytes::from).map_err(|_| WireError::Malformed)
+}
+
+#[cfg(test)]
+mod tests {
+    use otterkeeper_node::base::id::{LogId, Term};
+    use otterkeeper_node::service::machine::Machine;
+    use otterkeeper_node::wire::encode_peer_message;
+
+    use super::*;
+
+    #[test]
+    fn parts_stay_plain_at_an_old_feature_level() {
+        let machine = Machine::of_stored([1; 32], 10, []);
+        let (first, _) = machine.parts(1_000).next().unwrap();
+        let mut compressor = Compressor::default();
+        for (cursor, bytes) in [("", first), ("next", vec![0; 1_000].into())] {
+            let message = PeerMessage::Raft(RaftMessage::SnapshotPart {
+                term: Term(1),
+                last: LogId::default(),
+                cursor: cursor.into(),
+                next: None,
+                bytes,
+            });
+            let plain = encode_peer_message(&message);
+            assert_eq!(compressor.compress(&message, plain.clone()), plain);
+            assert_eq!(decompress(plain.clone()), Ok(plain));
+        }
+    }
+
+    #[test]
+    fn truncated_and_oversized_blocks_are_refused() {
+        let zeroes = |length| {
+            let block = Encoder::new().compress_vec(&vec![0; length]).unwrap();
+            Bytes::from([vec![COMPRESSED], block].concat())
+        };
+        let longest = zeroes(MAX_BYTES);
+        for bad in [longest.slice(..longest.len() - 1), zeroes(MAX_BYTES + 1)] {
+            assert_eq!(decompress(bad), Err(WireError::Malformed));
+        }
+        assert_eq!(decompress(longest).unwrap(), vec![0; MAX_BYTES]);
+    }
+}
