@@ -9,17 +9,28 @@ use otterkeeper_core::base::rng::Rng;
 use otterkeeper_tests::process::{Cluster, Request, wait_for_success, wait_until};
 
 const MB: u64 = 1_000_000;
-const FLAGS: [&str; 2] = ["--compact-bytes=4000000", "--keep-bytes=0"];
+const FLAGS: [&str; 3] = [
+    "--compact-bytes=4000000",
+    "--keep-bytes=0",
+    "--request-bytes=8000000",
+];
 
-/// Creates eight znodes of one megabyte.
-async fn fill(cluster: &Cluster, mut byte: impl FnMut() -> u8) {
+async fn create(cluster: &Cluster, data: Vec<u8>) {
     let options = ConnectOptions::new([&*cluster.member(0).http]);
     let client = Client::connect(options).await.unwrap();
-    for _ in 0..8 {
-        let data: Vec<u8> = (0..MB).map(|_| byte()).collect();
-        let mode = CreateMode::PersistentSequential;
-        client.create("/large", data, mode).await.unwrap();
-    }
+    let mode = CreateMode::PersistentSequential;
+    client.create("/large", data, mode).await.unwrap();
+}
+
+/// Waits for a snapshot of more than `bytes`, and returns the 5 s turn in which it was written.
+fn turn_of_snapshot(cluster: &Cluster, member: usize, bytes: u64) -> u64 {
+    let find = || {
+        let files = fs::read_dir(cluster.data(member).join("snapshots")).unwrap();
+        let mut files = files.flatten().flat_map(|it| it.metadata());
+        files.find(|it| it.len() > bytes)?.modified().ok()
+    };
+    let written = wait_until("the snapshot is written", find, Option::is_some).unwrap();
+    written.duration_since(UNIX_EPOCH).unwrap().as_secs() / 5
 }
 
 #[tokio::test]
@@ -27,21 +38,14 @@ async fn fill(cluster: &Cluster, mut byte: impl FnMut() -> u8) {
 async fn quiet_members_take_turns_at_large_snapshots() {
     let cluster = Cluster::start_with(3, &FLAGS);
     let mut rng = Rng::new(1);
-    // The first five or six megabytes trigger a snapshot, and the rest wait for a quiet one.
-    fill(&cluster, || rng.below(256) as u8).await;
-    let turn_of = |member| {
-        let files = fs::read_dir(cluster.data(member).join("snapshots")).unwrap();
-        let mut files = files.flatten().flat_map(|it| it.metadata());
-        let written = files.find(|it| it.len() > 8 * MB)?.modified().unwrap();
-        Some(written.duration_since(UNIX_EPOCH).unwrap().as_secs() / 5)
-    };
-    let turns = [0, 1, 2].map(|member| {
-        wait_until(
-            "a snapshot has all znodes",
-            || turn_of(member),
-            Option::is_some,
-        )
-    });
+    let mut random = |bytes| (0..bytes).map(|_| rng.below(256) as u8).collect();
+    create(&cluster, random(6 * MB)).await;
+    for member in 0..3 {
+        turn_of_snapshot(&cluster, member, 6 * MB);
+    }
+    // Too little for a regular snapshot, but enough for a quiet one.
+    create(&cluster, random(3 * MB)).await;
+    let turns = [0, 1, 2].map(|member| turn_of_snapshot(&cluster, member, 9 * MB));
     assert_eq!(BTreeSet::from(turns).len(), 3, "{turns:?}");
 }
 
@@ -49,7 +53,9 @@ async fn quiet_members_take_turns_at_large_snapshots() {
 #[ignore = "needs a built server: cargo xtask test"]
 async fn a_new_member_receives_a_compressed_snapshot() {
     let mut cluster = Cluster::start_with(1, &FLAGS);
-    fill(&cluster, || 7).await;
+    for _ in 0..8 {
+        create(&cluster, vec![7; MB as usize]).await;
+    }
     let new = cluster.join();
     cluster.wait_until_up(new);
     let (leader, added) = (&cluster.member(0).http, &cluster.member(new).http);
