@@ -346,7 +346,7 @@ impl Node {
         replica.raft.digest(&mut into);
         self.clients.digest(&mut into);
         self.snapshots.digest(&mut into);
-        into(self.clients.watches().len() as u64);
+        into(self.clients.live_watches() as u64);
         into(replica.raft.writes_in_flight() as u64);
         into(u64::from(replica.halted));
         state

@@ -58,6 +58,8 @@ use crate::telemetry::zookeeper_metrics::{COMMITTED, SNAPSHOTS_SENT};
 
 /// Inputs of one kind that go into one step; the rest waits for the next.
 const INPUTS_PER_STEP: usize = 8_192;
+/// How often the sockets are polled while one step follows another without a pause.
+const POLL_EVERY: Duration = Duration::from_millis(5);
 
 /// The loop around the node.
 pub struct Driver<S, N> {
@@ -129,6 +131,7 @@ impl<S: Storage, N: Transport> Driver<S, N> {
     pub async fn run(mut self) -> Result<Infallible, String> {
         let mut alarm = core::pin::pin!(tokio::time::sleep(Duration::ZERO));
         let disk = Arc::clone(&self.handle.0.disk);
+        let mut polled = Instant::now();
         loop {
             let wait = self.wait();
             if wait != Duration::ZERO {
@@ -143,6 +146,11 @@ impl<S: Storage, N: Transport> Driver<S, N> {
                     () = disk.bell.notified() => {}
                     () = &mut alarm => {}
                 }
+            } else if polled.elapsed() >= POLL_EVERY {
+                // On its own, a busy runtime polls only after dozens of steps, and heartbeats
+                // would go unread for that long.
+                tokio::task::yield_now().await;
+                polled = Instant::now();
             }
             let_ready_tasks_run().await;
             if let Some(sentence) = disk.failure() {

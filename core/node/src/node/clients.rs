@@ -15,6 +15,7 @@ mod read_only;
 mod replies;
 mod reply_queue;
 mod session_lease;
+mod stale_watches;
 mod watches;
 mod write;
 
@@ -33,6 +34,7 @@ use self::keepalive::Keepalive;
 use self::rates::Rates;
 use self::read_only::serves_readers;
 use self::reply_queue::PendingReply;
+use self::stale_watches::StaleWatches;
 use super::access::Identities;
 use super::io::NodeOutput;
 use super::outage::Outage;
@@ -59,6 +61,7 @@ pub(super) struct Clients {
     /// Connections that are served reads only.
     read_only: BTreeSet<ConnId>,
     watches: Watches,
+    stale_watches: StaleWatches,
     commands: Commands,
     held: HeldWrites,
     confirmations: Confirmations,
@@ -99,6 +102,7 @@ impl Clients {
             attaching: BTreeMap::new(),
             read_only: BTreeSet::new(),
             watches: Watches::new(),
+            stale_watches: StaleWatches::default(),
             commands: Commands::new(incarnation, retry),
             held: HeldWrites::default(),
             confirmations: Confirmations::default(),
@@ -132,6 +136,7 @@ impl Clients {
             replica.out.push(NodeOutput::Hangup { conn, reason });
             return;
         }
+        self.stale_watches.opened(conn, &mut self.watches);
         let ids = Identities::of_address(&address);
         self.conns.insert(conn, Conn::new(address, ids));
     }
@@ -298,7 +303,7 @@ impl Clients {
         self.attaching.retain(|_, waiting| *waiting != conn);
         self.commands.forget(conn);
         self.held.forget(conn);
-        self.watches.forget(conn);
+        self.stale_watches.closed(conn, &mut self.watches);
     }
 
     /// Closes a connection.
@@ -371,7 +376,8 @@ impl Clients {
         let keepalive = self.keepalive.deadline(!self.conns.is_empty(), replica);
         let commands = self.commands.deadline();
         let due = commands.min(self.held.deadline()).min(keepalive);
-        due.min(replica.outage_due())
+        let sweep = self.stale_watches.deadline(replica.now);
+        due.min(sweep).min(replica.outage_due())
     }
 
     /// Sends the events of a change to the clients that watch it and may read it.
@@ -434,6 +440,11 @@ impl Clients {
         &self.watches
     }
 
+    /// The number of watches of open connections.
+    pub(super) fn live_watches(&self) -> usize {
+        self.watches.len() - self.stale_watches.count(&self.watches)
+    }
+
     /// Commands that wait to be applied.
     pub(super) fn pending_commands(&self) -> usize {
         self.commands.len()
@@ -461,9 +472,10 @@ impl Clients {
     }
 }
 
-/// Whether a client may learn of a change: only if it may read the znode.
+/// Whether a client may learn of a change: only if it is connected, and may read the znode.
 fn may_see(conns: &BTreeMap<ConnId, Conn>, conn: ConnId, change: &Change) -> bool {
-    let Some(list) = &change.acl else { return true };
-    let client = conns.get(&conn);
-    client.is_some_and(|client| acl::permits(list, client.ids.all(), Acl::READ))
+    conns.get(&conn).is_some_and(|client| {
+        let list = change.acl.as_ref();
+        list.is_none_or(|list| acl::permits(list, client.ids.all(), Acl::READ))
+    })
 }

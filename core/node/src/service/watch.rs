@@ -133,12 +133,16 @@ impl Watches {
 
     /// Removes all watches of a connection.
     pub fn forget(&mut self, conn: ConnId) {
-        let entries: Vec<Entry> = self.entries_of(conn).cloned().collect();
-        for entry in entries {
-            if let Some((path, table)) = entry.path_and_table() {
-                self.take_one(conn, table, path);
-            }
+        self.forget_some(conn, usize::MAX);
+    }
+
+    /// Removes up to `limit` watches of a connection, and returns how many it removed.
+    pub(crate) fn forget_some(&mut self, conn: ConnId, limit: usize) -> usize {
+        let entries: Vec<Entry> = self.entries_of(conn).take(limit).cloned().collect();
+        for (path, table) in entries.iter().filter_map(Entry::path_and_table) {
+            self.take_one(conn, table, path);
         }
+        entries.len()
     }
 
     /// Fires the watches for `change`: removes the one-shot watches, and emits one event for each connection,

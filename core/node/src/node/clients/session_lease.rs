@@ -59,6 +59,7 @@ const fn receiver(output: &NodeOutput) -> Option<ConnId> {
 impl Clients {
     pub(in crate::node) fn begin_step(&mut self, replica: &Replica) {
         self.checked = replica.out.len();
+        self.stale_watches.begin_step(&mut self.watches);
         // Not when a connection is closed, because the driver may still get replies for it from that step.
         let conns = &self.conns;
         self.deferred.retain(|(conn, _)| conns.contains_key(conn));
