@@ -11,6 +11,19 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use otterkeeper_node::members::Configuration;
 use otterkeeper_node::node::View;
+use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
+
+/// Does long work off the node's thread, one job at a time. Returns `None` if the server stops.
+async fn elsewhere<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    static TURN: Mutex<()> = Mutex::const_new(());
+    let turn = TURN.lock().await;
+    let job = spawn_blocking(move || {
+        let _turn = turn;
+        work()
+    });
+    job.await.ok()
+}
 
 /// The members, without any change that is under way.
 fn settled_members(view: View<'_>) -> &Configuration {

@@ -1,6 +1,6 @@
 //! Clients that ask for more than a server can do at once are slowed down, and nothing else happens.
 
-use otterkeeper_tests::process::{Signal, metric, otterkeeper, signal};
+use otterkeeper_tests::process::{Signal, http, metric, otterkeeper, signal, word};
 use tokio_tungstenite::tungstenite;
 
 use super::*;
@@ -140,6 +140,80 @@ fn long_lists_keep_their_place_among_replies_and_events() {
     let lists = frames.iter().filter(|it| [1, 4].contains(&int(it, 0)));
     let counts: Vec<i64> = lists.map(|frame| int(frame, 16).into()).collect();
     assert_eq!(counts, [0, 1, 2, 3].map(|more| CHILDREN + more));
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_long_multi_read_shows_the_same_members_as_a_short_one() {
+    let cluster = Cluster::start(3);
+    let mut client = Client::new(&cluster.member(0).zk);
+    let config = (op::GET_DATA, quietly("/zookeeper/config"));
+    client.done(op::CREATE, &create("/a", Some(&[0; 600_000]), OPEN, 0));
+    let large = (op::GET_DATA, quietly("/a"));
+    let [short, long] = [vec![config.clone()], vec![config, large.clone(), large]].map(|reads| {
+        client.send(1, op::MULTI_READ, &multi(&reads));
+        client.wire.frame().unwrap()
+    });
+    assert!(long.len() > 1 << 20);
+    // The first result lies between the reply's header and the end marker.
+    let first = 16..short.len() - 9;
+    assert!(String::from_utf8_lossy(&short).contains("server.3="));
+    assert_eq!(short[first.clone()], long[first]);
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn words_and_commands_list_ephemerals_and_watches() {
+    let cluster = Cluster::start_with(1, &["--four-letter-words=*"]);
+    let member = cluster.member(0);
+    let mut client = Client::new(&member.zk);
+    for path in ["/a", "/b"] {
+        client.done(op::CREATE, &create(path, None, OPEN, 1));
+        client.done(op::GET_DATA, &watched(path));
+    }
+    let id = client.session;
+    for (name, text, json) in [
+        (
+            "dump",
+            format!("{id:#x}:\n\t/a\n\t/b\n"),
+            format!(r#""{id}":["/a","/b"]"#),
+        ),
+        (
+            "wchc",
+            format!("{id:#x}\n\t/a\n\t/b\n"),
+            format!(r#""{id}":["/a","/b"]"#),
+        ),
+        (
+            "wchp",
+            format!("/b\n\t{id:#x}\n"),
+            format!(r#""/b":[{id}]"#),
+        ),
+        (
+            "wchs",
+            "Total watches:2\n".into(),
+            r#""num_paths":2"#.into(),
+        ),
+    ] {
+        let said = word(&member.zk, name);
+        assert!(said.contains(&text), "{name}: {said}");
+        let (status, body) = http(&member.http, "GET", &format!("/commands/{name}")).unwrap();
+        assert!(status == 200 && body.contains(&json), "{name}: {body}");
+    }
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn the_reply_to_a_word_may_exceed_unsent_bytes() {
+    let cluster = Cluster::start_with(1, &["--four-letter-words=*", "--unsent-bytes=100000"]);
+    let zk = &cluster.member(0).zk;
+    let mut client = Client::new(zk);
+    let paths = Vec::from_iter((0..20).map(|number| format!("/{number}{}", "y".repeat(500_000))));
+    for path in &paths {
+        client.done(op::CREATE, &create(path, None, OPEN, 1));
+    }
+    let dump = word(zk, "dump");
+    assert_eq!(dump.matches("\n\t/").count(), paths.len());
+    assert!(dump.contains("Connections dump:"));
 }
 
 #[test]

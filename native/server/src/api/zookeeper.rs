@@ -16,6 +16,7 @@ mod forming;
 pub mod four_letter_words;
 #[doc(hidden)]
 pub mod keeper;
+mod listing;
 mod sasl;
 #[doc(hidden)]
 pub use four_letter_words as words;
@@ -29,6 +30,7 @@ use std::time::Instant;
 use bytes::BytesMut;
 pub(crate) use collect::host_name;
 pub(crate) use forming::serve_words;
+pub(crate) use listing::Listing;
 use otterkeeper_node::base::id::ConnId;
 pub use sasl::Users;
 use tokio::net::TcpListener;
@@ -188,6 +190,19 @@ pub(crate) async fn serve_behind(gate: Rc<Gate>, listener: TcpListener, monitor:
 }
 
 impl Server {
+    /// The reply to a word from `address`; empty if the server stops first.
+    async fn answer(&self, word: &'static str, address: &str) -> String {
+        if self.words.has(word) {
+            self.reset(word);
+            if let Some(listing) = self.listing(word) {
+                let words = self.words.clone();
+                let text = move || four_letter_words::answer(word, &words, || listing.complete());
+                return super::elsewhere(text).await.unwrap_or_default();
+            }
+        }
+        four_letter_words::answer_whole(word, &self.words, || self.facts_for(word, address))
+    }
+
     /// Removes a closed connection from the node and from the statistics. Further calls have no effect.
     fn forget(&self, id: ConnId) {
         self.hub.gone(id);

@@ -4,14 +4,24 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 
+use bytes::Bytes;
 use otterkeeper_node::base::id::{ConnId, Index};
+use otterkeeper_node::members::Reader;
 use otterkeeper_node::node::{Deferred, RefusalCause};
 use otterkeeper_node::request::Reply;
 
+use super::config_znode;
 use super::disk_status::DiskStatus;
 use super::traits::Encoder;
 
-type Job = (ConnId, Deferred, Option<Encoder>);
+pub(super) struct Job {
+    pub(super) conn: ConnId,
+    pub(super) deferred: Deferred,
+    pub(super) reader: Reader,
+    /// The data of `/zookeeper/config`, which a multi-read may include.
+    pub(super) config: Option<Bytes>,
+    pub(super) encoder: Option<Encoder>,
+}
 
 pub(super) enum Built {
     Plain(Reply, Option<RefusalCause>),
@@ -30,13 +40,14 @@ impl Builder {
     pub(super) fn start(status: Arc<DiskStatus>) -> std::io::Result<Self> {
         let ((jobs, queue), (done, built)) = (channel::<Job>(), channel());
         let work = move || {
-            for (conn, deferred, encoder) in queue {
-                let (reply, cause) = deferred.reply_with_cause();
-                let built = match encoder {
+            for job in queue {
+                let (reply, cause) = job.deferred.reply_with_cause();
+                let reply = config_znode::shown(reply, job.reader, || job.config.clone());
+                let built = match job.encoder {
                     Some(encode) => Built::Encoded(reply.zxid, encode(reply)),
                     None => Built::Plain(reply, cause),
                 };
-                if done.send((conn, built)).is_err() {
+                if done.send((job.conn, built)).is_err() {
                     return;
                 }
                 status.bell.notify_one();

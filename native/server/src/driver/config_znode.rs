@@ -9,24 +9,28 @@ use otterkeeper_node::node::Node;
 use otterkeeper_node::request::{Reply, Response, Stat};
 use otterkeeper_node::service::path;
 
-/// The reply as this reader gets it.
-pub(super) fn shown(mut reply: Reply, reader: Reader, node: &RefCell<Node>) -> Reply {
+/// The znode's data as it is stored.
+pub(super) fn stored(node: &RefCell<Node>) -> Option<Bytes> {
+    let node = node.borrow();
+    let znode = node.view().machine().tree().get(path::CONFIG)?;
+    znode.read().0
+}
+
+/// The reply as this reader gets it. `stored` is called only for a Stat that comes without data.
+pub(super) fn shown(mut reply: Reply, reader: Reader, stored: impl Fn() -> Option<Bytes>) -> Reply {
     if let Ok(response) = &mut reply.result {
-        rewrite(response, reader, node);
+        rewrite(response, reader, &stored);
     }
     reply
 }
 
-fn rewrite(response: &mut Response, reader: Reader, node: &RefCell<Node>) {
+fn rewrite(response: &mut Response, reader: Reader, stored: &impl Fn() -> Option<Bytes>) {
     match response {
         Response::Data { data, stat } if is_config(stat) => rewrite_data(data, stat, reader),
         Response::Stat(stat) | Response::Acl { stat, .. } | Response::Children { stat, .. }
             if is_config(stat) =>
         {
-            let node = node.borrow();
-            let znode = node.view().machine().tree().get(path::CONFIG);
-            let mut data = znode.and_then(|znode| znode.read().0);
-            rewrite_data(&mut data, stat, reader);
+            rewrite_data(&mut stored(), stat, reader);
         }
         Response::Page { znodes, .. } => {
             for znode in znodes.iter_mut().filter(|znode| is_config(&znode.stat)) {
@@ -35,7 +39,7 @@ fn rewrite(response: &mut Response, reader: Reader, node: &RefCell<Node>) {
         }
         Response::Multi(results) => {
             for response in results.iter_mut().flatten() {
-                rewrite(response, reader, node);
+                rewrite(response, reader, stored);
             }
         }
         _ => {}

@@ -9,7 +9,7 @@ use otterkeeper_node::config::SHORT_REQUEST_BYTES;
 use otterkeeper_node::node::{Node, NodeOutput};
 use otterkeeper_node::request::{Error, Reply};
 
-use super::builder::{Builder, Built};
+use super::builder::{Builder, Built, Job};
 use super::config_znode;
 use super::handle::{Client, Shared};
 use crate::net::socket::closes_at_once;
@@ -36,7 +36,14 @@ impl Delivery<'_> {
             NodeOutput::DeferredReply { tag, .. } => {
                 let deferred = self.shared.node.borrow_mut().take_deferred(conn);
                 if let (Some(deferred), Some(builder)) = (deferred, self.builder) {
-                    if !builder.build((conn, deferred, client.sink.encoder(*tag))) {
+                    let job = Job {
+                        conn,
+                        deferred,
+                        reader: client.sink.reader(*tag),
+                        config: config_znode::stored(&self.shared.node),
+                        encoder: client.sink.encoder(*tag),
+                    };
+                    if !builder.build(job) {
                         return Err(
                             "the thread for long replies panicked; this is a bug, please report it"
                                 .into(),
@@ -126,7 +133,8 @@ fn deliver(
             if let Some(audited) = answered(client, now) {
                 record(audited, conn, &reply, &shared.node.borrow());
             }
-            let reply = config_znode::shown(reply, client.sink.reader(tag), &shared.node);
+            let stored = || config_znode::stored(&shared.node);
+            let reply = config_znode::shown(reply, client.sink.reader(tag), stored);
             match cause {
                 Some(cause) => client.sink.refuse(tag, reply, cause),
                 None => client.sink.reply(tag, reply),

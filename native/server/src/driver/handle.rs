@@ -309,7 +309,7 @@ impl NodeHandle {
             && let ReadNow::Now(reply) = self.0.node.borrow().read_at(self.now(), conn, request)
         {
             let reader = client.sink.reader(tag);
-            let reply = config_znode::shown(reply, reader, &self.0.node);
+            let reply = config_znode::shown(reply, reader, || config_znode::stored(&self.0.node));
             client.sink.reply(tag, reply);
             self.end_read(conn, client, &mut queues, since);
             return;
@@ -380,13 +380,11 @@ impl NodeHandle {
             zxid,
             result: machine.read(SessionId(0), &read, &ids),
         };
-        match bytes < Some(self.flow().step) {
-            true => Reading::Done(config_znode::shown(
-                build(),
-                Reader::Otterkeeper,
-                &self.0.node,
-            )),
-            false => Reading::Long(Box::new(build)),
+        if bytes < Some(self.flow().step) {
+            let stored = || config_znode::stored(&self.0.node);
+            Reading::Done(config_znode::shown(build(), Reader::Otterkeeper, stored))
+        } else {
+            Reading::Long(Box::new(build))
         }
     }
 

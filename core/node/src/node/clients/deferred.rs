@@ -15,7 +15,6 @@ use crate::node::replica::Replica;
 use crate::node::replica::reads::multi_read;
 use crate::request::{Batch, Query, Read, Reply, Request, Response};
 use crate::service::machine::Machine;
-use crate::service::path;
 
 /// A read, and the state at its turn.
 #[derive(Clone)]
@@ -59,12 +58,11 @@ impl Clients {
         self.defers_from = Some(bytes as usize);
     }
 
-    /// Whether the driver builds the reply to these reads. It rewrites `/zookeeper/config` only in the node's own replies.
+    /// Whether the driver builds the reply to these reads.
     pub(super) fn is_long(&self, reads: &[Read], replica: &Replica) -> bool {
         let bytes = |read| flow::read_bytes(read, replica.machine.tree());
         self.defers_from
             .is_some_and(|from| from <= reads.iter().map(bytes).sum())
-            && reads.iter().all(|read| read.path != path::CONFIG)
     }
 
     /// Leaves a reply that is due to the driver, if it is long. Returns whether it is.

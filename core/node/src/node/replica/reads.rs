@@ -92,10 +92,11 @@ impl Replica {
             return end.unwrap_or(SessionStatus::Unknown);
         };
         let idle = self.leads.and_then(|_| self.deadlines.silent(self.now, id));
+        let ephemerals = self.machine.tree().ephemeral_count_of(id);
         SessionStatus::Alive {
             member: session.origin.node,
             timeout_ms: session.timeout_ms,
-            ephemerals: u32::try_from(self.machine.ephemerals(id).count()).unwrap_or(u32::MAX),
+            ephemerals: u32::try_from(ephemerals).unwrap_or(u32::MAX),
             silent_ms: idle.map(|idle| idle.as_ms()),
         }
     }

@@ -14,8 +14,9 @@ use super::guard::{is_administrator, permit};
 use super::monitoring::OwnPort;
 use super::port::Arrival;
 use super::refusal::Refusal;
-use super::site::{Site, SiteHandle, may_read};
-use crate::api::zookeeper::Monitor;
+use super::site::{Site, SiteHandle, may_read, stopping};
+use crate::api::elsewhere;
+use crate::api::zookeeper::{Listing, Monitor};
 use crate::security::Part;
 use crate::security::access_table::{Access, WORDS};
 
@@ -78,19 +79,35 @@ pub(super) async fn run(
         // Before the cluster is formed there is nothing to hide.
         if !may_see_all && !is_open && site.hub.get().is_some() {
             let why = format!("{word} is not allowed by --four-letter-words");
-            return (StatusCode::FORBIDDEN, json!({ "error": why }));
+            return Answer::Ready(StatusCode::FORBIDDEN, json!({ "error": why }));
+        }
+        if let Some(listing) = monitor.listing(word) {
+            return Answer::Long(Box::new(listing));
         }
         // Liveness probes rely on the 200 of a server that has no leader.
         let answer = answer(name, word, site, monitor);
-        (
-            StatusCode::OK,
-            answer.unwrap_or_else(|| json!({ "error": NOT_SERVING })),
-        )
+        let answer = answer.unwrap_or_else(|| json!({ "error": NOT_SERVING }));
+        Answer::Ready(StatusCode::OK, answer)
     });
-    let (code, mut answer) = answer.await?;
+    match answer.await? {
+        Answer::Ready(code, answer) => Ok(respond(name, code, answer)),
+        Answer::Long(listing) => {
+            let answer = move || fields::of_word(word, &listing.complete());
+            let response = elsewhere(move || respond(name, StatusCode::OK, answer()));
+            response.await.ok_or_else(stopping)
+        }
+    }
+}
+
+enum Answer {
+    Ready(StatusCode, Value),
+    Long(Box<Listing>),
+}
+
+fn respond(name: &str, code: StatusCode, mut answer: Value) -> Response {
     answer["command"] = name.into();
     answer["error"] = answer["error"].take();
-    Ok((code, Json(answer)).into_response())
+    (code, Json(answer)).into_response()
 }
 
 /// The fields of a command; `None` if it needs a server that is serving.

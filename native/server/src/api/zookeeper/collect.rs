@@ -5,7 +5,7 @@ use std::path::Path;
 use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::base::time::{Span, Time};
 use otterkeeper_node::members::{self as configuration, Reader};
-use otterkeeper_node::node::{ConnView, PeerState, View};
+use otterkeeper_node::node::{PeerState, View};
 use otterkeeper_node::raft::note::Role;
 use otterkeeper_node::raft::view::PeerView;
 
@@ -38,7 +38,7 @@ impl Server {
         (facts, more)
     }
 
-    /// Collects the facts for a word. The long lists are made only for the words that show them.
+    /// Collects the facts for a word. Lists of paths are left to [`Server::listing`].
     pub(super) fn facts(&self, word: &str) -> (Facts, MoreFacts) {
         let (mut facts, mut more) = self.hub.with_view(|view| {
             let leads = view.role() == Role::Leader;
@@ -70,14 +70,6 @@ impl Server {
                     _ => String::new(),
                 },
                 votes: view.is_voter(),
-                listed: match word {
-                    "dump" => sessions(view),
-                    _ => Vec::new(),
-                },
-                watched: match word {
-                    "wchc" | "wchp" | "wchs" => watched(view),
-                    _ => Vec::new(),
-                },
                 ..Facts::default()
             };
             (facts, more)
@@ -158,34 +150,6 @@ impl Peers {
 pub(crate) fn host_name() -> String {
     let name = nix::unistd::gethostname().unwrap_or_default();
     name.to_string_lossy().into_owned()
-}
-
-fn sessions(view: View<'_>) -> Vec<four_letter_words::Session> {
-    let now = view.now();
-    let machine = view.machine();
-    let sessions = machine
-        .sessions()
-        .map(|(id, session)| four_letter_words::Session {
-            id: id.0,
-            timeout_ms: session.timeout_ms,
-            left_ms: view
-                .session_deadline(id)
-                .map(|deadline| deadline.since(now).as_ms()),
-            ephemerals: machine.ephemerals(id).map(str::to_owned).collect(),
-        });
-    sessions.collect()
-}
-
-/// Sessions on this server that have watches, and the paths that they watch.
-fn watched(view: View<'_>) -> Vec<(u64, Vec<String>)> {
-    let of = |conn: ConnView| {
-        let watches = view.watches().of(conn.conn);
-        let mut paths: Vec<String> = watches.map(|watch| watch.0.to_owned()).collect();
-        paths.sort_unstable();
-        paths.dedup();
-        (!paths.is_empty()).then_some((conn.session.0, paths))
-    };
-    view.connections().into_iter().filter_map(of).collect()
 }
 
 /// Bytes of the snapshots, and of all other files in the data directory. Unreadable files count 0.

@@ -8,6 +8,7 @@ mod writing;
 
 use core::cell::RefCell;
 use core::future::{Future, poll_fn};
+use core::ops::ControlFlow;
 use core::pin::{Pin, pin};
 use core::task::{Context, Poll, Waker};
 use core::time::Duration;
@@ -110,7 +111,7 @@ pub(super) async fn run(
         held: None,
         last_read: 0,
     };
-    let end = poll_fn(|cx| conn.poll(cx)).await;
+    let end = conn.serve().await;
     if let Stage::Open(id) = conn.stage {
         conn.server.forget(id);
     }
@@ -175,6 +176,8 @@ const PREFETCH_FRAMES: usize = 32;
 enum Stage {
     /// Neither a four-letter word nor a first packet has come.
     Fresh,
+    /// The client has sent this four-letter word.
+    Word(&'static str),
     /// The node knows the connection by this id.
     Open(ConnId),
     /// The node has forgotten the connection, which is closed once the out-buffer is empty.
@@ -182,6 +185,18 @@ enum Stage {
 }
 
 impl Connection {
+    async fn serve(&mut self) -> End {
+        // The reply to a word may be built on another thread, so it is awaited outside `poll`.
+        let first = poll_fn(|cx| match (self.poll(cx), self.stage) {
+            (_, Stage::Word(word)) => Poll::Ready(ControlFlow::Continue(word)),
+            (end, _) => end.map(ControlFlow::Break),
+        });
+        match first.await {
+            ControlFlow::Continue(word) => self.say(word).await,
+            ControlFlow::Break(end) => end,
+        }
+    }
+
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
         match self.advance(cx) {
             Ok(()) => {
@@ -262,7 +277,7 @@ impl Connection {
         match self.stage {
             Stage::Fresh => true,
             Stage::Open(_) => out.phase == Phase::Open && !out.is_full() && !self.is_waiting(),
-            Stage::Ending => false,
+            Stage::Word(_) | Stage::Ending => false,
         }
     }
 
@@ -329,7 +344,7 @@ impl Connection {
             if self.stage == Stage::Fresh
                 && let Some(word) = four_letter_words::recognise(length)
             {
-                self.say(word);
+                self.stage = Stage::Word(word);
                 return Ok(true);
             }
             let length = self.checked(i32::from_be_bytes(length))?;
@@ -404,19 +419,20 @@ impl Connection {
         }
     }
 
-    fn say(&mut self, word: &str) {
-        let server = &self.server;
-        let refusal = four_letter_words::refusal(word, &self.security, &self.ids);
-        let text = refusal.unwrap_or_else(|| {
-            if server.words.has(word) {
-                server.reset(word);
-            }
-            let facts = || server.facts_for(word, &self.address);
-            four_letter_words::answer_whole(word, &server.words, facts)
-        });
-        let mut out = self.out.borrow_mut();
-        out.buffer.bytes.extend_from_slice(text.as_bytes());
-        out.phase = Phase::Closing;
+    /// Answers a four-letter word, and writes the reply.
+    async fn say(&mut self, word: &'static str) -> End {
+        let text = match four_letter_words::refusal(word, &self.security, &self.ids) {
+            Some(refusal) => refusal,
+            None => self.server.answer(word, &self.address).await,
+        };
+        {
+            let mut out = self.out.borrow_mut();
+            // Like any single reply, it may be longer than `unsent-bytes`.
+            out.window.answer(text.len());
+            out.buffer.bytes = text.into_bytes();
+            out.phase = Phase::Closing;
+        }
+        poll_fn(|cx| self.poll(cx)).await
     }
 
     /// Opens the connection at the node with its first packet.

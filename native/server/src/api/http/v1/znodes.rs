@@ -13,10 +13,9 @@ use otterkeeper_node::request::{
 };
 use otterkeeper_node::wire::json;
 use serde_json::Value;
-use tokio::sync::Mutex;
-use tokio::task::spawn_blocking;
 
 use super::request_session::Visit;
+use crate::api::elsewhere;
 use crate::api::http::input::{Caller, LongBody, Params, check_path};
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
@@ -75,7 +74,7 @@ pub(in crate::api::http) async fn get(
     });
     let reply = match checked.await?? {
         Some(Reading::Done(reply)) => reply,
-        Some(Reading::Long(build)) => elsewhere(build).await?,
+        Some(Reading::Long(build)) => elsewhere(build).await.ok_or_else(stopping)?,
         None => {
             let work = async move |visit: &mut Visit| visit.call(Request::Latest(read)).await;
             in_session(&site, &arrival, &headers, work).await?
@@ -92,27 +91,17 @@ pub(in crate::api::http) async fn get(
             Ok((headers, data.clone().unwrap_or_default()).into_response())
         }
         Ok(Answer::Data { stat, .. }) if SHORT_BYTES < stat.data_length => {
-            elsewhere(move || shown_in_json(&path, &reply)).await
+            elsewhere(move || shown_in_json(&path, &reply))
+                .await
+                .ok_or_else(stopping)
         }
         Ok(Answer::Children { stat, .. }) if SHORT_LIST < stat.num_children => {
-            elsewhere(move || shown_in_json(&path, &reply)).await
+            elsewhere(move || shown_in_json(&path, &reply))
+                .await
+                .ok_or_else(stopping)
         }
         Ok(_) => Ok(shown_in_json(&path, &reply)),
     }
-}
-
-/// Does long work on another thread than the node's, one piece at a time.
-async fn elsewhere<T: Send + 'static>(
-    work: impl FnOnce() -> T + Send + 'static,
-) -> Result<T, Refusal> {
-    static TURN: Mutex<()> = Mutex::const_new(());
-    let turn = TURN.lock().await;
-    let done = spawn_blocking(move || {
-        let _turn = turn;
-        work()
-    })
-    .await;
-    done.map_err(|_| stopping())
 }
 
 /// `PUT /api/v1/znodes/app` stores the body as the data of a znode, which is created if it does not exist.
