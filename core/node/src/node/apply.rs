@@ -10,7 +10,7 @@ use super::io::{NodeOutput, Note};
 use super::replica::Replica;
 use crate::base::id::{Index, SessionId};
 use crate::base::time::Span;
-use crate::config::{Flaw, LONG_REQUEST_LEVEL};
+use crate::config::{Flaw, LARGE_TREES_LEVEL};
 use crate::raft::SharedEntries;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, Payload};
@@ -22,10 +22,10 @@ use crate::service::znode_write::ZnodeWrite;
 use crate::wire::message::PeerMessage;
 use crate::wire::{self, WireError};
 
-/// Deleting this many znodes takes a noticeable part of an election timeout.
-const MANY_DELETIONS: u64 = 60_000;
-/// Several times as long as a deletion takes.
-const PER_DELETION: Span = Span(8);
+/// Work of this [cost](Machine::cost) can take a noticeable part of an election timeout.
+const HIGH_COST: u64 = 2_000;
+/// About twice as long as one unit of cost takes with long paths, cache misses and a watch.
+const TIME_PER_COST: Span = Span(25);
 
 enum Decoded<'a> {
     ZnodeWrite(ZnodeWrite<'a>),
@@ -39,10 +39,14 @@ impl Node {
         if self.applies_later {
             return;
         }
-        let (mut in_a_row, mut prefetched) = (0, 0);
+        let (mut in_a_row, mut prefetched, mut work) = (0, 0, 0);
         let mut entries = SharedEntries::default();
         while self.replica.applied.index < self.replica.raft.applicable() && !self.replica.halted {
             let index = self.replica.applied.index.next();
+            if work >= HIGH_COST && self.may_pause_before(index) {
+                self.applies_later = true;
+                return;
+            }
             if entries.get(index).is_none() {
                 entries = self.replica.raft.shared_entries(index);
                 prefetched = 0;
@@ -59,12 +63,15 @@ impl Node {
                 Payload::Command(bytes) => Some(self.decode(bytes)),
                 _ => None,
             };
-            if let Some(Ok(Decoded::Other(command))) = &decoded
-                && self.announce_if_slow(index, command)
-            {
+            let cost = match &decoded {
+                Some(Ok(Decoded::Other(command))) => self.replica.machine.cost(command),
+                _ => self.replica.machine.cost_per_znode(),
+            };
+            if cost >= HIGH_COST && self.announce(index, cost) {
                 self.applies_later = true;
                 return;
             }
+            work += cost;
             self.clients.before_entry(&entry.payload, &mut self.replica);
             (self.replica.applied, self.replica.stamp) = (entry.id, entry.stamp);
             if let Payload::Membership(configuration) = &entry.payload {
@@ -116,21 +123,26 @@ impl Node {
         }
     }
 
+    /// Whether a backlog may wait for the next step, so that heartbeats get through meanwhile.
+    /// A new leader needs the state up to its own term first, and a replay has no next step.
+    fn may_pause_before(&self, index: Index) -> bool {
+        let replica = &self.replica;
+        index > self.announced
+            && replica.applied.term == replica.raft.term()
+            && replica.machine.features() >= LARGE_TREES_LEVEL
+    }
+
     /// Warns the other members before this one stalls on a command, so that they start no election.
     /// If it returns true, the command must wait until the warning has been sent.
-    fn announce_if_slow(&mut self, index: Index, command: &LogCommand) -> bool {
+    fn announce(&mut self, index: Index, cost: u64) -> bool {
         let replica = &mut self.replica;
-        let deletions = replica.machine.implied_deletions(command);
-        if deletions < MANY_DELETIONS
-            || index <= self.announced
-            || replica.machine.features() < LONG_REQUEST_LEVEL
-        {
+        if index <= self.announced || replica.machine.features() < LARGE_TREES_LEVEL {
             return false;
         }
         self.announced = index;
         replica
             .raft
-            .expect_slow_apply(replica.now, PER_DELETION.times(deletions));
+            .expect_slow_apply(replica.now, TIME_PER_COST.times(cost));
         // A heartbeat carries the commit, so that all members stall together and not in turn.
         replica.raft.begin_round(replica.now);
         for peer in replica.raft.peers() {

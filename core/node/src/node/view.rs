@@ -372,6 +372,13 @@ impl<'a> View<'a> {
         self.node.clients.watches()
     }
 
+    /// How much longer than usual a peer may be silent, because members are busy with one entry.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn expected_stall(&self) -> Span {
+        self.node.replica.raft.patience(self.now())
+    }
+
     /// When this leader lets the session expire; `None` on other members.
     #[must_use]
     pub fn session_deadline(&self, session: SessionId) -> Option<Time> {

@@ -341,12 +341,17 @@ impl Peers {
             }
             LaneKind::Bulk => Bytes::new(),
         };
+        // Closing the link to a leader that is busy with a large entry would cause an election.
+        let stall = || match &*self.0.hub.borrow() {
+            Some(hub) => Duration::from_micros(hub.with_view(|view| view.expected_stall()).0),
+            None => Duration::ZERO,
+        };
         let (sink, stream) = socket.split();
         let received = Cell::new(true);
         tokio::select! {
             biased;
             () = self.read((from, &peer), stream, || lane.link.get() == link, &received) => {}
-            () = lane.write(link, sink, (&received, &peer.traffic), ping) => {}
+            () = lane.write(link, sink, (&received, &peer.traffic), ping, stall) => {}
         }
         if lane.link.get() == link {
             lane.up.set(false);

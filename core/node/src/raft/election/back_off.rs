@@ -86,6 +86,7 @@ impl Raft {
     pub(crate) fn expect_slow_apply(&mut self, now: Time, duration: Span) {
         self.expect_long_entry(now);
         self.back_off.patience = self.back_off.patience.max(duration);
+        self.back_off.busy_until = self.back_off.busy_until.max(self.now + duration);
         let usual = self.timer.armed + self.timer.timeout;
         if self.timer.due > usual {
             self.timer.due = self.timer.due.max(usual + duration);
@@ -107,7 +108,7 @@ impl Raft {
     }
 
     /// What is added to the time for which a peer may be silent, if it was last heard at `heard`.
-    pub(in crate::raft) fn patience(&self, heard: Time) -> Span {
+    pub(crate) fn patience(&self, heard: Time) -> Span {
         if heard < self.back_off.busy_until {
             self.back_off.patience
         } else {

@@ -19,8 +19,9 @@ use tokio_tungstenite::tungstenite::{Error, Message as Frame};
 
 use super::traffic::Traffic;
 
-/// Time between two pings. A connection that receives nothing for three pings is closed.
 const PING_EVERY: Duration = Duration::from_secs(1);
+/// A connection that receives nothing for this long is closed, unless the peer is known to be busy.
+const SILENCE_LIMIT: Duration = Duration::from_secs(3);
 /// A longer message is sent in fragments of this size.
 const FRAGMENT_BYTES: usize = 2 << 20;
 
@@ -77,14 +78,16 @@ impl Lane {
         self.queue.borrow_mut().clear();
     }
 
-    /// Writes queued frames until the connection ends, with one flush for all frames of a step. `ping` gives what each ping
-    /// carries, and `traffic` counts the bytes.
+    /// Writes queued frames until the connection ends, with one flush for all frames of a step.
+    /// `ping` gives what each ping carries, `stall` how much longer the peer may be silent, and
+    /// `traffic` counts the bytes.
     pub(in crate::peer) async fn write<S>(
         &self,
         link: u64,
         mut sink: SplitSink<WebSocketStream<S>, Frame>,
         (received, traffic): (&Cell<bool>, &Traffic),
         ping: impl Fn() -> Bytes,
+        stall: impl Fn() -> Duration,
     ) where
         S: AsyncRead + AsyncWrite + Unpin,
     {
@@ -98,7 +101,8 @@ impl Lane {
                 () = self.wake.notified() => {}
                 _ = pings.tick() => {
                     silent = if received.replace(false) { 0 } else { silent + 1 };
-                    if silent == 3 || sink.feed(Frame::Ping(ping())).await.is_err() {
+                    let is_dead = PING_EVERY * silent >= SILENCE_LIMIT + stall();
+                    if is_dead || sink.feed(Frame::Ping(ping())).await.is_err() {
                         return;
                     }
                 }

@@ -1,5 +1,7 @@
 //! Trees that are larger than `compact_bytes`, and commands that take long to apply.
 
+use core::ops::Range;
+
 use super::*;
 use crate::request::CreateMode;
 
@@ -68,27 +70,76 @@ fn an_absent_member_needs_a_snapshot_only_if_that_is_smaller_than_the_log() {
     }
 }
 
-#[test]
-fn a_leader_warns_its_followers_before_it_ends_a_large_session() {
-    let mut trio = Trio::new(|_| {});
-    for batch in 0..60 {
-        let create = |it| Op::create(format!("/{batch}-{it}"), None, CreateMode::Ephemeral);
-        trio.ask(Request::Multi((0..1_000).map(create).collect()));
-        trio.pass(5);
-    }
-    trio.pass(20);
-    let close = Index(trio.last(LEADER) + 1);
-    trio.ask(Request::Close);
+fn create_ephemerals(numbers: Range<u64>) -> Request {
+    let create = |it| Op::create(format!("/{it}"), None, CreateMode::Ephemeral);
+    Request::Multi(numbers.map(create).collect())
+}
+
+/// Sends a request, and stops in the step in which the leader commits it.
+fn commit(trio: &mut Trio, request: Request) {
+    let index = Index(trio.last(LEADER) + 1);
+    trio.ask(request);
     for _ in 0..20 {
-        if trio.nodes[LEADER].view().commit() < close {
+        if trio.nodes[LEADER].view().commit() < index {
             trio.pass(1);
         }
     }
-    let left = |trio: &Trio| trio.nodes[LEADER].replica.machine.tree.ephemeral_count();
-    assert_eq!(left(&trio), 60_000);
-    assert!(trio.leader_survives_stall(1_000));
-    trio.pass(5);
-    assert_eq!(left(&trio), 0);
+}
+
+fn ephemerals(trio: &Trio) -> u64 {
+    trio.nodes[LEADER].replica.machine.tree.ephemeral_count()
+}
+
+#[test]
+fn a_leader_warns_its_followers_before_it_ends_a_large_session() {
+    // The stalls allow 20 microseconds per deletion.
+    for (count, stall_ms) in [(30_000, 600), (100_000, 2_000)] {
+        let mut trio = Trio::new(|_| {});
+        for first in (0..count).step_by(1_000) {
+            trio.ask(create_ephemerals(first..first + 1_000));
+            trio.pass(5);
+        }
+        trio.pass(20);
+        commit(&mut trio, Request::Close);
+        assert_eq!(ephemerals(&trio), count);
+        assert!(trio.leader_survives_stall(stall_ms), "{count}");
+        trio.pass(5);
+        assert_eq!(ephemerals(&trio), 0);
+    }
+}
+
+#[test]
+fn a_leader_warns_its_followers_before_it_applies_a_large_multi() {
+    let mut trio = Trio::new(|_| {});
+    commit(&mut trio, create_ephemerals(0..20_000));
+    assert_eq!(ephemerals(&trio), 0);
+    assert!(trio.leader_survives_stall(600));
+    assert_eq!(ephemerals(&trio), 20_000);
+    let stall = |trio: &Trio| trio.nodes[FOLLOWER].view().expected_stall();
+    assert!(stall(&trio) >= Span::from_ms(600));
+    trio.pass(15_000);
+    assert_eq!(stall(&trio), Span(0));
+}
+
+#[test]
+fn a_backlog_of_small_multis_is_applied_over_several_steps() {
+    for (znode, per_step) in [("other", 2_000), ("zookeeper_limits", 500)] {
+        let mut trio = Trio::new(|_| {});
+        trio.ask(write(&format!("create /zookeeper/quota/{znode}")));
+        trio.pass(20);
+        (trio.delay_ms[FOLLOWER], trio.delay_ms[FAR]) = (Some(10), Some(10));
+        for first in (0..10_000).step_by(100) {
+            trio.ask(create_ephemerals(first..first + 100));
+        }
+        let mut most = 0;
+        for turn in 0..300 {
+            let before = ephemerals(&trio);
+            trio.now += Span(200);
+            trio.step(turn % 3);
+            most = most.max(ephemerals(&trio) - before);
+        }
+        assert_eq!((most, ephemerals(&trio)), (per_step, 10_000));
+    }
 }
 
 #[test]
