@@ -24,6 +24,9 @@ const CALM_BYTES: u64 = 256 << 10;
 const SHORT_BYTES: u64 = 1 << 20;
 /// The most bytes of snapshot for each byte of log.
 const AMPLIFICATION: u64 = 3;
+/// How many snapshots' worth of credit is kept. In a growing tree, the next regular snapshot can be
+/// twice as large as the last, and the credit must cover an early one after that.
+const CREDIT_SNAPSHOTS: u64 = 4;
 /// Fewer changes are not worth repacking the tree.
 const MANY_CHANGES: u64 = 50_000;
 
@@ -120,7 +123,7 @@ impl Sizes {
         let spent = if has_new_snapshot { self.snapshot } else { 0 };
         (credit + AMPLIFICATION * self.recent)
             .saturating_sub(spent)
-            .min(2 * self.snapshot)
+            .min(CREDIT_SNAPSHOTS * self.snapshot)
     }
 
     /// A snapshot writes all znodes, so it must save memory or restart time that matters beside
@@ -210,5 +213,20 @@ mod tests {
             assert!(taken.len() as u64 * sizes.snapshot <= 3 * logged);
         }
         assert_eq!(taken[..2], [5, 7]);
+    }
+
+    #[test]
+    fn a_burst_that_grows_the_tree_pays_for_an_early_snapshot() {
+        let mut sizes = Sizes {
+            recent: 300 << 20,
+            log: 300 << 20,
+            snapshot: 200 << 20,
+            compact: 32 << 20,
+        };
+        let credit = sizes.credit_after(0, false);
+        // The next regular snapshot is nearly twice as large, and the burst ends soon after it.
+        (sizes.recent, sizes.log, sizes.snapshot) = (0, 40 << 20, 380 << 20);
+        let credit = sizes.credit_after(credit, true);
+        assert!(sizes.is_snapshot_due(credit));
     }
 }
