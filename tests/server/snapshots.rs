@@ -1,7 +1,11 @@
-//! When members write large snapshots, and how they send them.
+//! When members write large snapshots, how they send them, and what that costs in memory.
 
+use core::time::Duration;
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::Write;
+use std::net::TcpStream;
+use std::thread::sleep;
 use std::time::UNIX_EPOCH;
 
 use otterkeeper_client::{Client, ConnectOptions, CreateMode};
@@ -70,4 +74,35 @@ async fn a_new_member_receives_a_compressed_snapshot() {
         .json();
     let sent = report["members"][0]["report"]["links"][0]["sent_bytes"].as_u64();
     assert!(sent.is_some_and(|sent| sent < 4 * MB), "{report}");
+}
+
+#[test]
+#[ignore = "needs a built server: cargo xtask test"]
+fn a_tree_is_not_repacked_while_a_snapshot_or_an_export_shares_it() {
+    let mut cluster = Cluster::start_with(3, &["--compact-bytes=8000000", "--keep-bytes=0"]);
+    let leader = cluster.wait_for_leader();
+    let (exporter, absent) = ((leader + 1) % 3, (leader + 2) % 3);
+    cluster.kill(absent);
+    let load = "bench --keys=60000 --value-bytes=8 --reads=100 --warm-up=0 --seconds=0.01 --zk";
+    let load = Vec::from_iter(load.split(' ').chain([&*cluster.member(exporter).zk]));
+    wait_for_success(&load);
+    // Nobody reads this export, and it is larger than the socket buffers.
+    let host = &cluster.member(exporter).http;
+    let mut export = TcpStream::connect(host).unwrap();
+    let request = format!("POST /api/v1/export?path=/ HTTP/1.1\r\nHost: {host}\r\n\r\n");
+    export.write_all(request.as_bytes()).unwrap();
+
+    for member in [leader, exporter] {
+        turn_of_snapshot(&cluster, member, 0);
+    }
+    // A quiet member repacks in the turn after its snapshot.
+    sleep(Duration::from_secs(8));
+    let has_repacked = |cluster: &Cluster, member| cluster.log(member).contains("repacked");
+    assert!(!has_repacked(&cluster, leader));
+    assert!(!has_repacked(&cluster, exporter));
+
+    drop(export);
+    cluster.run(absent);
+    let both = || [leader, exporter].map(|member| has_repacked(&cluster, member));
+    wait_until("both have repacked", both, |it| *it == [true; 2]);
 }

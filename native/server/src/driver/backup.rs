@@ -18,6 +18,7 @@ use tokio::time::sleep;
 
 use self::archive::Archive;
 use crate::driver::NodeHandle;
+use crate::driver::memory::TreeCopy;
 use crate::os::lower_priority;
 use crate::storage::identity::RandomId;
 
@@ -143,7 +144,11 @@ async fn run(archive: Archive, interval: Duration, hub: NodeHandle) {
         }
         let (meta, machine) = hub.with_view(|view| view.frozen());
         let archive = archive.clone();
-        match in_background(move || archive.add(now, file::encode(&meta, &machine))).await {
+        let save = move || {
+            let _copy = TreeCopy::begin();
+            archive.add(now, file::encode(&meta, &machine))
+        };
+        match in_background(save).await {
             Ok(path) => {
                 tracing::info!("saved the backup {}", path.display());
                 update(|progress| (progress.last_good, progress.error) = (Some(now), None));

@@ -1,12 +1,13 @@
 //! The memory of a server that has become calm. Under load the log grows as large as the snapshot, and freed memory is
 //! kept for the next entries. Once writes are rare, a snapshot replaces that log, and the system gets the memory back.
 
+use core::sync::atomic::{AtomicUsize, Ordering};
 use core::time::Duration;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::node::{Admin, View};
+use otterkeeper_node::node::{Admin, Outage, PeerState, View};
 use otterkeeper_node::service::tree::RepackCursor;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
@@ -29,6 +30,24 @@ const AMPLIFICATION: u64 = 3;
 const CREDIT_SNAPSHOTS: u64 = 4;
 /// Fewer changes are not worth repacking the tree.
 const MANY_CHANGES: u64 = 50_000;
+
+static TREE_COPIES: AtomicUsize = AtomicUsize::new(0);
+
+/// Postpones repacking while a backup or an export works on a copy of the tree.
+pub(crate) struct TreeCopy(());
+
+impl TreeCopy {
+    pub(crate) fn begin() -> Self {
+        TREE_COPIES.fetch_add(1, Ordering::Relaxed);
+        Self(())
+    }
+}
+
+impl Drop for TreeCopy {
+    fn drop(&mut self) {
+        TREE_COPIES.fetch_sub(1, Ordering::Relaxed);
+    }
+}
 
 /// Frees memory whenever this server is calm.
 pub(crate) async fn free_when_calm(handle: NodeHandle, snapshots: PathBuf) {
@@ -55,15 +74,21 @@ pub(crate) async fn free_when_calm(handle: NodeHandle, snapshots: PathBuf) {
         } else if sizes.is_calm() || look == BUSY_LOOKS {
             let (index, znodes) = progress();
             let changes = (index - packed.0).max(znodes.abs_diff(packed.1));
-            if sizes.is_calm() && changes > (znodes / 8).max(MANY_CHANGES) {
+            let is_loose = changes > (znodes / 8).max(MANY_CHANGES);
+            if sizes.is_calm() && is_loose && repack(&handle).await {
                 packed = (index, znodes);
-                repack(&handle).await;
+                tracing::info!("repacked {znodes} znodes to free memory");
             }
-            collect(false);
-            // On another thread, because gigabytes take longer than heartbeats can wait.
-            let _ = spawn_blocking(|| collect(true)).await;
+            release().await;
         }
     }
+}
+
+/// Returns free memory to the system.
+pub(crate) async fn release() {
+    collect(false);
+    // On another thread, because gigabytes take longer than heartbeats can wait.
+    let _ = spawn_blocking(|| collect(true)).await;
 }
 
 /// The number of the next look, and the time until then. Members agree on both if their clocks do.
@@ -81,13 +106,26 @@ fn has_turn(view: View<'_>, turn: u64) -> bool {
 }
 
 /// Writes leave blocks half empty and of many sizes, whose gaps the allocator cannot return.
-async fn repack(handle: &NodeHandle) {
+/// Returns whether the whole tree was repacked.
+async fn repack(handle: &NodeHandle) -> bool {
     let step = |cursor| handle.0.node.borrow_mut().repack(cursor);
     let mut cursor = RepackCursor::default();
-    while let Some(next) = step(cursor) {
+    while !handle.with_view(is_tree_shared) {
+        let Some(next) = step(cursor) else {
+            return true;
+        };
         cursor = next;
         sleep(Duration::from_millis(1)).await;
     }
+    false
+}
+
+/// Whether a copy keeps the tree's old blocks alive, so that repacking would double its memory.
+fn is_tree_shared(view: View<'_>) -> bool {
+    let peers = view.peers();
+    TREE_COPIES.load(Ordering::Relaxed) > 0
+        || view.outage() == Some(Outage::Snapshot)
+        || peers.iter().any(|peer| peer.state == PeerState::Snapshot)
 }
 
 /// What decides about a snapshot, in bytes.

@@ -10,6 +10,7 @@ use otterkeeper_node::config::NodeConfig;
 use otterkeeper_node::node::{Boot, Node};
 use tokio::sync::oneshot;
 
+use crate::driver::memory;
 use crate::storage::{identity, store};
 
 pub(super) async fn node(
@@ -22,6 +23,9 @@ pub(super) async fn node(
     if boot.snapshot.is_none() && boot.log.is_empty() {
         return Node::new(config, boot, entropy, now).map_err(|error| anyhow!(error.0));
     }
+    // Reading the log leaves buffers behind, and replaying it leaves the blocks that it replaces.
+    // Both would add to the peak of a member that goes on to receive a snapshot.
+    memory::release().await;
     let load = move || {
         let begun = Instant::now();
         let mut node = store::load(&data, boot, |boot, parts| {
@@ -39,7 +43,9 @@ pub(super) async fn node(
     thread::Builder::new()
         .name("load".into())
         .spawn(|| drop(sender.send(load())))?;
-    loaded
+    let node = loaded
         .await
-        .context("loading panicked; this is a bug, please report it")?
+        .context("loading panicked; this is a bug, please report it")?;
+    memory::release().await;
+    node
 }

@@ -12,6 +12,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
 use crate::api::http::refusal::Refusal;
+use crate::driver::memory::TreeCopy;
 use crate::os::lower_priority;
 
 /// Such answers at the same time. Each may keep a copy of everything that changes meanwhile.
@@ -31,15 +32,21 @@ pub(in crate::api::http) struct Outflow {
 }
 
 /// The right to make one answer.
-pub(in crate::api::http) struct Slot(SemaphorePermit<'static>);
+pub(in crate::api::http) struct Slot {
+    _permit: SemaphorePermit<'static>,
+    _copy: TreeCopy,
+}
 
 impl Slot {
     pub(in crate::api::http) fn take() -> Result<Self, Refusal> {
-        let slot = SLOTS.try_acquire();
-        slot.map(Self).map_err(|_| {
+        let permit = SLOTS.try_acquire().map_err(|_| {
             let why =
                 "too many exports and backups are in progress on this server: try again later";
             Refusal::unavailable(why)
+        })?;
+        Ok(Self {
+            _permit: permit,
+            _copy: TreeCopy::begin(),
         })
     }
 
@@ -54,7 +61,7 @@ impl Slot {
         std::thread::spawn(move || {
             lower_priority();
             let _ = write(Outflow { parts, runtime });
-            drop(self.0);
+            drop(self);
         });
         Body::from_stream(unfold(received, async |mut received| {
             let part: Bytes = received.recv().await?;
