@@ -192,7 +192,8 @@ impl Connection {
             (end, _) => end.map(ControlFlow::Break),
         });
         match first.await {
-            ControlFlow::Continue(word) => self.say(word).await,
+            // Boxed, or every idle connection would reserve room for a word's facts.
+            ControlFlow::Continue(word) => Box::pin(self.say(word)).await,
             ControlFlow::Break(end) => end,
         }
     }
@@ -547,5 +548,20 @@ impl Connection {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn future_bytes<A, B, C, D, E, F>(_: fn(A, B, C, D, E) -> F) -> usize {
+        size_of::<F>()
+    }
+
+    #[test]
+    fn an_idle_connection_is_small() {
+        let bytes = future_bytes(run);
+        assert!(bytes < 2_000, "{bytes}");
     }
 }
