@@ -18,6 +18,9 @@
 //! is unknown as soon as the connection breaks for requests that cannot be resent: `Close`, `Reconfig`, and all
 //! requests if `ClientConfig::repeat` is off. Unknown outcomes are reported before the event for the end of the
 //! connection or session.
+//!
+//! A session keeps only 32 replies of 64 KiB in total, so the client has no more writes than that in
+//! flight. Later calls wait their turn.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -77,7 +80,7 @@ struct Pending {
     sent: Time,
 }
 
-/// A call that waits until the session is attached.
+/// A call that waits until the session is attached, and has room for its reply.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Waiting {
     id: u64,

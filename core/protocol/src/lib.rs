@@ -23,4 +23,7 @@ pub mod wire;
 pub mod client;
 pub mod recipe;
 
+#[doc(hidden)]
+pub mod internal;
+
 mod compat;

@@ -16,6 +16,7 @@ mod cursor;
 mod error;
 mod explain;
 mod operation;
+pub(crate) mod reply_cache;
 mod znode;
 
 pub use cursor::WatchCursor;

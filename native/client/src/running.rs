@@ -120,7 +120,8 @@ impl Client {
     /// # }
     /// ```
     #[must_use]
-    pub fn start<R: Recipe>(&self, recipe: R) -> Running<R> {
+    pub fn start<R: Recipe>(&self, mut recipe: R) -> Running<R> {
+        recipe.identify(unique());
         let (sender, events) = mpsc::unbounded_channel();
         self.listen(sender.clone());
         Running {

@@ -200,6 +200,11 @@ async function contend(cluster) {
   const [story, holders, done] = [[], new Set(), new Set()];
   const clients = [await cluster.connect(), await cluster.connect(), await cluster.connect()];
   const retry = (error) => assert.ok(error instanceof LostError, error);
+  const enqueue = (client, job) =>
+    client.enqueue("/q", job).catch((error) => {
+      assert.ok(error instanceof OutcomeUnknownError, error);
+      return enqueue(client, job);
+    });
   const turn = async (client, hold) => {
     holders.add(hold);
     assert.deepEqual(
@@ -213,7 +218,7 @@ async function contend(cluster) {
     clients.map(async (client, worker) => {
       await client.authenticate({ user: "ann", password: "secret" });
       for (let round = 0; round < 10; round++) {
-        await client.enqueue("/q", `${worker}-${round}`);
+        await enqueue(client, `${worker}-${round}`);
         await client.lock("/l", (hold) => turn(client, hold)).catch(retry);
         await client.take("/q", ({ text }) => done.add(text)).catch(retry);
       }

@@ -14,7 +14,7 @@ const ROOMS: &[(&str, &str)] = &[
     // What every layer speaks of.
     ("request", "base"),
     ("members", "base"),
-    ("config", "base members request"),
+    ("config", "base members request internal::KEPT_REPLIES internal::KEPT_REPLY_BYTES"),
     // A client without sockets, and the recipes on it.
     ("client::config", "base"),
     ("client", "base request wire"),
@@ -23,7 +23,7 @@ const ROOMS: &[(&str, &str)] = &[
     ("raft::halt", "base"),
     ("raft", "base members config"),
     // The service. It knows no term.
-    ("service", "base config request"),
+    ("service", "base config request internal::reply_bytes"),
     ("service::stored", "base request"),
     ("service::command", "base request members service::stored"),
     ("service::machine", "base config request members service"),
@@ -36,6 +36,8 @@ const ROOMS: &[(&str, &str)] = &[
     ("node", "base config request members raft service wire flow"),
     // Which cluster a server belongs to. It sees its node through the view.
     ("lifecycle", "base config members node"),
+    // What only our own crates need.
+    ("internal", "base request client node"),
     // Records of what a node did, as values and as bytes.
     ("trace", "base config node wire"),
     ("trace::wire", "base config request members raft::message node wire trace"),

@@ -36,8 +36,9 @@ fn nothing_that_was_put_is_lost() {
         for worker in &workers {
             world.wish(*worker, take());
         }
-        let mut stored = 0;
+        let (mut answered, mut stored) = (0, BTreeSet::new());
         let mut work: BTreeMap<ClientId, (Time, String)> = BTreeMap::new();
+        let mut entries = BTreeMap::new();
         let mut done: BTreeMap<String, usize> = BTreeMap::new();
         let mut weather = Weather::new(&world, Span::from_ms(40_000), Span::from_ms(40_000));
         while weather.goes_on(&mut world) {
@@ -58,12 +59,21 @@ fn nothing_that_was_put_is_lost() {
             world.step();
             for (client, told) in world.told() {
                 match told {
-                    RecipeEvent::Put {
-                        told: ProducerEvent::Stored { .. },
-                        ..
-                    } => stored += 1,
+                    RecipeEvent::Put { told, .. } => {
+                        match told {
+                            ProducerEvent::Stored { .. } => {
+                                stored.insert(answered.to_string());
+                            }
+                            ProducerEvent::Failed(error) => {
+                                assert_eq!(error.name(), "OUTCOME_UNKNOWN")
+                            }
+                        }
+                        answered += 1;
+                    }
                     RecipeEvent::Take { told, .. } => match told {
-                        ConsumerEvent::Taken { value, .. } => {
+                        ConsumerEvent::Taken { name, value, .. } => {
+                            let first = entries.entry(value.clone()).or_insert(name.clone());
+                            assert_eq!(*first, name, "seed {seed}: a value was stored twice");
                             let value = String::from_utf8(value.to_vec()).expect("a number");
                             let span = Span::from_ms(world.rng.between(50, 500));
                             work.insert(client, (now + span, value));
@@ -88,10 +98,12 @@ fn nothing_that_was_put_is_lost() {
                 world.sim.counterexamples()
             );
         }
-        assert_eq!(stored, ITEMS, "seed {seed}: not all were stored");
-        let all: BTreeSet<String> = (0..ITEMS).map(|number| number.to_string()).collect();
+        assert_eq!(answered, ITEMS, "seed {seed}: not all puts have ended");
         let worked: BTreeSet<String> = done.keys().cloned().collect();
-        assert_eq!(worked, all, "seed {seed}: something was lost");
+        assert!(
+            worked.is_superset(&stored),
+            "seed {seed}: something was lost"
+        );
         twice += done.values().filter(|times| 1 < **times).count();
     }
     println!(

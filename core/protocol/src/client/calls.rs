@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use super::{Client, Event, Outcome, Output, Pending, Purpose, Waiting};
 use crate::base::time::Time;
+use crate::request::reply_cache::{KEPT_REPLIES, KEPT_REPLY_BYTES, most_reply_bytes};
 use crate::request::{Change, Error, Once, Read, Reply, Request, Response};
 
 impl Client {
@@ -17,8 +18,6 @@ impl Client {
         if never || matches!(request, Request::Connect(_)) {
             let outcome = Outcome::Unsent;
             self.tell(Event::Done { id, outcome }, out);
-        } else if self.is_attached() {
-            self.send(now, request, Purpose::Call(id), out);
         } else {
             self.waiting.push_back(Waiting {
                 id,
@@ -26,7 +25,40 @@ impl Client {
                 number: None,
                 was_sent: false,
             });
+            self.send_waiting(now, out);
         }
+    }
+
+    /// Sends the waiting calls in order, up to the first write that has to wait for a reply.
+    pub(super) fn send_waiting(&mut self, now: Time, out: &mut Vec<Output>) {
+        while self.is_attached()
+            && self
+                .waiting
+                .front()
+                .is_some_and(|next| self.has_room_for(&next.request))
+            && let Some(next) = self.waiting.pop_front()
+        {
+            let purpose = Purpose::Call(next.id);
+            match next.number {
+                None => self.send(now, next.request, purpose, out),
+                number => self.send_as(now, next.request, number, true, purpose, out),
+            }
+        }
+    }
+
+    /// Whether the session could keep the reply to this request and to every write in flight.
+    /// Otherwise, a broken connection would leave the outcome of the oldest ones unknown.
+    fn has_room_for(&self, request: &Request) -> bool {
+        let Some(ops) = request.ops().filter(|_| self.config.repeat) else {
+            return true;
+        };
+        let (mut count, mut bytes) = (1, most_reply_bytes(ops));
+        for ops in self.pending.iter().filter_map(|it| it.request.ops()) {
+            count += 1;
+            bytes += most_reply_bytes(ops);
+        }
+        // A reply that is too large to keep evicts all others, so its write is sent alone.
+        count == 1 || count <= KEPT_REPLIES && bytes <= KEPT_REPLY_BYTES
     }
 
     pub(super) fn send(
@@ -46,7 +78,7 @@ impl Client {
         self.send_as(now, request, number, false, purpose, out);
     }
 
-    pub(super) fn send_as(
+    fn send_as(
         &mut self,
         now: Time,
         request: Request,
@@ -145,14 +177,19 @@ impl Client {
                     self.proofs.push(pending.request);
                 }
                 let outcome = match reply.result {
-                    // The server was too busy to find out whether the first attempt was executed.
-                    Err(Error::ThrottledOp) if pending.again => Outcome::Unknown,
+                    // These refusals do not say whether the first attempt was executed.
+                    Err(Error::ThrottledOp | Error::SessionExpired | Error::SessionMoved)
+                        if pending.again =>
+                    {
+                        Outcome::Unknown
+                    }
                     _ => Outcome::Answered(reply),
                 };
                 self.tell(Event::Done { id, outcome }, out);
                 if closed {
                     self.closed(out);
                 }
+                self.send_waiting(now, out);
             }
             Purpose::Attach | Purpose::Ping | Purpose::Proof => {}
         }

@@ -162,13 +162,7 @@ impl Client {
                 }
                 let keys = self.watches.rearm_all();
                 self.rearm(now, keys, out);
-                for waiting in core::mem::take(&mut self.waiting) {
-                    let purpose = Purpose::Call(waiting.id);
-                    match waiting.number {
-                        None => self.send(now, waiting.request, purpose, out),
-                        number => self.send_as(now, waiting.request, number, true, purpose, out),
-                    }
-                }
+                self.send_waiting(now, out);
             }
             // The server closes the connection next, and the client opens a new session.
             Ok(Response::Expired) => self.expired(out),
@@ -202,6 +196,7 @@ impl Client {
 
     pub(super) fn closed(&mut self, out: &mut Vec<Output>) {
         self.give_up_pending(out);
+        self.give_up_waiting(out);
         let session = self.forget_session();
         self.state = State::Gone;
         self.tell(Event::Closed { session }, out);

@@ -1,6 +1,8 @@
 //! The client with a driver of plain values: the requests that it sends, its reaction to replies, and the one outcome of
 //! each call.
 
+mod window;
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;

@@ -5,8 +5,8 @@
 //! claim disappears and another consumer takes the entry. Delivery is therefore at least once. The zxid of the claim is
 //! a fencing token.
 //!
-//! A put is retried if its reply is lost, so a value may be enqueued twice: the layout has no room for an ID that would
-//! let the producer detect the duplicate.
+//! A put whose outcome is unknown is reported, and never sent again: the layout has no room for an
+//! ID by which the producer could find its entry. A claim's data does identify its consumer.
 //!
 //! As in kazoo, waiting consumers watch both lists, so each new entry wakes all of them. The queue is not designed for
 //! hundreds of waiting consumers.
@@ -41,7 +41,7 @@ pub enum ProducerEvent {
         /// The name of the entry.
         name: String,
     },
-    /// The server returned an error, and the value is dropped.
+    /// The value was not stored, unless the error is [`Error::OutcomeUnknown`]: then it may be.
     Failed(Error),
 }
 
@@ -152,7 +152,9 @@ impl Steps for Producer {
                 self.state = Putting::Ensuring(Ensure::begin(&self.entries, out));
             }
             (_, Answer::No(error)) => self.end(ProducerEvent::Failed(error), out),
-            (_, Answer::Unknown | Answer::Yes(_)) => self.send(out),
+            (_, Answer::Unknown | Answer::Yes(_)) => {
+                self.end(ProducerEvent::Failed(Error::OutcomeUnknown), out);
+            }
         }
     }
 }
@@ -189,6 +191,7 @@ pub enum ConsumerEvent {
 pub struct Consumer {
     entries: String,
     taken: String,
+    /// The data of this consumer's claims: its name, and its ID if it has one.
     data: Bytes,
     session: SessionId,
     wanted: bool,
@@ -221,6 +224,8 @@ enum Taking {
     Checking(Claim),
     /// The claim is being deleted. Afterwards the program gets this event, if any.
     GivingBack(Claim, Option<ConsumerEvent>),
+    /// The claim may be gone, and its name reused. It is looked up before it is given back.
+    Verifying(Claim, Option<ConsumerEvent>),
     /// No entry is free, and the watches of both lists are registered.
     Waiting,
     /// A request about the claim was not executed, because the session is ending.
@@ -303,7 +308,7 @@ impl Consumer {
     fn examine(&mut self, names: VecDeque<String>, out: &mut Out<ConsumerEvent>) {
         match names.front() {
             Some(name) => {
-                out.ask(read(ReadKind::Exists, join(&self.taken, name), false));
+                out.ask(read(ReadKind::Data, join(&self.taken, name), false));
                 self.state = Taking::Examining(names);
             }
             None => self.list(out),
@@ -328,6 +333,12 @@ impl Consumer {
     ) {
         out.ask(delete(join(&self.taken, &claim.name)));
         self.state = Taking::GivingBack(claim, then);
+    }
+
+    fn verify(&mut self, claim: Claim, then: Option<ConsumerEvent>, out: &mut Out<ConsumerEvent>) {
+        let path = join(&self.taken, &claim.name);
+        out.ask(read(ReadKind::Exists, path, false));
+        self.state = Taking::Verifying(claim, then);
     }
 
     fn claimed(&mut self, claim: Claim, out: &mut Out<ConsumerEvent>) {
@@ -389,8 +400,9 @@ impl Consumer {
             (Taking::Claiming(names) | Taking::Examining(names), Answer::Unknown) => {
                 self.examine(names, out);
             }
-            (Taking::Examining(mut names), Answer::Yes(Response::Stat(stat))) => {
+            (Taking::Examining(mut names), Answer::Yes(Response::Data { data, stat })) => {
                 if stat.ephemeral_owner == self.session
+                    && data.as_ref() == Some(&self.data)
                     && let Some(name) = names.pop_front()
                 {
                     let token = stat.czxid;
@@ -422,7 +434,10 @@ impl Consumer {
                 let finishing = true;
                 self.state = Taking::Interrupted { claim, finishing };
             }
-            (Taking::Reading(claim) | Taking::GivingBack(claim, _), Answer::Not) => {
+            (
+                Taking::Reading(claim) | Taking::GivingBack(claim, _) | Taking::Verifying(claim, _),
+                Answer::Not,
+            ) => {
                 let finishing = false;
                 self.state = Taking::Interrupted { claim, finishing };
             }
@@ -446,8 +461,8 @@ impl Consumer {
                 if results.iter().all(Result::is_ok) {
                     self.end(ConsumerEvent::Finished, out);
                 } else {
-                    // Another client has deleted the entry.
-                    self.ask_give_back(claim, Some(ConsumerEvent::Lost), out);
+                    // Another client has deleted the entry or the claim.
+                    self.verify(claim, Some(ConsumerEvent::Lost), out);
                 }
             }
             (Taking::Finishing(claim) | Taking::Checking(claim), Answer::Unknown) => {
@@ -464,7 +479,15 @@ impl Consumer {
             (Taking::Checking(_), Answer::No(Error::NoNode)) => {
                 self.end(ConsumerEvent::Finished, out);
             }
-            (Taking::GivingBack(_, then), Answer::Yes(_) | Answer::No(Error::NoNode)) => {
+            (Taking::Verifying(claim, then), Answer::Yes(Response::Stat(stat)))
+                if stat.czxid == claim.token =>
+            {
+                self.ask_give_back(claim, then, out);
+            }
+            (
+                Taking::GivingBack(_, then) | Taking::Verifying(_, then),
+                Answer::Yes(_) | Answer::No(Error::NoNode),
+            ) => {
                 if let Some(event) = then {
                     out.tell(event);
                 }
@@ -473,8 +496,8 @@ impl Consumer {
                     self.list(out);
                 }
             }
-            (Taking::GivingBack(claim, then), Answer::Unknown) => {
-                self.ask_give_back(claim, then, out);
+            (Taking::GivingBack(claim, then) | Taking::Verifying(claim, then), Answer::Unknown) => {
+                self.verify(claim, then, out);
             }
             (_, Answer::No(error)) => self.end(ConsumerEvent::Failed(error), out),
             // A reply that fits no open request changes nothing.
@@ -518,6 +541,11 @@ impl Recipe for Consumer {
         self.dispatch(event, out);
     }
 
+    fn identify(&mut self, unique: u128) {
+        let id = format!("#{unique:032x}");
+        self.data = [&self.data, id.as_bytes()].concat().into();
+    }
+
     fn held_znode(&self) -> Option<String> {
         match &self.state {
             Taking::Held(claim) => Some(join(&self.taken, &claim.name)),
@@ -540,7 +568,7 @@ impl Steps for Consumer {
                     self.check(claim, out);
                 } else {
                     let then = (!self.wanted).then_some(ConsumerEvent::GivenBack);
-                    self.ask_give_back(claim, then, out);
+                    self.verify(claim, then, out);
                 }
             }
             other => self.state = other,
@@ -558,7 +586,8 @@ impl Steps for Consumer {
             state @ (Taking::Reading(_)
             | Taking::Finishing(_)
             | Taking::Checking(_)
-            | Taking::GivingBack(..)) => self.answered_about_claim(state, answer(outcome), out),
+            | Taking::GivingBack(..)
+            | Taking::Verifying(..)) => self.answered_about_claim(state, answer(outcome), out),
             state => self.answered_about_entries(state, answer(outcome), out),
         }
     }
@@ -595,7 +624,9 @@ impl Steps for Consumer {
             } => {
                 self.end(ConsumerEvent::Lost, out);
             }
-            Taking::GivingBack(_, Some(event)) => self.end(event, out),
+            Taking::GivingBack(_, Some(event)) | Taking::Verifying(_, Some(event)) => {
+                self.end(event, out)
+            }
             _ => self.list(out),
         }
     }
@@ -604,3 +635,6 @@ impl Steps for Consumer {
         self.expired(out);
     }
 }
+
+#[cfg(test)]
+mod tests;

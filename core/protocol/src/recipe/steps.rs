@@ -62,6 +62,10 @@ pub trait Recipe {
     /// Handles a client event: the outcome of this recipe's own request, or any other event.
     fn handle(&mut self, event: &Event, out: &mut Out<Self::Told>);
 
+    /// Gives a new recipe a random ID. A driver must call this if it may run several recipes for
+    /// the same path in one session.
+    fn identify(&mut self, _unique: u128) {}
+
     /// The path of the znode that stands for what the recipe holds. Its driver watches that znode.
     fn held_znode(&self) -> Option<String> {
         None

@@ -71,7 +71,11 @@ impl AnyRecipe {
             Spec::Join { data } => Self::Member(Member::new(path, unique, data.clone())),
             Spec::Members => Self::Group(GroupWatcher::new(path)),
             Spec::Put { .. } => Self::Producer(Producer::new(path)),
-            Spec::Take { name } => Self::Consumer(Consumer::new(path, name)),
+            Spec::Take { name } => {
+                let mut consumer = Consumer::new(path, name);
+                consumer.identify(unique);
+                Self::Consumer(consumer)
+            }
             Spec::Config => Self::Reader(Reader::new(path)),
             Spec::Update { .. } => Self::Writer(Writer::new(path, unique)),
         }

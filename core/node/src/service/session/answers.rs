@@ -5,18 +5,12 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use otterkeeper_protocol::internal::reply_bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::base::hash;
 use crate::config::{KEPT_ANSWER_BYTES, KEPT_ANSWERS};
 use crate::request::{Error, Response, Stat};
-
-/// Estimated bytes of a kept reply beside its texts.
-const ANSWER_BYTES: u64 = 64;
-/// Estimated bytes of each result of a multi.
-const PART_BYTES: u64 = 16;
-/// Estimated bytes of a Stat.
-const STAT_BYTES: u64 = 80;
 
 /// What a session knows of a numbered change.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -178,18 +172,15 @@ impl Answer {
     }
 
     fn bytes(&self) -> u64 {
-        let of = |part: &Result<Part, Error>| match part {
-            Ok(Part::Created { path, stat }) => {
-                PART_BYTES + path.len() as u64 + stat.map_or(0, |_| STAT_BYTES)
-            }
-            Ok(Part::Stat(_)) => PART_BYTES + STAT_BYTES,
-            Ok(Part::Deleted | Part::Checked) | Err(_) => PART_BYTES,
+        let parts = match self {
+            Self::One(part) => core::slice::from_ref(part),
+            Self::All(parts) => parts,
         };
-        ANSWER_BYTES
-            + match self {
-                Self::One(part) => of(part),
-                Self::All(parts) => parts.iter().map(of).sum(),
-            }
+        reply_bytes(parts.iter().map(|part| match part {
+            Ok(Part::Created { path, stat }) => (path.len(), stat.is_some()),
+            Ok(Part::Stat(_)) => (0, true),
+            Ok(Part::Deleted | Part::Checked) | Err(_) => (0, false),
+        }))
     }
 }
 
