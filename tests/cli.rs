@@ -9,3 +9,4 @@ mod recipes;
 mod terminal;
 mod tools;
 mod verbs;
+mod watch;

@@ -139,6 +139,8 @@ pub struct Client {
     /// The number of the last write.
     last_number: u64,
     watches: Watches,
+    /// Whether persistent watches carry over into the next session.
+    pub(crate) keeps_watches: bool,
     /// Accepted authentications, which are repeated on each new connection.
     proofs: Vec<Request>,
     /// A planted flaw, which only the simulator sets.
@@ -187,6 +189,7 @@ impl Client {
             waiting: VecDeque::new(),
             last_number: 0,
             watches: Watches::default(),
+            keeps_watches: false,
             proofs: Vec::new(),
             suspends_late: false,
         }

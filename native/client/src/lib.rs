@@ -61,6 +61,8 @@ mod compat;
 mod dial;
 mod error;
 mod events;
+#[doc(hidden)]
+pub mod internal;
 mod link;
 mod lock;
 mod options;

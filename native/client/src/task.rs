@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use otterkeeper_protocol::base::id::SessionId;
 use otterkeeper_protocol::base::time::Time;
 use otterkeeper_protocol::client::{Client, ClientConfig, Event, Input, Outcome, Output};
+use otterkeeper_protocol::internal::keep_watches;
 use otterkeeper_protocol::recipe::Protection;
 use otterkeeper_protocol::request::{CloseReason, Error, Op, Reply, Request, Response};
 use otterkeeper_protocol::wire::client::ServerFrame;
@@ -47,6 +48,8 @@ pub(crate) enum Order {
     Call(Request, Asker),
     /// Send all events except outcomes to this channel.
     Listen(mpsc::UnboundedSender<Event>),
+    /// Carry persistent watches over into later sessions.
+    KeepWatches,
     /// End the task and leave the session to expire.
     Stop,
 }
@@ -166,6 +169,7 @@ impl Task {
                 }
                 self.listeners.push(listener);
             }
+            Order::KeepWatches => keep_watches(&mut self.core),
             Order::Stop => self.input(Input::Stop),
         }
     }

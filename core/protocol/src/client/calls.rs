@@ -135,7 +135,12 @@ impl Client {
         if pending.purpose == Purpose::RearmPersistent {
             self.rearming = self.rearming.saturating_sub(1);
         }
-        if self.rearming == 0 {
+        // A server stops sending events when the session ends or moves.
+        let is_detached = matches!(
+            reply.result,
+            Err(Error::SessionExpired | Error::SessionMoved)
+        );
+        if self.rearming == 0 && !is_detached {
             self.in_parts = false;
             self.reported_zxid = self.reported_zxid.max(reply.zxid);
         }

@@ -207,7 +207,11 @@ impl Client {
         self.timeout = Span(0);
         self.is_unsure = false;
         self.is_read_only = false;
-        self.watches = Watches::default();
+        if self.keeps_watches {
+            self.watches.drop_one_shot();
+        } else {
+            self.watches = Watches::default();
+        }
         core::mem::take(&mut self.session)
     }
 }

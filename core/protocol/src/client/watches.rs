@@ -68,6 +68,11 @@ impl Watches {
         self.registered.len() + self.persistent.len()
     }
 
+    pub(super) fn drop_one_shot(&mut self) {
+        self.registered.clear();
+        self.refused.clear();
+    }
+
     /// A request is sent. A persistent watch counts from here on, because its first event may come before the reply.
     pub(super) fn sent(&mut self, request: &Request) {
         if let Request::AddWatch { path, mode, .. } = request {

@@ -1,14 +1,15 @@
 //! `otterkeeper watch`: prints the changes of a znode or of a whole subtree, by a persistent watch. After a
-//! lost connection, the watch is registered again and reports the changes in between, or that some were
-//! missed.
+//! lost connection or session, the client resumes the watch, and reports the changes in between or
+//! that some were missed.
 
 use std::ffi::OsString;
 use std::process::{ExitCode, Stdio};
 
 use bytes::Bytes;
 use otterkeeper_client::SessionEvent;
+use otterkeeper_client::internal::keep_watches;
 use otterkeeper_node::base::id::Index;
-use otterkeeper_node::request::{Error, ReadKind, Request, Response, WatchEvent, WatchMode};
+use otterkeeper_node::request::{Error, Read, ReadKind, Request, Response, WatchEvent, WatchMode};
 use otterkeeper_node::wire::json;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt;
@@ -43,6 +44,7 @@ pub(crate) struct Args {
     path: String,
     /// Command to run after each change, instead of printing it. It receives the znode's data on standard input, and
     /// the event in the environment variables OTTERKEEPER_EVENT, OTTERKEEPER_PATH and OTTERKEEPER_ZXID.
+    /// If changes may have been missed, it runs once with the event Overflow.
     #[arg(last = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }
@@ -62,16 +64,15 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         false => WatchMode::Persistent,
     };
     remote.run(async |session| {
-        let mut watch = PersistentWatch {
+        let watch = PersistentWatch {
             path,
             mode,
-            since,
             data,
             command,
         };
         tokio::select! {
             outcome = ended() => outcome,
-            outcome = watch.follow(session, count.unwrap_or(u64::MAX)) => outcome,
+            outcome = watch.follow(session, since, count.unwrap_or(u64::MAX)) => outcome,
         }
     })
 }
@@ -79,8 +80,6 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
 struct PersistentWatch {
     path: String,
     mode: WatchMode,
-    /// Zxid of the last event that was printed.
-    since: Option<Index>,
     /// Whether the data is printed too.
     data: bool,
     /// The command that runs after each change, if there is one.
@@ -88,8 +87,16 @@ struct PersistentWatch {
 }
 
 impl PersistentWatch {
-    async fn follow(&mut self, session: &mut Session<'_>, count: u64) -> Result<(), Failure> {
-        self.leave(session).await?;
+    async fn follow(
+        &self,
+        session: &mut Session<'_>,
+        since: Option<Index>,
+        count: u64,
+    ) -> Result<(), Failure> {
+        keep_watches(&session.client);
+        if !self.register(session, since).await? {
+            self.report_gap(session).await?;
+        }
         let absent = match session.look_up(ReadKind::Exists, &self.path).await {
             Ok(_) => "",
             Err(_) => ", which does not exist yet",
@@ -103,18 +110,19 @@ impl PersistentWatch {
         loop {
             match session.next().await? {
                 SessionEvent::Watch(event) => {
-                    self.since = Some(event.zxid);
                     self.report(session, &event).await?;
                     left -= 1;
                     if left == 0 {
                         return Ok(());
                     }
                 }
-                SessionEvent::WatchOverflow { path } => session.print_missed(&path)?,
-                // The watch ended with the previous session.
+                SessionEvent::WatchOverflow { .. } => {
+                    // The server may also have refused to resume the watch.
+                    self.register(session, None).await?;
+                    self.report_gap(session).await?;
+                }
                 SessionEvent::Connected { resumed: false, .. } => {
                     eprintln!("opened a new session on {}", session.client.server());
-                    self.leave(session).await?;
                 }
                 event => session.report_connection(&event),
             }
@@ -126,14 +134,16 @@ impl PersistentWatch {
         if !self.data && self.command.is_empty() {
             return session.print_event(event);
         }
-        let data = match session.look_up(ReadKind::Data, &event.path).await {
-            Ok(Response::Data { data, .. }) => Some(data.unwrap_or_default()),
-            Ok(_) => None,
-            Err(failure) if failure.is(Error::NoNode) => None,
-            Err(failure) => return Err(failure),
-        };
+        let (data, _) = read(session, &event.path).await?;
         if !self.command.is_empty() {
-            return run_after(&self.command, event, data.unwrap_or_default()).await;
+            return run_after(
+                &self.command,
+                name(event.kind),
+                &event.path,
+                event.zxid,
+                data,
+            )
+            .await;
         }
         let mut json: Value = serde_json::from_str(&json::encode_event(event)).unwrap_or_default();
         json["data"] = data.as_deref().map(in_json).into();
@@ -144,34 +154,58 @@ impl PersistentWatch {
         session.print_or_json(text, &json)
     }
 
-    /// Registers the watch.
-    async fn leave(&self, session: &mut Session<'_>) -> Result<(), Failure> {
-        let request = Request::AddWatch {
-            path: self.path.clone(),
-            mode: self.mode,
-            since: self.since,
-        };
-        let answer = session.call(&self.path, request).await?;
-        match answer {
-            Response::Watching { complete: false } => session.print_missed(&self.path),
-            _ => Ok(()),
+    /// Says that changes may have been missed, and runs the command on the current data.
+    async fn report_gap(&self, session: &Session<'_>) -> Result<(), Failure> {
+        session.print_missed(&self.path)?;
+        if self.command.is_empty() {
+            return Ok(());
         }
+        let (data, zxid) = read(session, &self.path).await?;
+        run_after(&self.command, "Overflow", &self.path, zxid, data).await
+    }
+
+    /// Registers the watch. Returns whether the server could replay all changes after `since`.
+    async fn register(&self, session: &Session<'_>, since: Option<Index>) -> Result<bool, Failure> {
+        let (path, mode) = (self.path.clone(), self.mode);
+        let request = Request::AddWatch { path, mode, since };
+        let response = session.call(&self.path, request).await?;
+        Ok(response != Response::Watching { complete: false })
+    }
+}
+
+/// A znode's data, if it exists, and the zxid at which it was read.
+async fn read(session: &Session<'_>, path: &str) -> Result<(Option<Bytes>, Index), Failure> {
+    let request = Request::Read(Read::new(ReadKind::Data, path));
+    let reply = session.client.call(request).await?;
+    match reply.result {
+        Ok(Response::Data { data, .. }) => Ok((Some(data.unwrap_or_default()), reply.zxid)),
+        Ok(_) | Err(Error::NoNode) => Ok((None, reply.zxid)),
+        Err(error) => Err(Failure::Refused {
+            error,
+            path: path.to_owned(),
+        }),
     }
 }
 
 /// Runs the command for one change, and waits until it has ended. A command that fails does not end the watch.
-async fn run_after(words: &[OsString], event: &WatchEvent, data: Bytes) -> Result<(), Failure> {
+async fn run_after(
+    words: &[OsString],
+    event: &str,
+    path: &str,
+    zxid: Index,
+    data: Option<Bytes>,
+) -> Result<(), Failure> {
     let mut command = job::command(words);
     command
-        .env("OTTERKEEPER_EVENT", name(event.kind))
-        .env("OTTERKEEPER_PATH", &event.path)
-        .env("OTTERKEEPER_ZXID", event.zxid.0.to_string())
+        .env("OTTERKEEPER_EVENT", event)
+        .env("OTTERKEEPER_PATH", path)
+        .env("OTTERKEEPER_ZXID", zxid.0.to_string())
         .stdin(Stdio::piped())
         .kill_on_drop(true);
     let mut child = command.spawn().map_err(|error| cannot_run(words, &error))?;
     if let Some(mut input) = child.stdin.take() {
         // The command need not read its input.
-        tokio::spawn(async move { input.write_all(&data).await });
+        tokio::spawn(async move { input.write_all(&data.unwrap_or_default()).await });
     }
     let status = child.wait().await?;
     if !status.success() {
