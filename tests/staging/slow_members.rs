@@ -116,3 +116,23 @@ fn a_slow_transfer_reports_its_real_outcome() {
         "{done:?}"
     );
 }
+
+#[test]
+#[ignore = "needs the faulty disk: cargo xtask test --full"]
+fn a_live_voter_is_not_removed_during_a_promotion_unless_that_is_forced() {
+    let mut cluster = with_faulty_disks();
+    let new = join_stuck(&mut cluster);
+    let _command = add(&cluster, new);
+    wait_for_pending(&cluster, 0, &json!(4));
+    let refused = otterkeeper(&["cluster", "remove", "3", "--server", &cluster.servers()]);
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert!(
+        said.contains("the promotion of member 4 is pending"),
+        "{said}"
+    );
+    wait_for_pending(&cluster, 0, &json!(4));
+
+    run(&cluster, 0, "cluster remove 3 --force");
+    wait_for_state(&cluster, 2, "removed");
+    wait_for_pending(&cluster, 0, &json!(4));
+}

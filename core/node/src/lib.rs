@@ -62,3 +62,5 @@ pub mod trace;
 
 #[doc(hidden)]
 pub mod compat;
+#[doc(hidden)]
+pub mod internal;

@@ -35,6 +35,9 @@ pub struct PendingChange {
     /// From the leader: the last log entry that the member has.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub matched: Option<Decimal>,
+    /// From the leader: the unreachable voters without which the change would leave no majority.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unreachable: Vec<u64>,
 }
 
 /// The words by which [`still_pending`] is told from a refusal.

@@ -196,6 +196,9 @@ impl Node {
         replica
             .recent_changes
             .record(at, command, &applied, changes);
+        if let LogCommand::Reconfigure { request, .. } = command {
+            self.members.note_request(&request.change, replica);
+        }
         self.publish(index, applied);
     }
 

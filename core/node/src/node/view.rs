@@ -225,6 +225,10 @@ impl<'a> View<'a> {
         self.node.snapshots.progress_of(id, &self.node.replica)
     }
 
+    pub(crate) fn awaited_voters(&self) -> Vec<NodeId> {
+        self.node.members.awaited.clone()
+    }
+
     /// The member that is to take over the leadership, and when the transfer is given up.
     #[must_use]
     pub fn transfer(&self) -> Option<(NodeId, Time)> {

@@ -252,6 +252,18 @@ impl Raft {
         voters.len() < 2 * voters.iter().filter(counts).count()
     }
 
+    /// Whether a member follows this leader and has answered lately. Unlike
+    /// [`Self::reaches_majority_of`], it gives nobody the benefit of the doubt after an election.
+    pub(crate) fn hears_from(&self, id: NodeId) -> bool {
+        let State::Leader(leadership) = &self.state else {
+            return false;
+        };
+        let lately = self.now - self.config.election_max.times(2);
+        let mut peers = leadership.peers.iter();
+        id == self.config.id
+            || peers.any(|it| it.id == id && it.matched > Index(0) && it.heard >= lately)
+    }
+
     /// For how long a peer has not answered this leader. A new leader counts from its election.
     pub(crate) fn silence_of(&self, id: NodeId) -> Option<Span> {
         let State::Leader(leadership) = &self.state else {

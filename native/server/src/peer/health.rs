@@ -50,14 +50,18 @@ impl Peers {
         }
     }
 
+    /// Whether `id` is this member, or is connected to it.
+    pub(crate) fn reaches(&self, id: NodeId) -> bool {
+        id == self.own_id() || self.is_connected(id)
+    }
+
     /// Checks that this member reaches a majority of the voters in `target`. New members have just answered.
     ///
     /// # Errors
     /// Which members are missing.
     pub fn check_quorum(&self, target: &Configuration) -> Result<(), String> {
-        let (own, present) = (self.own_id(), self.0.members.borrow());
-        let is_missing =
-            |id: &NodeId| *id != own && present.member(*id).is_some() && !self.is_connected(*id);
+        let present = self.0.members.borrow();
+        let is_missing = |id: &NodeId| present.member(*id).is_some() && !self.reaches(*id);
         let missing = target.voters().filter(is_missing);
         let missing: Vec<String> = missing.map(|id| id.to_string()).collect();
         let voters = target.voters().count();

@@ -195,10 +195,7 @@ pub(super) fn pending_changes(answers: &Answers) -> Vec<String> {
     let leader = answers.values().flatten().find(|it| it.leads());
     let describe = |change: &PendingChange| {
         let id = change.id;
-        let what = match change.role {
-            Some(role) => format!("becomes a {role} once it has caught up"),
-            None => "is removed once the members that are joining have caught up".into(),
-        };
+        let what = pending::outlook(change);
         let copied = change.copied_bytes.zip(change.total_bytes);
         let copied = copied.map_or_else(String::new, |(copied, total)| {
             format!(" ({} of {} copied)", HumanBytes(copied), HumanBytes(total))

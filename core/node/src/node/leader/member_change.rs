@@ -3,10 +3,10 @@
 
 use alloc::vec::Vec;
 
-use crate::base::id::Index;
+use crate::base::id::{Index, LogId, NodeId};
 use crate::base::time::{Span, Time};
 use crate::config::Flaw;
-use crate::members::{Configuration, MemberRole, Step};
+use crate::members::{Change, Configuration, MemberRole, Step};
 use crate::node::replica::Replica;
 use crate::node::snapshots::{CopyProgress, Snapshots};
 use crate::raft::Effect;
@@ -25,9 +25,34 @@ pub(in crate::node) struct Members {
     give_up_at: Option<Time>,
     /// How far the learner that the change waits for had got at the last step.
     progress: Option<(Index, u64)>,
+    /// The entry of an operator's latest request, and the members that it leaves by itself.
+    requested: Option<(LogId, Configuration)>,
+    /// The unreachable voters without which the next step has no majority.
+    pub(in crate::node) awaited: Vec<NodeId>,
 }
 
 impl Members {
+    /// Notes an operator's request that has just been applied.
+    pub(in crate::node) fn note_request(&mut self, change: &Change, replica: &Replica) {
+        let (members, entry) = (replica.machine.members(), replica.applied);
+        if members.pending().is_some_and(|it| it.at == entry.index) {
+            self.requested = members.settled().changed(change).ok().map(|it| (entry, it));
+        }
+    }
+
+    /// The step that takes away votes, if an operator has just asked this leader for it. It waits
+    /// for nothing: the driver has checked exactly these voters, or was forced.
+    fn requested_removal(&self, replica: &Replica) -> Option<Step> {
+        let (entry, left) = self.requested.as_ref()?;
+        let present = replica.raft.configuration();
+        let is_fresh = entry.term == replica.raft.term()
+            && entry.index == replica.machine.members().pending()?.at;
+        let only_removes = left.voters().count() < present.voters().count()
+            && left.voters().all(|id| votes_in(present, id))
+            && left.members().iter().all(|it| present.has_replica(it));
+        present.towards(left).filter(|_| is_fresh && only_removes)
+    }
+
     /// Takes the next step of the pending change.
     pub(in crate::node) fn step(
         &mut self,
@@ -37,6 +62,7 @@ impl Members {
     ) {
         // Only a step that cannot be taken needs a timer.
         self.give_up_at = None;
+        self.awaited.clear();
         if replica.leads.is_none() || !replica.machine.initialised() {
             return;
         }
@@ -58,6 +84,11 @@ impl Members {
         if lasts && replica.applied.index < replica.raft.configuration_index() {
             return; // Applying the last step can change the target.
         }
+        if lasts && let Some(step) = self.requested_removal(replica) {
+            // If this fails, the next step tries again.
+            let _ = replica.raft.reconfigure(step, effects);
+            return;
+        }
         let step = match replica.raft.configuration().towards(target) {
             Some(step) => step,
             // The wanted members are in force already, but the entry that ends the change must come after its request.
@@ -66,8 +97,7 @@ impl Members {
             }
             None => return,
         };
-        // An operator may know that the members come back, and the driver has asked. A client is refused, as by
-        // ZooKeeper.
+        // A client is refused, as by ZooKeeper.
         if let (Step::Joint(next), Some(pending)) = (&step, members.pending())
             && pending.is_by_client()
             && !replica
@@ -76,23 +106,28 @@ impl Members {
         {
             return self.refuse(pending.at, replica);
         }
-        let Err(unready) = replica.raft.reconfigure(step, effects) else {
-            return;
-        };
-        if let Unready::Behind(learner) = unready
-            && lasts
-        {
-            let progress = snapshots
-                .progress_of(learner, replica)
-                .map(CopyProgress::position);
-            if progress != self.progress && !replica.config.has(Flaw::ChangeHasDeadline) {
-                self.begun = pending.map(|at| (at, replica.now));
+        // A lasting change may be old, so the check of its request proves nothing now.
+        if lasts && !replica.machine.blocks_additions() {
+            self.awaited = missing_for(&step, replica);
+        }
+        if self.awaited.is_empty() {
+            match replica.raft.reconfigure(step, effects) {
+                Ok(_) => return,
+                Err(Unready::Behind(learner)) if lasts => {
+                    let progress = snapshots
+                        .progress_of(learner, replica)
+                        .map(CopyProgress::position);
+                    if progress != self.progress && !replica.config.has(Flaw::ChangeHasDeadline) {
+                        self.begun = pending.map(|at| (at, replica.now));
+                    }
+                    self.progress = progress;
+                }
+                Err(_) => {}
             }
-            self.progress = progress;
-            if let Some(step) = step_without_waiting(replica) {
-                // If this fails too, the next step tries again.
-                let _ = replica.raft.reconfigure(step, effects);
-            }
+        }
+        if lasts && let Some(step) = step_without_waiting(replica) {
+            // If this fails too, the next step tries again.
+            let _ = replica.raft.reconfigure(step, effects);
         }
         if let Some((change, since)) = self.begun {
             self.give_up(change, since, replica);
@@ -146,20 +181,36 @@ impl Members {
     }
 }
 
-/// The part of an operator's change that need not wait for the learners that are behind.
+fn votes_in(configuration: &Configuration, id: NodeId) -> bool {
+    configuration.voters().any(|voter| voter == id)
+}
+
+/// The unreachable voters of a step, if the others are no majority. A joint configuration cannot
+/// be taken back, so entering it then would stop the cluster.
+fn missing_for(step: &Step, replica: &Replica) -> Vec<NodeId> {
+    let Step::Joint(next) = step else {
+        return Vec::new();
+    };
+    let missing = Vec::from_iter(next.voters().filter(|id| !replica.raft.hears_from(*id)));
+    if 2 * missing.len() < next.voters().count() {
+        Vec::new()
+    } else {
+        missing
+    }
+}
+
+/// The part of an operator's change that need not wait for members that are behind or down.
 fn step_without_waiting(replica: &Replica) -> Option<Step> {
     if replica.machine.blocks_additions() {
         return None;
     }
     let (raft, target) = (&replica.raft, replica.machine.members().wanted());
     let present = raft.configuration();
-    let votes_in = |of: &Configuration, id| of.voters().any(|voter| voter == id);
-    let is_dead = |id| raft.silence_of(id) > Some(replica.config.election_max().times(2));
-    // A live voter stays until its successors vote, so the cluster tolerates as many failures.
+    // A voter stays until its successors vote, so the cluster tolerates as many failures.
     let staying = present
         .members()
         .iter()
-        .filter(|it| it.standing.votes() && !votes_in(target, it.id) && !is_dead(it.id));
+        .filter(|it| it.standing.votes() && !votes_in(target, it.id));
     let ready = target.members().iter().map(|it| {
         if votes_in(present, it.id) || raft.has_caught_up(it.id) {
             it.clone()
@@ -168,8 +219,9 @@ fn step_without_waiting(replica: &Replica) -> Option<Step> {
         }
     });
     let next = Configuration::new(staying.cloned().chain(ready).collect());
-    let has_quorum = raft.reaches_majority_of(&Vec::from_iter(next.voters()));
-    present.towards(&next).filter(|_| has_quorum)
+    present
+        .towards(&next)
+        .filter(|step| missing_for(step, replica).is_empty())
 }
 
 #[cfg(test)]
@@ -178,7 +230,7 @@ mod tests {
     use alloc::vec::Vec;
 
     use super::*;
-    use crate::base::id::{LogId, NodeId, Term};
+    use crate::base::id::Term;
     use crate::config::NodeConfig;
     use crate::members::Configuration;
     use crate::node::{Boot, Node, NodeInput, NodeOutput, SnapshotImage};

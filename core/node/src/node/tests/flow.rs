@@ -1,6 +1,7 @@
 //! Windows between members, and limits on what one command or reply may hold.
 
 mod large;
+mod removals;
 
 use alloc::collections::VecDeque;
 
@@ -161,7 +162,7 @@ impl Trio {
             }
             _ => {}
         }
-        if let Some(mut delay) = self.delay_ms[to] {
+        if let Some(&Some(mut delay)) = self.delay_ms.get(to) {
             if let PeerMessage::Raft(message) = &message
                 && to == FAR
                 && 1 << 20 < message.encoded_bytes()

@@ -372,6 +372,11 @@ fn state(view: View<'_>, metrics: &mut Metrics) {
             view.waiting_reads() as u64,
         ),
         (
+            "membership_change_pending",
+            "Whether a change of the members is pending.",
+            view.machine().members().pending().is_some().into(),
+        ),
+        (
             "pending_commands",
             "Writes from this member's clients that are not yet applied.",
             view.pending_commands() as u64,

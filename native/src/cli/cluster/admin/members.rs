@@ -39,7 +39,7 @@ pub(super) struct Add {
 #[derive(clap::Args)]
 struct Force {
     /// Make the change even if a majority of the resulting voters is unreachable. The cluster cannot serve
-    /// clients until they are back.
+    /// clients until they are back. Also removes a live voter while a promotion is pending.
     #[arg(long)]
     force: bool,
 }

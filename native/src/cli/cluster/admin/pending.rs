@@ -65,6 +65,22 @@ pub(super) async fn resume(leader: &Leader<'_>, id: u64) -> Option<Result<(), Fa
     Some(watch.follow().await)
 }
 
+/// What will happen to a member, and what that waits for.
+pub(super) fn outlook(change: &PendingChange) -> String {
+    let (what, condition) = match change.role {
+        Some(role) => (format!("becomes a {role}"), "it has caught up"),
+        None => (
+            "is removed".into(),
+            "the members that are joining have caught up",
+        ),
+    };
+    if change.unreachable.is_empty() {
+        return format!("{what} once {condition}");
+    }
+    let down = Vec::from_iter(change.unreachable.iter().map(u64::to_string)).join(" and member ");
+    format!("{what} once the new voters have a majority, but the leader cannot reach member {down}")
+}
+
 impl<'a> Watch<'a> {
     fn new(leader: &Leader<'a>, id: u64) -> Self {
         let now = Instant::now();
@@ -134,11 +150,12 @@ impl<'a> Watch<'a> {
     }
 
     fn note(&mut self, now: PendingChange) {
-        if now.role.is_none() && self.last.is_none() {
-            eprintln!(
-                "member {} is removed once all pending promotions are complete or cancelled",
-                self.id
-            );
+        let was_blocked = self
+            .last
+            .as_ref()
+            .is_some_and(|it| !it.unreachable.is_empty());
+        if !now.unreachable.is_empty() && !was_blocked {
+            eprintln!("member {} {}", self.id, outlook(&now));
         }
         let position = |it: &PendingChange| (it.matched, it.copied_bytes);
         if self.last.as_ref().map(position) != Some(position(&now)) {

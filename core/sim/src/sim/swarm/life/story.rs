@@ -248,11 +248,17 @@ impl World {
 
     fn remove(&mut self, id: NodeId) -> Flow {
         self.wanted.remove(&id);
+        let mut asked = None;
         self.work_until(|world| {
             let Some(members) = world.leader().map(|it| it.machine().members().clone()) else {
                 return false;
             };
-            if members.wanted().member(id).is_some() {
+            // A new leader holds an inherited removal back, until the operator asks again.
+            let term = world.leader().map(|it| it.term());
+            if members.wanted().member(id).is_some()
+                || members.settled().member(id).is_some() && asked != term
+            {
+                asked = term;
                 world.change(Vec::new(), Vec::from([id]));
             }
             members

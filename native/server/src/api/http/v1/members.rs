@@ -1,6 +1,8 @@
 //! The members over HTTP: the list, and changes of it. This file checks a request against the configuration and the
 //! members that this member knows; the leader decides about the change.
 
+mod quorum;
+
 use core::time::Duration;
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -13,6 +15,7 @@ use bytes::Bytes;
 use otterkeeper_api::Decimal;
 use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
+use otterkeeper_node::internal::awaited_voters;
 use otterkeeper_node::members::{Change, Configuration, Member, MemberRole};
 use otterkeeper_node::node::{Admin, Reconfigure, View};
 use otterkeeper_node::request::Error;
@@ -97,6 +100,9 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
         view.machine().has_lasting_changes()
             && settled.member(*id).map(seat) != wanted.member(*id).map(seat)
     });
+    // A learner that is still copying is no reason to worry, and its progress is shown instead.
+    let mut unreachable = awaited_voters(view);
+    unreachable.retain(|id| settled.voters().any(|voter| voter == *id));
     let describe = |id: NodeId| {
         let progress = wanted.member(id).and(view.copy_progress(id));
         api::PendingChange {
@@ -105,6 +111,7 @@ pub(super) fn pending(view: View<'_>) -> Vec<api::PendingChange> {
             copied_bytes: progress.map(|it| it.copied),
             total_bytes: progress.map(|it| it.total),
             matched: progress.map(|it| Decimal(it.matched.0)),
+            unreachable: unreachable.iter().map(|id| id.server_id()).collect(),
         }
     };
     ids.into_iter().map(describe).collect()
@@ -181,10 +188,11 @@ pub(in crate::api::http) async fn cancel(
     headers: HeaderMap,
 ) -> Result<StatusCode, Refusal> {
     let id = NodeId::of_server(id);
-    on_node(&site, &headers, async move |_, hub| {
+    on_node(&site, &headers, async move |site, hub| {
         let request = hub
             .with_view(|view| cancellation(view, id))
             .map_err(Refusal::conflict)?;
+        quorum::check_cancel(&site, &hub, id, &request.change).map_err(Refusal::conflict)?;
         outcome(&hub, id, request).await.map_err(Refusal::conflict)
     })
     .await?;
@@ -322,7 +330,7 @@ async fn change(
             }
         });
         if let (Ok(target), false) = (target, force) {
-            site.peers.check_quorum(&target)?;
+            quorum::check_change(site, hub, id, &change, &target)?;
         }
         let request = Reconfigure {
             version: Some(version),

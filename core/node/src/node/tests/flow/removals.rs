@@ -1,0 +1,70 @@
+//! A removal is made at once, or waits until it is safe.
+
+use super::*;
+use crate::base::id::ReplicaId;
+use crate::members::{Change, Member, MemberRole};
+
+fn request(trio: &mut Trio, joining: Vec<Member>, leaving: &[u64]) {
+    let (version, leaving) = (None, leaving.iter().copied().map(NodeId).collect());
+    let change = Change::Incremental { joining, leaving };
+    let wish = Admin::Reconfigure(Reconfigure { version, change });
+    trio.tell(LEADER, NodeInput::Admin { tag: 1, wish });
+    trio.pass(100);
+}
+
+fn voters(trio: &Trio) -> Vec<u64> {
+    let view = trio.nodes[LEADER].view();
+    view.configuration().voters().map(|id| id.0).collect()
+}
+
+/// Server 4, which never answers, is to vote in place of `leaving`. Then member 3 goes down.
+fn stuck(leaving: &[u64]) -> Trio {
+    let mut trio = Trio::new(|_| {});
+    let new = Member {
+        id: NodeId(4),
+        replica: ReplicaId(4),
+        address: String::new(),
+        clients: String::new(),
+        standing: MemberRole::Voter,
+    };
+    request(&mut trio, vec![new], leaving);
+    trio.delay_ms[FAR] = None;
+    trio.pass(2_000);
+    trio
+}
+
+#[test]
+fn a_leftover_removal_waits_for_its_majority_under_any_leader() {
+    let mut trio = stuck(&[1]);
+    request(&mut trio, Vec::new(), &[4]);
+    assert_eq!(trio.nodes[LEADER].view().awaited_voters(), [NodeId(3)]);
+
+    let wish = Admin::Transfer {
+        to: Some(NodeId(2)),
+    };
+    trio.tell(LEADER, NodeInput::Admin { tag: 2, wish });
+    trio.pass(2_000);
+    assert_eq!(trio.nodes[FOLLOWER].view().awaited_voters(), [NodeId(3)]);
+    trio.set(1);
+    trio.pass(50);
+    assert_eq!((voters(&trio), trio.replies), (vec![1, 2, 3], 1));
+
+    trio.delay_ms[FAR] = Some(0);
+    trio.pass(2_000);
+    assert_eq!(voters(&trio), [2, 3]);
+}
+
+#[test]
+fn an_outage_does_not_trigger_a_leftover_removal_but_a_new_request_does() {
+    let mut trio = stuck(&[3]);
+    assert_eq!(voters(&trio), [1, 2, 3]);
+    request(&mut trio, Vec::new(), &[3]);
+    assert_eq!(voters(&trio), [1, 2]);
+}
+
+#[test]
+fn a_forced_removal_waits_for_neither_a_promotion_nor_a_majority() {
+    let mut trio = stuck(&[]);
+    request(&mut trio, Vec::new(), &[1]);
+    assert_eq!(voters(&trio), [2, 3]);
+}
