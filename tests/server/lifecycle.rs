@@ -148,6 +148,20 @@ fn an_accidental_cluster_yields_for_good_and_keeps_its_writes() {
     );
 }
 
+#[test]
+fn its_own_cluster_id_undoes_a_yield_and_prevents_the_next() {
+    let mut cluster = yielded();
+    let id = get(&cluster, 0, "/api/v1/status")["cluster"].take();
+    cluster.stop(0);
+    cluster.run_with(0, |it| it.args(["--cluster-id", id.as_str().unwrap()]));
+    wait_until(
+        "the alarm is raised",
+        || doctor(&cluster, 0),
+        |it| it.contains("`cluster-id` names this one"),
+    );
+    run(&cluster, 0, "set /stray kept");
+}
+
 /// Server 1 has been restored while the cluster that lists it is still running.
 pub(crate) fn needlessly_restored() -> Cluster {
     let (mut cluster, _) = grown_and_wiped();

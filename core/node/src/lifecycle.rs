@@ -30,6 +30,8 @@ mod start;
 mod status;
 mod swap;
 mod take_over;
+#[cfg(test)]
+mod tests;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
@@ -75,6 +77,8 @@ pub struct Lifecycle {
     chosen: Option<Import>,
     applicants: Vec<Applicant>,
     rivals: BTreeMap<NodeId, Rival>,
+    /// Whether another member's `cluster-id` has named this cluster.
+    is_named_by_peer: bool,
     take_over: TakeOver,
     logged: Option<(Status, Time)>,
     out: VecDeque<Output>,

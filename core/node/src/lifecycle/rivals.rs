@@ -19,7 +19,7 @@ pub const KEEP_ONE_CLUSTER: &str = "keep one of them, normally the older one, ev
 
 /// A rival is forgotten after this time without a handshake. One of 0.1.2 dials every 3 s.
 const FORGET_AFTER: Span = Span::from_ms(4_000);
-/// Without authentication anyone can pose as an older cluster, so it is believed only this long.
+/// A cluster that has served for this long may be the one that is wanted, so it no longer yields.
 const FIRST_MINUTE: Span = Span::from_ms(60_000);
 /// The most rivals that a member remembers.
 const LIMIT: usize = 256;
@@ -31,6 +31,8 @@ pub(super) struct Rival {
     /// Whether its cluster lists this server's ID and address.
     claims_us: bool,
     is_older: bool,
+    /// Whether it is one of our own members, which has yielded to that cluster.
+    has_yielded: bool,
     met_at: Time,
 }
 
@@ -50,9 +52,20 @@ impl Lifecycle {
         let (State::Member(own), Some(cluster)) = (&self.record.state, peer.belongs_to()) else {
             return;
         };
-        let older = if cluster == own.cluster.id {
+        let rival = if cluster == own.cluster.id {
+            self.is_named_by_peer |= peer.cluster_id == Some(cluster);
             // The older cluster may list only some of the founders.
-            peer.yielded_to
+            let Some(cluster) = peer.yielded_to else {
+                return;
+            };
+            Rival {
+                cluster,
+                has_served: true,
+                claims_us: false,
+                is_older: true,
+                has_yielded: true,
+                met_at: self.now,
+            }
         } else {
             let id = self.settings.id;
             let is_ours =
@@ -64,35 +77,39 @@ impl Lifecycle {
             let is_older = self
                 .age()
                 .is_some_and(|ours| peer.age.is_none_or(|theirs| theirs > ours));
-            if self.rivals.len() < LIMIT {
-                self.rivals.insert(
-                    peer.from,
-                    Rival {
-                        cluster,
-                        has_served,
-                        claims_us,
-                        is_older,
-                        met_at: self.now,
-                    },
-                );
+            Rival {
+                cluster,
+                has_served,
+                claims_us,
+                is_older,
+                has_yielded: false,
+                met_at: self.now,
             }
-            (claims_us && peer.serves && is_older).then_some(cluster)
         };
-        if let Some(to) = older
-            && node.is_some_and(|node| self.may_yield(own, node))
-        {
+        let is_outranked = rival.has_yielded || rival.claims_us && rival.is_older && peer.serves;
+        if is_outranked && node.is_some_and(|node| self.may_yield(own, node)) {
             self.enter(State::Yielded {
                 own: own.clone(),
-                to,
+                to: rival.cluster,
             });
             self.emit(Output::Tell(NodeInput::Yield));
             self.rivals.clear();
             self.announce();
+        } else if self.rivals.len() < LIMIT {
+            self.rivals.insert(peer.from, rival);
         }
     }
 
-    /// Only a cluster that lost disks can have founded by accident yields. Filling a directory or
-    /// changing the members shows that someone wanted the cluster.
+    /// Whether the `cluster-id` of this server, or of another member, names their cluster.
+    pub(super) fn is_named(&self) -> bool {
+        self.is_named_by_peer
+            || self
+                .cluster()
+                .is_some_and(|id| self.settings.cluster_id == Some(id))
+    }
+
+    /// Only a cluster that lost disks can have founded by accident yields. Naming it, filling a
+    /// directory or changing the members shows that someone wanted the cluster.
     fn may_yield(&self, own: &History, node: View<'_>) -> bool {
         let founders = own
             .cluster
@@ -107,9 +124,12 @@ impl Lifecycle {
         let is_unchanged = !own.cluster.members.is_empty()
             && founders.eq(members)
             && node.machine().members().removed.is_empty();
-        let is_credible =
-            self.settings.authenticates || self.age().is_some_and(|age| age < FIRST_MINUTE);
-        own.origin == Origin::Empty && is_unchanged && is_credible && !self.has(Flaw::NeverYields)
+        let is_young = self.age().is_some_and(|age| age < FIRST_MINUTE);
+        own.origin == Origin::Empty
+            && is_unchanged
+            && is_young
+            && !self.is_named()
+            && !self.has(Flaw::NeverYields)
     }
 
     pub(super) fn forget_old_rivals(&mut self) {
@@ -128,18 +148,20 @@ impl Lifecycle {
     }
 
     /// Keeps a provisional cluster from growing beside an established one, which may have outgrown
-    /// the peer list and so keep its quorum. Likewise, an accidental cluster must not grow, or it
-    /// could no longer yield.
+    /// the peer list and so keep its quorum. Likewise, an accidental cluster must not grow until
+    /// `cluster-id` shows that it is wanted.
     ///
     /// # Errors
     /// Which members of the other cluster still run.
     pub fn check_no_rival(&self) -> Result<(), String> {
-        let began_empty = self
-            .record
-            .history()
-            .is_some_and(|it| it.origin == Origin::Empty);
+        let may_be_accidental = !self.is_named()
+            && self
+                .record
+                .history()
+                .is_some_and(|it| it.origin == Origin::Empty);
         let is_in_the_way = |it: &Rival| {
-            it.has_served && self.is_provisional() || began_empty && it.claims_us && it.is_older
+            it.has_served && self.is_provisional()
+                || may_be_accidental && it.claims_us && it.is_older
         };
         let running = list(
             self.rivals
@@ -159,15 +181,27 @@ impl Lifecycle {
     /// The alarm of a server that keeps serving although another cluster counts it as a member.
     #[must_use]
     pub fn rival_alarm(&self) -> Option<String> {
-        let rival = self
+        let own = self.cluster().filter(|_| !self.is_provisional())?;
+        let (id, rival) = self
             .rivals
-            .values()
-            .find(|it| it.claims_us && !self.is_provisional())?;
+            .iter()
+            .find(|(_, it)| it.claims_us || it.has_yielded)?;
+        let other = rival.cluster;
+        if rival.has_yielded {
+            return Some(format!(
+                "this server belongs to cluster {own}, but member {id} has yielded to cluster \
+                 {other}. To keep this cluster, stop the other one, and restart member {id} with \
+                 cluster-id = \"{own}\". Otherwise, stop this server too"
+            ));
+        }
+        let advice = if self.is_named() {
+            "`cluster-id` names this one, so stop the servers of the other"
+        } else {
+            KEEP_ONE_CLUSTER
+        };
         Some(format!(
-            "this server belongs to cluster {}, but cluster {} also lists its ID and address, so \
-             both may be accepting writes: {KEEP_ONE_CLUSTER}",
-            self.cluster()?,
-            rival.cluster
+            "this server belongs to cluster {own}, but cluster {other} also lists its ID and \
+             address, so both may be accepting writes: {advice}"
         ))
     }
 

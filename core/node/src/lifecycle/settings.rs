@@ -41,8 +41,6 @@ pub struct Settings {
     pub discovery: Span,
     /// With `auto-join`: how long a member must be silent before it is replaced.
     pub auto_join: Option<Span>,
-    /// Whether every greeting comes from a server that has proved to be a member.
-    pub authenticates: bool,
     /// The node's [`promise`](crate::config::NodeConfig::promise).
     pub promise: Span,
     pub zookeeper: Option<ZooKeeperFiles>,

@@ -58,6 +58,7 @@ impl Lifecycle {
             chosen: None,
             applicants: Vec::new(),
             rivals: BTreeMap::new(),
+            is_named_by_peer: false,
             take_over: TakeOver::default(),
             logged: None,
             out: VecDeque::new(),
@@ -91,13 +92,15 @@ impl Lifecycle {
             }
             (Intent::Restore, _) => Ok(Plan::Fill(Origin::Restore)),
             (Intent::Import, _) => Ok(Plan::Fill(Origin::Import)),
-            (_, State::Member(own)) => {
+            // It serves nothing, and stays up to say why.
+            (_, State::Yielded { own, .. }) if !self.is_named() => {
+                self.check_mirror(own).map(|()| Plan::Resume)
+            }
+            (_, State::Member(own) | State::Yielded { own, .. }) => {
                 self.check_cluster_id(own)?;
                 self.check_zookeeper_files(own)?;
                 self.check_mirror(own).map(|()| Plan::Resume)
             }
-            // It serves nothing, and stays up to say why.
-            (_, State::Yielded { own, .. }) => self.check_mirror(own).map(|()| Plan::Resume),
             (Intent::Serve, State::Filling(Origin::Swap)) => Ok(Plan::Reset),
             (Intent::Serve, State::Filling(_)) | (_, State::Recovering(_)) => Err(self.interrupted()),
             (Intent::Serve, _) => match self.stray_data() {
@@ -167,6 +170,11 @@ impl Lifecycle {
     }
 
     fn resume(&mut self) {
+        if let State::Yielded { own, .. } = &self.record.state
+            && self.is_named()
+        {
+            self.enter(State::Member(own.clone()));
+        }
         if self.has(Flaw::FoundingLevelForgotten) {
             self.amend(Output::Store, |own| own.level = 0);
         }

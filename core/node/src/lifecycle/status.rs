@@ -137,11 +137,12 @@ impl Lifecycle {
             State::Filling(_) if !self.has_stopped => Phase::Filling.until("this server is writing its first snapshot", None),
             State::Filling(origin) => filling(*origin),
             State::Recovering(_) => filling(Origin::Recovery),
-            State::Yielded { to, .. } => Phase::Yielded.until(format!(
+            State::Yielded { own, to } => Phase::Yielded.until(format!(
                 "this server's cluster was founded on empty disks, and has yielded to the older \
                  cluster {to}. Nothing was deleted. Stop the server, save any writes that you need \
                  with `otterkeeper recover --export`, move its data directory aside, and start it \
-                 with cluster-id = \"{to}\""), Remedy::MoveAside),
+                 with cluster-id = \"{to}\". To keep this cluster instead, stop the older one, and \
+                 restart each member with cluster-id = \"{}\"", own.cluster.id), Remedy::MoveAside),
             State::Member(_) => self.of_member(node),
         }
     }

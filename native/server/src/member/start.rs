@@ -39,7 +39,6 @@ pub(super) fn settings(server: &Setup) -> Settings {
         auto_join: server
             .auto_join
             .then_some(Span(server.replace_after.as_micros() as u64)),
-        authenticates: security.guards_members() && !security.allows_plain_members,
         promise: server.node.promise(),
         ..Settings::offline(id)
     }

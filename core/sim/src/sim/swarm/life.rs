@@ -67,7 +67,6 @@ struct World {
 
     // What the operator has set up, and wants.
     auto_join: bool,
-    authenticates: bool,
     /// Every peer list that was ever in use.
     lists: Vec<Vec<NodeId>>,
     wanted: BTreeMap<NodeId, MemberRole>,
@@ -96,7 +95,6 @@ pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
         network: Network::default(),
         zookeeper: None,
         auto_join,
-        authenticates: auto_join || rng.chance(300),
         lists: Vec::new(),
         wanted: BTreeMap::new(),
         main: None,

@@ -114,7 +114,6 @@ impl World {
             cluster_id: server.cluster_id,
             discovery: Span::from_ms(1_000),
             auto_join: self.auto_join.then_some(Span::from_ms(3_000)),
-            authenticates: self.authenticates,
             promise: config.promise(),
             zookeeper: self.zookeeper.as_ref().and_then(|it| it.files_of(id)),
             planted: self.flaw,
