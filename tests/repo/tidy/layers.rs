@@ -35,7 +35,7 @@ const ROOMS: &[(&str, &str)] = &[
     // One member of a cluster, the only place where Raft and the service meet.
     ("node", "base config request members raft service wire flow"),
     // Which cluster a server belongs to. It sees its node through the view.
-    ("lifecycle", "base config members node"),
+    ("lifecycle", "base config members raft::halt node"),
     // What only our own crates need.
     ("internal", "base request client node"),
     // Records of what a node did, as values and as bytes.

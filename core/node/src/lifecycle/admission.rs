@@ -1,7 +1,7 @@
 //! Which servers may exchange the node's messages with this one, and which may be added.
 
 use alloc::format;
-use alloc::string::String;
+use alloc::string::{String, ToString};
 
 use super::greeting::{Greeting, Refusal};
 use super::record::State;
@@ -11,6 +11,7 @@ use crate::base::id::{Index, ReplicaId};
 use crate::base::time::Time;
 use crate::config::FEATURE_LEVEL;
 use crate::node::View;
+use crate::raft::halt::Halt;
 
 /// The feature level of releases that announce none.
 const UNANNOUNCED_LEVEL: u32 = 2;
@@ -87,11 +88,24 @@ impl Lifecycle {
                 r#final: true,
             });
         }
+        self.stop_if_old_copy(peer, node)?;
         if node.configuration_index() < since {
             self.emit(Output::Reach(peer.members.clone()));
         }
         self.establish_if_joined(node, Some(peer));
         Ok(())
+    }
+
+    /// A replica that lacks an entry which it has acknowledged is an old copy, whose votes cannot
+    /// be trusted. But a peer that lags may be speaking of the replica that this one has replaced.
+    fn stop_if_old_copy(&mut self, peer: &Greeting, node: View<'_>) -> Result<(), Refusal> {
+        let (commit, last) = (Index(peer.acknowledged), node.last().index);
+        if peer.expected != Some(self.record.replica) || last >= commit {
+            return Ok(());
+        }
+        let sentence = Halt::AcknowledgedLost { commit, last }.to_string();
+        self.stop(sentence.clone());
+        Err(Refusal::temporary(sentence))
     }
 
     /// Checks the reply of a server that is to become a member.

@@ -26,6 +26,8 @@ pub struct Greeting {
     /// The receiver's replica according to the sender's log.
     #[serde(rename = "whom")]
     pub expected: Option<Uid>,
+    /// The last committed entry that this replica has acknowledged. The driver fills it in.
+    pub acknowledged: u64,
     /// The driver fills this in.
     pub process: Option<Process>,
 
@@ -133,6 +135,7 @@ impl Lifecycle {
             via: via.into(),
             replica: self.record.replica,
             expected: expected.map(|it| Uid(it.replica.0)),
+            acknowledged: 0,
             process: None,
             address: settings.address.clone(),
             clients: settings.clients.clone(),

@@ -92,3 +92,15 @@ fn one_members_cluster_id_protects_the_others() {
     };
     assert!(!has_yielded(&after(&[named, member_of(OLDER)], 1, None)));
 }
+
+#[test]
+fn only_its_own_acknowledgements_show_a_replica_to_be_an_old_copy() {
+    for (replica, stops) in [(Uid(0), true), (Uid(9), false)] {
+        let greeting = Greeting {
+            expected: Some(replica),
+            acknowledged: 403,
+            ..member_of(OURS)
+        };
+        assert_eq!(after(&[greeting], 1, None).has_stopped, stops);
+    }
+}

@@ -1,9 +1,7 @@
 //! What a handshake has beside the lifecycle's greeting, and the checks that need the connections.
 
 use otterkeeper_node::base::id::{Index, NodeId};
-use otterkeeper_node::lifecycle::Refusal;
-use otterkeeper_node::members::Member as Configured;
-use otterkeeper_node::raft::halt::Halt;
+use otterkeeper_node::lifecycle::{Refusal, Uid};
 
 use crate::peer::Peers;
 use crate::peer::wire::handshake::{Hello, SecretProof, VERSION};
@@ -21,13 +19,13 @@ impl Peers {
     ) -> Hello {
         let mut greeting = self.life(|life, node| life.greeting(to, via, node));
         greeting.process.clone_from(&self.0.process.borrow());
+        greeting.acknowledged = self.acknowledged_by(greeting.expected).0;
         Hello {
             version: VERSION,
             lane,
             has_new_clients: self.0.said.borrow().has_new_clients,
             answers: true,
             proof,
-            acknowledged: self.acknowledged_by(self.0.members.borrow().member(to)).0,
             greeting,
         }
     }
@@ -44,29 +42,13 @@ impl Peers {
         {
             self.refuse_twin(hello)?;
         }
-        self.update(|life, now, node| life.admit(now, hello, node))?;
-        self.compare_log(hello)
+        self.update(|life, now, node| life.admit(now, hello, node))
     }
 
-    /// The last committed entry that this member has acknowledged, as far as this one has heard.
-    fn acknowledged_by(&self, member: Option<&Configured>) -> Index {
+    /// The last committed entry that a replica has acknowledged, as far as this member has heard.
+    fn acknowledged_by(&self, replica: Option<Uid>) -> Index {
         let acknowledged = self.0.acknowledged.borrow();
-        let index = member.and_then(|member| acknowledged.get(&Mark::of(member.replica)));
+        let index = replica.and_then(|it| acknowledged.get(&Mark::of(it.number())));
         index.copied().unwrap_or_default()
-    }
-
-    /// Stops this member if a peer has heard it acknowledge an entry that is not in its log. The data directory
-    /// is then an old copy, whose votes are not to be trusted.
-    fn compare_log(&self, hello: &Hello) -> Result<(), Refusal> {
-        let last = self.with_view(|view| view.last().index);
-        let commit = Index(hello.acknowledged);
-        match last.filter(|last| *last < commit) {
-            None => Ok(()),
-            Some(last) => {
-                let sentence = Halt::AcknowledgedLost { commit, last }.to_string();
-                self.stop_refused(sentence.clone());
-                Err(Refusal::temporary(sentence))
-            }
-        }
     }
 }

@@ -59,9 +59,6 @@ pub(in crate::peer) struct Hello {
     /// What proves that the sender knows the secret of the members.
     #[serde(flatten)]
     pub(in crate::peer) proof: SecretProof,
-    /// The last committed entry that the receiver has acknowledged, as far as the sender has heard.
-    #[serde(default)]
-    pub(in crate::peer) acknowledged: u64,
     #[serde(flatten, deserialize_with = "through_value")]
     pub(in crate::peer) greeting: Greeting,
 }
