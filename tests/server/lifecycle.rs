@@ -190,3 +190,22 @@ fn a_restored_cluster_raises_the_alarm_and_keeps_serving() {
     assert!(doctor(&cluster, 0).contains("also lists its ID and address"));
     run(&cluster, 0, "create /restored");
 }
+
+#[test]
+fn zookeepers_files_prevent_an_empty_cluster_but_not_a_members_restart() {
+    let mut cluster = Cluster::start(3);
+    let files = cluster.folder().join("data/version-2");
+    std::fs::create_dir_all(&files).unwrap();
+    std::fs::write(files.join("log.1"), "").unwrap();
+    cluster.stop(0);
+    cluster.run(0);
+    cluster.wait(0);
+
+    for number in 0..3 {
+        cluster.kill(number);
+        cluster.wipe(number, false);
+    }
+    cluster.run_all();
+    wait_for_state(&cluster, 0, "waiting");
+    assert!(doctor(&cluster, 0).contains("data holds ZooKeeper's data"));
+}

@@ -9,6 +9,7 @@ mod ports;
 mod preview;
 mod start;
 mod stop;
+mod stray_data;
 
 use core::cell::OnceCell;
 use core::net::SocketAddr;

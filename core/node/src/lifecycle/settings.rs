@@ -44,8 +44,10 @@ pub struct Settings {
     /// The node's [`promise`](crate::config::NodeConfig::promise).
     pub promise: Span,
     pub zookeeper: Option<ZooKeeperFiles>,
-    /// What to do about ZooKeeper's data beside the data directory, if there is any.
+    /// What to do about ZooKeeper's data near the data directory, if there is any.
     pub stray_data: Option<String>,
+    /// Whether that data is in the directory's parent, and so probably this server's own.
+    pub is_in_data_dir: bool,
     pub planted: Option<Flaw>,
 }
 

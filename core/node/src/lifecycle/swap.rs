@@ -36,9 +36,10 @@ impl Lifecycle {
     /// What this server brings to a swap, until it has met a cluster that does not expect it.
     pub(super) fn contribution(&self) -> Option<&Report> {
         let is_free = self.record.state == State::Empty && self.settings.cluster_id.is_none();
+        let has_missed_files = self.settings.is_in_data_dir && self.stray_data().is_some();
         self.settings
             .report()
-            .filter(|_| is_free && self.stray_data().is_none())
+            .filter(|_| is_free && !has_missed_files)
     }
 
     /// Whether this server or another voter has ZooKeeper's data.

@@ -2,8 +2,7 @@
 //! that this one replaces.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::SystemTime;
 
 use anyhow::{Context, bail, ensure};
@@ -11,7 +10,7 @@ use otterkeeper_node::base::time::Span;
 use otterkeeper_node::lifecycle::{Intent, Report, Settings, ZooKeeperFiles};
 use otterkeeper_node::node::Inheritance;
 
-use super::check;
+use super::{check, stray_data};
 use crate::migration::local_files::{Directories, Survey};
 use crate::peer::{Importer, own_address};
 use crate::settings::{Predecessor, Setup};
@@ -89,7 +88,10 @@ impl Start {
             );
         }
         record::would_fill(&settings, intent, stored).with_context(|| unusable(server))?;
-        settings.stray_data = advice_beside_zookeeper(&server.data);
+        if !has_cluster {
+            settings.stray_data = stray_data::advice(&server.data);
+            settings.is_in_data_dir = server.data.parent().is_some_and(stray_data::is_data_dir);
+        }
         Ok(Self {
             settings,
             has_cluster,
@@ -162,21 +164,4 @@ fn directories(predecessor: &Predecessor) -> Option<Directories<'_>> {
         .data_dir
         .as_ref()
         .map(|_| Directories(predecessor))
-}
-
-/// What to do if `data` is inside a `dataDir` that no `zoo.cfg` names. Its logs may be elsewhere,
-/// so it is not imported.
-fn advice_beside_zookeeper(data: &Path) -> Option<String> {
-    let above = data.parent()?;
-    let files = fs::read_dir(above.join("version-2")).ok()?.flatten();
-    let mut names = files.map(|file| file.file_name().to_string_lossy().into_owned());
-    let has_data = names.any(|name| name.starts_with("snapshot.") || name.starts_with("log."));
-    has_data.then(|| {
-        format!(
-            "{0} holds ZooKeeper's data, but this server is empty: start it with --zoo-cfg, \
-             import the data on one machine with `otterkeeper import-zookeeper {0}`, or move \
-             {0}/version-2 elsewhere",
-            above.display()
-        )
-    })
 }
