@@ -302,3 +302,15 @@ fn kazoo_connects_with_tls() {
         .status();
     assert!(done.is_ok_and(|status| status.success()));
 }
+
+#[test]
+#[ignore = "needs Python: cargo xtask test"]
+fn each_frame_ends_its_tls_record() {
+    let credentials = Credentials::make("records");
+    let cluster = Cluster::launch(1, &as_str(&credentials.flags()));
+    credentials.wait(&cluster, 0);
+    let done = python("security/records.py")
+        .args([&cluster.member(0).zk, &credentials.path("authority.pem")])
+        .status();
+    assert!(done.is_ok_and(|status| status.success()));
+}

@@ -3,6 +3,7 @@
 
 mod client_verifier;
 mod encrypted_key;
+mod frame_records;
 mod host;
 mod inspect;
 mod pem_files;
@@ -27,6 +28,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use self::client_verifier::ClientVerifier;
+use self::frame_records::FrameRecords;
 use self::pem_files::{Content, Each, Pem, Source};
 pub(crate) use self::quorum::QuorumConnector;
 pub use self::subject::subject_of;
@@ -154,7 +156,10 @@ impl Tls {
             is_member: is_trusted(chain, members)
                 && (self.skips_incoming_hosts || self.fits_host(chain, socket, None).await),
         };
-        Ok((Box::new(stream), proof))
+        match protocol {
+            Protocol::Http => Ok((Box::new(stream), proof)),
+            Protocol::ZooKeeper => Ok((Box::new(FrameRecords::new(stream)), proof)),
+        }
     }
 
     /// Encrypts a connection to another member.
