@@ -1,14 +1,13 @@
 //! Long answers that a thread makes while the client takes them, so that the node goes on meanwhile.
 
-use core::convert::Infallible;
 use core::time::Duration;
 
 use axum::body::Body;
 use bytes::Bytes;
-use futures_util::stream::unfold;
+use futures_util::stream::{StreamExt, once, poll_fn};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{Sender, channel};
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{Semaphore, SemaphorePermit, oneshot};
 use tokio::time::timeout;
 
 use crate::api::http::refusal::Refusal;
@@ -50,23 +49,31 @@ impl Slot {
         })
     }
 
-    /// An answer that `write` makes, in a thread of its own. If its client goes, the answer ends early.
+    /// An answer that `write` makes, in a thread of its own. If that fails, the response is
+    /// aborted, so that no client takes a part for the whole.
     pub(in crate::api::http) fn answer(
         self,
         write: impl FnOnce(Outflow) -> Result<(), Gone> + Send + 'static,
     ) -> Body {
-        let (parts, received) = channel(PARTS);
+        let (parts, mut received) = channel(PARTS);
+        let (complete, completed) = oneshot::channel();
         let runtime = Handle::current();
         // Not a task of the runtime, whose end would wait for it.
         std::thread::spawn(move || {
             lower_priority();
-            let _ = write(Outflow { parts, runtime });
+            if write(Outflow { parts, runtime }).is_ok() {
+                let _ = complete.send(());
+            } else {
+                tracing::warn!(
+                    "aborted the download of a backup, export or recording: its client left, or \
+                     read nothing for {STALL_LIMIT:?}"
+                );
+            }
             drop(self);
         });
-        Body::from_stream(unfold(received, async |mut received| {
-            let part: Bytes = received.recv().await?;
-            Some((Ok::<_, Infallible>(part), received))
-        }))
+        let parts = poll_fn(move |cx| received.poll_recv(cx)).map(Ok);
+        let failure = once(completed).filter_map(async |end| end.err().map(Err));
+        Body::from_stream(parts.chain(failure))
     }
 }
 
@@ -78,5 +85,21 @@ impl Outflow {
             .runtime
             .block_on(async { timeout(STALL_LIMIT, sent).await });
         sent.map_err(|_| Gone)?.map_err(|_| Gone)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::body::to_bytes;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_body_that_is_cut_off_ends_in_an_error() {
+        for (end, expected) in [(Ok(()), Some("part".into())), (Err(Gone), None)] {
+            let slot = Slot::take().ok().unwrap();
+            let body = slot.answer(|out| out.send(b"part".into()).and(end));
+            assert_eq!(to_bytes(body, usize::MAX).await.ok(), expected);
+        }
     }
 }
