@@ -34,11 +34,18 @@ pub(crate) struct Validity {
     pub(crate) setting: &'static str,
     pub(crate) file: PathBuf,
     pub(crate) subject: String,
+    /// The encoded names of its subject and its issuer.
+    pub(crate) name: Vec<u8>,
+    pub(crate) issuer: Vec<u8>,
     pub(crate) from: SystemTime,
     pub(crate) until: SystemTime,
 }
 
 impl Validity {
+    fn is_own(&self) -> bool {
+        [OWN, ZK_OWN].contains(&self.setting)
+    }
+
     fn holds(&self, now: SystemTime) -> bool {
         (self.from..=self.until).contains(&now)
     }
@@ -61,6 +68,21 @@ impl Validity {
     }
 }
 
+/// Leaves out expired authorities beside valid ones, which every system's trust store has. The one
+/// that issued this server's certificate counts until it has been renewed.
+fn relevant(all: &[Validity], now: SystemTime) -> impl Iterator<Item = &Validity> {
+    all.iter().filter(move |one| {
+        if one.is_own() || one.until >= now {
+            return true;
+        }
+        let is_our_issuer = all.iter().any(|it| it.is_own() && it.issuer == one.name);
+        let mut valid = all
+            .iter()
+            .filter(|it| it.setting == one.setting && it.holds(now));
+        !valid.any(|it| !is_our_issuer || it.name == one.name)
+    })
+}
+
 fn in_use() -> MutexGuard<'static, InUse> {
     IN_USE.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -81,7 +103,7 @@ pub(crate) fn remind() {
     if !is_due(in_use.logged.as_ref(), &warnings, Instant::now()) {
         return;
     }
-    for certificate in &in_use.certificates {
+    for certificate in relevant(&in_use.certificates, now) {
         match certificate.warning(now) {
             Some(warning) if certificate.holds(now) => tracing::warn!("{warning}"),
             Some(warning) => tracing::error!("{warning}"),
@@ -99,7 +121,9 @@ fn is_due(logged: Option<&(Instant, Vec<String>)>, warnings: &[String], now: Ins
 pub(crate) fn warnings() -> Vec<String> {
     let now = SystemTime::now();
     let warning = |certificate: &Validity| certificate.warning(now);
-    in_use().certificates.iter().filter_map(warning).collect()
+    relevant(&in_use().certificates, now)
+        .filter_map(warning)
+        .collect()
 }
 
 /// Why the certificates make this server unfit for clients, if they do.
@@ -113,9 +137,7 @@ fn outage_of(all: &[Validity], now: SystemTime) -> Option<String> {
         all.iter()
             .any(|one| one.setting == setting && one.holds(now))
     };
-    let is_fatal = |one: &&Validity| {
-        !one.holds(now) && ([OWN, ZK_OWN].contains(&one.setting) || !has_valid(one.setting))
-    };
+    let is_fatal = |one: &&Validity| !one.holds(now) && (one.is_own() || !has_valid(one.setting));
     // Anyone may ask /readyz, so this names neither file nor subject.
     let setting = all.iter().find(is_fatal)?.setting;
     Some(format!(
@@ -126,7 +148,9 @@ fn outage_of(all: &[Validity], now: SystemTime) -> Option<String> {
 /// For each setting that names certificates, when the first of them expires.
 pub(crate) fn earliest() -> Vec<(&'static str, SystemTime)> {
     let end = |one: &Validity| (one.setting, one.until);
-    let mut ends: Vec<_> = in_use().certificates.iter().map(end).collect();
+    let mut ends: Vec<_> = relevant(&in_use().certificates, SystemTime::now())
+        .map(end)
+        .collect();
     ends.sort_unstable();
     ends.dedup_by_key(|(setting, _)| *setting);
     ends
@@ -145,6 +169,8 @@ mod tests {
             setting,
             file: "a.pem".into(),
             subject: "CN=a".into(),
+            name: b"other".into(),
+            issuer: b"ours".into(),
             from: day(10),
             until: day(until),
         }
@@ -176,5 +202,24 @@ mod tests {
         assert!(!is_out(&[own.clone(), old.clone(), new.clone()]));
         assert!(is_out(&[own.clone(), old]));
         assert!(is_out(&[own, valid(OWN, 40), new]));
+    }
+
+    #[test]
+    fn an_expired_root_is_reported_only_if_it_is_needed() {
+        let root = |until| valid("tls-ca", until);
+        let ours = |until| Validity {
+            name: b"ours".into(),
+            ..root(until)
+        };
+        for (roots, earliest) in [
+            ([root(20), ours(90)], 90),
+            ([ours(20), ours(90)], 90),
+            ([ours(20), root(90)], 20),
+            ([root(20), root(30)], 20),
+        ] {
+            let all = [&roots[..], &[valid(OWN, 100)]].concat();
+            let ends = relevant(&all, day(50)).map(|it| it.until);
+            assert_eq!(ends.min(), Some(day(earliest)));
+        }
     }
 }

@@ -32,6 +32,8 @@ pub(super) fn validities(
             setting,
             file: file.to_owned(),
             subject: subject_of(der).unwrap_or_default(),
+            name: certificate.subject().as_raw().to_vec(),
+            issuer: certificate.issuer().as_raw().to_vec(),
             from: time(certificate.validity().not_before),
             until: time(certificate.validity().not_after),
         })
