@@ -5,7 +5,7 @@ use core::fmt::{self, Write};
 use core::time::Duration;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use super::facts::{Conf, Connection, Facts, Millis};
+use super::facts::{Conf, Connection, Facts};
 
 pub(super) fn conf(text: &mut String, facts: &Facts) -> fmt::Result {
     let Conf {
@@ -97,7 +97,7 @@ pub(super) fn cons(text: &mut String, facts: &Facts) -> fmt::Result {
                 connection.last_ms,
                 connection.last_us / 1_000,
                 least / 1_000,
-                Millis(mean),
+                mean / 1_000,
                 most.div_ceil(1_000)
             )?;
         }
@@ -274,7 +274,7 @@ mod tests {
         check(
             cons,
             " /10.0.0.1:5000[1](queued=0,recved=9,sent=9,sid=0x10,lop=PING,est=5,to=30000,lcxid=0x5,lzxid=0x12,\
-             lresp=6,llat=0,minlat=0,avglat=0.25,maxlat=4)\n\n",
+             lresp=6,llat=0,minlat=0,avglat=0,maxlat=4)\n\n",
         );
         check(
             dump,
