@@ -39,11 +39,17 @@ impl Node {
         if self.applies_later {
             return;
         }
-        let (mut in_a_row, mut prefetched, mut work) = (0, 0, 0);
+        let (mut in_a_row, mut prefetched, mut work) = (0, 0, 0_u64);
+        let hashed_before = self.replica.machine.hashing_cost();
         let mut entries = SharedEntries::default();
         while self.replica.applied.index < self.replica.raft.applicable() && !self.replica.halted {
             let index = self.replica.applied.index.next();
-            if work >= HIGH_COST && self.may_pause_before(index) {
+            let hashed = self
+                .replica
+                .machine
+                .hashing_cost()
+                .saturating_sub(hashed_before);
+            if work.max(hashed) >= HIGH_COST && self.may_pause_before(index) {
                 self.applies_later = true;
                 return;
             }

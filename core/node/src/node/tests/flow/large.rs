@@ -157,3 +157,33 @@ fn all_members_apply_a_lone_write_without_a_timer() {
     }
     assert_eq!(trio.replies, 50);
 }
+
+fn with_large_root() -> Trio {
+    let mut trio = Trio::new(|_| {});
+    trio.ask(write(&format!("set / {}", "x".repeat(1_000_000))));
+    trio.pass(20);
+    trio
+}
+
+#[test]
+fn children_of_a_large_parent_are_applied_over_several_steps() {
+    let mut trio = with_large_root();
+    (0..80).for_each(|it| trio.ask(create_ephemerals(it..it + 1)));
+    for _ in 0..50 {
+        let before = ephemerals(&trio);
+        trio.pass(1);
+        assert!(ephemerals(&trio) - before <= 20);
+    }
+    assert_eq!(ephemerals(&trio), 80);
+}
+
+#[test]
+fn a_leader_warns_its_followers_before_one_command_changes_a_large_parent_often() {
+    let mut trio = with_large_root();
+    for (request, before, after) in [(create_ephemerals(0..30), 0, 30), (Request::Close, 30, 0)] {
+        commit(&mut trio, request);
+        assert_eq!(ephemerals(&trio), before);
+        assert!(trio.leader_survives_stall(600));
+        assert_eq!(ephemerals(&trio), after);
+    }
+}
