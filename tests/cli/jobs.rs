@@ -199,3 +199,28 @@ fn an_entry_goes_back_when_its_work_is_ended() {
         }
     }
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_server_uses_no_huge_pages_but_a_job_may() {
+    let setting = |process: u32| {
+        let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap();
+        status
+            .lines()
+            .find(|it| it.starts_with("THP_enabled"))
+            .unwrap()
+            .to_owned()
+    };
+    let cluster = Cluster::start(1);
+    assert_eq!(setting(cluster.process(0)), "THP_enabled:\t0");
+    let job = Command::new(binary())
+        .args(["lock", "/l", "--server", &cluster.servers()])
+        .args([
+            "--",
+            "grep",
+            &setting(std::process::id()),
+            "/proc/self/status",
+        ])
+        .status();
+    assert!(job.unwrap().success());
+}

@@ -47,6 +47,8 @@ pub(crate) fn command(words: &[OsString]) -> Command {
     let mut words = words.iter();
     let mut command = Command::new(words.next().map_or("".as_ref(), OsString::as_os_str));
     command.args(words);
+    #[cfg(target_os = "linux")]
+    crate::cli::console::huge_pages::restore_for(command.as_std_mut());
     command
 }
 
