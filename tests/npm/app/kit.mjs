@@ -195,6 +195,31 @@ simulated("without a majority, requests and connecting time out", async (a, _, c
   await a.lock("/l", () => {});
 });
 
+test("a failover neither repeats an enqueue nor gives an entry two holders", async () => {
+  const times = (count, start) => Array.from({ length: count }, (_, index) => start(index));
+  const story = (delay) => async (cluster) => {
+    const [client, holders] = [await cluster.connect(), []];
+    const failover = async () => {
+      await cluster.advance(delay);
+      const node = await cluster.killLeader();
+      await cluster.advance(3000);
+      cluster.restart(node);
+      await cluster.advance(3000);
+    };
+    await client.enqueue("/many", "first");
+    await Promise.all([...times(100, (job) => client.enqueue("/many", `${job}`)), failover()]);
+    assert.equal((await client.children("/many/entries")).length, 101);
+
+    const work = (hold) => (holders.push(hold), forever(client)(hold));
+    times(50, () => client.take("/one", work).catch(() => {}));
+    await cluster.advance(2000);
+    await client.enqueue("/one", "job");
+    await failover();
+    assert.equal(holders.filter((hold) => hold.isHeld()).length, 1);
+  };
+  for (let seed = 1; seed <= 20; seed++) await simulate(story(2 * seed), { seed });
+});
+
 /** Workers take turns on a lock and empty a queue. Returns what happened, with times. */
 async function contend(cluster) {
   const [story, holders, done] = [[], new Set(), new Set()];
