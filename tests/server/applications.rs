@@ -201,3 +201,25 @@ fn an_ended_session_cannot_return_and_keeps_its_lock_until_its_timeout() {
     assert!(asked.elapsed() >= Duration::from_secs(6));
     assert_eq!(delete(""), 404);
 }
+
+#[test]
+fn the_rules_for_browsers_cover_commands_and_monitoring() {
+    let cluster = Cluster::start_with(1, &["--four-letter-words=srst,isro"]);
+    let server = cluster.servers();
+    for line in [
+        "POST /commands/stat_reset",
+        "GET /api/v1/status",
+        "GET /api/v1/members",
+        "GET /metrics",
+    ] {
+        for (host, origin, code) in [
+            ("localhost", "localhost", 200),
+            ("localhost", "other.example", 403),
+            ("rebound.example", "rebound.example", 403),
+        ] {
+            let headers = [format!("Host: {host}"), format!("Origin: http://{origin}")];
+            let reply = Request::new(&server, line).headers(headers).send();
+            assert_eq!(reply.unwrap().code, code, "{line} from {origin}");
+        }
+    }
+}

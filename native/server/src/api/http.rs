@@ -51,7 +51,7 @@ use self::port::{Arrival, SILENCE_LIMIT};
 #[doc(hidden)]
 pub use self::refusal::Refusal;
 pub use self::site::Site;
-use self::site::{SiteHandle, may_enter, running, text_of};
+use self::site::{SiteHandle, running};
 #[doc(hidden)]
 pub use self::v1::no_route;
 
@@ -216,7 +216,6 @@ async fn client(
     Extension(arrival): Extension<Arrival>,
     RawQuery(query): RawQuery,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
-    headers: HeaderMap,
 ) -> Response {
     let Ok(upgrade) = upgrade else {
         let why = "/ws is a WebSocket for clients, such as ws://127.0.0.1:8080/ws; GET /api/v1 describes the HTTP API\n";
@@ -230,24 +229,13 @@ async fn client(
             "this server has no file descriptors left for another client: raise LimitNOFILE\n";
         return (StatusCode::SERVICE_UNAVAILABLE, why).into_response();
     }
-    let (host, origin) = (
-        text_of(&headers, header::HOST),
-        text_of(&headers, header::ORIGIN),
-    );
     let ids = site.security.identities(arrival.proof.subject.as_deref());
     let known = (ids, Arc::clone(&site.security));
     let takes_token = site.security.admin_listen.is_none() || arrival.is_for_administrators;
     let options = websocket::Options::new(&query.unwrap_or_default(), takes_token);
-    let security = Arc::clone(&site.security);
     let site_again = site.clone();
     let checked = site.get(move |site| {
         running(site)?;
-        may_enter(
-            host.as_deref(),
-            origin.as_deref(),
-            &site.host_names,
-            &security.allowed_origins,
-        )?;
         Ok(websocket::message_limit(site.request_bytes))
     });
     match checked.await.flatten() {

@@ -37,11 +37,7 @@ impl Machine {
             return count as u64;
         }
         let (mut bytes, mut sampled, mut last) = (0, 0, ("", 0));
-        for parent in children
-            .take(SAMPLE)
-            .filter(|it| it.starts_with('/'))
-            .map(path::parent)
-        {
+        for parent in children.take(SAMPLE).map(path::parent) {
             if parent != last.0 {
                 let data = self.tree.get(parent).and_then(|it| it.data());
                 last = (parent, data.map_or(0, |it| it.len() as u64));

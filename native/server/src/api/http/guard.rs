@@ -18,7 +18,7 @@ use super::config_acl;
 use super::input::{Caller, credentials};
 use super::port::Arrival;
 use super::refusal::Refusal;
-use super::site::{SiteHandle, running};
+use super::site::{SiteHandle, may_enter, running, text_of};
 use crate::security::access_table::{Access, Reach};
 use crate::security::{ClientCertificates, Security};
 use crate::telemetry::audit::AdminRequest;
@@ -52,11 +52,12 @@ pub(super) async fn check(
     });
     let record = |result| audit.iter().for_each(|audit| audit.record(result));
     let (reach, headers) = (access.reach(request.method().as_str()), request.headers());
-    let permitted = match check_reach(reach, &site, &arrival, headers).await {
-        Ok(()) => permit(access, &site, &arrival, headers).await,
-        Err(refusal) => Err(refusal),
+    let permitted = async {
+        check_origin(access, &site, headers).await?;
+        check_reach(reach, &site, &arrival, headers).await?;
+        permit(access, &site, &arrival, headers).await
     };
-    match permitted {
+    match permitted.await {
         Ok(clearance) => request.extensions_mut().insert(clearance),
         Err(refusal) => {
             record("failure");
@@ -125,6 +126,30 @@ fn admit(
         true => Err("this port requires a client certificate: pass --tls-cert on the command line"),
         false => Ok(()),
     }
+}
+
+/// Applies the rules for browsers to a request with an `Origin`.
+async fn check_origin(
+    access: Access,
+    site: &SiteHandle,
+    headers: &HeaderMap,
+) -> Result<(), Refusal> {
+    // The page's files hold no data, and browsers send an `Origin` for its scripts too.
+    let Some(origin) = headers
+        .get(header::ORIGIN)
+        .filter(|_| !matches!(access, Access::Page))
+    else {
+        return Ok(());
+    };
+    let origin = String::from_utf8_lossy(origin.as_bytes());
+    let host = text_of(headers, header::HOST);
+    let names = site.get(|site| site.host_names.clone()).await?;
+    may_enter(
+        host.as_deref(),
+        Some(&origin),
+        &names,
+        &site.security.allowed_origins,
+    )
 }
 
 /// Applies `local-clients-only`. Credentials that ZooKeeper's client port takes, such as a super user's, make no exception.

@@ -91,34 +91,20 @@ impl SiteHandle {
     }
 }
 
-/// Does something on the node's thread, if the request may change something there. It goes on even if the HTTP client
-/// closes its connection.
+/// Does something on the node's thread. It goes on even if the HTTP client closes its connection.
 pub(super) async fn on_node<T: Send + 'static>(
     site: &SiteHandle,
-    headers: &HeaderMap,
     does: impl AsyncFnOnce(Rc<Site>, NodeHandle) -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
-    let host = text_of(headers, header::HOST);
-    let origin = text_of(headers, header::ORIGIN);
-    let security = Arc::clone(&site.security);
     let (sender, answer) = oneshot::channel();
-    site.run(move |site| {
-        let checked = may_enter(
-            host.as_deref(),
-            origin.as_deref(),
-            &site.host_names,
-            &security.allowed_origins,
-        )
-        .and_then(|()| running(site).cloned());
-        match checked {
-            Ok(hub) => {
-                let site = Rc::clone(site);
-                spawn_local(async move {
-                    let _ = sender.send(does(site, hub).await);
-                });
-            }
-            Err(refusal) => drop(sender.send(Err(refusal))),
+    site.run(move |site| match running(site).cloned() {
+        Ok(hub) => {
+            let site = Rc::clone(site);
+            spawn_local(async move {
+                let _ = sender.send(does(site, hub).await);
+            });
         }
+        Err(refusal) => drop(sender.send(Err(refusal))),
     })
     .await;
     answer.await.unwrap_or_else(|_| Err(stopping()))
@@ -189,7 +175,7 @@ pub(super) fn text_of(headers: &HeaderMap, name: header::HeaderName) -> Option<S
     value.to_str().ok().map(str::to_owned)
 }
 
-/// Checks `Host` and `Origin` of a request that is no plain GET. Pages of other sites cannot forge their `Origin`.
+/// Checks `Host` and `Origin` of a request. Pages of other sites cannot forge their `Origin`.
 /// Checking `Host` protects against DNS rebinding, where another site's name resolves to this server.
 pub(super) fn may_enter(
     host: Option<&str>,

@@ -36,7 +36,7 @@ pub(in crate::api::http) async fn backup(
 ) -> Result<Response, Refusal> {
     let slot = Slot::take()?;
     let caller = Caller::new(&site, &arrival, &headers)?;
-    let (meta, machine) = on_node(&site, &headers, async move |_, hub| {
+    let (meta, machine) = on_node(&site, async move |_, hub| {
         if !old {
             // After this, the server has everything that was acknowledged before the request.
             let mut visit = Visit::open(hub.clone(), caller).await?;

@@ -41,7 +41,7 @@ pub(in crate::api::http) async fn sessions(
     };
     let (member, plain) = (query.member.map(NodeId::of_server), query.plain);
     let _search = admit(&site, &headers).await?;
-    let found = on_node(&site, &headers, async move |site, hub| {
+    let found = on_node(&site, async move |site, hub| {
         let is_member = |id| hub.with_view(|view| view.configuration().member(id).is_some());
         if let Some(id) = member
             && !is_member(id)
@@ -58,14 +58,13 @@ pub(in crate::api::http) async fn end_session(
     State(site): State<SiteHandle>,
     Path(id): Path<String>,
     Params(EndQuery { now }): Params<EndQuery>,
-    headers: HeaderMap,
 ) -> Result<StatusCode, Refusal> {
     let session = SessionId(session_of(Some(id))?.unwrap_or(0));
     if now && !site.security.is_for_tests {
         let why = "only `otterkeeper dev` expires a session at once: a lock could get two holders";
         return Err(Refusal::bad_request(why));
     }
-    on_node(&site, &headers, async move |_, hub| {
+    on_node(&site, async move |_, hub| {
         if let Some(outage) = hub.with_view(|view| view.outage()) {
             return Err(Refusal::unavailable(outage.to_string()));
         }
@@ -113,7 +112,7 @@ pub(in crate::api::http) async fn watches(
         address: address_of(query.address)?,
     };
     let _search = admit(&site, &headers).await?;
-    let found = on_node(&site, &headers, async move |site, _| {
+    let found = on_node(&site, async move |site, _| {
         Ok(cluster_report::watches(&site.peers, filter).await)
     });
     found.await.map(Json)

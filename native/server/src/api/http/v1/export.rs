@@ -16,7 +16,7 @@ use super::streaming_body::Slot;
 use crate::api::http::input::{Caller, Params, check_path};
 use crate::api::http::port::Arrival;
 use crate::api::http::refusal::Refusal;
-use crate::api::http::site::{SiteHandle, may_enter, running, text_of};
+use crate::api::http::site::{SiteHandle, running};
 use crate::storage::export_format::writer::Frozen;
 
 pub(in crate::api::http) async fn export(
@@ -44,17 +44,8 @@ async fn freeze(
     root: String,
     headers: &HeaderMap,
 ) -> Result<Frozen, Refusal> {
-    let host = text_of(headers, header::HOST);
-    let origin = text_of(headers, header::ORIGIN);
     let caller = Caller::new(&site, arrival, headers)?;
-    let origins = site.security.allowed_origins.clone();
     let frozen = site.get(move |site| {
-        may_enter(
-            host.as_deref(),
-            origin.as_deref(),
-            &site.host_names,
-            &origins,
-        )?;
         running(site)?.with_view(|view| {
             let ids = caller.identities(view);
             Ok(Frozen {

@@ -47,7 +47,7 @@ pub(in crate::api::http) async fn transfer(
             return Ok(elsewhere);
         }
         // A browser lets no page follow a redirection to another server, so this server asks the leader itself.
-        on_node(&state.0, &headers, async move |site, hub| {
+        on_node(&state.0, async move |site, hub| {
             let leader = hub.with_view(|view| Ok(leader(&view)?.id))?;
             let done = cluster_report::transfer(&site.peers, leader, id).await;
             done.map_err(Refusal::conflict)
@@ -61,7 +61,7 @@ pub(in crate::api::http) async fn transfer(
     });
     if !leads.await?? {
         let to = id.map(NodeId::of_server);
-        request(&state.0, &headers, Admin::Transfer { to }).await?;
+        request(&state.0, Admin::Transfer { to }).await?;
     }
     Ok(StatusCode::NO_CONTENT.into_response())
 }
@@ -70,12 +70,11 @@ pub(in crate::api::http) async fn transfer(
 pub(in crate::api::http) async fn cancel(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
-    headers: HeaderMap,
 ) -> Result<Response, Refusal> {
     if let Some(elsewhere) = elsewhere(&site, &arrival, "leader").await? {
         return Ok(elsewhere);
     }
-    request(&site, &headers, Admin::CancelTransfer).await?;
+    request(&site, Admin::CancelTransfer).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
@@ -83,12 +82,11 @@ pub(in crate::api::http) async fn cancel(
 pub(in crate::api::http) async fn raise_level(
     State(site): State<SiteHandle>,
     Extension(arrival): Extension<Arrival>,
-    headers: HeaderMap,
 ) -> Result<Response, Refusal> {
     if let Some(elsewhere) = elsewhere(&site, &arrival, "feature-level").await? {
         return Ok(elsewhere);
     }
-    on_node(&site, &headers, async move |_, hub| {
+    on_node(&site, async move |_, hub| {
         hub.raise_level(FEATURE_LEVEL)
             .await
             .map_err(Refusal::conflict)
@@ -132,23 +130,19 @@ async fn elsewhere(
 pub(in crate::api::http) async fn transfer_by_query(
     State(site): State<SiteHandle>,
     Query(NextLeader { id }): Query<NextLeader>,
-    headers: HeaderMap,
 ) -> Response {
     let to = id.map(NodeId::of_server);
-    in_text(request(&site, &headers, Admin::Transfer { to }).await)
+    in_text(request(&site, Admin::Transfer { to }).await)
 }
 
 /// `DELETE /api/transfer` does what `cancel` does, at the leader alone.
-pub(in crate::api::http) async fn cancel_in_text(
-    State(site): State<SiteHandle>,
-    headers: HeaderMap,
-) -> Response {
-    in_text(request(&site, &headers, Admin::CancelTransfer).await)
+pub(in crate::api::http) async fn cancel_in_text(State(site): State<SiteHandle>) -> Response {
+    in_text(request(&site, Admin::CancelTransfer).await)
 }
 
 /// Passes a request of an operator to the node.
-async fn request(site: &SiteHandle, headers: &HeaderMap, request: Admin) -> Result<(), Refusal> {
-    on_node(site, headers, async move |_, hub| {
+async fn request(site: &SiteHandle, request: Admin) -> Result<(), Refusal> {
+    on_node(site, async move |_, hub| {
         hub.admin(request).await.map_err(Refusal::conflict)
     })
     .await

@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::StatusCode;
 use axum::response::Response;
 use bytes::Bytes;
 use otterkeeper_api::Decimal;
@@ -134,7 +134,6 @@ pub(in crate::api::http) fn in_json(view: &View<'_>, member: &Member) -> api::Me
 pub(in crate::api::http) async fn put(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
-    headers: HeaderMap,
     body: Bytes,
 ) -> Result<Json<api::Member>, Refusal> {
     let wanted: NewMember = from_json(&body)?;
@@ -142,7 +141,7 @@ pub(in crate::api::http) async fn put(
         let why = "a new member needs a `url` of the form ws://HOST:PORT";
         return Err(Refusal::bad_request(why));
     }
-    on_node(&state.0, &headers, move |site, hub| {
+    on_node(&state.0, move |site, hub| {
         set_member(site, hub, NodeId::of_server(id), wanted)
     })
     .await?;
@@ -154,14 +153,13 @@ pub(in crate::api::http) async fn promote(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
     Params(ForceQuery { force }): Params<ForceQuery>,
-    headers: HeaderMap,
 ) -> Result<Json<api::Member>, Refusal> {
     let wanted = NewMember {
         url: None,
         learner: false,
         force,
     };
-    on_node(&state.0, &headers, move |site, hub| {
+    on_node(&state.0, move |site, hub| {
         set_member(site, hub, NodeId::of_server(id), wanted)
     })
     .await?;
@@ -172,9 +170,8 @@ pub(in crate::api::http) async fn promote(
 pub(in crate::api::http) async fn replace(
     state: State<SiteHandle>,
     Path(id): Path<u64>,
-    headers: HeaderMap,
 ) -> Result<Json<api::Member>, Refusal> {
-    on_node(&state.0, &headers, move |site, hub| {
+    on_node(&state.0, move |site, hub| {
         replace_member(site, hub, NodeId::of_server(id))
     })
     .await?;
@@ -185,10 +182,9 @@ pub(in crate::api::http) async fn replace(
 pub(in crate::api::http) async fn cancel(
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
-    headers: HeaderMap,
 ) -> Result<StatusCode, Refusal> {
     let id = NodeId::of_server(id);
-    on_node(&site, &headers, async move |site, hub| {
+    on_node(&site, async move |site, hub| {
         let request = hub
             .with_view(|view| cancellation(view, id))
             .map_err(Refusal::conflict)?;
@@ -225,9 +221,8 @@ pub(in crate::api::http) async fn delete(
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
     Params(ForceQuery { force }): Params<ForceQuery>,
-    headers: HeaderMap,
 ) -> Result<StatusCode, Refusal> {
-    on_node(&site, &headers, move |site, hub| {
+    on_node(&site, move |site, hub| {
         remove_member(site, hub, NodeId::of_server(id), force)
     })
     .await?;
@@ -239,9 +234,8 @@ pub(in crate::api::http) async fn set_by_query(
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
     Query(wanted): Query<NewMember>,
-    headers: HeaderMap,
 ) -> Response {
-    let done = on_node(&site, &headers, move |site, hub| {
+    let done = on_node(&site, move |site, hub| {
         set_member(site, hub, NodeId::of_server(id), wanted)
     });
     in_text(done.await)
@@ -252,9 +246,8 @@ pub(in crate::api::http) async fn remove_by_query(
     State(site): State<SiteHandle>,
     Path(id): Path<u64>,
     Query(ForceQuery { force }): Query<ForceQuery>,
-    headers: HeaderMap,
 ) -> Response {
-    let done = on_node(&site, &headers, move |site, hub| {
+    let done = on_node(&site, move |site, hub| {
         remove_member(site, hub, NodeId::of_server(id), force)
     });
     in_text(done.await)

@@ -2,7 +2,6 @@
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::HeaderMap;
 use otterkeeper_api::take_over::{TakeOver, TakeOverQuery};
 use otterkeeper_node::lifecycle::{Input, Wish};
 
@@ -14,9 +13,8 @@ use crate::api::http::site::{SiteHandle, on_node};
 pub(in crate::api::http) async fn request(
     State(site): State<SiteHandle>,
     Params(TakeOverQuery { zookeeper_lost }): Params<TakeOverQuery>,
-    headers: HeaderMap,
 ) -> Result<Json<TakeOver>, Refusal> {
-    on_node(&site, &headers, async move |site, _| {
+    on_node(&site, async move |site, _| {
         let wish = if zookeeper_lost {
             Wish::Forced
         } else {
@@ -31,9 +29,8 @@ pub(in crate::api::http) async fn request(
 /// `DELETE /api/v1/take-over` withdraws the request.
 pub(in crate::api::http) async fn withdraw(
     State(site): State<SiteHandle>,
-    headers: HeaderMap,
 ) -> Result<Json<TakeOver>, Refusal> {
-    on_node(&site, &headers, async |site, hub| {
+    on_node(&site, async |site, hub| {
         site.peers.tell(Input::Wish(Wish::Withdrawn));
 let report = site.peers.take_over();
         // A provisional cluster has never taken over.

@@ -278,7 +278,7 @@ async fn in_session<T: Send + 'static>(
     work: impl AsyncFnOnce(&mut Visit) -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
     let caller = Caller::new(site, arrival, headers)?;
-    on_node(site, headers, async move |_, hub| {
+    on_node(site, async move |_, hub| {
         let mut visit = Visit::open(hub, caller).await?;
         let outcome = work(&mut visit).await;
         visit.leave();
