@@ -96,7 +96,7 @@ spec:
           secret: { secretName: "otterkeeper" }
       containers:
         - name: otterkeeper
-          image: "otterkeeper:0.1.3"
+          image: "otterkeeper:0.1.4"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
