@@ -25,10 +25,18 @@ pub(in crate::node) struct Members {
     give_up_at: Option<Time>,
     /// How far the learner that the change waits for had got at the last step.
     progress: Option<(Index, u64)>,
-    /// The entry of an operator's latest request, and the members that it leaves by itself.
-    requested: Option<(LogId, Configuration)>,
+    requested: Option<Requested>,
     /// The unreachable voters without which the next step has no majority.
     pub(in crate::node) awaited: Vec<NodeId>,
+}
+
+/// An operator's latest request.
+#[derive(Clone)]
+struct Requested {
+    entry: LogId,
+    change: Change,
+    /// The members whose majority the driver has checked, unless it was forced.
+    checked: Configuration,
 }
 
 impl Members {
@@ -36,21 +44,35 @@ impl Members {
     pub(in crate::node) fn note_request(&mut self, change: &Change, replica: &Replica) {
         let (members, entry) = (replica.machine.members(), replica.applied);
         if members.pending().is_some_and(|it| it.at == entry.index) {
-            self.requested = members.settled().changed(change).ok().map(|it| (entry, it));
+            self.requested = members
+                .settled()
+                .changed(change)
+                .ok()
+                .map(|checked| Requested {
+                    entry,
+                    change: change.clone(),
+                    checked,
+                });
         }
     }
 
-    /// The step that takes away votes, if an operator has just asked this leader for it. It waits
-    /// for nothing: the driver has checked exactly these voters, or was forced.
+    /// The step that takes away votes, if an operator has just asked this leader for it. It does
+    /// not wait for the rest of the pending change.
     fn requested_removal(&self, replica: &Replica) -> Option<Step> {
-        let (entry, left) = self.requested.as_ref()?;
+        let (index, term) = (replica.machine.members().pending()?.at, replica.raft.term());
+        let request = self
+            .requested
+            .as_ref()
+            .filter(|it| it.entry == LogId { term, index })?;
         let present = replica.raft.configuration();
-        let is_fresh = entry.term == replica.raft.term()
-            && entry.index == replica.machine.members().pending()?.at;
+        let left = present.changed(&request.change).ok()?;
         let only_removes = left.voters().count() < present.voters().count()
             && left.voters().all(|id| votes_in(present, id))
             && left.members().iter().all(|it| present.has_replica(it));
-        present.towards(left).filter(|_| is_fresh && only_removes)
+        let step = present.towards(&left).filter(|_| only_removes)?;
+        // Another step may have changed the voters since the check.
+        let is_checked = left.voters().eq(request.checked.voters());
+        (is_checked || missing_for(&step, replica).is_empty()).then_some(step)
     }
 
     /// Takes the next step of the pending change.

@@ -79,6 +79,8 @@ struct World {
     chaos_until: Time,
     /// Since when the conditions of `one-history` have been broken on purpose.
     may_split: Option<Time>,
+    /// Whether the two clusters may first meet when the new one is too old to yield.
+    may_meet_late: bool,
     writes: BTreeMap<Uid, Writes>,
     outcome: LifeOutcome,
 }
@@ -88,6 +90,10 @@ struct World {
 pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
     let mut rng = Rng::stream(seed, 20);
     let auto_join = rng.chance(300);
+    if !auto_join {
+        // The seeds that found faults depend on this draw.
+        rng.chance(300);
+    }
     let mut world = World {
         now: START,
         flaw,
@@ -101,6 +107,7 @@ pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
         backup: None,
         chaos_until: START,
         may_split: None,
+        may_meet_late: false,
         writes: BTreeMap::new(),
         outcome: LifeOutcome {
             plan: String::new(),

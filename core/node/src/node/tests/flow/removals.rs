@@ -68,3 +68,19 @@ fn a_forced_removal_waits_for_neither_a_promotion_nor_a_majority() {
     request(&mut trio, Vec::new(), &[1]);
     assert_eq!(voters(&trio), [2, 3]);
 }
+
+#[test]
+fn an_unrelated_request_does_not_undo_a_later_promotion() {
+    let mut trio = stuck(&[]);
+    let third = trio.nodes[LEADER].view().configuration().members()[2].clone();
+    request(&mut trio, vec![third.with_role(MemberRole::Learner)], &[]);
+    request(&mut trio, vec![third], &[]);
+    request(&mut trio, Vec::new(), &[]);
+    assert_eq!(voters(&trio), [1, 2]);
+
+    trio.delay_ms[FAR] = Some(0);
+    trio.pass(2_000);
+    let last = trio.last(LEADER);
+    trio.pass(2_000);
+    assert_eq!((voters(&trio), trio.last(LEADER)), (vec![1, 2, 3], last));
+}

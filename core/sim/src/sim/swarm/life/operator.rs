@@ -247,7 +247,7 @@ impl World {
         let is_late = self
             .may_split
             .is_some_and(|since| self.now > since + Span::from_ms(60_000));
-        run.life.rival_alarm().is_some() && (has_changed || is_late)
+        run.life.rival_alarm().is_some() && (has_changed || is_late && self.may_meet_late)
     }
 
     /// Runs `cluster add` or `cluster replace`, unless the leader is meant to do that by itself.

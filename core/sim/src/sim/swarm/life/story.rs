@@ -368,11 +368,13 @@ impl World {
                 self.may_split = may_split;
                 self.network.cut_off.extend(lost);
                 let silence = Span::from_ms(self.pick(&[6_000, 6_000, 65_000]));
+                self.may_meet_late = silence > Span::from_ms(60_000);
                 self.work_for(silence)?;
                 self.network.cut_off.clear();
             }
             1 => {
                 self.may_split = may_split;
+                self.may_meet_late = true;
                 self.risk_chaos();
             }
             2 if list.len() > 2 * lost.len() && may_split.is_some() => {
