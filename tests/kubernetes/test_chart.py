@@ -182,3 +182,21 @@ def test_commands_in_a_member_pod_avoid_the_load_balancer():
     env = members["spec"]["template"]["spec"]["containers"][0]["env"]
     servers = [it["value"] for it in env if it["name"] == "OTTERKEEPER_SERVER"]
     assert servers == ["$(POD).otterkeeper-members:8080"]
+
+
+def includes(now, then):
+    """Whether everything that a release rendered is still there. Its scripts may change."""
+    if isinstance(then, dict):
+        return all(key in now and includes(now[key], value) for key, value in then.items())
+    if isinstance(then, list):
+        return all(any(includes(new, old) for new in now) for old in then)
+    return now == then or "\n" in str(then)
+
+
+def test_the_values_of_0_1_3_keep_their_effect():
+    folder = ROOT / "tests/released/0.1.3"
+    values = yaml.safe_load((folder / "values.yaml").read_text())
+    then = list(yaml.safe_load_all((folder / "rendered.yaml").read_text()))
+    for change, is_kept in [({}, True), ({"tolerations": []}, False)]:
+        now = list(yaml.safe_load_all(template(values | change, "--no-hooks")))
+        assert includes(now, then) == is_kept

@@ -90,6 +90,15 @@ test("it has strict types, bundles without setup, and stays within 150 kB", asyn
   assert.ok(brotliCompressSync(stdout).length <= 150_000);
 });
 
+test("the program of 0.1.3 compiles and runs", async () => {
+  await run(node, [
+    join(tool("TYPESCRIPT"), "bin/tsc"),
+    ..."--strict --module nodenext --target es2022".split(" "),
+    save("released.ts", read("tests/released/0.1.3/program.ts")),
+  ]);
+  await run(node, ["released.js"]);
+});
+
 staged("the manual's samples run", async (stage) => {
   for (const [index, sample] of blocks("docs/javascript.md", "js").entries()) {
     const whole = sample.includes("import ")

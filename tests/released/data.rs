@@ -1,6 +1,7 @@
 //! Data of each release opens with the same contents: member directories, backups and exports.
 
 pub(crate) mod v0_1_2;
+mod v0_1_3;
 
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
@@ -188,7 +189,12 @@ impl Session {
 
 #[test]
 fn data_directories_are_read_by_the_library() {
-    for fixture in [ORDINARY_0_1_0, ORDINARY_0_1_1, ORDINARY_0_1_2] {
+    for fixture in [
+        ORDINARY_0_1_0,
+        ORDINARY_0_1_1,
+        ORDINARY_0_1_2,
+        v0_1_3::ORDINARY,
+    ] {
         read_by_the_library(&fixture);
     }
 }
@@ -284,14 +290,12 @@ fn assert_writes_continue(fixture: &Fixture, cluster: &Cluster) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn members_of_0_1_0_continue() {
     let (_ports, cluster) = ORDINARY_0_1_0.serve();
     assert_writes_continue(&ORDINARY_0_1_0, &cluster);
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn members_of_0_1_1_continue() {
     let (_ports, cluster) = ORDINARY_0_1_1.serve();
     assert_writes_continue(&ORDINARY_0_1_1, &cluster);
@@ -308,14 +312,12 @@ fn assert_counters_and_quota_continue(session: &mut Session) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn members_that_0_1_1_restored_continue() {
     let (_ports, cluster) = RESTORED_0_1_1.serve();
     assert_writes_continue(&RESTORED_0_1_1, &cluster);
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn members_that_began_as_a_mirror_in_0_1_1_continue() {
     let (_ports, cluster) = MIRRORED_0_1_1.serve();
     let mut session = MIRRORED_0_1_1.resume(&cluster.member(2).http);
@@ -327,7 +329,6 @@ fn members_that_began_as_a_mirror_in_0_1_1_continue() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_backup_of_0_1_1_is_restored() {
     restore("0.1.1/backup.tar.gz", &ORDINARY_0_1_1);
 }
@@ -361,13 +362,11 @@ fn assert_restored(server: &str, source: &Fixture) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_export_of_0_1_0_is_imported() {
     import_and_export("0.1.0/export.jsonl");
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_export_of_0_1_1_is_imported_with_its_quota() {
     import_with_quota("0.1.1/export.jsonl");
 }

@@ -3,13 +3,17 @@
     python3 tests/released/make_data.py OTTERKEEPER FOLDER PORT CLASSPATH
 
 OTTERKEEPER is the release's binary, and CLASSPATH has ZooKeeper's jars for the mirror to follow. Logs record the members'
-addresses, so each cluster gets fixed ports: five blocks of 200 from PORT on, which no other fixture may use.
+addresses, so each cluster gets fixed ports: seven blocks of 200 from PORT on, which no other fixture may use.
+LD_PRELOAD must name the library of `otterkeeper-disk`, whose slow syncs let a mirror be killed while it switches.
 """
 
 import atexit
 import base64
+import contextlib
 import json
+import multiprocessing
 import os
+import select
 import shutil
 import signal
 import socket
@@ -211,6 +215,13 @@ class Cluster:
         session.do("auth", scheme="digest", data=text(ANN))
         return session
 
+    def wait_for_record(self, word: str) -> None:
+        """Waits until the identity of member 1 has this word."""
+        until = time.monotonic() + 60
+        while word not in (self.data / "1/identity").read_text():
+            assert time.monotonic() < until, f"member 1 is not {word}"
+            time.sleep(0.01)
+
     def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
         for server in self.servers.values():
             server.send_signal(how)
@@ -328,6 +339,74 @@ def swapped(cluster: Cluster, out: Path) -> None:
     cluster.keep(cluster.session(), [1, 2, 3], out / "swapped", "zookeeper")
 
 
+def pending(cluster: Cluster, out: Path) -> None:
+    """Learner 4 is down and is to be promoted, voter 1 is to be removed, and the owner of /revoked was ended."""
+    for member in (1, 2, 3):
+        cluster.start(member, *cluster.peers())
+    cluster.start(4, "--join")
+    time.sleep(5)
+    cluster.run("cluster", "add", "4", f"ws://{cluster.http(4)}", "--learner")
+    cluster.servers[4].kill()
+    cluster.session().do("create", path="/revoked", mode="ephemeral")
+    revoked, cluster.credentials = cluster.credentials, {}
+    cluster.run("cluster", "end-session", revoked["session"])
+    time.sleep(6)
+    for change in (["promote", "4"], ["remove", "1"]):
+        subprocess.run(["timeout", "3", cluster.binary, "--server", cluster.http(1), "cluster", *change], check=False)
+    cluster.keep(cluster.session(), [1, 2, 3], out / "pending", "4")
+    (out / "pending/revoked.json").write_text(json.dumps(revoked) + "\n")
+
+
+def stopped(cluster: Cluster, out: Path, source: Cluster) -> None:
+    """Directories that serve nothing, each named after its state."""
+    cluster.start(1, *cluster.peers())
+    time.sleep(2)
+    cluster.stop()
+    (cluster.data / "1").rename(cluster.data / "forming")
+
+    shutil.copytree(source.data / "3", cluster.data / "removed")
+    shutil.copytree(source.data / "1", cluster.data / "recovering")
+    # The identity fits into this limit, and a snapshot does not.
+    limited = ["prlimit", "--fsize=8192", "--core=0", cluster.binary]
+    backup = str(source.data / "cluster.backup")
+    for words in (["restore", backup, "--data=filling"], ["recover", "--force", "--data=recovering"]):
+        assert subprocess.run([*limited, *words, "--id=1"], cwd=cluster.data, capture_output=True, check=False).returncode
+
+    cluster.start(1)
+    time.sleep(2)
+    cluster.add(2)
+    cluster.add(3)
+    cluster.stop()
+    shutil.rmtree(cluster.data / "1")
+    cluster.start(1)
+    time.sleep(3)
+    cluster.run("create", "/stray")
+    for member in (2, 3):
+        cluster.start(member, "--join")
+    cluster.wait_for_record("yielded")
+    cluster.stop()
+    (cluster.data / "1").rename(cluster.data / "yielded")
+    cluster.archive(out / "stopped", "forming", "removed", "filling", "recovering", "yielded")
+
+
+def relay(port: int, to: int) -> None:
+    """Forwards connections until its process is killed."""
+    listener = socket.create_server(("127.0.0.1", port))
+    ends: dict[socket.socket, socket.socket] = {}
+    while True:
+        ready = select.select([listener, *ends], [], [])[0][0]
+        if ready is listener:
+            near, far = listener.accept()[0], socket.create_connection(("127.0.0.1", to))
+            ends |= {near: far, far: near}
+            continue
+        with contextlib.suppress(OSError):
+            if data := ready.recv(65536):
+                ends[ready].sendall(data)
+                continue
+        for end in (ready, ends[ready]):
+            ends.pop(end).close()
+
+
 def mirrored(cluster: Cluster, out: Path, classpath: str) -> None:
     """A mirror copies ZooKeeper, gains two members, follows more changes, and takes over."""
     client, peer, election, closed = (cluster.port + offset for offset in (50, 51, 52, 53))
@@ -338,7 +417,10 @@ def mirrored(cluster: Cluster, out: Path, classpath: str) -> None:
     settings = "tickTime=500\ninitLimit=20\nsyncLimit=10\nstandaloneEnabled=false\nadmin.enableServer=false"
     (home / "zoo.cfg").write_text(f"{settings}\ndataDir={home}\n{server}:{client}\n")
     # A mirror takes over once it has seen the client port close, so it is told of one that can be closed.
-    stand_in = socket.create_server(("127.0.0.1", closed))
+    stand_in = multiprocessing.Process(target=relay, args=(closed, client), daemon=True)
+    stand_in.start()
+    disk = cluster.data / "disk"
+    os.environ["OTTERKEEPER_DISK"] = str(disk)
     java = ["java", "-Dzookeeper.extendedTypesEnabled=true", "-cp", classpath]
 
     def shell(*commands: str) -> None:
@@ -367,8 +449,15 @@ def mirrored(cluster: Cluster, out: Path, classpath: str) -> None:
         *("create /followed later", "set /app again", "delete /app/gone", "create -s /queue/job-"),
         *("setAcl /followed world:anyone:r", "create -e /ephemeral"),
     )
-    stand_in.close()
-    cluster.run("cluster", "take-over")
+    stand_in.kill()
+    disk.write_text("slow 100")
+    with subprocess.Popen([cluster.binary, "--server", cluster.http(1), "cluster", "take-over"]) as command:
+        cluster.wait_for_record("switching")
+        command.kill()
+    cluster.archive(out / "switching", "1", "2", "3")
+    disk.unlink()
+    start()
+    cluster.wait_for_record("taken_over")
     # The imported sessions expire meanwhile.
     time.sleep(20)
     session = cluster.session()
@@ -381,7 +470,7 @@ def main() -> None:
     # Backups and flight recordings are for administrators. Servers and commands both read this variable.
     os.environ["OTTERKEEPER_ADMIN_TOKEN"] = "the token of these fixtures"
     with tempfile.TemporaryDirectory() as folder:
-        names = ("ordinary", "restored", "mirrored", "provisional", "swapped")
+        names = ("ordinary", "restored", "mirrored", "provisional", "swapped", "pending", "stopped")
         clusters = [Cluster(binary, Path(folder, name), port + 200 * place) for place, name in enumerate(names)]
         try:
             ordinary(clusters[0], out)
@@ -389,6 +478,8 @@ def main() -> None:
             mirrored(clusters[2], out, classpath)
             provisional(clusters[3], out, clusters[0])
             swapped(clusters[4], out)
+            pending(clusters[5], out)
+            stopped(clusters[6], out, clusters[0])
         finally:
             for cluster in clusters:
                 cluster.stop()

@@ -23,10 +23,11 @@ use super::{path, text, unpack};
 mod core_hash;
 
 /// The name of each release's core.
-const CORES: [(&str, &str); 3] = [
+const CORES: [(&str, &str); 4] = [
     ("0.1.0", "cde7dfecbe70"),
     ("0.1.1", "60a7f314a34a"),
     ("0.1.2", "3d8e988dfaf4"),
+    ("0.1.3", "498a1c82c86e"),
 ];
 
 /// Whether this is the core that recorded a fixture. Only then must digests agree.
@@ -46,6 +47,7 @@ fn traces_are_played_again() {
         ("0.1.0/planted", 839, Some(Flaw::NoPreVote)),
         ("0.1.1/cluster", 320, None),
         ("0.1.2/cluster", 313, None),
+        ("0.1.3/cluster", 223, None),
     ] {
         let bytes = fs::read(path(&format!("{name}.trace"))).expect("it was kept");
         let trace = decode_calls(&bytes).expect("it is a trace");
@@ -121,6 +123,7 @@ fn a_version_2_trace_keeps_its_settings_and_inputs() {
 fn a_flight_recording_shows_its_incident() {
     assert_eq!(incident("0.1.1/flight.tar.gz"), (vec![1, 2], 1449));
     assert_eq!(incident("0.1.2/flight.tar.gz"), (vec![1, 2], 1469));
+    assert_eq!(incident("0.1.3/flight.tar.gz"), (vec![1, 3], 1443));
 }
 
 /// Plays a recording in which member 1 dies, and returns its leaders and its number of events.

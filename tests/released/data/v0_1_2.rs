@@ -7,7 +7,7 @@ use std::process::Command;
 
 use otterkeeper_core::node::digest_id;
 use otterkeeper_tests::process::{
-    Cluster, PATIENCE, Process, binary, free_address, hello, http, wait_for_success, wait_until,
+    Cluster, PATIENCE, Process, binary, hello, http, wait_for_success, wait_until,
 };
 use serde_json::{Value, json};
 
@@ -44,13 +44,17 @@ const SWAPPED: Fixture = Fixture {
     ..MIRRORED
 };
 
-/// Starts a member under `mirror`, with a ZooKeeper that is gone.
-fn mirror(cluster: &Cluster, number: usize) -> Process {
+/// Starts a member under `mirror`, with the fixture's ZooKeeper, which is gone.
+pub(super) fn mirror(fixture: &Fixture, cluster: &Cluster, number: usize) -> Process {
     let (member, file) = (
         cluster.member(number),
         cluster.folder().join(format!("{number}.cfg")),
     );
-    fs::write(&file, format!("server.1={}:1\n", free_address())).expect("there is room");
+    fs::write(
+        &file,
+        format!("server.1=127.0.0.1:{}:1\n", fixture.port + 51),
+    )
+    .expect("there is room");
     let mut command = Command::new(binary());
     command
         .args(["mirror", "--id", &(number + 1).to_string()])
@@ -63,23 +67,24 @@ fn mirror(cluster: &Cluster, number: usize) -> Process {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn ordinary_members_continue() {
     let (_ports, cluster) = ORDINARY_0_1_2.serve();
     assert_writes_continue(&ORDINARY_0_1_2, &cluster);
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn restored_members_continue() {
     let (_ports, cluster) = RESTORED.serve();
     assert_counters_and_quota_continue(&mut RESTORED.resume(&cluster.member(0).http));
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn swapped_members_continue_and_repair_the_open_acl() {
-    let (_ports, mut cluster) = SWAPPED.prepare();
+    assert_swap_continues(&SWAPPED);
+}
+
+pub(super) fn assert_swap_continues(fixture: &Fixture) {
+    let (_ports, mut cluster) = fixture.prepare();
     let super_digest = format!("--super-digest={}", digest_id(ANN));
     cluster.set_addresses(&[]);
     cluster.set_flags(vec![
@@ -93,18 +98,17 @@ fn swapped_members_continue_and_repair_the_open_acl() {
     }
     cluster.wait_all();
     let server = &cluster.member(0).http;
-    let mut session = SWAPPED.resume(server);
+    let mut session = fixture.resume(server);
     let is_kept = |request: &Value| request["path"] != "/zookeeper/config";
-    SWAPPED.assert_same_answers(|request| is_kept(request).then(|| session.ask(request)));
+    fixture.assert_same_answers(|request| is_kept(request).then(|| session.ask(request)));
     assert_locked_down(server);
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn members_that_have_taken_over_in_any_release_still_start_under_mirror() {
     for fixture in [MIRRORED_0_1_1, MIRRORED] {
         let (_ports, mut cluster) = fixture.prepare();
-        let _mirrors = [0, 1].map(|number| mirror(&cluster, number));
+        let _mirrors = [0, 1].map(|number| mirror(&fixture, &cluster, number));
         cluster.run(2);
         cluster.wait_all();
         let mut session = fixture.resume(&cluster.member(0).http);
@@ -115,10 +119,13 @@ fn members_that_have_taken_over_in_any_release_still_start_under_mirror() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_mirror_stays_read_only_and_looks_for_zookeeper() {
-    let (_ports, mut cluster) = MIRRORING.prepare();
-    let mirror = mirror(&cluster, 0);
+    assert_mirror_continues(&MIRRORING);
+}
+
+pub(super) fn assert_mirror_continues(fixture: &Fixture) {
+    let (_ports, mut cluster) = fixture.prepare();
+    let mirror = mirror(fixture, &cluster, 0);
     (1..3).for_each(|number| cluster.run(number));
     wait_until(
         "it resumes",
@@ -136,7 +143,6 @@ fn a_mirror_stays_read_only_and_looks_for_zookeeper() {
 
 /// ZooKeeper refuses a client that has seen a zxid above its own.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_mirror_shows_its_readers_no_zxid() {
     let (_ports, mut cluster) = MIRRORING.prepare();
     cluster.run_all();
@@ -163,9 +169,12 @@ fn a_mirror_shows_its_readers_no_zxid() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_provisional_cluster_serves_once_its_waiting_servers_are_added() {
-    let (_ports, mut cluster) = PROVISIONAL.prepare();
+    assert_serves_once_complete(&PROVISIONAL, &ORDINARY_0_1_2);
+}
+
+pub(super) fn assert_serves_once_complete(fixture: &Fixture, source: &Fixture) {
+    let (_ports, mut cluster) = fixture.prepare();
     cluster.run_all();
     let server = &cluster.member(0).http;
     let get = |path| http(server, "GET", path).unwrap_or_default();
@@ -177,17 +186,15 @@ fn a_provisional_cluster_serves_once_its_waiting_servers_are_added() {
     assert_eq!(get("/readyz").0, 503);
     wait_for_success(&["cluster", "add", "--server", server]);
     cluster.wait_all();
-    assert_restored(&cluster.member(2).http, &ORDINARY_0_1_2);
+    assert_restored(&cluster.member(2).http, source);
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_backup_is_restored() {
     restore("0.1.2/backup.tar.gz", &ORDINARY_0_1_2);
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_export_is_imported() {
     import_with_quota("0.1.2/export.jsonl");
 }

@@ -12,7 +12,7 @@ use super::open;
 use super::pack::{swapped, value};
 
 /// The links of each release, how many there are, and its first run as a file.
-const RELEASES: [(&str, usize, &[u8]); 3] = [
+const RELEASES: [(&str, usize, &[u8]); 4] = [
     (
         include_str!("../../../../tests/released/0.1.0/links.txt"),
         136,
@@ -27,6 +27,11 @@ const RELEASES: [(&str, usize, &[u8]); 3] = [
         include_str!("../../../../tests/released/0.1.2/links.txt"),
         68,
         include_bytes!("../../../../tests/released/0.1.2/run.bin"),
+    ),
+    (
+        include_str!("../../../../tests/released/0.1.3/links.txt"),
+        29,
+        include_bytes!("../../../../tests/released/0.1.3/run.bin"),
     ),
 ];
 
@@ -95,7 +100,8 @@ fn open_all(links: &str) -> usize {
         let model = opened(link);
         let words: Vec<&str> = what.split(' ').collect();
         match words[..] {
-            ["run", _] => {
+            ["run", form] => {
+                assert!(form != "tree" || model.shows_tree(), "{link}");
                 assert_run(&model, script, same_core, link);
                 let shared = SharedRun::read(&unpacked(link).replace("#/embed/run", "#/run"));
                 let said = shared.expect("a run").expect("a sane one").view_state;
@@ -115,6 +121,21 @@ fn open_all(links: &str) -> usize {
                     "{link}"
                 );
                 assert_eq!(model.course.rules_first, kind == "rules", "{link}");
+            }
+            ["screen", name, screen] => {
+                let progress = model.course.lesson.as_ref().expect("a lesson");
+                assert_eq!(progress.lesson.name, name, "{link}");
+                assert_eq!(progress.screen().name, screen, "{link}");
+            }
+            ["scene", name] => assert_eq!(model.scene().expect("a scene").name(), name, "{link}"),
+            ["challenge", name, ref moves @ ..] => {
+                let attempt = model.course.attempt.as_ref().expect("a challenge");
+                assert_eq!(attempt.board.name(), name, "{link}");
+                if moves == ["solution"] {
+                    assert!(attempt.is_solution, "{link}");
+                } else {
+                    assert_eq!(attempt.moves, moves, "{link}");
+                }
             }
             ["tree"] => assert!(model.shows_tree(), "{link}"),
             ["sandbox"] => assert!(model.course.lesson.is_none() && model.ui.notice.is_none()),
