@@ -7,7 +7,7 @@ use otterkeeper_tests::counting::peak_bytes;
 use otterkeeper_tests::fuzz;
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, any};
-use proptest::test_runner::{RngSeed, TestRunner};
+use proptest::test_runner::{RngAlgorithm, RngSeed, TestRunner};
 
 /// Memory that a body may hold beside what its input asks for.
 const ROOM: usize = 4 << 20;
@@ -20,6 +20,8 @@ fn feed(cases: u32, longest: usize, body: fn(&[u8])) {
     let config = ProptestConfig {
         cases,
         rng_seed: RngSeed::Fixed(1),
+        // The default, ChaCha, would take most of the time in an unoptimised build.
+        rng_algorithm: RngAlgorithm::XorShift,
         failure_persistence: None,
         ..ProptestConfig::default()
     };

@@ -95,6 +95,11 @@ fn keeper_packet(draw: &mut Draw<'_>) {
     assert!([0, operations].contains(&extensions.len()));
 }
 
+/// Appends zeros up to `length`. In a test build, `resize` writes them one at a time.
+fn pad(bytes: &mut Vec<u8>, length: usize) {
+    bytes.append(&mut vec![0; length.saturating_sub(bytes.len())]);
+}
+
 /// Segments of groups with any records, most with right checksums.
 fn segments(draw: &mut Draw<'_>) {
     let disk = Memory::default();
@@ -105,7 +110,7 @@ fn segments(draw: &mut Draw<'_>) {
         for _ in 0..=draw.below(3) {
             group(draw, generation, &mut bytes);
         }
-        bytes.resize(bytes.len().max(SEGMENT as usize), 0);
+        pad(&mut bytes, SEGMENT as usize);
         disk.put(format!("{generation:016x}.wal"), bytes);
         generation += 1 + u64::from(draw.is_one_in(8));
     }
@@ -288,7 +293,7 @@ impl File for Open {
         let start = usize::try_from(offset).map_err(io::Error::other)?;
         let mut files = self.0.lock();
         let file = files.entry(self.1.clone()).or_default();
-        file.resize(file.len().max(start + bytes.len()), 0);
+        pad(file, start + bytes.len());
         file[start..start + bytes.len()].copy_from_slice(bytes);
         Ok(())
     }
