@@ -25,4 +25,16 @@ jobs:
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$PWD"
+      - uses: ./.github/actions/cache
       - run: .ci/run
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: rustup default 1.95
+      - uses: ./.github/actions/cache
+      - run: cargo test --locked --no-fail-fast

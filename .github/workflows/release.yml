@@ -10,7 +10,7 @@ permissions:
 
 jobs:
   test:
-    uses: ./.github/workflows/ci.yml
+    uses: ./.github/workflows/long.yml
 
   packages:
     needs: test
