@@ -159,7 +159,6 @@ fn split_holds(dev: &Dev) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_split_holds() {
     let dev = Dev::start(3, None);
     split_holds(&dev);
@@ -168,7 +167,6 @@ fn a_split_holds() {
 
 /// The second run has other ports, so the members also have addresses to correct.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_split_holds_with_existing_data() {
     let data = temp_folder();
     Dev::start(3, Some(data.path())).stop();
@@ -178,7 +176,6 @@ fn a_split_holds_with_existing_data() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn nodes_are_killed_paused_and_brought_back() {
     let dev = Dev::start(3, None);
     dev.leader();
@@ -218,7 +215,6 @@ fn nodes_are_killed_paused_and_brought_back() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_demo_measures_a_fault_and_cleans_up() {
     let data = temp_folder();
     let dev = Dev::start(3, Some(data.path()));
@@ -271,7 +267,6 @@ fn the_demo_measures_a_fault_and_cleans_up() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn other_sites_are_refused() {
     let mut dev = Dev::start(1, None);
     let host = format!("Host: {}", dev.page);
@@ -309,7 +304,6 @@ fn other_sites_are_refused() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_port_in_use_is_named() {
     let ports = free_ports(3);
     let [page, http, zk] = [0, 1, 2].map(|i| ports[i]);

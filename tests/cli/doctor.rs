@@ -16,7 +16,6 @@ fn run(args: &[&[&str]]) -> (Option<i32>, String) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_server_that_refuses_is_not_called_absent() {
     let (credentials, strangers) = (Credentials::make("refuses"), Credentials::make("strangers"));
     let mut cluster = Cluster::prepare(1, &[]);
@@ -54,7 +53,6 @@ fn a_server_that_refuses_is_not_called_absent() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn doctor_names_who_still_connects_without_tls() {
     let credentials = Credentials::make("plain");
     let both = [

@@ -12,7 +12,6 @@ use serde_json::Value;
 use super::verbs::Line;
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_subtree_goes_from_one_cluster_to_another() {
     let from = Line::new();
     from.run(&["create", "/app", "config"]);
@@ -93,7 +92,6 @@ fn a_subtree_goes_from_one_cluster_to_another() {
 
 /// An export shows one moment, although a client changes two znodes together all the time.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_export_is_of_one_moment() {
     let line = Line::new();
     line.run(&[
@@ -134,7 +132,6 @@ fn an_export_is_of_one_moment() {
 
 /// Only a whole file is imported, however it was saved.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn files_are_imported_whole() {
     let line = Line::new();
     line.run(&[
@@ -189,7 +186,6 @@ fn files_are_imported_whole() {
 
 /// `curl` exports too, with the rights of its user.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_export_needs_the_right_to_read() {
     let line = Line::new();
     let ann = ["--auth", "digest:ann:secret"];

@@ -101,7 +101,6 @@ fn end(mut child: Process, signal: Signal) -> Option<i32> {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn nothing_is_released_before_the_whole_command_has_ended() {
     if skip_unless_linux("subreapers") {
         return;
@@ -163,7 +162,6 @@ fn nothing_is_released_before_the_whole_command_has_ended() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_entry_goes_back_when_its_work_is_ended() {
     let bench = Bench::new();
     assert_eq!(bench.run(&["queue", "put", "jobs", "one"]), Some(0));
@@ -204,7 +202,7 @@ fn an_entry_goes_back_when_its_work_is_ended() {
 #[test]
 fn a_server_uses_no_huge_pages_but_a_job_may() {
     let setting = |process: u32| {
-        let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap();
+        let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap();
         status
             .lines()
             .find(|it| it.starts_with("THP_enabled"))

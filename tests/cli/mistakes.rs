@@ -21,7 +21,6 @@ fn check(args: &[&str], code: i32, part: &str) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn at_a_cluster() {
     let cluster = Cluster::start(1);
     let member = cluster.member(0);
@@ -99,7 +98,6 @@ fn at_a_cluster() {
 
 /// A member that waits for the others refuses clients, and says why.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn at_a_server_that_refuses() {
     let mut cluster = Cluster::prepare(2, &[]);
     cluster.member_mut(0).zk = "off".into();
@@ -114,7 +112,6 @@ fn at_a_server_that_refuses() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn in_a_shell() {
     let cluster = Cluster::start(1);
     let shell = |lines: &[u8]| feed(&cluster.member(0).http, &["shell"], lines);
@@ -142,7 +139,6 @@ fn in_a_shell() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn of_a_server() {
     let folder = temp_folder();
     let directory = folder.path();

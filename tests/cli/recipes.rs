@@ -71,7 +71,6 @@ fn until_said(args: &[&str], part: &str) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn locks_queues_and_groups() {
     let cluster = Cluster::start(1);
     let server: &str = &cluster.member(0).http;
@@ -139,7 +138,6 @@ fn locks_queues_and_groups() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn services_are_found_while_they_run() {
     let cluster = Cluster::start(1);
     let server: &str = &cluster.member(0).http;
@@ -201,7 +199,6 @@ fn services_are_found_while_they_run() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn settings_change_as_a_whole() {
     let cluster = Cluster::start(1);
     let server: &str = &cluster.member(0).http;

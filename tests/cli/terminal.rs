@@ -144,7 +144,6 @@ fn pair() -> (File, File) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_shells_keys() {
     let cluster = Cluster::start(1);
     let server: &str = &cluster.member(0).http;
@@ -224,7 +223,6 @@ fn the_shells_keys() {
 
 /// A terminal could take binary data for commands.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn binary_data_is_kept_from_a_terminal() {
     let cluster = Cluster::start(1);
     let server: &str = &cluster.member(0).http;
@@ -239,7 +237,6 @@ fn binary_data_is_kept_from_a_terminal() {
 
 /// Another client chooses names, ACLs and data, and must not control the terminal through them.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn other_clients_text_is_escaped_on_a_terminal_and_exact_in_a_pipe() {
     const CODES: &str = "\x1b]0;title\x07\u{9b}2J";
     let cluster = Cluster::start(1);
@@ -281,7 +278,6 @@ fn other_clients_text_is_escaped_on_a_terminal_and_exact_in_a_pipe() {
 
 /// A command under a lock has the terminal, and the keys of the shell work as for any other command.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
     if skip_unless_linux("/proc") {
         return;
@@ -328,7 +324,6 @@ fn a_command_under_a_lock_is_stopped_continued_and_interrupted() {
 
 /// A server's log on a terminal has no colours if `NO_COLOR` is set.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn colours_only_where_they_are_wanted() {
     let mut cluster = Cluster::prepare(1, &[]);
     for (no_color, coloured) in [("", true), ("1", false)] {

@@ -20,7 +20,6 @@ fn file_in(folder: &TempDir, name: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn subtrees_are_drawn_and_compared() {
     let line = Line::new();
     let run = |args: &[&str]| line.run(args);
@@ -68,7 +67,6 @@ fn subtrees_are_drawn_and_compared() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_editor_changes_what_it_has_seen() {
     let line = Line::new();
     line.run(&["create", "/e", "otter"]);
@@ -111,7 +109,6 @@ fn an_editor_changes_what_it_has_seen() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_change_runs_a_command() {
     let line = Line::new();
     line.run(&["create", "/w", "first"]);
@@ -143,7 +140,6 @@ fn a_change_runs_a_command() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn shells_complete_what_the_cluster_has() {
     let line = Line::new();
     line.run(&["create", "-p", "/app/limits"]);
@@ -184,7 +180,6 @@ fn shells_complete_what_the_cluster_has() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn small_things_of_every_day() {
     let line = Line::new();
     let run = |args: &[&str]| line.run(args);
@@ -263,7 +258,6 @@ fn start(line: &Line, args: &[&str]) -> Process {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_waiting_command_says_for_what() {
     let line = Line::new();
     let holder = start(&line, &["lock", "x", "--", "sleep", "60"]);
@@ -295,7 +289,6 @@ fn a_waiting_command_says_for_what() {
 
 /// A shell ends a loop around a command only if Ctrl-C has ended the command.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn interruptions_are_passed_on() {
     let line = Line::new();
     for (args, signal, expected) in [
@@ -322,7 +315,6 @@ fn interruptions_are_passed_on() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_measurement_says_what_it_leaves() {
     let line = Line::new();
     let zk = line.zk();
@@ -349,7 +341,6 @@ fn a_measurement_says_what_it_leaves() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_measurement_reads_values_of_its_own_size() {
     let line = Line::new();
     for bytes in [10, 300] {
@@ -370,7 +361,6 @@ fn a_measurement_reads_values_of_its_own_size() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_cluster_to_try_says_how_to_reach_it() {
     let (http, zk) = (free_address(), free_address());
     let mut dev = Command::new(binary());

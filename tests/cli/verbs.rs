@@ -69,7 +69,6 @@ impl Line {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn zkclis_verbs() {
     let line = Line::new();
     let run = |args: &[&str]| line.run(args);
@@ -103,7 +102,6 @@ fn zkclis_verbs() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn quotas() {
     let line = Line::new();
     let run = |args: &[&str]| line.run(args);
@@ -153,7 +151,6 @@ fn quotas() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn data_is_stored_as_it_is_typed() {
     let line = Line::new();
     line.run(&["create", "/x"]);
@@ -176,7 +173,6 @@ fn data_is_stored_as_it_is_typed() {
 
 /// Data from files and from standard input, and flags that spare a script its special cases.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn scripts_need_no_special_cases() {
     let line = Line::new();
     let run = |args: &[&str]| line.run(args);
@@ -230,7 +226,6 @@ fn scripts_need_no_special_cases() {
 
 /// Each failure and each entry is one line of JSON.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn json_has_a_line_for_everything() {
     let line = Line::new();
     let json = |args: &[&str]| -> Value {
@@ -261,7 +256,6 @@ fn json_has_a_line_for_everything() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_subtree_with_long_names_is_deleted() {
     let line = Line::new();
     line.run(&["create", "/long"]);
@@ -276,7 +270,6 @@ fn a_subtree_with_long_names_is_deleted() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn several_changes_or_none() {
     let line = Line::new();
     let run = |args: &[&str]| line.run(args);
@@ -306,7 +299,6 @@ fn several_changes_or_none() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn what_happened_is_explained() {
     let line = Line::new();
     line.run(&["create", "--auth", "digest:ann:secret", "/e", "x"]);
@@ -339,7 +331,6 @@ fn what_happened_is_explained() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_shell_keeps_its_session() {
     let line = Line::new();
     let (code, said, _) = line.shell(
@@ -385,7 +376,6 @@ fn a_shell_keeps_its_session() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_watch_tells_of_a_subtree_and_from_a_zxid_on() {
     let line = Line::new();
     line.run(&["create", "/w"]);

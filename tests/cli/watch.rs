@@ -7,7 +7,7 @@ use otterkeeper_tests::process::{Cluster, Process, Signal, binary, metric, signa
 use crate::server::lifecycle::run;
 
 /// Changes a znode while its watcher is suspended and has no session. Returns what it then prints.
-fn after_an_expiry(meanwhile: impl FnOnce(&mut Cluster)) -> String {
+fn after_an_expiry(event: &str, meanwhile: impl FnOnce(&mut Cluster)) -> String {
     let mut cluster = Cluster::start_with(1, &["--compact-entries=5", "--keep-entries=1"]);
     let server = cluster.servers();
     run(&cluster, 0, "create /app old");
@@ -15,7 +15,7 @@ fn after_an_expiry(meanwhile: impl FnOnce(&mut Cluster)) -> String {
     command.args(["watch", "/app", "--session-timeout=4s", "--server", &server]);
     command.args(["--", "sh", "-c", "echo ran $OTTERKEEPER_EVENT $(cat)"]);
     let watcher = Process::logged("watch", &mut command);
-    let prints = |text| wait_until(text, || watcher.log(), |log| log.contains(text));
+    let prints = |text: &str| wait_until(text, || watcher.log(), |log| log.contains(text));
     prints("watching /app");
 
     signal(watcher.id(), Signal::STOP);
@@ -27,22 +27,20 @@ fn after_an_expiry(meanwhile: impl FnOnce(&mut Cluster)) -> String {
     run(&cluster, 0, "set /app new");
     meanwhile(&mut cluster);
     signal(watcher.id(), Signal::CONT);
-    prints(" new\n");
+    prints(&format!("ran {event} new\n"));
     run(&cluster, 0, "set /app newer");
-    let log = prints("ran NodeDataChanged newer");
-    assert_eq!(log.matches("ran ").count(), 2, "{log}");
-    log
+    prints("ran NodeDataChanged newer")
 }
 
 #[test]
 fn a_change_between_two_sessions_runs_the_command() {
-    let log = after_an_expiry(|_| {});
-    assert!(log.contains("ran NodeDataChanged new\n"), "{log}");
+    let log = after_an_expiry("NodeDataChanged", |_| {});
+    assert_eq!(log.matches("ran ").count(), 2, "{log}");
 }
 
 #[test]
 fn a_gap_in_the_history_runs_the_command() {
-    let log = after_an_expiry(|cluster| {
+    let log = after_an_expiry("Overflow", |cluster| {
         // A server that starts from a snapshot has no earlier changes.
         for number in 0..20 {
             run(cluster, 0, &format!("create /other-{number}"));
@@ -51,5 +49,5 @@ fn a_gap_in_the_history_runs_the_command() {
         cluster.run(0);
         cluster.wait(0);
     });
-    assert!(log.contains("ran Overflow new\n"), "{log}");
+    assert!(log.contains("events at /app were missed"), "{log}");
 }

@@ -11,10 +11,11 @@ use otterkeeper_tests::workspace::{Workspace, root};
 use super::{path, run};
 
 /// Each program's folder and the name of its binary.
-const PROGRAMS: [(&str, &str); 3] = [
+const PROGRAMS: [(&str, &str); 4] = [
     ("0.1.0-program", "otterkeeper-released-program"),
     ("0.1.1-program", "otterkeeper-released-program-0-1-1"),
     ("0.1.2-program", "otterkeeper-released-program-0-1-2"),
+    ("0.1.3-program", "otterkeeper-released-program-0-1-3"),
 ];
 
 /// Copies a folder unless the last copy is the same. Cargo goes by file times, so it then rebuilds exactly what changed.
@@ -75,7 +76,7 @@ fn add_program(name: &str, workspace: &Path) {
 /// The programs name everything that was public, so compiling them is most of the test. They are members of one workspace to
 /// share one build of the packages.
 #[test]
-#[ignore = "compiles the packaged crates, and needs a built server: cargo xtask test --full"]
+#[ignore = "compiles the packaged crates for minutes: cargo xtask test --full"]
 fn programs_compile_and_run() {
     let checkout = Workspace::read();
     let packages = ["otterkeeper", "otterkeeper-core"].map(|it| checkout.with_dependencies(it));
@@ -106,15 +107,19 @@ fn programs_compile_and_run() {
     // Offline, only the dependency versions of the checkout are sure to be there.
     fs::copy(root().join("Cargo.lock"), workspace.join("Cargo.lock")).expect("it can be written");
     run(Command::new(env!("CARGO"))
-        .args(["build", "--quiet", "--offline", "--target-dir"])
+        .args([
+            "build",
+            "--quiet",
+            "--offline",
+            "--profile=fresh",
+            "--target-dir",
+        ])
         .arg(target)
-        .env("CARGO_PROFILE_DEV_DEBUG", "false")
-        .env("CARGO_INCREMENTAL", "0")
         .current_dir(&workspace));
 
     let cluster = Cluster::start(1);
     for (_, binary) in PROGRAMS {
-        let binary = target.join("debug").join(binary);
+        let binary = target.join("fresh").join(binary);
         run(&mut Command::new(&binary));
         run(Command::new(&binary).arg(&cluster.member(0).http));
     }

@@ -187,7 +187,6 @@ fn the_walk_covers_the_whole_table() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn without_settings_nearly_everything_is_open() {
     let server = Server::start(&[]);
     server.walk(&server.stranger, &[Reconfig]);
@@ -195,7 +194,6 @@ fn without_settings_nearly_everything_is_open() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn protected_znodes_close_what_would_show_them() {
     let server = Server::start(&[]);
     for path in ["/app", "/"] {
@@ -209,7 +207,6 @@ fn protected_znodes_close_what_would_show_them() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn enforce_auth_keeps_all_data_from_strangers() {
     let server = Server::start(&["--enforce-auth=digest"]);
     let refused = [Session, Znodes, Clients, Reconfig, Everything];
@@ -223,7 +220,6 @@ fn enforce_auth_keeps_all_data_from_strangers() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_token_makes_an_administrator() {
     let server = Server::start(&["--admin-token", TOKEN]);
     server.walk(&server.stranger, GUARDED);
@@ -245,14 +241,12 @@ fn a_token_makes_an_administrator() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn four_letter_words_open_the_lists_of_clients() {
     let server = Server::start(&["--admin-token", TOKEN, "--four-letter-words=*"]);
     server.walk(&server.stranger, &[Reconfig, Administration, Everything]);
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn admin_only_closes_each_part_on_both_ports() {
     for (name, part) in [("metrics", Metrics), ("status", Status), ("page", Page)] {
         let words = "--four-letter-words=*";
@@ -266,7 +260,6 @@ fn admin_only_closes_each_part_on_both_ports() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn administration_can_have_a_port_of_its_own() {
     let port = free_address();
     let there = |caller: &Caller| Caller {
@@ -288,7 +281,6 @@ fn administration_can_have_a_port_of_its_own() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn certificates_admit_clients_and_make_administrators() {
     let credentials = Credentials::make("access");
     let holder = |name: &str, caller: &Caller| {
@@ -321,7 +313,6 @@ fn certificates_admit_clients_and_make_administrators() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_manuals_command_protects_quotas() {
     let server = Server::start(&[]);
     let auth = format!("--auth=digest:{SUPER}");

@@ -55,7 +55,6 @@ pub(crate) fn assert_locked_down(server: &str) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_import_of_3_4_makes_no_administrator() {
     let mut cluster = Cluster::prepare(1, &[TOKEN]);
     import_3_4(binary(), &cluster.data(0));
@@ -67,7 +66,6 @@ fn an_import_of_3_4_makes_no_administrator() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn only_credentials_that_the_acl_names_make_an_administrator() {
     let super_digest = format!("--super-digest={}", digest_id("super:test"));
     let (as_super, as_ann) = ("--auth=digest:super:test", "--auth=digest:ann:secret");

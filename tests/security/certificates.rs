@@ -99,7 +99,7 @@ fn wait_for_line(cluster: &Cluster, parts: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and curl: cargo xtask test"]
 fn an_expired_certificate_is_reported_until_it_is_renewed() {
     let credentials = Credentials::make("expiry");
     let names = "-days -1 -extfile <(echo subjectAltName=IP:127.0.0.1,DNS:keeper)";
@@ -159,7 +159,7 @@ fn an_expired_certificate_is_reported_until_it_is_renewed() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and curl: cargo xtask test"]
 fn only_the_authority_that_signed_a_certificate_renews_it() {
     let (own, other) = (Credentials::make("own"), Credentials::make("other"));
     let subject = |credentials| {
@@ -180,7 +180,7 @@ fn only_the_authority_that_signed_a_certificate_renews_it() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and curl: cargo xtask test"]
 fn what_openssl_makes_is_refused_with_a_remedy_that_works() {
     let credentials = Credentials::make("openssl");
     let self_sign = |name: &str, options: &str| {
@@ -215,7 +215,7 @@ fn what_openssl_makes_is_refused_with_a_remedy_that_works() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and curl: cargo xtask test"]
 fn version_1_is_explained_and_latin_1_is_an_identity() {
     let credentials = Credentials::make("old");
     let cluster = launch(&credentials);
@@ -250,7 +250,7 @@ fn version_1_is_explained_and_latin_1_is_an_identity() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and curl: cargo xtask test"]
 fn check_reads_every_file_and_shows_no_secret() {
     let credentials = Credentials::make("check");
     shell(
@@ -301,7 +301,7 @@ fn check_reads_every_file_and_shows_no_secret() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and curl: cargo xtask test"]
 fn files_saved_on_windows_work() {
     let credentials = Credentials::make("windows");
     let mut cluster = Cluster::prepare(2, &[]);

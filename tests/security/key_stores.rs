@@ -33,7 +33,7 @@ fn key_store(file: &str, password: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and Python: cargo xtask test"]
 fn each_port_admits_only_its_own_clients() {
     let site = Site::new();
     for (stores, more, at_plain, at_secure) in [
@@ -56,7 +56,7 @@ fn each_port_admits_only_its_own_clients() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and Python: cargo xtask test"]
 fn check_opens_every_format_and_explains_failures() {
     let site = Site::new();
     site.shell(
@@ -101,7 +101,7 @@ fn check_opens_every_format_and_explains_failures() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and Python: cargo xtask test"]
 fn a_changed_store_is_reloaded_and_its_expiry_is_reported() {
     let site = Site::new();
     site.configure(1, &[PLAIN, SECURE, PKCS12].concat());
@@ -145,7 +145,7 @@ fn start_member(site: &Site, id: usize, (subject, extension): (&str, &str), more
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and Python: cargo xtask test"]
 fn members_have_their_own_stores_and_must_be_named_by_their_certificates() {
     let site = Site::new();
     let for_address = ("/CN=one", "-addext subjectAltName=IP:127.0.0.1");
@@ -188,7 +188,7 @@ fn members_have_their_own_stores_and_must_be_named_by_their_certificates() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and Python: cargo xtask test"]
 fn the_ports_for_monitoring_serve_nothing_else() {
     let site = Site::new();
     let admin = "admin.enableServer=true\nadmin.serverAddress=127.0.0.1\nadmin.serverPort={6}\n";
@@ -232,7 +232,7 @@ fn the_ports_for_monitoring_serve_nothing_else() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and Python: cargo xtask test"]
 fn a_single_server_has_its_api_at_the_admin_port_on_one_address_only() {
     if skip_unless_linux("more than one loopback address") {
         return;
@@ -252,7 +252,7 @@ fn a_single_server_has_its_api_at_the_admin_port_on_one_address_only() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs OpenSSL and Python: cargo xtask test"]
 fn a_taken_secure_port_stops_the_start() {
     let site = Site::new();
     let _taken = TcpListener::bind(site.fill("127.0.0.1:{1}")).unwrap();

@@ -50,7 +50,7 @@ pub(crate) fn logs(cluster: &Cluster, part: &str) {
 }
 
 #[test]
-#[ignore = "needs real processes"]
+#[ignore = "needs Python: cargo xtask test"]
 fn the_users_of_a_jaas_file_log_in() {
     let jaas =
         "Server { a.DigestLoginModule required user_ann=\"p\u{e4}ssword\" user_bob=\"x\"; };";
@@ -74,7 +74,7 @@ fn the_users_of_a_jaas_file_log_in() {
 }
 
 #[test]
-#[ignore = "needs real processes"]
+#[ignore = "needs Python: cargo xtask test"]
 fn every_way_in_follows_the_digest_algorithm() {
     let id = |algorithm, secret| {
         let args = ["acl", "digest", secret, "--digest-algorithm", algorithm];
@@ -107,7 +107,7 @@ fn every_way_in_follows_the_digest_algorithm() {
 }
 
 #[test]
-#[ignore = "needs real processes"]
+#[ignore = "needs Python: cargo xtask test"]
 fn a_client_of_another_ensemble_is_disconnected() {
     let named = format!("{ENSEMBLE_PROVIDER}\nensembleAuthName=river, lake");
     let cluster = with_zoo_cfg(&named, "", "");

@@ -17,7 +17,6 @@ fn as_str(flags: &[String]) -> Vec<&str> {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn all_ports_take_tls_and_only_administrators_change_members() {
     let credentials = Credentials::make("all");
     let mut cluster = Cluster::launch(3, &as_str(&credentials.flags()));
@@ -69,7 +68,6 @@ fn all_ports_take_tls_and_only_administrators_change_members() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn renewed_certificates_need_no_restart() {
     let credentials = Credentials::make("renewed");
     let cluster = Cluster::launch(1, &as_str(&credentials.flags()));
@@ -171,7 +169,6 @@ fn restart_all(
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_running_cluster_changes_over_to_tls() {
     let credentials = Credentials::make("over");
     let mut cluster = Cluster::start(3);
@@ -214,7 +211,6 @@ fn run_plain(server: &str, args: &[&str]) -> (bool, String) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn secrets_change_by_rolling_restarts() {
     let folder = temp_folder();
     let flags = |own: &str, others: &[&str]| {
@@ -252,7 +248,6 @@ fn secrets_change_by_rolling_restarts() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn members_without_tls_can_still_be_required_to_know_the_secret() {
     let credentials = Credentials::make("secret");
     let mut flags = credentials.flags();
@@ -292,7 +287,7 @@ fn members_without_tls_can_still_be_required_to_know_the_secret() {
 
 /// kazoo and its own way to TLS, with a certificate as the identity in an ACL.
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 fn kazoo_connects_with_tls() {
     let credentials = Credentials::make("kazoo");
     let cluster = Cluster::launch(1, &as_str(&credentials.flags()));

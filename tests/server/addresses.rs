@@ -6,7 +6,6 @@ use std::net::TcpListener;
 use otterkeeper_tests::process::{Cluster, free_ports, otterkeeper, skip, wait_until, word};
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn members_and_clients_use_names_and_ipv6_addresses() {
     let has_ipv6 = TcpListener::bind("[::1]:0").is_ok();
     let first = if has_ipv6 { "[::1]" } else { "127.0.0.1" };
@@ -63,7 +62,6 @@ fn members_and_clients_use_names_and_ipv6_addresses() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_server_says_that_a_variable_has_no_effect_and_that_it_is_alone() {
     let mut cluster = Cluster::prepare(1, &[]);
     cluster.set_addresses(&[]);
@@ -80,7 +78,6 @@ fn a_server_says_that_a_variable_has_no_effect_and_that_it_is_alone() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_ipv4_client_of_a_dual_stack_port_matches_ip_acls() {
     if TcpListener::bind("[::1]:0").is_err() {
         return skip("this machine has no IPv6");

@@ -58,7 +58,6 @@ fn described(server: &str) -> Value {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn znodes_are_stored_and_read() {
     let cluster = Cluster::start(1);
     let server = &*cluster.member(0).http;
@@ -119,7 +118,6 @@ fn znodes_are_stored_and_read() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn rights_are_those_of_the_znodes() {
     let cluster = Cluster::start(1);
     let server = &*cluster.member(0).http;
@@ -171,7 +169,6 @@ fn rights_are_those_of_the_znodes() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_cluster_is_seen_and_changed() {
     let cluster = Cluster::start(3);
     let leader = cluster.wait_for_leader();
@@ -237,7 +234,6 @@ fn the_cluster_is_seen_and_changed() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn reports_match_the_description_in_every_state() {
     let mut cluster = Cluster::prepare(3, &["--allow-plain=members"]);
     let server = &*cluster.member(0).http.clone();

@@ -58,7 +58,6 @@ impl Client {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_watch_resumes_exactly_from_every_cursor_on_another_member() {
     let cluster = Cluster::start(3);
     let add =
@@ -98,7 +97,6 @@ fn a_watch_resumes_exactly_from_every_cursor_on_another_member() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn with_heartbeats_only_requests_keep_a_session() {
     let cluster = Cluster::start(1);
     let mut client = Client::open(&cluster.servers(), "?heartbeat");
@@ -115,7 +113,6 @@ fn with_heartbeats_only_requests_keep_a_session() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn only_listed_origins_get_in() {
     let cluster = Cluster::start_with(1, &["--allowed-origins", "https://App.example:443/"]);
     for (origin, is_listed) in [
@@ -140,7 +137,6 @@ fn only_listed_origins_get_in() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_admin_token_works_where_administration_is_served() {
     let admin = free_address();
     let cluster = Cluster::start_with(1, &["--admin-token=kelp", "--admin-listen", &admin]);
@@ -160,7 +156,6 @@ fn the_admin_token_works_where_administration_is_served() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_ended_session_cannot_return_and_keeps_its_lock_until_its_timeout() {
     let cluster = Cluster::start(3);
     let (own, other) = (&cluster.member(0).http, &cluster.member(1).http);

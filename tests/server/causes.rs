@@ -85,7 +85,6 @@ impl Socket {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn limits_of_a_session_are_named() {
     let flags = ["--watches-per-connection=2", "--ephemerals-per-session=1"];
     let cluster = Cluster::start_with(1, &flags);
@@ -114,7 +113,6 @@ fn limits_of_a_session_are_named() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_rate_limit_is_named() {
     let cluster = Cluster::start_with(1, &["--requests-per-second=1"]);
     let mut socket = Socket::with_session(&cluster);
@@ -127,7 +125,6 @@ fn the_rate_limit_is_named() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn limits_of_connections_are_named() {
     for limit in ["--connections", "--connections-per-address"] {
         let cluster = Cluster::start_with(1, &[limit, "1"]);
@@ -138,7 +135,6 @@ fn limits_of_connections_are_named() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_full_disk_is_named_and_earlier_clients_get_no_new_frames() {
     let cluster = Cluster::start_with(1, &["--disk-reserve-bytes=1000000000000000000"]);
     let cause = "disks are nearly full, so clients may only read and delete";
@@ -175,7 +171,6 @@ fn a_full_disk_is_named_and_earlier_clients_get_no_new_frames() {
 
 /// A server with an outage, such as a full disk, hangs up before a client has said anything.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_binary_client_can_read_a_bye_before_its_first_frame() {
     let mut cluster = Cluster::start(2);
     cluster.kill(1);
@@ -231,7 +226,6 @@ fn mirror() -> Cluster {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_mirror_says_so_and_serves_reads() {
     let cluster = mirror();
     let cause = "mirrors a ZooKeeper";
@@ -266,7 +260,6 @@ fn a_mirror_says_so_and_serves_reads() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn missing_tls_and_credentials_are_named() {
     let credentials = Credentials::make("causes");
     let flags = credentials.flags();

@@ -73,7 +73,6 @@ fn elected(event: &SimEvent) -> Option<(NodeId, Term)> {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_election_after_a_killed_leader_is_in_the_recording() {
     let mut cluster = Cluster::start(3);
     let user = format!("digest:ann:{PASSWORD}");
@@ -143,7 +142,6 @@ fn the_election_after_a_killed_leader_is_in_the_recording() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_log_applied_again_comes_to_the_digests_of_the_members() {
     let cluster = Cluster::start_with(3, &["--compact-entries", "2000"]);
     let server = cluster.member(0).http.clone();
@@ -224,7 +222,6 @@ fn a_saved_incident_shows_the_same_forth_and_back() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn replay_says_where_a_flight_recording_opens() {
     let (bytes, ..) = save(&Cluster::start(1), 0, &[]);
     let folder = temp_folder();

@@ -84,7 +84,6 @@ pub(crate) fn all_run(cluster: &Value) -> bool {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn each_member_shows_all() {
     let cluster = Cluster::start_with(3, &["--election-min-ms=1600", "--election-spread-ms=300"]);
     let leader = cluster.wait_for_leader() as u64 + 1;
@@ -123,7 +122,6 @@ fn each_member_shows_all() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_killed_member_is_shown_while_the_stream_goes_on() {
     let mut cluster = Cluster::start(3);
     let leader = cluster.wait_for_leader();
@@ -157,7 +155,6 @@ fn a_killed_member_is_shown_while_the_stream_goes_on() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn sessions_and_watches_are_found_at_every_member() {
     let cluster = Cluster::start(3);
     let [first, second] = [0, 1].map(|number| cluster.member(number).http.clone());
@@ -235,7 +232,6 @@ fn sessions_and_watches_are_found_at_every_member() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn figures_follow_a_load() {
     let cluster = Cluster::start(2);
     let [first, second] = [0, 1].map(|number| cluster.member(number).http.clone());
@@ -274,7 +270,6 @@ fn figures_follow_a_load() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_viewer_that_does_not_read_is_dropped() {
     let cluster = Cluster::start(1);
     let server = &cluster.member(0).http;
@@ -321,7 +316,6 @@ fn ask_encrypted(server: &str, tls: &Tls, path: &str, headers: &[&str]) -> Value
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn protected_members_tell_each_other_and_guard_their_clients() {
     let credentials = Credentials::make("gathered");
     let mut flags = credentials.flags();

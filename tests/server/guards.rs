@@ -37,7 +37,6 @@ async fn wait_for_children(client: &Client, path: &str, count: usize) -> Vec<Str
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn two_users_share_a_lock_that_others_cannot_touch() {
     let cluster = Cluster::start(1);
     let options = || ConnectOptions::new([cluster.servers()]);
@@ -81,7 +80,6 @@ fn two_users_share_a_lock_that_others_cannot_touch() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn commands_work_below_a_closed_root_and_refuse_a_masked_acl() {
     let cluster = Cluster::start(1);
     let ann = |line: &str| {
@@ -143,7 +141,6 @@ fn commands_work_below_a_closed_root_and_refuse_a_masked_acl() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn guards_release_on_drop_and_notice_a_deletion() {
     let cluster = Cluster::start(1);
     run(async {

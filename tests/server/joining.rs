@@ -57,7 +57,6 @@ fn at(cluster: &Cluster, number: usize, args: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_lost_volume_heals_and_a_new_server_joins_but_no_removed_one() {
     let mut cluster = Cluster::start_with(3, &AUTO_JOIN);
     at(&cluster, 0, &["create", "/kept"]);
@@ -85,7 +84,6 @@ fn a_lost_volume_heals_and_a_new_server_joins_but_no_removed_one() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_empty_server_does_not_displace_a_member_that_runs() {
     let mut cluster = Cluster::start_with(3, &AUTO_JOIN);
     // An empty server does not greet the member with its own number.
@@ -114,7 +112,6 @@ fn an_empty_server_does_not_displace_a_member_that_runs() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn two_empty_members_of_three_wait_for_recover() {
     let mut cluster = Cluster::start_with(3, &AUTO_JOIN);
     at(&cluster, 2, &["create", "/kept"]);
@@ -151,7 +148,6 @@ fn two_empty_members_of_three_wait_for_recover() {
 
 /// Two of five are no majority, even if the one that joined is asked.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_restored_cluster_serves_once_a_majority_has_joined_and_from_then_on() {
     let old = Cluster::start(1);
     let file = old.folder().join("backup").display().to_string();
@@ -198,7 +194,6 @@ fn a_restored_cluster_serves_once_a_majority_has_joined_and_from_then_on() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn no_empty_tree_is_served_beside_zookeepers_data() {
     for members in [1, 3] {
         let mut cluster = Cluster::prepare(members, &[]);
@@ -216,7 +211,6 @@ fn no_empty_tree_is_served_beside_zookeepers_data() {
 
 /// The cluster has outgrown its peer list, so it keeps its quorum although a majority of the list is gone.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_restored_cluster_does_not_grow_beside_the_old_one() {
     let mut cluster = Cluster::start_with(3, &AUTO_JOIN);
     for number in [3, 4] {

@@ -81,7 +81,6 @@ pub(crate) fn yielded() -> Cluster {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_empty_server_hears_of_its_cluster_and_names_the_command() {
     let (mut cluster, _) = grown_and_wiped();
     cluster.run_with(0, |it| it.arg("--discovery-ms=60000"));
@@ -102,7 +101,6 @@ fn an_empty_server_hears_of_its_cluster_and_names_the_command() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn with_a_cluster_id_a_server_founds_nothing_and_serves_no_other_cluster() {
     let (mut cluster, id) = grown_and_wiped();
     (1..3).for_each(|number| cluster.kill(number));
@@ -124,7 +122,6 @@ fn with_a_cluster_id_a_server_founds_nothing_and_serves_no_other_cluster() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_accidental_cluster_yields_for_good_and_keeps_its_writes() {
     let mut cluster = yielded();
     (0..3).for_each(|number| cluster.kill(number));
@@ -179,7 +176,6 @@ pub(crate) fn needlessly_restored() -> Cluster {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_restored_cluster_raises_the_alarm_and_keeps_serving() {
     let cluster = needlessly_restored();
     wait_until(

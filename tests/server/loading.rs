@@ -7,7 +7,6 @@ use otterkeeper_tests::process::{Cluster, PATIENCE, http};
 
 /// `recover` founds a new cluster if all other members claim to be empty.
 #[tokio::test]
-#[ignore = "needs a built server: cargo xtask test"]
 async fn a_loading_member_never_claims_to_be_empty() {
     let mut cluster = Cluster::start(1);
     let server = cluster.member(0).http.clone();

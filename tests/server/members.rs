@@ -12,7 +12,6 @@ use otterkeeper_tests::process::{
 use serde_json::Value;
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn members_come_and_go() {
     let mut cluster = Cluster::start(3);
     let writes = |cluster: &Cluster, path: &str| {
@@ -94,7 +93,6 @@ fn members_come_and_go() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_lost_disk_waits_until_it_is_swapped_in() {
     let mut cluster = Cluster::start(3);
     says(
@@ -136,7 +134,6 @@ fn a_lost_disk_waits_until_it_is_swapped_in() {
 
 /// Of three members one is lost, and the operator types the number of another one.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_change_needs_a_majority_of_the_new_voters() {
     let superuser = ["--super-digest", "super:8lfpZz8caX8X0dHQO/4ZwlfgMEE="];
     let mut cluster = Cluster::start_with(3, &[&["--reconfig"][..], &superuser].concat());
@@ -172,7 +169,6 @@ fn a_change_needs_a_majority_of_the_new_voters() {
 /// A member gets an old copy of its data back, and the leader that knows better is gone. Another member has
 /// heard what was acknowledged.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_old_copy_of_the_data_is_refused() {
     let mut cluster = Cluster::start(3);
     let leader = wait_for_leader(&cluster, &[0, 1, 2]);
@@ -199,7 +195,6 @@ fn an_old_copy_of_the_data_is_refused() {
 /// Members are told their new addresses by `--peer`. The configuration follows, for clients and for later
 /// starts.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn all_members_move_to_new_addresses() {
     let mut cluster = Cluster::start(3);
     for _ in 0..2 {
@@ -232,7 +227,6 @@ fn all_members_move_to_new_addresses() {
 /// the highest number connects to the others; the others connected to the one with the lowest, and have
 /// forgotten it.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_member_removed_while_away_hears_of_it_later() {
     for away in [2, 0] {
         let mut cluster = Cluster::start(3);
@@ -261,7 +255,6 @@ fn a_member_removed_while_away_hears_of_it_later() {
 /// ZooKeeper's `reconfig` removes, adds and changes members, and `/zookeeper/config` names their addresses
 /// for clients.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn reconfig_takes_zookeepers_texts() {
     let superuser = ["--super-digest", "super:8lfpZz8caX8X0dHQO/4ZwlfgMEE="];
     let mut cluster = Cluster::start_with(3, &[&["--reconfig"][..], &superuser].concat());

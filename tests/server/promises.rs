@@ -72,7 +72,6 @@ pub(crate) fn readiness(cluster: &Cluster, number: usize) -> (u16, String) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_removed_member_sends_its_clients_away() {
     let cluster = Cluster::start(3);
     let leader = cluster.wait_for_leader();
@@ -88,7 +87,6 @@ fn a_removed_member_sends_its_clients_away() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_learner_without_a_leader_sends_its_clients_away() {
     let mut cluster = Cluster::start_with_default_timers(1);
     let learner = cluster.join();
@@ -114,7 +112,6 @@ fn a_learner_without_a_leader_sends_its_clients_away() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_persistent_watch_of_zookeepers_protocol_hears_nothing_twice() {
     const ADD_WATCH: u32 = 106;
     const SET_WATCHES: u32 = 105;

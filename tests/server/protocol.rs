@@ -10,7 +10,6 @@ use otterkeeper_tests::process::{Cluster, otterkeeper, word};
 use tokio_tungstenite::tungstenite::{self, Message};
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn zookeepers_bytes() {
     let cluster = Cluster::start(1);
     let zk = &cluster.member(0).zk;
@@ -250,7 +249,6 @@ fn words(zk: &str) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_websocket_of_json() {
     let cluster = Cluster::start(1);
     let url = format!("ws://{}/ws", cluster.member(0).http);
@@ -312,7 +310,6 @@ fn fails(args: &[&str], code: i32, line: &str) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn wrong_arguments_get_one_line() {
     fails(&["frob"], 2, "unrecognized subcommand 'frob'");
     fails(&["get"], 2, "required arguments were not provided: <PATH>");
@@ -345,7 +342,6 @@ fn wrong_arguments_get_one_line() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_command_line_talks_to_a_cluster() {
     let cluster = Cluster::start(1);
     // No server listens at the first address, so the second one is tried next.

@@ -9,7 +9,6 @@ use otterkeeper_client::{
 use otterkeeper_tests::process::Cluster;
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn rights_transactions_and_streams() {
     let cluster = Cluster::start(1);
     let server = cluster.member(0).http.clone();

@@ -38,7 +38,6 @@ fn turn_of_snapshot(cluster: &Cluster, member: usize, bytes: u64) -> u64 {
 }
 
 #[tokio::test]
-#[ignore = "needs a built server: cargo xtask test"]
 async fn quiet_members_take_turns_at_large_snapshots() {
     let cluster = Cluster::start_with(3, &FLAGS);
     let mut rng = Rng::new(1);
@@ -54,7 +53,6 @@ async fn quiet_members_take_turns_at_large_snapshots() {
 }
 
 #[tokio::test]
-#[ignore = "needs a built server: cargo xtask test"]
 async fn a_new_member_receives_a_compressed_snapshot() {
     let mut cluster = Cluster::start_with(1, &FLAGS);
     for _ in 0..8 {
@@ -77,7 +75,6 @@ async fn a_new_member_receives_a_compressed_snapshot() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_tree_is_not_repacked_while_a_snapshot_or_an_export_shares_it() {
     let mut cluster = Cluster::start_with(3, &["--compact-bytes=8000000", "--keep-bytes=0"]);
     let leader = cluster.wait_for_leader();

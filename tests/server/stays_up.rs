@@ -30,7 +30,6 @@ fn lacks_room(output: &Output) -> bool {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_log_that_takes_no_lines_ends_no_server() {
     if skip_unless_linux("/dev/full") {
         return;
@@ -59,7 +58,6 @@ fn a_log_that_takes_no_lines_ends_no_server() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn probes_are_answered_before_the_cluster_is_formed() {
     let mut cluster = Cluster::prepare(2, &[]);
     cluster.run(0);
@@ -81,7 +79,6 @@ fn probes_are_answered_before_the_cluster_is_formed() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_log_names_clients_that_are_cut_off() {
     let mut cluster = Cluster::start(1);
     let server = cluster.member(0);
@@ -108,7 +105,6 @@ fn the_log_names_clients_that_are_cut_off() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_thousand_clients_take_nothing_from_members_and_monitoring() {
     if skip_unless_linux("prlimit") {
         return;
@@ -198,7 +194,6 @@ fn fill(server: &str) -> Output {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_full_disk_stops_writes_and_nothing_else() {
     let Some(disk) = SmallDisk::mount("200m") else {
         return skip("this user may not mount a file system");
@@ -237,7 +232,6 @@ fn a_full_disk_stops_writes_and_nothing_else() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_lost_majority_is_no_full_disk() {
     let mut cluster = Cluster::start(3);
     (1..3).for_each(|number| cluster.kill(number));
@@ -248,7 +242,6 @@ fn a_lost_majority_is_no_full_disk() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_member_without_room_follows() {
     let mut cluster = Cluster::start(3);
     let everything = vec!["--disk-reserve-bytes=9000000000000000000".to_owned()];
@@ -280,7 +273,6 @@ fn a_member_without_room_follows() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_calm_server_gives_the_memory_of_its_log_back() {
     if skip_unless_linux("/proc") {
         return;

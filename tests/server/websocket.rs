@@ -33,7 +33,6 @@ struct Exchange {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn every_example_of_the_page_is_true() {
     let page = fs::read_to_string(page()).unwrap();
     let (mut examples, mut wrong, mut written) = (0, String::new(), String::new());
@@ -74,7 +73,6 @@ fn every_example_of_the_page_is_true() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn requests_may_follow_at_once_and_last_words_arrive() {
     let cluster = Cluster::start(1);
     let open = || {

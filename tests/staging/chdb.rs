@@ -20,13 +20,13 @@ fn run(scenario: &str, cluster: &Cluster) {
 }
 
 #[test]
-#[ignore = "needs a built server and chdb: cargo xtask test --rest"]
+#[ignore = "needs chdb: cargo xtask test --rest"]
 fn clickhouse_uses_the_extensions() {
     run("on", &Cluster::start_with(3, &EXTENSIONS_ON));
 }
 
 #[test]
-#[ignore = "needs a built server and chdb: cargo xtask test --rest"]
+#[ignore = "needs chdb: cargo xtask test --rest"]
 fn without_them_clickhouse_cannot_load_a_refreshable_view() {
     run("off", &Cluster::start(3));
 }

@@ -5,7 +5,7 @@ use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success, wait_un
 use crate::server::promises::readiness;
 
 #[test]
-#[ignore = "needs a built server and the faulty disk: cargo xtask test --full"]
+#[ignore = "needs the faulty disk: cargo xtask test --full"]
 fn a_member_is_not_ready_while_its_disk_is_full() {
     let library = std::env::var("OTTERKEEPER_BAD_DISK").expect("the path of the faulty disk");
     let mut cluster = Cluster::prepare(3, &[]);
@@ -31,7 +31,7 @@ fn a_member_is_not_ready_while_its_disk_is_full() {
 }
 
 #[test]
-#[ignore = "needs a built server and libfaketime: cargo xtask test --full"]
+#[ignore = "needs libfaketime: cargo xtask test --full"]
 fn a_member_with_a_wrong_clock_is_not_made_leader() {
     let library = std::env::var("OTTERKEEPER_FAKETIME").expect("the path of libfaketime");
     let mut cluster = Cluster::prepare(3, &[]);

@@ -138,7 +138,7 @@ fn run(server: &str, args: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs a built server and Prometheus: cargo xtask test --full"]
+#[ignore = "needs Prometheus: cargo xtask test --full"]
 fn every_panel_shows_something_and_nothing_fires() {
     let cluster = Cluster::start(3);
     let prometheus = Prometheus::start(&cluster);
@@ -184,7 +184,7 @@ fn every_panel_shows_something_and_nothing_fires() {
 }
 
 #[test]
-#[ignore = "needs a built server, Prometheus and a disk with faults: cargo xtask test --full"]
+#[ignore = "needs Prometheus and a disk with faults: cargo xtask test --full"]
 fn a_cluster_that_loses_members_alerts() {
     let library = env::var("OTTERKEEPER_BAD_DISK").expect("the path of the disk with faults");
     let mut cluster = Cluster::prepare(3, &[]);
@@ -244,7 +244,7 @@ fn a_cluster_that_loses_members_alerts() {
 }
 
 #[test]
-#[ignore = "needs a built server and Prometheus: cargo xtask test --full"]
+#[ignore = "needs Prometheus: cargo xtask test --full"]
 fn a_server_that_runs_short_alerts() {
     let flags = [
         "--connections=30",
@@ -285,7 +285,7 @@ fn a_server_that_runs_short_alerts() {
 }
 
 #[test]
-#[ignore = "needs a built server, Prometheus and libfaketime: cargo xtask test --full"]
+#[ignore = "needs Prometheus and libfaketime: cargo xtask test --full"]
 fn a_wrong_clock_and_an_open_port_alert() {
     let library = env::var("OTTERKEEPER_FAKETIME").expect("the path of libfaketime");
     let mut cluster = Cluster::prepare(1, &[]);
@@ -309,7 +309,7 @@ fn a_wrong_clock_and_an_open_port_alert() {
 }
 
 #[test]
-#[ignore = "needs a built server and Prometheus: cargo xtask test --full"]
+#[ignore = "needs Prometheus: cargo xtask test --full"]
 fn expiring_certificates_and_missing_backups_alert() {
     let credentials = Credentials::make("alerts");
     credentials.certificate(&["renew", "1", "--days=29"]);
@@ -340,7 +340,6 @@ fn expiring_certificates_and_missing_backups_alert() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test --full"]
 fn commands_say_what_zookeepers_do() {
     let cluster = Cluster::start_with(1, &["--four-letter-words=isro,ruok,mntr,conf,stat"]);
     let server = &cluster.member(0).http;
@@ -376,7 +375,6 @@ fn commands_say_what_zookeepers_do() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test --full"]
 fn the_audit_log_has_each_change_and_its_author() {
     let folder = temp_folder();
     let (log, old) = (
@@ -428,7 +426,7 @@ fn the_audit_log_has_each_change_and_its_author() {
 }
 
 #[test]
-#[ignore = "needs a built server and Prometheus: cargo xtask test --full"]
+#[ignore = "needs Prometheus: cargo xtask test --full"]
 fn a_second_cluster_alerts() {
     let cluster = crate::server::lifecycle::needlessly_restored();
     Prometheus::start(&cluster).wait_for("OtterkeeperSecondHistory");

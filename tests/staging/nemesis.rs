@@ -94,7 +94,7 @@ fn memory(cluster: &Cluster) -> u64 {
 }
 
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test --full"]
+#[ignore = "needs kazoo: cargo xtask test --full"]
 fn what_clients_are_told_is_true() {
     let (seconds, seed) = (told("SECONDS", 30), told("SEED", 1));
     // The second cluster gets the faults that the first had no time for.

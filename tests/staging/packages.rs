@@ -40,7 +40,6 @@ fn the_sample_configuration_knows_its_settings() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test --full"]
 fn the_unit_starts_the_sample_configuration() {
     let scratch = temp_folder();
     let file = |name: &str| scratch.path().join(name).display().to_string();
@@ -91,7 +90,7 @@ fn the_unit_starts_the_sample_configuration() {
 }
 
 #[test]
-#[ignore = "needs a built server and systemd-analyze: cargo xtask test --full"]
+#[ignore = "needs systemd-analyze: cargo xtask test --full"]
 fn systemd_accepts_the_unit() {
     let scratch = temp_folder();
     let file = scratch.path().join("otterkeeper.service");
@@ -116,7 +115,7 @@ fn systemd_accepts_the_unit() {
 }
 
 #[test]
-#[ignore = "needs the packages and lintian: cargo xtask test --full"]
+#[ignore = "needs the packages and lintian: cargo xtask test --long"]
 fn the_debian_package_follows_the_policy() {
     let Some(package) = package(".deb") else {
         return skip("there is no Debian package");
@@ -140,7 +139,7 @@ fn package(end: &str) -> Option<PathBuf> {
 }
 
 #[test]
-#[ignore = "needs the packages: cargo xtask test --full"]
+#[ignore = "needs the packages: cargo xtask test --long"]
 fn the_packages_hold_what_a_system_needs() {
     let listed = |end: &str, program: &str, args: &[&str]| {
         let output = Command::new(program)
@@ -173,7 +172,7 @@ fn the_packages_hold_what_a_system_needs() {
 }
 
 #[test]
-#[ignore = "needs the packages: cargo xtask test --full"]
+#[ignore = "needs the packages: cargo xtask test --long"]
 fn the_notices_cover_the_server_and_its_page() {
     let root = package("root").expect("the packaged files");
     let notices =

@@ -158,7 +158,7 @@ fn raise_level(cluster: &mut Cluster, released: &Path, old_level: u64, load: &Lo
 }
 
 #[test]
-#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
 fn a_new_cluster_starts_at_the_level_that_all_members_support() {
     for (third, expected) in [
         (release("0.1.1"), 1),
@@ -194,25 +194,61 @@ fn serve_together_with(version: &str, old_level: u64) {
     for binary in [binary(), &released, binary()] {
         replace_all(&mut cluster, binary, &load);
     }
-    raise_level(&mut cluster, &released, old_level, &load);
+    if old_level < FEATURE_LEVEL.into() {
+        raise_level(&mut cluster, &released, old_level, &load);
+    }
     load.stop.store(true, Ordering::Relaxed);
     writer.join().expect("nothing is lost");
 }
 
 #[test]
-#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
 fn members_serve_together_with_0_1_0() {
     serve_together_with("0.1.0", 1);
 }
 
 #[test]
-#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
 fn members_serve_together_with_0_1_1() {
     serve_together_with("0.1.1", 1);
 }
 
 #[test]
-#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
 fn members_serve_together_with_0_1_2() {
     serve_together_with("0.1.2", 3);
+}
+
+/// CI builds only this release.
+mod last_release {
+    use super::*;
+    use crate::server::lifecycle::{run, wait_for_state};
+
+    #[test]
+    #[ignore = "needs the server of the last release: cargo xtask test --full"]
+    fn members_serve_together() {
+        serve_together_with("0.1.3", 4);
+    }
+
+    #[test]
+    #[ignore = "needs the server of the last release: cargo xtask test --full"]
+    fn each_version_founds_a_cluster_with_the_other_and_replaces_its_members() {
+        let released = release("0.1.3");
+        for (two, third) in [(binary(), &*released), (&*released, binary())] {
+            let mut cluster = Cluster::prepare(3, &[]);
+            cluster.set_binary(two);
+            (0..2).for_each(|number| cluster.run(number));
+            cluster.set_binary(third);
+            cluster.run(2);
+            run(&cluster, 2, "create /kept");
+            assert_eq!(level(&cluster, 2), Some(4));
+            cluster.wait_all();
+            cluster.stop(2);
+            cluster.wipe(2, false);
+            cluster.run(2);
+            wait_for_state(&cluster, 2, "waiting");
+            run(&cluster, 0, "cluster replace 3");
+            run(&cluster, 2, "get /kept");
+        }
+    }
 }

@@ -11,7 +11,7 @@ use otterkeeper_tests::process::{
 use super::rolling::release;
 
 #[test]
-#[ignore = "needs a built server, bubblewrap and a KDC: cargo xtask test --swap"]
+#[ignore = "needs bubblewrap and a KDC: cargo xtask test --swap"]
 fn every_deployment_is_the_same_or_refused_or_announced() {
     let sandbox = Command::new("bwrap")
         .args("--unshare-net --unshare-pid --ro-bind / / --proc /proc true".split(' '))
@@ -27,7 +27,7 @@ fn every_deployment_is_the_same_or_refused_or_announced() {
 }
 
 #[test]
-#[ignore = "needs a built server and those of the releases: cargo xtask test --full"]
+#[ignore = "needs the servers of earlier releases: cargo xtask test --long"]
 fn a_member_of_0_1_2_keeps_its_reading_of_the_files() {
     let (folder, http) = (temp_folder(), free_address());
     let write = |name: &str, text: &[u8]| {

@@ -31,7 +31,6 @@ fn is_private(file: &Path) -> bool {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn whole_files_go_through_pipes_and_stay_private() {
     if skip_unless_linux("/dev/full") {
         return;
@@ -92,7 +91,6 @@ fn whole_files_go_through_pipes_and_stay_private() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_terminal_is_no_pipe() {
     let cluster = Cluster::prepare(1, &[]);
     for words in ["backup -", "flight save -", "backup verify -", "replay -"] {
@@ -121,7 +119,6 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn scheduled_backups_are_kept_and_their_age_survives_a_restart() {
     let scratch = temp_folder();
     let folder = scratch.path().join("backups");
@@ -181,7 +178,6 @@ fn scheduled_backups_are_kept_and_their_age_survives_a_restart() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_member_without_a_leader_makes_no_backups() {
     let scratch = temp_folder();
     let place = format!("--backup-dir={}", scratch.path().display());

@@ -44,7 +44,6 @@ fn assert_refused(cluster: &mut Cluster, cause: &str) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_missing_segment_stops_the_start() {
     let mut cluster = member_with(18);
     let log = cluster.data(0).join("log");
@@ -72,7 +71,6 @@ fn a_missing_segment_stops_the_start() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_zeroed_end_stops_the_start_after_a_kill() {
     let mut cluster = member_with(3);
     cluster.kill(0);
@@ -89,7 +87,6 @@ fn a_zeroed_end_stops_the_start_after_a_kill() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_deleted_or_emptied_log_folder_stops_the_start() {
     let mut cluster = member_with(1);
     cluster.stop(0);

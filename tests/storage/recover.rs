@@ -20,7 +20,6 @@ use tokio::time::timeout;
 const SESSION_TIMEOUT: Duration = Duration::from_secs(40);
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn one_directory_makes_a_new_cluster() {
     let mut cluster = Cluster::start_with(3, &["--read-only-mode"]);
     let address = |cluster: &Cluster, member: usize| cluster.member(member).http.clone();
@@ -80,7 +79,6 @@ fn one_directory_makes_a_new_cluster() {
 
 /// Of four followers, two are in reserve and postpone their writes.
 #[tokio::test]
-#[ignore = "needs a built server: cargo xtask test"]
 async fn a_member_that_stops_in_order_keeps_what_it_has_shown() {
     const MEMBERS: usize = 5;
     const WRITES: usize = 100;
@@ -112,7 +110,6 @@ async fn a_member_that_stops_in_order_keeps_what_it_has_shown() {
 
 /// A client of the lost cluster learns that its session has expired, and its ephemeral znode stays for now.
 #[tokio::test]
-#[ignore = "needs a built server: cargo xtask test"]
 async fn a_backup_makes_a_new_cluster() {
     let mut cluster = Cluster::start(3);
     let addresses: Vec<String> = (0..3).map(|at| cluster.member(at).http.clone()).collect();
@@ -207,7 +204,6 @@ fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_check_compares_directories_and_changes_nothing() {
     let mut cluster = Cluster::start(3);
     cluster.kill(0);
@@ -226,7 +222,6 @@ fn a_check_compares_directories_and_changes_nothing() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_check_of_the_settings_reads_the_members_files() {
     let mut cluster = Cluster::start(1);
     let data = cluster.data(0);
@@ -254,7 +249,6 @@ fn a_check_of_the_settings_reads_the_members_files() {
 
 /// A member that wants TLS or a token refuses to say who it is.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_protected_member_counts_as_alive() {
     let credentials = Credentials::make("recover");
     let mut flags = credentials.flags();
@@ -271,7 +265,6 @@ fn a_protected_member_counts_as_alive() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn root_writes_as_the_owner_of_the_directory() {
     let mut cluster = Cluster::start(2);
     let file = cluster.folder().join("backup").display().to_string();
@@ -311,7 +304,6 @@ fn grow_from_first(cluster: &mut Cluster, addresses: &[String]) {
 
 /// Fencing tokens are zxids, and session ids are too.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn tokens_grow_through_a_recovery_and_two_restores_of_one_backup() {
     let mut cluster = Cluster::start(3);
     let token = |cluster: &Cluster, number: usize| {
@@ -338,7 +330,6 @@ fn tokens_grow_through_a_recovery_and_two_restores_of_one_backup() {
 
 /// Without anything that guards administration, a backup shows nothing that others may not see.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_backup_hides_what_lists_hide() {
     let super_user = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
     let cluster = Cluster::start_with(1, &["--super-digest", super_user]);

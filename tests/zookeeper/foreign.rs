@@ -14,7 +14,6 @@ const EPHEMERAL: zk::CreateOptions<'static> = CreateMode::Ephemeral.with_acls(Ac
 const CONTAINER: zk::CreateOptions<'static> = CreateMode::Container.with_acls(Acls::anyone_all());
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn another_rust_client_finds_what_it_expects() {
     let flags = ["--read-only-mode", "--container-check-ms", "200"];
     let mut cluster = Cluster::start_with(3, &flags);

@@ -169,7 +169,7 @@ impl Ensemble {
 }
 
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 fn server_0_and_large_ids_are_shown_and_taken_as_zookeeper_has_them() {
     let large = i64::MAX as u64;
     let mut ensemble = Ensemble::start(&[0, 256, large], true);
@@ -220,7 +220,7 @@ fn server_0_and_large_ids_are_shown_and_taken_as_zookeeper_has_them() {
 }
 
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 fn reconfig_adds_servers_that_list_themselves() {
     let mut ensemble = Ensemble::start(&[1, 2, 3], true);
     ensemble.at(1, &["create", "/before"]);
@@ -249,7 +249,7 @@ fn reconfig_adds_servers_that_list_themselves() {
 }
 
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 fn after_a_rolling_restart_with_new_lines_the_logged_commands_add_the_servers() {
     let mut ensemble = Ensemble::start(&[1, 2, 3], false);
     // ZooKeeper does not publish `clientPort` either.
@@ -290,7 +290,6 @@ fn after_a_rolling_restart_with_new_lines_the_logged_commands_add_the_servers() 
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_client_address_is_published_only_if_the_server_listens_there() {
     let folder = temp_folder();
     let file = folder.path().join("zoo.cfg").display().to_string();

@@ -17,7 +17,7 @@ use otterkeeper_tests::process::{Cluster, PATIENCE, Process, python};
 use tokio::time::timeout;
 
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 fn kazoos_recipes_keep_their_promises_while_leaders_die() {
     let mut cluster = Cluster::start_with_default_timers(3);
     let mut driver = converse("zookeeper/kazoo/recipes.py", &cluster);
@@ -45,7 +45,7 @@ fn kazoos_recipes_keep_their_promises_while_leaders_die() {
 }
 
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 fn what_deployments_do_day_by_day_goes_as_with_zookeeper() {
     let cluster = Cluster::start(3);
     let output = python("zookeeper/kazoo/daily.py")
@@ -138,7 +138,7 @@ async fn release(mut lock: Running<Lock>) {
 }
 
 #[tokio::test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 async fn locks_and_barriers_are_shared_with_kazoo() {
     let cluster = Cluster::start(1);
     let member = cluster.member(0);

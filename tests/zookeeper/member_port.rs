@@ -89,7 +89,6 @@ impl Ensemble {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn only_the_servers_own_machine_gets_data() {
     if skip_unless_linux("more than one loopback address") {
         return;
@@ -113,7 +112,6 @@ fn only_the_servers_own_machine_gets_data() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_operator_can_let_others_in() {
     if skip_unless_linux("more than one loopback address") {
         return;

@@ -143,7 +143,6 @@ fn expected(folder: &Path) -> Znodes {
 
 /// The kept files are small: a server of each version wrote them, was started again, and was killed.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn files_of_each_version_are_read() {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("zookeeper/migration/files");
     let mut versions: Vec<_> = fs::read_dir(kept)
@@ -180,7 +179,6 @@ fn files_of_each_version_are_read() {
 
 /// Three servers start with nothing but the files of a ZooKeeper with TLS on all ports, and their `myid`.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn files_of_settings_are_taken_over() {
     let credentials = Credentials::make("zoo-cfg");
     let folder = temp_folder();
@@ -224,7 +222,6 @@ fn files_of_settings_are_taken_over() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_way_back_refuses_a_used_directory_and_prints_its_steps() {
     let cluster = Cluster::start(1);
     let export = |directory: &Path| {
@@ -265,7 +262,6 @@ fn the_way_back_refuses_a_used_directory_and_prints_its_steps() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn files_with_damage_are_named() {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("zookeeper/migration/files/3.9.5");
     let folder = temp_folder();

@@ -103,7 +103,6 @@ fn connect(zk: &str, hello: &[u8]) -> (TcpStream, [u8; 40]) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_ensemble_answers_every_command() {
     let flags = [
         "--open-commands=true",
@@ -157,7 +156,6 @@ fn an_ensemble_answers_every_command() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_probe_passes_before_the_cluster_is_formed() {
     let mut cluster = Cluster::prepare(3, &[]);
     cluster.run(0);
@@ -170,7 +168,6 @@ fn a_probe_passes_before_the_cluster_is_formed() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn counters_count_what_zookeepers_do() {
     let cluster = Cluster::start_with(1, &["--four-letter-words=isro,ruok,mntr,cons"]);
     let zk = &cluster.member(0).zk;
@@ -210,7 +207,6 @@ fn counters_count_what_zookeepers_do() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_learner_is_an_observer_and_its_snapshot_is_counted() {
     let mut cluster = Cluster::start_with(1, &["--compact-entries=8", "--keep-entries=0"]);
     let server = cluster.member(0).http.clone();
@@ -245,7 +241,6 @@ fn a_learner_is_an_observer_and_its_snapshot_is_counted() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn open_commands_open_nothing_else() {
     let open = ["--open-commands=true", "--admin-token=otter"];
     let cluster = Cluster::start_with(1, &open);

@@ -110,7 +110,6 @@ fn ints(answer: &Answer, name: &str) -> Vec<i64> {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn pings_wait_for_their_turn_and_no_longer() {
     const WRITES: i32 = 300;
     let cluster = Cluster::start(1);
@@ -132,7 +131,6 @@ fn pings_wait_for_their_turn_and_no_longer() {
 
 /// The sizes lie below, within and above those for which connections share an out-buffer.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn long_replies_reach_their_own_clients() {
     const READS: i32 = 8;
     let cluster = Cluster::start(1);
@@ -158,7 +156,6 @@ fn long_replies_reach_their_own_clients() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn section_10_multis_of_every_kind() {
     const NO_CHILDREN_FOR_EPHEMERALS: i64 = -108;
     const RUNTIME_INCONSISTENCY: i64 = -2;
@@ -194,7 +191,6 @@ fn section_10_multis_of_every_kind() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_1_the_read_only_byte_comes_back_only_if_it_was_sent() {
     let cluster = Cluster::start(1);
     let long = hello(30_000, 0, &[0; 16]);
@@ -207,7 +203,6 @@ fn trap_1_the_read_only_byte_comes_back_only_if_it_was_sent() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_4_reads_at_a_follower_keep_the_session_alive() {
     let cluster = Cluster::start_with(3, &["--session-min-ms", "2000"]);
     let leader = cluster.wait_for_leader();
@@ -232,7 +227,6 @@ fn trap_4_reads_at_a_follower_keep_the_session_alive() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_5_what_children_do_to_their_parents_stat() {
     let cluster = Cluster::start(1);
     let mut client = Client::new(&cluster.member(0).zk);
@@ -256,7 +250,6 @@ fn trap_5_what_children_do_to_their_parents_stat() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn traps_9_and_25_nothing_runs_behind_the_end_of_a_session() {
     const NO_NODE: i32 = -101;
     let cluster = Cluster::start(1);
@@ -280,7 +273,6 @@ fn traps_9_and_25_nothing_runs_behind_the_end_of_a_session() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_10_auth_counts_for_what_comes_behind_it() {
     const NO_AUTH: i32 = -102;
     let cluster = Cluster::start(1);
@@ -314,7 +306,6 @@ fn trap_10_auth_counts_for_what_comes_behind_it() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_11_expirable_znodes_show_no_owner() {
     let cluster = Cluster::start(1);
     let mut client = Client::new(&cluster.member(0).zk);
@@ -327,7 +318,6 @@ fn trap_11_expirable_znodes_show_no_owner() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_12_xids_wrap_around() {
     const XIDS: &[i32] = &[
         i32::MAX - 1,
@@ -355,7 +345,6 @@ fn trap_12_xids_wrap_around() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_13_an_unknown_operation_ends_the_connection_only() {
     const UNIMPLEMENTED: i32 = -6;
     let cluster = Cluster::start(1);
@@ -371,7 +360,6 @@ fn trap_13_an_unknown_operation_ends_the_connection_only() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_15_any_session_id_can_be_asked_for() {
     let cluster = Cluster::start(1);
     let zk = &cluster.member(0).zk;
@@ -388,7 +376,6 @@ fn trap_15_any_session_id_can_be_asked_for() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_18_a_session_with_many_ephemerals_can_end() {
     // The paths together are three times as long as the longest packet.
     const ROUNDS: usize = 60;
@@ -416,7 +403,6 @@ fn trap_18_a_session_with_many_ephemerals_can_end() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_19_zookeepers_own_znodes_stay() {
     const BAD_ARGUMENTS: i32 = -8;
     const NODE_EXISTS: i32 = -110;
@@ -436,7 +422,6 @@ fn trap_19_zookeepers_own_znodes_stay() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_20_null_data_stays_null() {
     let mut cluster = Cluster::start(1);
     let mut client = Client::new(&cluster.member(0).zk);
@@ -456,7 +441,6 @@ fn trap_20_null_data_stays_null() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn trap_23_times_are_the_same_on_every_member() {
     /// The place of ctime and mtime: after the header of a reply and two zxids.
     const TIMES: core::ops::Range<usize> = 32..48;
@@ -478,7 +462,6 @@ fn trap_23_times_are_the_same_on_every_member() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_server_that_stops_answers_what_it_has_taken() {
     const WRITES: i32 = 20_000;
     let mut cluster = Cluster::start(3);
@@ -508,7 +491,6 @@ fn a_server_that_stops_answers_what_it_has_taken() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_limit_stops_the_client_that_passes_it() {
     const EVENTS: i32 = 20_000;
     let flags = [
@@ -555,7 +537,6 @@ fn a_limit_stops_the_client_that_passes_it() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_address_that_sends_too_much_is_refused_and_others_are_not() {
     if skip_unless_linux("more than one loopback address") {
         return;

@@ -40,7 +40,6 @@ fn ensemble() -> Site {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_single_server_imports_once_and_leaves_the_files_alone() {
     let site = Site::new(1, 0);
     site.log(1, 1, &["/a", "/b"]);
@@ -55,7 +54,6 @@ fn a_single_server_imports_once_and_leaves_the_files_alone() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_single_server_with_damaged_files_does_not_start() {
     let site = Site::new(1, 0);
     site.log(1, 1, &["/a", "/b"]);
@@ -67,7 +65,6 @@ fn a_single_server_with_damaged_files_does_not_start() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_newest_directory_is_imported_wherever_it_is() {
     for newest in 1..=3 {
         let site = Site::new(3, 0);
@@ -85,7 +82,6 @@ fn the_newest_directory_is_imported_wherever_it_is() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_later_epoch_beats_an_uncommitted_tail() {
     let site = ensemble();
     site.epoch(2, 2);
@@ -96,7 +92,6 @@ fn a_later_epoch_beats_an_uncommitted_tail() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn nothing_is_served_until_the_missing_voter_runs() {
     let site = ensemble();
     let mut servers = vec![site.start(1), site.start(2)];
@@ -116,7 +111,6 @@ fn nothing_is_served_until_the_missing_voter_runs() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn files_that_change_during_the_wait_are_not_imported() {
     let site = ensemble();
     let first = site.start(1);
@@ -129,7 +123,6 @@ fn files_that_change_during_the_wait_are_not_imported() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_voter_with_another_secret_is_not_compared() {
     let site = ensemble();
     let start = |id, secret| site.start_with(id, &["--member-secret", secret]);
@@ -143,7 +136,6 @@ fn a_voter_with_another_secret_is_not_compared() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn damage_blocks_the_import_until_that_voter_is_emptied() {
     let site = ensemble();
     site.damage(2, zxid(1, 1));
@@ -162,7 +154,6 @@ fn damage_blocks_the_import_until_that_voter_is_emptied() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_majority_without_data_needs_an_import_by_hand() {
     let site = Site::new(3, 0);
     site.log(3, zxid(1, 1), &["/a"]);
@@ -193,7 +184,6 @@ fn a_majority_without_data_needs_an_import_by_hand() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_observer_is_not_awaited_and_stays_an_observer() {
     let site = Site::new(3, 1);
     (1..=4).for_each(|id| site.log(id, zxid(1, 1), &["/a"]));
@@ -209,7 +199,6 @@ fn an_observer_is_not_awaited_and_stays_an_observer() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_crash_of_all_servers_right_after_the_import_loses_nothing() {
     let site = ensemble();
     let servers = site.start_all();
@@ -222,7 +211,6 @@ fn a_crash_of_all_servers_right_after_the_import_loses_nothing() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_interrupted_import_begins_again() {
     let site = Site::new(1, 0);
     site.log(1, 1, &["/a"]);
@@ -238,7 +226,6 @@ fn an_interrupted_import_begins_again() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn no_member_starts_after_zookeeper_has_run_again() {
     let site = ensemble();
     let servers = site.start_all();
@@ -267,7 +254,6 @@ fn no_member_starts_after_zookeeper_has_run_again() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_cluster_that_began_without_a_swap_notices_zookeeper_too() {
     let site = Site::new(1, 0);
     let server = site.start(1);
@@ -281,7 +267,6 @@ fn a_cluster_that_began_without_a_swap_notices_zookeeper_too() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_server_whose_zookeeper_went_on_does_not_join() {
     let site = Site::new(3, 1);
     (1..=3).for_each(|id| site.log(id, zxid(1, 1), &["/a"]));
@@ -293,7 +278,6 @@ fn a_server_whose_zookeeper_went_on_does_not_join() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_check_compares_the_files_with_the_running_server() {
     let site = Site::new(1, 0);
     site.log(1, 1, &["/a", "/b"]);

@@ -119,7 +119,6 @@ impl Drop for Machine {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn it_starts_restarts_and_stops_a_server() {
     let machine = Machine::new();
     let found = machine.found(false);
@@ -157,7 +156,6 @@ fn it_starts_restarts_and_stops_a_server() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_failed_start_names_its_cause() {
     let machine = Machine::new();
     let fails = |args: &[&str], cause: &str| {
@@ -188,7 +186,6 @@ fn a_failed_start_names_its_cause() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn it_signals_no_other_process() {
     if skip_unless_linux("/proc") {
         return;
@@ -225,7 +222,6 @@ fn it_signals_no_other_process() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_member_that_waits_for_others_has_started() {
     let machine = Machine::new();
     let [clients, _, a, b, c, d] = machine.ports[..] else {
@@ -258,7 +254,6 @@ fn a_member_that_waits_for_others_has_started() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_foreground_process_is_the_server_and_status_uses_tls() {
     let (machine, credentials) = (Machine::new(), Credentials::make("zk-server"));
     let read = |name| fs::read_to_string(credentials.path(name)).unwrap();
@@ -280,7 +275,6 @@ fn the_foreground_process_is_the_server_and_status_uses_tls() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_restricted_admin_server_keeps_the_commands_closed_on_the_members_port() {
     let machine = Machine::new();
     machine.write("data/myid", "1");

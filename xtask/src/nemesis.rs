@@ -31,7 +31,7 @@ pub(crate) fn nemesis(args: &Args) -> Result<ExitCode> {
     let runner = Runner::build(&report)?;
     let (python, environment) = (install::python_with_kazoo()?, nemesis_environment()?);
     runner.run(
-        Kind::Ignored,
+        Kind::Processes,
         "nemesis",
         "test(/^staging::nemesis::/)",
         |step| {

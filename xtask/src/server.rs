@@ -10,21 +10,8 @@ use crate::step::Step;
 
 /// A debug build that reads the draft page from disk.
 pub(crate) fn draft() -> Result<PathBuf> {
-    unoptimised("build the draft server", "draft")
-}
-
-/// A debug build with the optimised page inside, which must have been built.
-pub(crate) fn with_page() -> Result<PathBuf> {
-    unoptimised("build the server with its page", "page")
-}
-
-fn unoptimised(what: &str, feature: &str) -> Result<PathBuf> {
-    // Debug information and the incremental cache would add a third to the first build.
-    build(what, "dev", feature)
-        .env("CARGO_PROFILE_DEV_DEBUG", "false")
-        .env("CARGO_INCREMENTAL", "0")
-        .run()?;
-    Ok(crate::target("debug/otterkeeper"))
+    build("build the draft server", "fresh", "draft").run()?;
+    Ok(crate::target("fresh/otterkeeper"))
 }
 
 /// A release build with the optimised page inside, which must have been built.

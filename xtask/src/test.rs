@@ -23,14 +23,18 @@ use crate::step::{Step, both, in_background};
 use crate::toolchain::{self, Toolchain};
 use crate::{dist, install, npm, page, play, server, versus};
 
-/// Ignored tests that need real ZooKeeper. All filters are in nextest's language.
+/// The main suite's modules that start servers. All filters are in nextest's language.
+const PROCESSES: &str = "(package(otterkeeper-tests) - test(/^(sim|staging|repo::tidy|\
+    released::(golden|program|runs|upgrade)|storage::(busy|crash)|zookeeper::java)::/))";
+/// Tests that need real ZooKeeper.
 const ZOOKEEPER: &str = "test(/^zookeeper::java::/)";
-/// Ignored tests that compile the programs written for earlier releases.
+/// Tests that compile the programs written for earlier releases.
 const PROGRAMS: &str = "test(/^released::program::/)";
-/// Other ignored tests that need more than a debug server and kazoo. Those that no filter names run in the main suite.
+/// Other tests that need more than a debug server and kazoo.
 const STAGING: &str = "test(/^staging::/)";
-/// Those of them that need a server with the page inside.
-const PACKAGES: &str = "test(/^staging::packages::/)";
+/// Those of them that need the packages, or the server of a release before the last.
+const LONG_STAGING: &str = "(test(/^staging::(packages|downgrade|mixed_versions|rolling)::|\
+    ^staging::swap::a_member_of/) - test(last_release))";
 /// Tests that only compute, and so can wait for CPU time as long as it takes.
 const SIMULATIONS: &str =
     "package(/^otterkeeper-(protocol|node|sim|web|web-model)$/) | test(/^sim::/)";
@@ -56,12 +60,16 @@ pub(crate) struct Options {
     /// Everything that CI runs: the main suite, then --rest
     #[arg(long, group = "extent")]
     full: bool,
-    /// Only what CI runs after the main suite: lints, other targets, earlier releases, packages, nemesis and the other browser tests
+    /// Only what CI runs after the main suite: lints, the last release, the npm package, nemesis and the other browser tests
     #[arg(long, group = "extent")]
     rest: bool,
-    /// --full, then 15,000 more random clusters, the process tests again on a release build, and --against-zookeeper
+    /// --full, then --long-only
     #[arg(long, group = "extent")]
     long: bool,
+    /// Only what --long adds to CI: more random clusters, optimised builds, older releases,
+    /// packages, the check for macOS, and --against-zookeeper
+    #[arg(long, group = "extent")]
+    long_only: bool,
     /// Only this: the same 100,000 requests to ZooKeeper 3.9.5 and to three nodes, and all answers compared
     #[arg(long, group = "extent")]
     against_zookeeper: bool,
@@ -83,10 +91,15 @@ impl Options {
     fn has_main(&self) -> bool {
         !self.quick
             && !self.rest
+            && !self.long_only
             && !self.against_zookeeper
             && !self.swap
             && !self.runtimes
             && !self.kubernetes
+    }
+
+    fn has_long(&self) -> bool {
+        self.long || self.long_only
     }
 
     fn has_rest(&self) -> bool {
@@ -105,9 +118,9 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
         .iter()
         .chain(&checks::BUILDS)
         .chain(&checks::RELEASE);
-    for name in all
-        .map(|(name, _)| *name)
-        .chain([checks::FORMAT.0, PLAY, PLAY_RELEASE])
+    for name in
+        all.map(|(name, _)| *name)
+            .chain([checks::FORMAT.0, checks::MAC.0, PLAY, PLAY_RELEASE])
     {
         report.not_run_yet(name);
     }
@@ -120,7 +133,7 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
     if options.has_rest() {
         report.prepare(rest(&report));
     }
-    if options.long {
+    if options.has_long() {
         report.prepare(long(&report));
     }
     if options.against_zookeeper {
@@ -128,7 +141,10 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
         report.prepare(Runner::build(&report).and_then(run));
     }
     if options.runtimes {
-        let run = |runner: Runner| npm_package(&report, &runner.server, true);
+        let run = |runner: Runner| {
+            let (tarball, others) = (npm::pack()?, install::other_runtimes()?);
+            npm_package(&report, &runner.server, &tarball, &rust_sample()?, &others)
+        };
         report.prepare(Runner::build(&report).and_then(run));
     }
     if options.kubernetes {
@@ -150,7 +166,7 @@ fn quick(report: &Report) {
         runner.run(
             Kind::Plain,
             "unit tests, stories and simulations",
-            "all()",
+            &format!("not ({PROCESSES} | {STAGING})"),
             |step| step.env("OTTERKEEPER_SEEDS", QUICK_SEEDS),
         );
         runner.run_doctests();
@@ -189,13 +205,12 @@ fn main_suite(report: &Report) {
             runner.run(
                 Kind::Plain,
                 "other unit tests",
-                &format!("not ({SIMULATIONS})"),
+                &format!("not ({SIMULATIONS} | {PROCESSES} | {STAGING})"),
                 |step| step,
             );
             runner.run_doctests();
             if let Some(python) = python {
-                let filter = format!("not ({ZOOKEEPER} | {PROGRAMS} | {STAGING})");
-                runner.run(Kind::Ignored, "real processes", &filter, |step| {
+                runner.run(Kind::Processes, "real processes", PROCESSES, |step| {
                     step.env("OTTERKEEPER_PYTHON", python)
                 });
             }
@@ -212,88 +227,91 @@ fn main_suite(report: &Report) {
     );
 }
 
-/// What CI adds to the main suite.
+/// What CI adds to the main suite. It tests the same builds of the server and the page.
 fn rest(report: &Report) -> Result<()> {
     let runner = Runner::build(report)?;
-    let ((page, environment), releases) = both(
+    let ((page, environment, tarball), (release, sample)) = both(
         || {
             (
-                report.prepare(page::optimised()),
+                report.prepare(page::draft()),
                 report.prepare(staging_environment()),
+                report.prepare(npm::pack()),
             )
         },
         || {
-            let releases = report.prepare(released::servers());
-            runner.run(
-                Kind::Ignored,
-                "programs for earlier releases",
-                PROGRAMS,
-                |step| step,
-            );
-            checks::run(report, &checks::LINTS);
-            checks::run(report, &checks::RELEASE);
-            releases
+            (
+                report.prepare(released::last_server()),
+                report.prepare(rust_sample()),
+            )
         },
     );
-    // It comes after the releases, which are built into the same file.
-    let shipped = page.and_then(|page| Some((page, report.prepare(server::with_page())?)));
+    runner.run(
+        Kind::Processes,
+        "programs for earlier releases",
+        PROGRAMS,
+        |step| step,
+    );
     let compute = || {
-        swarm(&runner, REST_SEEDS);
+        checks::run(report, &checks::LINTS);
+        checks::run(report, &checks::RELEASE);
         checks::run(report, &checks::BUILDS);
+        swarm(&runner, REST_SEEDS);
     };
     let wait = || {
-        if let (Some(environment), Some(releases)) = (environment, releases) {
-            let filter = format!("{STAGING} - {PACKAGES}");
+        if let (Some(environment), Some(release)) = (environment, release) {
+            let filter = format!("{STAGING} - {LONG_STAGING}");
             runner.run(
-                Kind::Ignored,
-                "releases, faults and monitoring",
+                Kind::Processes,
+                "the last release, faults and monitoring",
                 &filter,
-                |step| step.envs(environment).env("OTTERKEEPER_RELEASES", releases),
+                |step| step.envs(environment).env("OTTERKEEPER_RELEASES", release),
             );
         }
-        report.prepare(npm_package(report, &runner.server, false));
-        report.prepare(chart::render(report, &runner.server));
-        let Some((page, server)) = shipped else {
-            return Ok(());
-        };
-        if let Some(environment) = report.prepare(pack(&server)) {
-            runner.run(Kind::Ignored, "packages", PACKAGES, |step| {
-                step.envs(environment)
-            });
+        if let (Some(tarball), Some(sample)) = (tarball, sample) {
+            report.prepare(npm_package(report, &runner.server, &tarball, &sample, &[]));
         }
-        report.check(PLAY_RELEASE, || play::check_all(&server, true));
-        let step = browser("other stories in a browser")?.env("OTTERKEEPER_STORIES", "rest");
-        in_browser(report, step, &page, &server);
+        report.prepare(chart::render(report, &runner.server));
+        if let Some(page) = page {
+            let step = browser("other stories in a browser")?.env("OTTERKEEPER_STORIES", "rest");
+            in_browser(report, step, &page, &runner.server);
+        }
         Ok(())
     };
     both(|| in_background(compute), wait).1
 }
 
-/// What `--long` adds to CI: more seeds, second runs on the builds that are shipped, and ZooKeeper.
+/// What `--long` adds to CI: more seeds, the builds that are shipped, older releases and ZooKeeper.
 fn long(report: &Report) -> Result<()> {
     let runner = Runner::build(report)?;
+    let compute = || {
+        swarm(&runner, LONG_SEEDS);
+        checks::run(report, &[checks::MAC]);
+    };
     let on_release_build = || {
-        let (page, server) = (page::optimised()?, server::staging()?);
+        let (page, releases) = both(page::optimised, released::servers);
+        let (page, server) = (page?, server::staging()?);
         let mut environment = [staging_environment()?, pack(&server)?].concat();
-        environment.push(("OTTERKEEPER_RELEASES", released::servers()?));
-        let filter = format!("not ({ZOOKEEPER} | {PROGRAMS})");
+        environment.push(("OTTERKEEPER_RELEASES", releases?));
         runner.run(
-            Kind::Ignored,
+            Kind::Processes,
             "real processes of a release build",
-            &filter,
+            &format!("{PROCESSES} | {STAGING}"),
             |step| step.envs(environment),
         );
-        let step =
-            browser("main stories on the optimised page")?.env("OTTERKEEPER_STORIES", "main");
-        in_browser(report, step, &page, &server);
-        report.check(PLAY, || play::check_all(&server::draft()?, false));
+        in_browser(
+            report,
+            browser("stories on the optimised page")?,
+            &page,
+            &server,
+        );
+        report.check(PLAY_RELEASE, || play::check_all(&server, true));
+        report.check(PLAY, || {
+            page::draft()?;
+            play::check_all(&server::draft()?, false)
+        });
         against_zookeeper(&runner, &server)
     };
-    both(
-        || in_background(|| swarm(&runner, LONG_SEEDS)),
-        on_release_build,
-    )
-    .1
+    both(|| in_background(compute), on_release_build).1
 }
 
 /// Runs random clusters with some of this commit's seeds.
@@ -319,7 +337,7 @@ fn swap(report: &Report) -> Result<()> {
     let (python, zookeeper) = (install::python_with_kazoo()?, versus::zookeeper()?);
     for (kind, what, filter) in [
         (Kind::Plain, "properties files", "test(java_properties)"),
-        (Kind::Ignored, "swaps", "test(every_deployment)"),
+        (Kind::Processes, "swaps", "test(every_deployment)"),
     ] {
         runner.run(kind, what, filter, |step| {
             step.env("OTTERKEEPER_PYTHON", &python)
@@ -334,7 +352,7 @@ fn against_zookeeper(runner: &Runner, server: &Path) -> Result<()> {
     let others = versus::other_zookeepers()?.into_iter();
     let others = Vec::from_iter(others.map(|(version, path)| format!("{version}={path}")));
     let (python, zookeeper) = (install::python_with_kazoo()?, versus::zookeeper()?);
-    runner.run(Kind::Ignored, "against ZooKeeper", ZOOKEEPER, |step| {
+    runner.run(Kind::Processes, "against ZooKeeper", ZOOKEEPER, |step| {
         step.env("OTTERKEEPER_BIN", server)
             .env("OTTERKEEPER_PYTHON", python)
             .env("OTTERKEEPER_ZOOKEEPER", zookeeper)
@@ -344,29 +362,30 @@ fn against_zookeeper(runner: &Runner, server: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Packs the npm package, and tests it outside of the checkout.
-fn npm_package(report: &Report, server: &Path, in_all_runtimes: bool) -> Result<()> {
-    let others = if in_all_runtimes {
-        install::other_runtimes()?
-    } else {
-        Vec::new()
-    };
+/// Builds the Rust program of the getting-started guide.
+fn rust_sample() -> Result<PathBuf> {
+    Step::cargo(
+        "build the Rust sample",
+        &["build", "--example=getting_started"],
+    )
+    .args(&runner::BUILD)
+    .run()?;
+    Ok(crate::target("fresh/examples/getting_started"))
+}
+
+/// Tests the npm package outside of the checkout: in Node, Chromium and these other runtimes.
+fn npm_package(
+    report: &Report,
+    server: &Path,
+    tarball: &Path,
+    sample: &Path,
+    others: &[PathBuf],
+) -> Result<()> {
     let node = install::supported_node()?;
-    // With the whole workspace, it reuses the dependencies of the tests.
-    let example = [
-        "build",
-        "--workspace",
-        "--profile=test",
-        "--example=getting_started",
-    ];
-    Step::cargo("build the Rust sample", &example).run()?;
     let step = node_tests("the npm package", &node, "tests/npm/package.mjs")
-        .env(
-            "OTTERKEEPER_SAMPLE",
-            crate::target("debug/examples/getting_started"),
-        )
+        .env("OTTERKEEPER_SAMPLE", sample)
         .env("OTTERKEEPER_RUNTIMES", std::env::join_paths(others)?);
-    report.tests(npm::with_tools(step, &npm::pack()?, server)?, |_| {
+    report.tests(npm::with_tools(step, tarball, server)?, |_| {
         junit::take(&browser_results())
     });
     Ok(())

@@ -48,7 +48,7 @@ echo >> "$CALLS"
 "#;
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs Python, Node and curl: cargo xtask test"]
 fn blocks_run() {
     let mut wrong = Vec::new();
     let mut count = 0;
@@ -76,7 +76,6 @@ fn blocks_run() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn other_commands_are_understood() {
     let folder = temp_folder();
     let mut wrong = Vec::new();
@@ -112,7 +111,7 @@ fn other_commands_are_understood() {
 
 /// A frozen server looks like a silent network: the connection stays open, and nothing arrives.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
+#[ignore = "needs Python, Node and curl: cargo xtask test"]
 fn the_websocket_samples_give_up_on_a_silent_server() {
     const PYTHON: &str = "
 async def main():
@@ -345,7 +344,9 @@ fn cargo(arguments: &[&str]) -> Result<(), String> {
     };
     match arguments {
         ["xtask", rest @ ..] => {
-            static XTASK: LazyLock<PathBuf> = LazyLock::new(|| build("xtask"));
+            static XTASK: LazyLock<PathBuf> = LazyLock::new(|| {
+                env::var_os("XTASK").map_or_else(|| build("xtask"), PathBuf::from)
+            });
             takes(Command::new(&*XTASK), rest)
         }
         ["install", "--git", _, package, rest @ ..] => {
@@ -360,7 +361,7 @@ fn cargo(arguments: &[&str]) -> Result<(), String> {
                 let place = rest.iter().position(|argument| *argument == flag)?;
                 rest.get(place + 1).copied()
             };
-            let package = after("-p").ok_or("no package is named")?;
+            let package = after("-p").unwrap_or("otterkeeper");
             let workspace = Workspace::read();
             let member = workspace.package(package);
             let member = member.ok_or(format!("there is no package {package}"))?;
@@ -376,7 +377,13 @@ fn cargo(arguments: &[&str]) -> Result<(), String> {
                         .iter()
                         .skip_while(|argument| **argument != package)
                         .nth(1);
-                    module.map_or(Ok(()), |module| test_module(module))
+                    match module {
+                        None => Ok(()),
+                        Some(module) if rest.contains(&"--lib") => {
+                            exists(format!("{}/src/{module}.rs", member.folder))
+                        }
+                        Some(module) => test_module(module),
+                    }
                 }
                 ("run", None) => {
                     let own: Vec<&str> = rest

@@ -58,40 +58,34 @@ fn unnoticed(
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_member_is_added() {
     let (_, said) = unnoticed(|_| {}, "add-a-member", &[1, 2, 3, 4]);
     assert_eq!(said, "member 4 is a voter\n");
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_learner_is_added_and_promoted() {
     let (_, said) = unnoticed(|_| {}, "add-a-learner", &[1, 2, 3, 4]);
     assert_eq!(said, "member 4 is a learner\nmember 4 is a voter\n");
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_member_is_added_by_reconfig() {
     unnoticed(|_| {}, "with-zookeepers-reconfig", &[1, 2, 3, 4]);
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_member_is_removed() {
     unnoticed(|_| {}, "remove-a-member", &[2, 3]);
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_member_moves() {
     let (machines, _) = unnoticed(|_| {}, "move-a-member", &[1, 2, 3]);
     machines.wait_for_output("otterkeeper cluster config", "10.0.0.13:8080");
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_lost_disk_is_replaced() {
     let (mut machines, _) = unnoticed(|it| it.lose(3), "replace-a-lost-disk", &[1, 2, 3]);
     // Its vote counts.
@@ -100,13 +94,11 @@ fn a_lost_disk_is_replaced() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_damaged_directory_is_replaced() {
     unnoticed(|_| {}, "replace-a-damaged-directory", &[1, 2, 3]);
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_writes_of_a_halted_member_are_saved() {
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 40);
@@ -124,7 +116,6 @@ fn the_writes_of_a_halted_member_are_saved() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_backup_is_restored() {
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 6);
@@ -146,7 +137,6 @@ fn a_backup_is_restored() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn restoring_on_every_machine_ends_in_one_cluster() {
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 6);
@@ -179,7 +169,6 @@ fn restoring_on_every_machine_ends_in_one_cluster() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_lost_majority_is_recovered() {
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 6);
@@ -200,7 +189,6 @@ fn a_lost_majority_is_recovered() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_member_without_a_leader_is_read() {
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 40);

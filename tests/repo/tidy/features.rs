@@ -5,18 +5,16 @@ use std::process::Command;
 
 use otterkeeper_tests::workspace::root;
 
-/// Whether any feature of a package enables the feature `planted` of any of ours.
-fn can_plant_bugs(package: &str) -> bool {
+/// Whether a build with these arguments enables the feature `planted` of any of our packages.
+fn can_plant_bugs(arguments: &[&str]) -> bool {
     let tree = Command::new(env!("CARGO"))
         .args([
             "tree",
-            "--edges",
-            "no-dev",
-            "--all-features",
-            "--prefix",
-            "none",
+            "--edges=no-dev",
+            "--prefix=none",
+            "--format={p} {f}",
         ])
-        .args(["--format", "{p} {f}", "--package", package])
+        .args(arguments)
         .current_dir(root())
         .output()
         .expect("cargo runs");
@@ -36,10 +34,11 @@ fn can_plant_bugs(package: &str) -> bool {
 
 #[test]
 fn the_server_is_built_without_planted_bugs() {
-    assert!(!can_plant_bugs("otterkeeper"));
+    assert!(!can_plant_bugs(&["-p=otterkeeper", "--all-features"]));
+    assert!(!can_plant_bugs(&[]), "a plain `cargo build` has them");
 }
 
 #[test]
 fn a_package_with_planted_bugs_is_caught() {
-    assert!(can_plant_bugs("otterkeeper-tests"));
+    assert!(can_plant_bugs(&["-p=otterkeeper-core", "--all-features"]));
 }

@@ -19,7 +19,6 @@ fn spellings(text: &str) -> [String; 4] {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn no_log_level_prints_secrets_or_data() {
     let folder = temp_folder();
     let audit = folder.path().join("audit");
@@ -101,7 +100,6 @@ fn no_log_level_prints_secrets_or_data() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_audit_log_has_true_fields_names_and_outcomes() {
     let folder = temp_folder();
     let audit = folder.path().join("audit");

@@ -196,7 +196,6 @@ fn below_feature_level_3_the_flags_offer_only_reads() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn without_the_setting_a_server_answers_as_zookeeper_does() {
     let cluster = Cluster::start(1);
     Client::connect(&cluster, 0).expect([
@@ -216,7 +215,6 @@ fn without_the_setting_a_server_answers_as_zookeeper_does() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn reads_are_filtered_and_batched() {
     let cluster = Cluster::start_with(1, &EXTENSIONS_ON);
     let mut client = Client::connect(&cluster, 0);
@@ -279,7 +277,6 @@ fn reads_are_filtered_and_batched() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn writes_through_a_follower_fire_watches_are_audited_and_survive_a_restart() {
     let folder = temp_folder();
     let audit = folder.path().join("audit.log");
@@ -355,7 +352,6 @@ fn writes_through_a_follower_fire_watches_are_audited_and_survive_a_restart() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_batch_of_reads_may_exceed_the_request_limit_but_no_write() {
     let cluster = Cluster::start_with(1, &EXTENSIONS_ON);
     let mut client = Client::connect(&cluster, 0);

@@ -17,14 +17,14 @@ const BETWEEN_KILLS: u64 = 300;
 const BEYOND_SESSION_TIMEOUT: Duration = Duration::from_secs(12);
 
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 fn a_zookeeper_client_finds_what_it_expects() {
     let cluster = Cluster::start(3);
     drive(&["basics", &cluster.zk_hosts()]);
 }
 
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 fn a_zookeeper_client_is_kept_from_what_is_not_its_own() {
     let cluster = Cluster::start_with(3, ACCESS);
     drive(&["access", &cluster.zk_hosts()]);
@@ -40,7 +40,7 @@ const ACCESS: &[&str] = &[
 ];
 
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 fn killed_leaders_lose_no_acknowledged_write_and_no_session() {
     let mut cluster = Cluster::start_with_default_timers(3);
     let record = cluster.folder().join("acknowledged.json");
@@ -96,7 +96,7 @@ fn killed_leaders_lose_no_acknowledged_write_and_no_session() {
 
 /// kazoo's `Lock` and ours on one path: each holder reads a number from a file and writes the next one.
 #[test]
-#[ignore = "needs a built server and kazoo: cargo xtask test"]
+#[ignore = "needs kazoo: cargo xtask test"]
 fn kazoos_locks_and_ours_exclude_each_other() {
     const OURS: usize = 3;
     const EACH: usize = 8;

@@ -58,7 +58,6 @@ fn assert_needs_the_flag(folder: &TempDir, why: &str) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn logs_in_both_directories_are_joined() {
     let whole = import(&directories(&[&ALL]), &[]);
     assert!(whole.is_ok(), "{whole:?}");
@@ -78,7 +77,6 @@ fn logs_in_both_directories_are_joined() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_election_without_writes_leaves_no_doubt() {
     let quiet = directories(&[&ALL]);
     let file = |name| quiet.path().join("0/version-2").join(name);
@@ -87,7 +85,6 @@ fn an_election_without_writes_leaves_no_doubt() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_forgotten_log_directory_fails_the_import() {
     assert_needs_the_flag(&directories(&[&["snapshot.20"]]), "dataLogDir");
     assert_needs_the_flag(&directories(&[&ALL, &["snapshot.20"]]), "dataLogDir");
@@ -97,7 +94,6 @@ fn a_forgotten_log_directory_fails_the_import() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn damage_that_may_hide_newer_writes_fails_the_import() {
     let older = ["snapshot.0", "log.1"];
     let gap = directories(&[&older, &["snapshot.0", "log.21"]]);

@@ -88,7 +88,6 @@ fn says(mirror: &Process, text: &str) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn both_ports_of_the_file_must_close_at_their_own_addresses() {
     if skip_unless_linux("more than one loopback address") {
         return;
@@ -109,7 +108,6 @@ fn both_ports_of_the_file_must_close_at_their_own_addresses() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_port_counts_as_closed_only_after_it_was_seen_open_in_any_run() {
     let address = free_address();
     let site = Site::new(&format!(";{address}"));
@@ -123,7 +121,6 @@ fn a_port_counts_as_closed_only_after_it_was_seen_open_in_any_run() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_port_that_only_the_server_knows_must_close() {
     let (address, secure) = (free_address(), Port::open());
     let (_, number) = address.rsplit_once(':').expect("it has a port");
@@ -146,7 +143,6 @@ fn a_port_that_only_the_server_knows_must_close() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn servers_that_reconfig_adds_or_removes_must_close_too() {
     let [first, second, third] = [1, 2, 3].map(Port::of);
     let site = Site::new(&format!(";{}", first.address));
@@ -167,7 +163,6 @@ fn servers_that_reconfig_adds_or_removes_must_close_too() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_address_that_the_file_cannot_tell_must_be_declared() {
     let (first, second) = (Port::of(1), Port::open());
     let site = Site::new(&format!(
@@ -188,7 +183,6 @@ fn an_address_that_the_file_cannot_tell_must_be_declared() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_port_of_another_server_proves_nothing() {
     let port = Port::answering(free_address(), "serverId=7\n".into());
     let address = port.address.clone();
@@ -198,7 +192,6 @@ fn the_port_of_another_server_proves_nothing() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_dead_server_needs_no_proof_unless_it_accepts_clients() {
     let (alive, gone) = (Port::of(1), free_address());
     let site = Site::new(&format!(
@@ -214,7 +207,6 @@ fn a_dead_server_needs_no_proof_unless_it_accepts_clients() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn old_pings_do_not_prove_that_every_write_is_here() {
     let port = Port::of(1);
     let site = Site::new(&format!(";{}", port.address));
@@ -228,7 +220,6 @@ fn old_pings_do_not_prove_that_every_write_is_here() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn it_catches_up_with_a_leader_that_has_not_written_since_its_election() {
     let port = Port::of(1);
     let site = Site::new(&format!(";{}", port.address));
@@ -241,7 +232,6 @@ fn it_catches_up_with_a_leader_that_has_not_written_since_its_election() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn it_catches_up_with_a_leader_that_is_never_idle() {
     let port = Port::of(1);
     let site = Site::new(&format!(";{}", port.address));
@@ -250,7 +240,6 @@ fn it_catches_up_with_a_leader_that_is_never_idle() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_check_copies_nothing() {
     let site = Site::new("\nclientPort=1");
     let mut mirror = site.mirror(&["--check"]);
@@ -260,7 +249,6 @@ fn a_check_copies_nothing() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_ports_of_a_server_that_does_not_list_them_must_be_declared() {
     let port = Port::open();
     let site = Site::new(&format!(";{}", port.address));
@@ -274,7 +262,6 @@ fn the_ports_of_a_server_that_does_not_list_them_must_be_declared() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn one_command_waits_switches_and_reports() {
     let port = Port::of(1);
     let site = Site::new(&format!(";{}", port.address));
@@ -292,7 +279,6 @@ fn one_command_waits_switches_and_reports() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_command_that_times_out_withdraws_its_request() {
     let port = Port::of(1);
     let site = Site::new(&format!(";{}", port.address));
@@ -309,7 +295,6 @@ fn a_command_that_times_out_withdraws_its_request() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn listed_servers_join_by_themselves_and_the_command_waits_for_them() {
     let port = Port::of(1);
     let site = Site::new(&format!(";{}", port.address));
@@ -346,7 +331,6 @@ fn listed_servers_join_by_themselves_and_the_command_waits_for_them() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_cluster_that_is_no_mirror_says_so() {
     let cluster = Cluster::start(1);
     let done = otterkeeper(&["cluster", "take-over", "--server", &cluster.member(0).http]);
@@ -356,7 +340,6 @@ fn a_cluster_that_is_no_mirror_says_so() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_ensemble_that_it_cannot_join_is_refused_with_the_cause() {
     for (keys, why) in [
         (
@@ -376,7 +359,6 @@ fn an_ensemble_that_it_cannot_join_is_refused_with_the_cause() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn an_ordered_take_over_waits_for_a_majority_and_the_rest_can_still_join() {
     let (port, second, third) = (Port::of(1), free_address(), free_address());
     let site = Site::new(&format!(";{}", port.address));
@@ -392,7 +374,6 @@ fn an_ordered_take_over_waits_for_a_majority_and_the_rest_can_still_join() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn it_copies_into_a_directory_without_a_cluster_or_with_half_a_copy() {
     let site = Site::new(&format!(";{}", free_address()));
     let [one, two] = site.peers(&free_address());
@@ -424,7 +405,6 @@ fn it_copies_into_a_directory_without_a_cluster_or_with_half_a_copy() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn it_refuses_the_directory_of_a_cluster_that_began_empty() {
     for is_founder in [true, false] {
         let (site, other) = (Site::new("\nclientPort=1"), free_address());

@@ -29,7 +29,6 @@ fn start(cluster: &mut Cluster, verb: &str, source: &Path) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_session_survives_the_import_and_a_crash_but_not_a_restore() {
     let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("zookeeper/migration/files/3.9.5");
     let mut cluster = Cluster::prepare(1, &[TOKEN]);

@@ -10,7 +10,6 @@ fn watched(path: &str) -> Jute {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn many_large_writes_through_a_follower_are_logged_once() {
     const WRITES: i32 = 120;
     let cluster = Cluster::start(3);
@@ -39,7 +38,6 @@ fn many_large_writes_through_a_follower_are_logged_once() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_cache_that_watches_more_than_may_be_unsent_gets_it_all() {
     const READS: i32 = 400;
     let cluster = Cluster::start_with(1, &["--unsent-bytes=8000000"]);
@@ -52,7 +50,6 @@ fn a_cache_that_watches_more_than_may_be_unsent_gets_it_all() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_slow_reader_keeps_its_session() {
     const READS: i32 = 300;
     let cluster = Cluster::start(1);
@@ -74,7 +71,6 @@ fn a_slow_reader_keeps_its_session() {
 /// The server has made these events while it had the cluster. A client that went on receiving them would believe that it
 /// still holds its locks.
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_backlog_is_not_sent_without_a_lease() {
     const EVENTS: usize = 400;
     // The member keeps its clients for far longer than their leases last.
@@ -113,7 +109,6 @@ fn a_backlog_is_not_sent_without_a_lease() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn long_lists_keep_their_place_among_replies_and_events() {
     const CHILDREN: i64 = 20_000;
     let cluster = Cluster::start(1);
@@ -143,7 +138,6 @@ fn long_lists_keep_their_place_among_replies_and_events() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_long_multi_read_shows_the_same_members_as_a_short_one() {
     let cluster = Cluster::start(3);
     let mut client = Client::new(&cluster.member(0).zk);
@@ -162,7 +156,6 @@ fn a_long_multi_read_shows_the_same_members_as_a_short_one() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn words_and_commands_list_ephemerals_and_watches() {
     let cluster = Cluster::start_with(1, &["--four-letter-words=*"]);
     let member = cluster.member(0);
@@ -202,7 +195,6 @@ fn words_and_commands_list_ephemerals_and_watches() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn the_reply_to_a_word_may_exceed_unsent_bytes() {
     let cluster = Cluster::start_with(1, &["--four-letter-words=*", "--unsent-bytes=100000"]);
     let zk = &cluster.member(0).zk;
@@ -217,7 +209,6 @@ fn the_reply_to_a_word_may_exceed_unsent_bytes() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn members_with_default_settings_log_relay_and_snapshot_the_longest_write() {
     // Unoptimised builds need seconds to copy this much.
     let patient = ["--election-min-ms=4000", "--election-spread-ms=500"];
@@ -251,7 +242,6 @@ fn members_with_default_settings_log_relay_and_snapshot_the_longest_write() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_slow_reader_on_a_websocket_keeps_its_session() {
     const READS: usize = 200;
     let cluster = Cluster::start(1);

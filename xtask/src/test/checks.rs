@@ -42,11 +42,12 @@ pub(super) const LINTS: [Check; 6] = [
     ("shellcheck", shellcheck),
 ];
 
-pub(super) const BUILDS: [Check; 3] = [
+pub(super) const BUILDS: [Check; 2] = [
     ("documentation", documentation),
     ("the core without a standard library", bare),
-    ("server, xtask and tests for macOS", mac),
 ];
+
+pub(super) const MAC: Check = ("server, xtask and tests for macOS", mac);
 
 /// These need programs from conda-forge, so `--quick` leaves them out.
 pub(super) const RELEASE: [Check; 2] = [("licences and sources", deny), ("actionlint", actionlint)];
@@ -67,7 +68,7 @@ fn format(what: &str) -> Result<()> {
 }
 
 fn clippy(what: &str, packages: &[&str]) -> Result<()> {
-    Step::cargo(what, &["clippy", "--all-targets"])
+    Step::cargo(what, &["clippy", "--all-targets", "--profile=fresh"])
         .args(packages)
         .args(&["--", "-D", "warnings"])
         .run()
@@ -183,6 +184,7 @@ fn documentation(what: &str) -> Result<()> {
         what,
         &[
             "doc",
+            "--profile=fresh",
             "--workspace",
             "--no-deps",
             "--document-private-items",

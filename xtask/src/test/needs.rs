@@ -11,9 +11,10 @@ use crate::toolchain::{self, Toolchain};
 
 /// Installs what is missing, or fails with a list of all of it.
 pub(super) fn check(options: &Options) -> Result<()> {
-    let has_page = options.has_main() || options.has_rest();
+    let has_staging = options.has_rest() || options.has_long();
+    let has_page = options.has_main() || has_staging;
     let has_lints = options.quick || options.has_rest();
-    let has_zookeeper = options.long || options.against_zookeeper || options.swap;
+    let has_zookeeper = options.has_long() || options.against_zookeeper || options.swap;
     let needs_linux = options.has_rest() || has_zookeeper || options.kubernetes;
     ensure!(
         cfg!(target_os = "linux") || !needs_linux,
@@ -25,10 +26,10 @@ pub(super) fn check(options: &Options) -> Result<()> {
         (has_page, &[CHROMIUM, KOREAN_FONT, CURL, TIMEOUT]),
         (has_lints, &[SHELLCHECK]),
         (options.has_rest() || has_zookeeper, &[KERBEROS]),
-        (options.has_rest(), &[PROMETHEUS, FAKETIME]),
+        (has_staging, &[PROMETHEUS, FAKETIME]),
         (has_zookeeper, &[JAVA]),
         (
-            options.has_rest() || options.swap || options.kubernetes,
+            has_staging || options.swap || options.kubernetes,
             &[BUBBLEWRAP],
         ),
         (options.swap, &[JETTY]),

@@ -8,10 +8,11 @@ use anyhow::{Context, Result};
 use crate::step::Step;
 
 /// The version and commit of each release, oldest first.
-const RELEASES: [(&str, &str); 3] = [
+const RELEASES: [(&str, &str); 4] = [
     ("0.1.0", "5701bd2339d7ce3433e1c07c4bf9df6f4fb08778"),
     ("0.1.1", "382689bcfd3404a0407c6f9d5ad9a0b300f6a2ec"),
     ("0.1.2", "b7afb89a9d886a6dc69176b241ebf0ca2e5bed62"),
+    ("0.1.3", "78303f2278ef4f8090817e076e8bae3fd6959c37"),
 ];
 /// What to do if a commit is missing.
 pub(crate) const NEEDS_HISTORY: &str =
@@ -19,8 +20,17 @@ pub(crate) const NEEDS_HISTORY: &str =
 
 /// Builds the servers that are missing, and returns the folder that holds each as `otterkeeper-VERSION`.
 pub(crate) fn servers() -> Result<PathBuf> {
+    build_missing(&RELEASES)
+}
+
+/// Like [`servers`], for the last release only.
+pub(crate) fn last_server() -> Result<PathBuf> {
+    build_missing(&RELEASES[RELEASES.len() - 1..])
+}
+
+fn build_missing(releases: &[(&str, &str)]) -> Result<PathBuf> {
     let folder = crate::target("released");
-    for (version, commit) in RELEASES {
+    for (version, commit) in releases {
         let binary = folder.join(format!("otterkeeper-{version}"));
         if !binary.is_file() {
             build(version, commit, &binary)?;
@@ -49,13 +59,11 @@ fn build(version: &str, commit: &str, binary: &Path) -> Result<()> {
     use_current_profiles(&source.join("Cargo.toml"))?;
     Step::cargo(
         &format!("build release {version}"),
-        &["build", "--locked", "-p", "otterkeeper"],
+        &["build", "--locked", "--profile=fresh", "-p", "otterkeeper"],
     )
     .directory(&source)
-    .env("CARGO_PROFILE_DEV_DEBUG", "false")
-    .env("CARGO_INCREMENTAL", "0")
     .run()?;
-    Ok(fs::rename(crate::target("debug/otterkeeper"), binary)?)
+    Ok(fs::rename(crate::target("fresh/otterkeeper"), binary)?)
 }
 
 /// Replaces the profiles at the end of a manifest by this version's, so that the dependencies in `target` are reused.

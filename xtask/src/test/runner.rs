@@ -14,6 +14,9 @@ use crate::{install, server};
 
 /// Every step selects all packages: any other choice changes the features of dependencies and compiles them again.
 const WORKSPACE: &str = "--workspace";
+const CONFIG: &str = "--config=xtask/tests.toml";
+/// Cargo's arguments for the tests, and for whatever is to reuse their build.
+pub(super) const BUILD: [&str; 3] = [WORKSPACE, CONFIG, "--profile=fresh"];
 /// Files that describe the workspace and the compiled tests. With them nextest does not call cargo,
 /// which would wait for any build that runs beside the tests.
 const METADATA: &str = "xtask/metadata.json";
@@ -26,8 +29,8 @@ pub(crate) enum Kind {
     Plain,
     /// Plain tests that run in the background.
     Simulation,
-    /// Tests that start processes. Their variables must point to what they need.
-    Ignored,
+    /// Tests that start processes, even ignored ones. Their variables must point to what they need.
+    Processes,
 }
 
 pub(crate) struct Runner<'a> {
@@ -41,12 +44,14 @@ impl<'a> Runner<'a> {
     /// Compiles the tests, and enters each in the report as skipped until it runs.
     pub(crate) fn build(report: &'a Report) -> Result<Self> {
         let nextest = install::nextest()?;
-        let targets = ["--profile=test", "--tests", "--bin=otterkeeper"];
-        Step::cargo("compile the tests", &["build", WORKSPACE])
-            .args(&targets)
-            .run()?;
+        Step::cargo(
+            "compile the tests",
+            &["build", "--tests", "--bin=otterkeeper"],
+        )
+        .args(&BUILD)
+        .run()?;
         // Any other debug build of the server overwrites the original.
-        let server = server::copy_to(&crate::target("debug/otterkeeper"), &crate::target("xtask"))?;
+        let server = server::copy_to(&crate::target("fresh/otterkeeper"), &crate::target("xtask"))?;
         let runner = Self {
             nextest,
             server,
@@ -59,6 +64,8 @@ impl<'a> Runner<'a> {
                 "nextest",
                 "list",
                 WORKSPACE,
+                CONFIG,
+                "--cargo-profile=fresh",
                 "--list-type=binaries-only",
                 "--message-format=json",
             ])
@@ -84,11 +91,12 @@ impl<'a> Runner<'a> {
         let (profile, ignored) = match kind {
             Kind::Plain => ("default", "default"),
             Kind::Simulation => ("simulations", "default"),
-            Kind::Ignored => ("processes", "only"),
+            Kind::Processes => ("processes", "all"),
         };
         let step = self
             .nextest(what, "run")
             .args(&["--profile", profile, "--run-ignored", ignored, "-E", filter])
+            .envs(std::env::current_exe().map(|program| ("XTASK", program)))
             .env("OTTERKEEPER_BIN", &self.server);
         let results = crate::target(&format!("nextest/{profile}/junit.xml"));
         // There is one only if nextest was run by hand.
@@ -103,7 +111,7 @@ impl<'a> Runner<'a> {
             &["test", "--doc", "--no-fail-fast"],
         );
         self.report
-            .tests(step.args(&[WORKSPACE]), |output| Ok(doctests(output)));
+            .tests(step.args(&BUILD), |output| Ok(doctests(output)));
     }
 
     fn nextest(&self, what: &str, verb: &str) -> Step {

@@ -12,7 +12,6 @@ fn site() -> (Site, Port) {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_connection_that_survives_the_fence_blocks_it() {
     let (site, port) = site();
     let mirror = site.mirror(&["--take-over"]);
@@ -31,7 +30,6 @@ fn a_connection_that_survives_the_fence_blocks_it() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn without_a_connection_it_says_so_and_a_later_write_raises_the_alarm() {
     let (site, port) = site();
     waits_for(&site.mirror(&["--take-over"]), &port);
@@ -58,7 +56,6 @@ fn without_a_connection_it_says_so_and_a_later_write_raises_the_alarm() {
 }
 
 #[test]
-#[ignore = "needs a built server: cargo xtask test"]
 fn a_lost_zookeeper_needs_an_explicit_command() {
     for restarts in [false, true] {
         let (site, port) = site();
