@@ -216,7 +216,7 @@ class Writer:
                 case "type_alias":
                     self.alias(name, inner)
                 case _:
-                    assert kind == "module", f"{name} is a {kind}"
+                    assert kind in ("module", "macro"), f"{name} is a {kind}"
         lines = [line for line in self.lines if normalised(line) not in earlier]
         known = set(re.findall(r"\w+", " ".join(re.findall(r"use [\w:]+\{(.*?)\}", earlier))))
         known -= set(re.findall(r"\w+", " ".join(lines)))

@@ -71,7 +71,8 @@ fn a_mirror_continues_from_each_stage() {
     let (_ports, mut cluster) = SWITCHING.prepare();
     let _mirror = mirror(&SWITCHING, &cluster, 0);
     (1..3).for_each(|number| cluster.run(number));
-    wait_for_state(&cluster, 0, "member");
+    wait_for_state(&cluster, 0, "switching");
+    run(&cluster, 0, "cluster take-over --zookeeper-lost");
     run(&cluster, 0, "get /followed");
     run(&cluster, 0, "create /new");
 }
