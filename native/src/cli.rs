@@ -85,8 +85,6 @@ enum Command {
 /// Runs the command of this process. Exit codes: 0 success, 1 failure, 2 invalid arguments, 3 no server can
 /// be reached.
 pub fn main() -> ExitCode {
-    #[cfg(target_os = "linux")]
-    console::huge_pages::disable();
     completions::answer(Cli::command);
     // Arguments that are not valid UTF-8 go to clap, which reports the first of them.
     let words = std::env::args_os().map(std::ffi::OsString::into_string);

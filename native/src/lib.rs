@@ -5,6 +5,8 @@
 
 pub mod cli;
 mod compat;
+#[doc(hidden)]
+pub mod internal;
 
 pub use self::compat::{
     client, config, disk, driver, files, http, identity, peer, snapshots, wal, ws, zk,

@@ -1,8 +1,6 @@
 //! A command's surroundings: its terminal, files, signals and exit code.
 
 pub(crate) mod failure;
-#[cfg(target_os = "linux")]
-pub(crate) mod huge_pages;
 pub(crate) mod progress;
 pub(crate) mod signals;
 pub(crate) mod terminal;

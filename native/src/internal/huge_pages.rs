@@ -10,7 +10,7 @@ use nix::sys::prctl::{get_thp_disable, set_thp_disable};
 static HAS_DISABLED: AtomicBool = AtomicBool::new(false);
 
 /// Call this before the first allocation. A kernel that refuses costs only memory.
-pub(crate) fn disable() {
+pub extern "C" fn disable() {
     let has_disabled = get_thp_disable() == Ok(false) && set_thp_disable(true).is_ok();
     HAS_DISABLED.store(has_disabled, Ordering::Relaxed);
 }
