@@ -204,4 +204,9 @@ fn zookeepers_files_prevent_an_empty_cluster_but_not_a_members_restart() {
     cluster.run_all();
     wait_for_state(&cluster, 0, "waiting");
     assert!(doctor(&cluster, 0).contains("data holds ZooKeeper's data"));
+
+    let data = format!("--data={}/alone", cluster.folder().display());
+    let checked = otterkeeper(&["serve", "--check", "--id=1", &data]);
+    let said = String::from_utf8_lossy(&checked.stderr);
+    assert!(said.contains("data holds ZooKeeper's data"), "{checked:?}");
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success, wait_until};
+use otterkeeper_tests::process::{Cluster, http, otterkeeper, wait_for_success, wait_until};
 use serde_json::{Value, json};
 
 use crate::server::lifecycle::{add, get, run, wait_for_state};
@@ -132,7 +132,8 @@ fn a_live_voter_is_not_removed_during_a_promotion_unless_that_is_forced() {
     );
     wait_for_pending(&cluster, 0, &json!(4));
 
-    run(&cluster, 0, "cluster remove 3 --force");
+    let forced = http(&cluster.member(0).http, "DELETE", "/api/v1/members/3?force");
+    assert_eq!(forced, Some((204, String::new())));
     wait_for_state(&cluster, 2, "removed");
     wait_for_pending(&cluster, 0, &json!(4));
 }

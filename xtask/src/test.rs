@@ -60,7 +60,8 @@ pub(crate) struct Options {
     /// Everything that CI runs: the main suite, then --rest
     #[arg(long, group = "extent")]
     full: bool,
-    /// Only what CI runs after the main suite: lints, the last release, the npm package, nemesis and the other browser tests
+    /// Only what CI runs after the main suite: lints, the last release, the npm package, nemesis
+    /// and the other browser tests
     #[arg(long, group = "extent")]
     rest: bool,
     /// --full, then --long-only

@@ -48,7 +48,8 @@ pub const STILL_PENDING: &str = "is still pending";
 pub fn still_pending(id: u64) -> String {
     format!(
         "no progress was seen for a minute, and the change of member {id} {STILL_PENDING}: \
-         `otterkeeper doctor` shows what it waits for, and `otterkeeper cluster cancel {id}` ends it"
+         `otterkeeper doctor` shows what it waits for, and `otterkeeper cluster cancel {id}` ends \
+         it. If there is no leader, start the voters that are down"
     )
 }
 
@@ -104,7 +105,7 @@ pub struct NewMember {
 #[serde(deny_unknown_fields)]
 pub struct ForceQuery {
     /// Make the change even if no majority of the resulting voters can be reached.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "crate::flag")]
     pub force: bool,
 }
 

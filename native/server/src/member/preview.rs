@@ -66,7 +66,11 @@ fn data(
         // Asking first means that complete files cannot be behind the answer.
         let answer = start.predecessor.clients.as_deref().and_then(served);
         let Some(survey) = start.survey(server)? else {
-            return Ok(vec!["will start empty".into()]);
+            return match &start.settings.stray_data {
+                None => Ok(vec!["will start empty".into()]),
+                Some(advice) if server.members.len() == 1 && !server.joins => bail!("{advice}"),
+                Some(advice) => Ok(vec![format!("will wait to be added: {advice}")]),
+            };
         };
         if let Report::Unknown(why) = &survey.report {
             bail!("ZooKeeper's data cannot be imported: {why}");

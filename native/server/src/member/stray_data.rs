@@ -24,8 +24,8 @@ pub(super) fn advice(data: &Path) -> Option<String> {
     })?;
     Some(format!(
         "{0} holds ZooKeeper's data, but this server is empty: start it with --zoo-cfg, import the \
-         data on one machine with `otterkeeper import-zookeeper {0}`, or rename {0}/version-2 to \
-         start empty",
+         data on one machine with `otterkeeper import-zookeeper {0}` and this server's --config, \
+         or rename {0}/version-2 to start empty",
         found.display()
     ))
 }
