@@ -19,8 +19,8 @@
 //! requests if `ClientConfig::repeat` is off. Unknown outcomes are reported before the event for the end of the
 //! connection or session.
 //!
-//! A session keeps only 32 replies of 64 KiB in total, so the client has no more writes than that in
-//! flight. Later calls wait their turn.
+//! A session keeps only 32 replies of 64 KiB in total, so the client has no more writes than that
+//! in flight. Later calls wait their turn.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
