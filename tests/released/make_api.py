@@ -463,6 +463,8 @@ class Writer:
             clauses += [one for one in self.generics(owner["generics"])[0] if ":" in one and not one.startswith("const ")]
         types = [name for name in names if not name.startswith("'")]
         if not types:
+            # A bound cannot elide a lifetime.
+            bound = re.sub(r"&(?!')", "&'static ", bound)
             plain[re.sub(r"'\w+", "'static", self.own)].append(re.sub(r"'\w+", "'static", bound))
             return
         clauses += [f"{of}: {lifetime}" for of in types for lifetime in names if lifetime.startswith("'") and lifetime in self.own]

@@ -3,7 +3,7 @@
 mod in_sim {
     use {crate::api::Own, std::convert::identity as is};
     use otterkeeper_sim::sim::{Breach, Cargo, ClientEvent, ClientId, Counterexample, DiskProfile, End, Event, EventDetail, Faults, Finding, Flight, FlightId, Intervention, Invariant, LinkProfile, LossReason, Packet, PacketBody, Property, Sim, SimAction, SimConfig, SimEvent, SimEventKind, SimSettings, Store, TimedAction, TimedIntervention, Violation, Workload};
-    has!(Breach: Clone + Eq + PartialEq + Send + Sync + TryFrom<&Counterexample, Error = ()> + Unpin + std::fmt::Debug);
+    has!(Breach: Clone + Eq + PartialEq + Send + Sync + TryFrom<&'static Counterexample, Error = ()> + Unpin + std::fmt::Debug);
     has!(Cargo: Clone + Eq + PartialEq + Send + Sync + TryFrom<PacketBody, Error = ()> + Unpin + std::fmt::Debug);
     has!(PacketBody: From<Cargo>);
     fn f16(v: Counterexample) -> Counterexample { match v { Counterexample { property: ref aproperty, event: ref aevent, time: ref atime, seen: ref aseen, .. } => { is::<&Property>(aproperty); is::<&u64>(aevent); is::<&otterkeeper_protocol::base::time::Time>(atime); is::<&Finding>(aseen); v } } }
