@@ -301,7 +301,6 @@ fn check_reads_every_file_and_shows_no_secret() {
 }
 
 #[test]
-#[ignore = "needs OpenSSL and curl: cargo xtask test"]
 fn files_saved_on_windows_work() {
     let credentials = Credentials::make("windows");
     let mut cluster = Cluster::prepare(2, &[]);

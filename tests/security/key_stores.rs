@@ -188,7 +188,6 @@ fn members_have_their_own_stores_and_must_be_named_by_their_certificates() {
 }
 
 #[test]
-#[ignore = "needs OpenSSL and Python: cargo xtask test"]
 fn the_ports_for_monitoring_serve_nothing_else() {
     let site = Site::new();
     let admin = "admin.enableServer=true\nadmin.serverAddress=127.0.0.1\nadmin.serverPort={6}\n";
@@ -232,7 +231,6 @@ fn the_ports_for_monitoring_serve_nothing_else() {
 }
 
 #[test]
-#[ignore = "needs OpenSSL and Python: cargo xtask test"]
 fn a_single_server_has_its_api_at_the_admin_port_on_one_address_only() {
     if skip_unless_linux("more than one loopback address") {
         return;
@@ -252,7 +250,6 @@ fn a_single_server_has_its_api_at_the_admin_port_on_one_address_only() {
 }
 
 #[test]
-#[ignore = "needs OpenSSL and Python: cargo xtask test"]
 fn a_taken_secure_port_stops_the_start() {
     let site = Site::new();
     let _taken = TcpListener::bind(site.fill("127.0.0.1:{1}")).unwrap();
