@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 import { advance } from "./lessons.mjs";
 import { mainTest, test } from "../support/suite.mjs";
-import { ahead, drawn, leader, moment, press } from "../support/tab.mjs";
+import { IS_DRAFT, ahead, drawn, leader, moment, press, until } from "../support/tab.mjs";
 
 const SIZES = [[1440, 900], [1024, 768], [844, 390], [390, 844]];
 
@@ -180,23 +180,28 @@ export function first({ open, home, browser }) {
   }
 
   test("what moves while the page loads is a recorded run, and says how far the page is", async () => {
-    const context = await browser().newContext({ viewport: { width: 1280, height: 860 }, locale: "en-GB" });
+    // A service worker would answer the requests that this test holds back.
+    const context = await browser().newContext({ viewport: { width: 1280, height: 860 }, locale: "en-GB", serviceWorkers: "block" });
     const page = await context.newPage();
-    let come = 0;
-    page.on("response", async (answer) => {
-      if (!answer.url().endsWith(".wasm")) come += (await answer.body().catch(() => "")).length;
-    });
-    // The module is held back, as by a slow network.
-    let release;
-    const held = new Promise((go) => (release = go));
-    await page.route("**/*.wasm", async (route) => {
-      await held;
-      await route.continue();
-    });
+    const responses = [];
+    page.on("response", (response) => responses.push(response));
+    const assertSmall = async (what) => {
+      const bytes = Buffer.concat(await Promise.all(responses.map((response) => response.body()))).length;
+      assert.ok(bytes < 200_000, `${bytes} bytes before ${what}, uncompressed`);
+    };
+    // The large files are held back, as by a slow network.
+    const held = [];
+    await page.route(/otterkeeper(\.js|_bg\.wasm)$/, (route) => held.push(route));
+    const nextHeld = () => until(() => held.shift(), Boolean, "a request for a large file");
+
     await page.goto(home());
     await page.waitForSelector('#first .msg[visibility="visible"]', { state: "attached" });
-    assert.ok(come < 200_000, `${come} bytes before the module, unpacked`);
-    release();
+    await assertSmall("the first movement");
+    await (await nextHeld()).continue();
+    const module = await nextHeld();
+    // The draft is not minified, and loads its texts before the module instead of within it.
+    if (!IS_DRAFT) await assertSmall("the module");
+    await module.continue();
     await page.waitForFunction(() => window.otterkeeper !== undefined);
     await context.close();
   });

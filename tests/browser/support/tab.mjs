@@ -4,6 +4,8 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { extname, join, normalize } from "node:path";
 
 const www = process.env.OTTERKEEPER_WWW ?? "target/www";
+/** Whether this is the quickly built page of CI and `cargo xtask play`, not the one that is shipped. */
+export const IS_DRAFT = existsSync(join(www, "texts.js"));
 /** What a story waits for comes within so many milliseconds. */
 export const LIMIT = 30_000;
 
