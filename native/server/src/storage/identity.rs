@@ -261,6 +261,11 @@ impl DataDir {
                      it: {}",
                     start_anew()
                 ),
+                _ if path.join("version-2").is_dir() => format!(
+                    "it is not empty (version-2): specify an empty directory. To keep ZooKeeper's \
+                     data, use `otterkeeper serve --zoo-cfg` or `otterkeeper import-zookeeper {}`",
+                    path.display()
+                ),
                 _ => format!(
                     "it is not empty ({name}): specify an empty directory or an existing data \
                      directory"
@@ -349,5 +354,7 @@ mod tests {
         assert!(refusal("log").starts_with("its identity file is missing"));
         assert!(refusal("snapshots").contains("otterkeeper cluster replace"));
         assert!(refusal("version-2").starts_with("it is not empty (version-2)"));
+        assert!(refusal("version-2").contains("otterkeeper import-zookeeper"));
+        assert!(refusal("notes").starts_with("it is not empty (notes): specify"));
     }
 }
