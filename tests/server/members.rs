@@ -252,6 +252,27 @@ fn a_member_removed_while_away_hears_of_it_later() {
     }
 }
 
+#[test]
+fn doctor_tells_a_removed_server_from_a_member_that_is_down() {
+    let mut cluster = Cluster::start(3);
+    cluster.kill(2);
+    wait_for_leader(&cluster, &[0, 1]);
+    let (servers, gone) = (cluster.servers(), &cluster.member(2).http);
+    let doctor = || {
+        let output = otterkeeper(&["doctor", "--server", &servers]);
+        let said = String::from_utf8_lossy(&output.stdout).into_owned();
+        (output.status.code(), said)
+    };
+    let (code, said) = doctor();
+    assert_eq!(code, Some(1), "{said}");
+    assert!(said.contains(&format!("be reached ({gone})")), "{said}");
+
+    says(&cluster, &["remove", "3"], Ok("member 3 is removed"));
+    wait_until("the address is only a warning", doctor, |(code, said)| {
+        *code == Some(0) && said.contains(&format!("nothing answers at {gone}"))
+    });
+}
+
 /// ZooKeeper's `reconfig` removes, adds and changes members, and `/zookeeper/config` names their addresses
 /// for clients.
 #[test]

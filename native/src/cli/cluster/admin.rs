@@ -227,17 +227,11 @@ pub(crate) fn verdict(answers: &Answers) -> Option<String> {
     let refusals = refusals(answers);
     // A server that refuses may be the leader, and its reason may be why the others know none.
     if refusals.is_none() && statuses(answers).all(|(_, status)| status.summary.leader.is_none()) {
-        let empty =
-            statuses(answers).find_map(|(server, it)| Some((server, it.waits_for.as_ref()?)));
-        let empty = empty.map_or_else(String::new, |(server, why)| format!(". {server}: {why}"));
-        return Some(format!(
-            "there is no leader: a majority of the members must be running and able to reach each other{empty}"
-        ));
+        return Some(why_no_leader(answers));
     }
-    let down = answers
-        .iter()
-        .filter(|(_, answer)| matches!(answer, Err(NoStatus::Down(_))));
-    let down: Vec<&str> = down.map(|(server, _)| &**server).collect();
+    let mut down = survey::down(answers);
+    let stale = survey::stale_addresses(answers);
+    down.retain(|server| !stale.contains(server));
     let down = (!down.is_empty()).then(|| {
         format!(
             "a member cannot be reached ({}): check its process and its network",
@@ -248,6 +242,31 @@ pub(crate) fn verdict(answers: &Answers) -> Option<String> {
         .into_iter()
         .chain(down)
         .reduce(|first, second| format!("{first}; {second}"))
+}
+
+/// What an election needs, and which servers it lacks.
+fn why_no_leader(answers: &Answers) -> String {
+    let mut sentences = vec![
+        "there is no leader: a majority of the members must be running and able to reach each other"
+            .to_owned(),
+    ];
+    // After a forced removal, most members may be running and still be unable to elect one.
+    if statuses(answers).any(|(_, status)| status.summary.change_pending) {
+        sentences.push(
+            "A membership change is pending, which may need a majority of both the old and the \
+             new voters"
+                .to_owned(),
+        );
+    }
+    let down = survey::down(answers);
+    if !down.is_empty() {
+        sentences.push(format!("Unreachable: {}", down.join(", ")));
+    }
+    sentences.extend(
+        statuses(answers)
+            .find_map(|(server, it)| Some(format!("{server}: {}", it.waits_for.as_ref()?))),
+    );
+    sentences.join(". ")
 }
 
 #[cfg(test)]
@@ -295,6 +314,32 @@ mod tests {
             &[json!({ "state": "forming", "waits_for": waits })],
             Some(waits),
         );
+    }
+
+    #[test]
+    fn without_a_leader_the_missing_voter_is_named() {
+        let waits = json!({ "cluster": "a", "leader": null, "change_pending": true });
+        check(
+            &[waits.clone(), Value::Null, waits],
+            Some("both the old and the new voters. Unreachable: h:2"),
+        );
+    }
+
+    #[test]
+    fn an_address_is_stale_only_if_every_member_has_answered_and_none_lists_it() {
+        let leader = |members: Value, other_members: Value| {
+            json!({
+                "id": 1, "role": "leader", "leader": 1,
+                "members": members, "other_members": other_members,
+            })
+        };
+        let (alone, pair) = (json!([{ "id": 1 }]), json!([{ "id": 1 }, { "id": 2 }]));
+        check(&[leader(alone.clone(), json!([])), Value::Null], None);
+
+        let unreachable = Some("cannot be reached (h:2)");
+        check(&[leader(pair, json!([])), Value::Null], unreachable);
+        let listed = json!([{ "id": 2, "http": "h:2" }]);
+        check(&[leader(alone, listed), Value::Null], unreachable);
     }
 
     #[test]

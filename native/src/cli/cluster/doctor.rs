@@ -12,7 +12,9 @@ use otterkeeper_api::status::Warning;
 use serde_json::json;
 
 use super::admin::pending_changes;
-use super::admin::survey::{Answers, NoStatus, refusals, several_clusters, statuses, survey};
+use super::admin::survey::{
+    Answers, NoStatus, refusals, several_clusters, stale_addresses, statuses, survey,
+};
 use super::admin::verdict;
 use crate::cli::console::failure::UNREACHABLE;
 use crate::cli::remote::Servers;
@@ -121,6 +123,13 @@ fn examine(answers: &Answers) -> Vec<Finding> {
             );
             findings.push((Level::Warning, text));
         }
+    }
+    for server in stale_addresses(answers) {
+        let text = format!(
+            "nothing answers at {server}, but all members are running: if that server was removed, \
+             take its address out of --server and the clients' connection strings"
+        );
+        findings.push((Level::Warning, text));
     }
     findings.extend(running.iter().filter_map(|one| disk(*one)));
     findings.extend(running.iter().filter_map(|one| outage(*one)));

@@ -78,7 +78,15 @@ pub(super) fn outlook(change: &PendingChange) -> String {
         return format!("{what} once {condition}");
     }
     let down = Vec::from_iter(change.unreachable.iter().map(u64::to_string)).join(" and member ");
-    format!("{what} once the new voters have a majority, but the leader cannot reach member {down}")
+    // Starting the voter is not enough if the learner is stuck too.
+    let also = if change.role.is_some() {
+        "it has caught up and "
+    } else {
+        ""
+    };
+    format!(
+        "{what} once {also}the new voters have a majority, but the leader cannot reach member {down}"
+    )
 }
 
 impl<'a> Watch<'a> {
@@ -189,6 +197,25 @@ impl<'a> Watch<'a> {
             self.id,
             HumanBytes(copied),
             HumanBytes(total)
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_blocked_promotion_names_both_conditions() {
+        let change = PendingChange {
+            role: Some(MemberRole::Voter),
+            unreachable: vec![2],
+            ..PendingChange::default()
+        };
+        assert_eq!(
+            outlook(&change),
+            "becomes a voter once it has caught up and the new voters have a majority, but the \
+             leader cannot reach member 2"
         );
     }
 }

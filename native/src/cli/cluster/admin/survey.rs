@@ -132,6 +132,33 @@ pub(crate) fn refusals(answers: &Answers) -> Option<String> {
     (!servers.is_empty()).then(|| Vec::from_iter(sentences).join("; "))
 }
 
+/// The addresses at which nothing answers.
+pub(super) fn down(answers: &Answers) -> Vec<&str> {
+    answers
+        .iter()
+        .filter(|(_, answer)| matches!(answer, Err(NoStatus::Down(_))))
+        .map(|(server, _)| server.as_str())
+        .collect()
+}
+
+/// The addresses in `--server` that are down and belong to no member, as after a removal. A member
+/// can have several addresses, so that is certain only if every member has answered.
+pub(crate) fn stale_addresses(answers: &Answers) -> Vec<&str> {
+    let has_answered = |id| statuses(answers).any(|(_, status)| status.summary.id == Some(id));
+    let is_complete = answers.values().flatten().any(|answer| {
+        let members = &answer.status.members;
+        answer.leads() && !members.is_empty() && members.iter().all(|it| has_answered(it.id))
+    });
+    let is_listed = |server: &str| {
+        statuses(answers)
+            .flat_map(|(_, status)| &status.other_members)
+            .any(|other| other.http == server)
+    };
+    let mut stale = down(answers);
+    stale.retain(|server| is_complete && !is_listed(server));
+    stale
+}
+
 /// Why no leader is among these answers.
 pub(super) fn no_leader(answers: &Answers) -> String {
     let absent = || "no leader can be reached: see `otterkeeper cluster status`".to_owned();
