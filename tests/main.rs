@@ -1,12 +1,12 @@
 //! The one test binary of the workspace, with a module for each kind of test. The harness is the library in `src`.
 
 mod cli;
+mod nemesis;
 mod released;
 mod repo;
 mod security;
 mod server;
 mod sim;
-mod staging;
 mod storage;
 mod zookeeper;
 

@@ -17,3 +17,4 @@ mod reserve;
 mod script;
 mod swarm;
 mod tree_size;
+mod wasm;

@@ -1,7 +1,8 @@
 //! Compatibility with ZooKeeper: its protocol, its clients, its tools and settings, and migration from it.
 
 mod answer;
-pub(crate) mod clickhouse;
+mod clickhouse;
+mod deployments;
 mod foreign;
 mod growing;
 pub(crate) mod java;

@@ -160,7 +160,7 @@ fn its_own_cluster_id_undoes_a_yield_and_prevents_the_next() {
 }
 
 /// Server 1 has been restored while the cluster that lists it is still running.
-pub(crate) fn needlessly_restored() -> Cluster {
+pub(super) fn needlessly_restored() -> Cluster {
     let (mut cluster, _) = grown_and_wiped();
     let backup = cluster.folder().join("backup").display().to_string();
     wait_for_success(&["backup", &backup, "--server", &cluster.member(1).http]);

@@ -67,7 +67,7 @@ fn frame(socket: &mut TcpStream) -> Option<Vec<u8>> {
     Some(body)
 }
 
-pub(crate) fn readiness(cluster: &Cluster, number: usize) -> (u16, String) {
+pub(super) fn readiness(cluster: &Cluster, number: usize) -> (u16, String) {
     http(&cluster.member(number).http, "GET", "/readyz").expect("it answers")
 }
 

@@ -1,7 +1,8 @@
-//! ClickHouse Keeper's extensions: what they do to the state, and their bytes on real servers. `staging/chdb.rs` runs
+//! ClickHouse Keeper's extensions: what they do to the state, and their bytes on real servers. `chdb.rs` runs
 //! ClickHouse itself.
 
+mod chdb;
 mod model;
 mod wire;
 
-pub(crate) const EXTENSIONS_ON: [&str; 2] = ["--clickhouse-extensions", "true"];
+const EXTENSIONS_ON: [&str; 2] = ["--clickhouse-extensions", "true"];

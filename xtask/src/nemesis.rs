@@ -30,26 +30,21 @@ pub(crate) fn nemesis(args: &Args) -> Result<ExitCode> {
     let report = Report::default();
     let runner = Runner::build(&report)?;
     let (python, environment) = (install::python_with_kazoo()?, nemesis_environment()?);
-    runner.run(
-        Kind::Processes,
-        "nemesis",
-        "test(/^staging::nemesis::/)",
-        |step| {
-            let mut step = step
-                .env("OTTERKEEPER_BIN", server)
-                .env("OTTERKEEPER_PYTHON", python)
-                .envs(environment)
-                .env("OTTERKEEPER_NEMESIS_SECONDS", args.seconds.to_string())
-                .env("OTTERKEEPER_NEMESIS_SEED", args.seed.to_string())
-                .limit(Duration::from_secs(2 * args.seconds + 1_800));
-            if let Some(members) = args.members {
-                step = step.env("OTTERKEEPER_NEMESIS_MEMBERS", members.to_string());
-            }
-            if let Some(fault) = &args.fault {
-                step = step.env("OTTERKEEPER_NEMESIS_FAULT", fault);
-            }
-            step
-        },
-    );
+    runner.run(Kind::Processes, "nemesis", "test(/^nemesis::/)", |step| {
+        let mut step = step
+            .env("OTTERKEEPER_BIN", server)
+            .env("OTTERKEEPER_PYTHON", python)
+            .envs(environment)
+            .env("OTTERKEEPER_NEMESIS_SECONDS", args.seconds.to_string())
+            .env("OTTERKEEPER_NEMESIS_SEED", args.seed.to_string())
+            .limit(Duration::from_secs(2 * args.seconds + 1_800));
+        if let Some(members) = args.members {
+            step = step.env("OTTERKEEPER_NEMESIS_MEMBERS", members.to_string());
+        }
+        if let Some(fault) = &args.fault {
+            step = step.env("OTTERKEEPER_NEMESIS_FAULT", fault);
+        }
+        step
+    });
     Ok(report.close())
 }

@@ -8,6 +8,7 @@ mod needs;
 mod released;
 mod report;
 mod runner;
+mod suites;
 
 use core::ops::Range;
 use core::time::Duration;
@@ -18,28 +19,11 @@ use anyhow::Result;
 
 pub(crate) use self::report::Report;
 pub(crate) use self::runner::{Kind, Runner};
+use self::suites::{LONG, PROCESSES, PROGRAMS, REST, SIMULATIONS, SWARM, ZOOKEEPER};
 use crate::screen::say;
 use crate::step::{Step, both, in_background};
 use crate::toolchain::{self, Toolchain};
 use crate::{dist, install, npm, page, play, server, versus};
-
-/// The main suite's modules that start servers. All filters are in nextest's language.
-const PROCESSES: &str = "(package(otterkeeper-tests) - test(/^(sim|staging|repo::tidy|\
-    released::(golden|program|runs|upgrade)|storage::(busy|crash)|zookeeper::java)::/))";
-/// Tests that need real ZooKeeper.
-const ZOOKEEPER: &str = "test(/^zookeeper::java::/)";
-/// Tests that compile the programs written for earlier releases.
-const PROGRAMS: &str = "test(/^released::program::/)";
-/// Other tests that need more than a debug server and kazoo.
-const STAGING: &str = "test(/^staging::/)";
-/// Those of them that need the packages, or the server of a release before the last.
-const LONG_STAGING: &str = "(test(/^staging::(packages|downgrade|mixed_versions|rolling)::|\
-    ^staging::swap::a_member_of/) - test(last_release))";
-/// Tests that only compute, and so can wait for CPU time as long as it takes.
-const SIMULATIONS: &str =
-    "package(/^otterkeeper-(protocol|node|sim|web|web-model)$/) | test(/^sim::/)";
-/// The random clusters. The simulator has unit tests of the same name.
-const SWARM: &str = "package(otterkeeper-tests) & test(/^sim::swarm::/)";
 
 /// How many random clusters run with `--quick`. The main suite runs the tests' default numbers.
 const QUICK_SEEDS: &str = "30";
@@ -167,7 +151,7 @@ fn quick(report: &Report) {
         runner.run(
             Kind::Plain,
             "unit tests, stories and simulations",
-            &format!("not ({PROCESSES} | {STAGING})"),
+            &format!("not ({PROCESSES} | {REST})"),
             |step| step.env("OTTERKEEPER_SEEDS", QUICK_SEEDS),
         );
         runner.run_doctests();
@@ -206,12 +190,13 @@ fn main_suite(report: &Report) {
             runner.run(
                 Kind::Plain,
                 "other unit tests",
-                &format!("not ({SIMULATIONS} | {PROCESSES} | {STAGING})"),
+                &format!("not ({SIMULATIONS} | {PROCESSES} | {REST})"),
                 |step| step,
             );
             runner.run_doctests();
             if let Some(python) = python {
-                runner.run(Kind::Processes, "real processes", PROCESSES, |step| {
+                let filter = format!("{PROCESSES} - {REST}");
+                runner.run(Kind::Processes, "real processes", &filter, |step| {
                     step.env("OTTERKEEPER_PYTHON", python)
                 });
             }
@@ -235,7 +220,7 @@ fn rest(report: &Report) -> Result<()> {
         || {
             (
                 report.prepare(page::draft()),
-                report.prepare(staging_environment()),
+                report.prepare(rest_environment()),
                 report.prepare(npm::pack()),
             )
         },
@@ -260,7 +245,7 @@ fn rest(report: &Report) -> Result<()> {
     };
     let wait = || {
         if let (Some(environment), Some(release)) = (environment, release) {
-            let filter = format!("{STAGING} - {LONG_STAGING}");
+            let filter = format!("{REST} - {LONG}");
             runner.run(
                 Kind::Processes,
                 "the last release, faults and monitoring",
@@ -291,12 +276,12 @@ fn long(report: &Report) -> Result<()> {
     let on_release_build = || {
         let (page, releases) = both(page::optimised, released::servers);
         let (page, server) = (page?, server::staging()?);
-        let mut environment = [staging_environment()?, pack(&server)?].concat();
+        let mut environment = [rest_environment()?, pack(&server)?].concat();
         environment.push(("OTTERKEEPER_RELEASES", releases?));
         runner.run(
             Kind::Processes,
             "real processes of a release build",
-            &format!("{PROCESSES} | {STAGING}"),
+            &format!("{PROCESSES} | {REST}"),
             |step| step.envs(environment),
         );
         in_browser(
@@ -415,8 +400,8 @@ fn pack(server: &Path) -> Result<Vec<(&'static str, PathBuf)>> {
     ])
 }
 
-/// Builds and installs what the [`STAGING`] tests need, and returns the variables that point to it.
-fn staging_environment() -> Result<Vec<(&'static str, PathBuf)>> {
+/// Builds and installs what the [`REST`] tests need, and returns the variables that point to it.
+fn rest_environment() -> Result<Vec<(&'static str, PathBuf)>> {
     let mut variables = vec![
         ("OTTERKEEPER_DIGEST_WASM", digest()?),
         ("OTTERKEEPER_PYTHON", install::python_with_kazoo()?),

@@ -86,7 +86,7 @@ fn shellcheck(what: &str) -> Result<()> {
         "deploy/helm/otterkeeper/files/backup.sh",
         "deploy/helm/otterkeeper/files/check-size.sh",
         "deploy/helm/otterkeeper/files/serve.sh",
-        "tests/staging/swap/pki.sh",
+        "tests/zookeeper/deployments/pki.sh",
         "tests/security/key_stores/make.sh",
     ];
     Step::new(what, "shellcheck")

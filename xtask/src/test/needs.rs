@@ -11,8 +11,8 @@ use crate::toolchain::{self, Toolchain};
 
 /// Installs what is missing, or fails with a list of all of it.
 pub(super) fn check(options: &Options) -> Result<()> {
-    let has_staging = options.has_rest() || options.has_long();
-    let has_page = options.has_main() || has_staging;
+    let goes_beyond_main = options.has_rest() || options.has_long();
+    let has_page = options.has_main() || goes_beyond_main;
     let has_lints = options.quick || options.has_rest();
     let has_zookeeper = options.has_long() || options.against_zookeeper || options.swap;
     let needs_linux = options.has_rest() || has_zookeeper || options.kubernetes;
@@ -26,10 +26,10 @@ pub(super) fn check(options: &Options) -> Result<()> {
         (has_page, &[CHROMIUM, KOREAN_FONT, CURL, TIMEOUT]),
         (has_lints, &[SHELLCHECK]),
         (options.has_rest() || has_zookeeper, &[KERBEROS]),
-        (has_staging, &[PROMETHEUS, FAKETIME]),
+        (goes_beyond_main, &[PROMETHEUS, FAKETIME]),
         (has_zookeeper, &[JAVA]),
         (
-            has_staging || options.swap || options.kubernetes,
+            goes_beyond_main || options.swap || options.kubernetes,
             &[BUBBLEWRAP],
         ),
         (options.swap, &[JETTY]),

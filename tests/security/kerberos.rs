@@ -5,7 +5,7 @@ use std::fs;
 use otterkeeper_tests::kdc::Kdc;
 use otterkeeper_tests::process::{Cluster, binary, otterkeeper, temp_folder};
 
-use crate::security::logins::{client, login, logs, printed, with_zoo_cfg};
+use super::logins::{client, login, logs, printed, with_zoo_cfg};
 
 const SERVICE: &str = "zookeeper/localhost";
 

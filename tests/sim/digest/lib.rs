@@ -1,4 +1,4 @@
-//! The core as bare wasm for `tests/staging/wasm.rs`: digests of runs and of a replayed trace, for a host that passes
+//! The core as bare wasm for `tests/sim/wasm.rs`: digests of runs and of a replayed trace, for a host that passes
 //! nothing but numbers. It is a package of its own, so that the other tests' dependencies stay out of wasm.
 
 use core::cell::RefCell;

@@ -26,7 +26,7 @@ pub(super) struct Contenders {
 impl Contenders {
     /// Starts one client for each of these servers.
     pub(super) fn start(servers: &str, history: &History) -> Self {
-        let mut command = python("staging/nemesis/contenders.py");
+        let mut command = python("nemesis/contenders.py");
         command.arg(servers);
         let mut process = Process::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()));
         let replies = BufReader::new(process.stdout.take().expect("it is piped"));

@@ -35,7 +35,7 @@ fn wasm_and_native_agree() {
         files.push(file);
     }
 
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/staging/digest/run.mjs");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/sim/digest/run.mjs");
     let output = Command::new("node")
         .args([script, &wasm, &EVENTS.to_string()])
         .args(SEEDS.map(|seed| seed.to_string()))

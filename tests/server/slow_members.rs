@@ -5,7 +5,7 @@ use std::fs;
 use otterkeeper_tests::process::{Cluster, http, otterkeeper, wait_for_success, wait_until};
 use serde_json::{Value, json};
 
-use crate::server::lifecycle::{add, get, run, wait_for_state};
+use super::lifecycle::{add, get, run, wait_for_state};
 
 fn with_faulty_disks() -> Cluster {
     let library = std::env::var("OTTERKEEPER_BAD_DISK").expect("the path of the faulty disk");

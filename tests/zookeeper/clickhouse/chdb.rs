@@ -4,12 +4,15 @@ use std::process::Command;
 
 use otterkeeper_tests::process::{Cluster, temp_folder};
 
-use crate::zookeeper::clickhouse::EXTENSIONS_ON;
+use super::EXTENSIONS_ON;
 
 fn run(scenario: &str, cluster: &Cluster) {
     let python =
         std::env::var_os("OTTERKEEPER_CHDB").expect("OTTERKEEPER_CHDB is a Python with chdb");
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/staging/on_chdb.py");
+    let script = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/zookeeper/clickhouse/on_chdb.py"
+    );
     let follower = (cluster.wait_for_leader() + 1) % 3;
     let folder = temp_folder();
     let status = Command::new(python)

@@ -6,8 +6,8 @@ use std::process::Command;
 
 use otterkeeper_tests::process::{Cluster, Process, binary, http, otterkeeper, wait_until, word};
 
+use super::data::v0_1_2::{MIRRORED, MIRRORING, PROVISIONAL, RESTORED};
 use super::rolling::release;
-use crate::released::data::v0_1_2::{MIRRORED, MIRRORING, PROVISIONAL, RESTORED};
 use crate::server::lifecycle::{add, get, run, wait_for_state, yielded};
 use crate::zookeeper::migration::stand_in::{Leader, Port};
 

@@ -54,7 +54,7 @@ def attempt(row, recordings, pki):
     """Returns the row's outcome, and updates its recording."""
     setup = repr((row.cfg, row.layout, row.env, row.files, row.servers, row.restart, row.extras))
     python = os.path.realpath(sys.executable)
-    command = ["--ro-bind", pki, "/made", python, "-B", "/tests/staging/swap/trial.py", row.name]
+    command = ["--ro-bind", pki, "/made", python, "-B", "/tests/zookeeper/deployments/trial.py", row.name]
     old = recordings.get(row.name, {})
     if JARS:
         done = sandboxed([*command, "record"])
@@ -73,7 +73,7 @@ def main(names):
     recordings = json.loads(lzma.decompress(RECORDINGS.read_bytes()))
     with tempfile.TemporaryDirectory() as pki, ThreadPoolExecutor(3) as pool:
         made = sandboxed(
-            ["--bind", pki, "/pki", "--chdir", "/pki", "bash", "/tests/staging/swap/pki.sh"]
+            ["--bind", pki, "/pki", "--chdir", "/pki", "bash", "/tests/zookeeper/deployments/pki.sh"]
         )
         assert made.returncode == 0, made.stderr
         outcomes = Counter(pool.map(lambda it: attempt(ROWS[it], recordings, pki), names or ROWS))

@@ -428,6 +428,6 @@ fn the_audit_log_has_each_change_and_its_author() {
 #[test]
 #[ignore = "needs Prometheus: cargo xtask test --full"]
 fn a_second_cluster_alerts() {
-    let cluster = crate::server::lifecycle::needlessly_restored();
+    let cluster = super::lifecycle::needlessly_restored();
     Prometheus::start(&cluster).wait_for("OtterkeeperSecondHistory");
 }

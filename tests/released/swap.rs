@@ -1,30 +1,14 @@
-//! Swaps: a table of deployments compared with ZooKeeper, and members that 0.1.2 has swapped.
+//! Members that 0.1.2 has swapped in for ZooKeeper.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
 use otterkeeper_tests::process::{
-    Process, binary, free_address, free_ports, python, skip, temp_folder, wait_for_success,
+    Process, binary, free_address, free_ports, temp_folder, wait_for_success,
 };
 
 use super::rolling::release;
-
-#[test]
-#[ignore = "needs bubblewrap and a KDC: cargo xtask test --swap"]
-fn every_deployment_is_the_same_or_refused_or_announced() {
-    let sandbox = Command::new("bwrap")
-        .args("--unshare-net --unshare-pid --ro-bind / / --proc /proc true".split(' '))
-        .status();
-    if !sandbox.expect("bubblewrap is installed").success() || !Path::new("/proc/net/tcp6").exists()
-    {
-        return skip("this machine lacks namespaces or IPv6");
-    }
-    let status = python("staging/swap/run.py")
-        .env("OTTERKEEPER_BIN", binary())
-        .status();
-    assert!(status.expect("Python starts").success());
-}
 
 #[test]
 #[ignore = "needs the servers of earlier releases: cargo xtask test --long"]

@@ -2,7 +2,7 @@
 
 use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success, wait_until};
 
-use crate::server::promises::readiness;
+use super::promises::readiness;
 
 #[test]
 #[ignore = "needs the faulty disk: cargo xtask test --full"]
