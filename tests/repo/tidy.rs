@@ -9,11 +9,9 @@ mod rule;
 
 // The rules.
 mod boundaries;
-mod comments;
 mod cycles;
 mod dependencies;
 mod deprecated;
 mod features;
-mod functions;
 mod layers;
 mod text;

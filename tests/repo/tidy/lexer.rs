@@ -1,14 +1,8 @@
-//! Splits Rust text into code, comments and tokens. It knows no grammar beyond brackets and modules.
+//! Splits Rust text into tokens. It knows no grammar beyond brackets and modules.
 //!
-//! It uses the compiler's lexer rather than `syn`, which sees neither comments nor inside macros.
+//! It uses the compiler's lexer rather than `syn`, which does not see inside macros.
 
 use ra_ap_rustc_lexer::{FrontmatterAllowed, TokenKind, tokenize};
-
-/// A comment, or a run of line comments, without its markers.
-pub(super) struct Comment {
-    pub(super) line: usize,
-    pub(super) text: String,
-}
 
 /// A word, a number, `::`, `..` or any other single character.
 #[derive(Clone, Copy)]
@@ -25,29 +19,16 @@ impl Token<'_> {
     }
 }
 
-/// The code of `text`, with comments and the contents of literals removed but every line in place, and the comments.
-pub(super) fn split(text: &str) -> (String, Vec<Comment>) {
-    let (mut code, mut comments) = (String::new(), Vec::<Comment>::new());
-    let (mut offset, mut line) = (0, 1);
-    // The line on which another line comment would continue the last one.
-    let mut continues = 0;
+/// `text` without comments and the contents of literals, but with every line in place.
+pub(super) fn code(text: &str) -> String {
+    let (mut code, mut offset) = (String::new(), 0);
     for token in tokenize(text, FrontmatterAllowed::No) {
         let piece = &text[offset..][..token.len as usize];
         match token.kind {
-            TokenKind::LineComment { .. } => {
-                let text = piece.trim_start_matches(['/', '!']).trim().to_owned();
-                match comments.last_mut() {
-                    Some(last) if continues == line => last.text.extend(["\n", &text]),
-                    _ => comments.push(Comment { line, text }),
-                }
-                continues = line + 1;
-            }
+            TokenKind::LineComment { .. } => {}
             TokenKind::BlockComment { .. } => {
-                let text = piece.to_owned();
-                comments.push(Comment { line, text });
                 code.push(' ');
                 code.extend(piece.matches('\n'));
-                continues = 0;
             }
             TokenKind::Literal { .. } if piece.contains(['"', '\'']) => {
                 // serde's attributes name functions in strings.
@@ -60,16 +41,11 @@ pub(super) fn split(text: &str) -> (String, Vec<Comment>) {
                     code.push('"');
                 }
             }
-            TokenKind::Whitespace => code.push_str(piece),
-            _ => {
-                code.push_str(piece.strip_prefix("r#").unwrap_or(piece));
-                continues = 0;
-            }
+            _ => code.push_str(piece.strip_prefix("r#").unwrap_or(piece)),
         }
-        line += piece.matches('\n').count();
         offset += piece.len();
     }
-    (code, comments)
+    code
 }
 
 fn word_length(text: &str) -> usize {
@@ -77,7 +53,7 @@ fn word_length(text: &str) -> usize {
         .unwrap_or(text.len())
 }
 
-/// The tokens of code that [`split`] returned.
+/// The tokens of what [`code`] returned.
 pub(super) fn tokens(code: &str) -> Vec<Token<'_>> {
     let is_number = |text: &str| text.starts_with(|c: char| c.is_ascii_digit());
     let mut found: Vec<Token> = Vec::new();
@@ -174,7 +150,7 @@ fn comments_and_literals_hide_their_contents_and_nothing_else() {
         r"'\''",
         "'{'",
     ] {
-        let (code, _) = split(&format!("before {hidden} r#after<'a> \"hidden\""));
+        let code = code(&format!("before {hidden} r#after<'a> \"hidden\""));
         let words = tokens(&code).into_iter().filter(Token::is_word);
         let words: Vec<_> = words.map(|word| (word.text, word.line)).collect();
         let line = 1 + hidden.matches('\n').count();

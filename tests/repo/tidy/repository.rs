@@ -7,7 +7,7 @@ use std::process::Command;
 
 use otterkeeper_tests::workspace::{Workspace, root};
 
-use super::lexer::{self, Comment};
+use super::lexer;
 
 pub(super) struct Repository {
     /// The text of every file, by its path from the root. A binary file has none.
@@ -84,7 +84,7 @@ impl Source {
             module => module.replace('/', "::"),
         };
         let declares_tests = |text: &String| {
-            let (code, _) = lexer::split(text);
+            let code = lexer::code(text);
             let tokens = lexer::tokens(&code);
             let mut modules = lexer::test_modules(&tokens).into_iter();
             modules.any(|name| tokens[name].text == "tests")
@@ -99,13 +99,9 @@ impl Source {
         }
     }
 
-    pub(super) fn comments(&self) -> Vec<Comment> {
-        lexer::split(&self.text).1
-    }
-
     /// The text without comments and the contents of literals, with every line in place.
     pub(super) fn code(&self) -> String {
-        lexer::split(&self.text).0
+        lexer::code(&self.text)
     }
 
     /// The code without unit tests, which may import and use what the code under test may not.

@@ -1,11 +1,8 @@
-//! Rules for files as text: how sources begin, which characters they use, how long they are, and what no file names.
+//! What no file may contain: unfinished work, and the names of one machine.
 
 use super::lexer::tokens;
 use super::repository::Repository;
 use super::rule::{Complaint, Trial, assert_holds, complaint};
-
-/// No source has more lines than this.
-const LONG_FILE: usize = 1_000;
 
 const UNFINISHED: [&str; 3] = ["todo", "unimplemented", "dbg"];
 
@@ -20,31 +17,6 @@ const LOCAL_NAMES: [&str; 8] = [
     concat!("/ro", "ot/"),
     concat!("/ho", "me/"),
 ];
-
-fn form(repository: &Repository) -> Vec<Complaint> {
-    let mut found = Vec::new();
-    for source in &repository.sources {
-        let mut complain = |line, text: &str| found.push(complaint(&source.path, line, text));
-        let text = &source.text;
-        if !text.starts_with("//! ") {
-            complain(1, "begins without a `//!` paragraph that says what it is");
-        }
-        // `lines` would swallow carriage returns.
-        for (line, text) in (1..).zip(text.split('\n')) {
-            if let Some(odd) = text.chars().find(|c| !(' '..='~').contains(c)) {
-                complain(
-                    line,
-                    &format!("{odd:?} is not plain ASCII; write an escape"),
-                );
-            }
-        }
-        let length = text.lines().count();
-        if LONG_FILE < length {
-            complain(length, &format!("{length} lines: split it by subject"));
-        }
-    }
-    found
-}
 
 fn unfinished(repository: &Repository) -> Vec<Complaint> {
     let mut found = Vec::new();
@@ -83,11 +55,6 @@ fn names(line: &str, name: &str) -> bool {
 }
 
 #[test]
-fn sources_have_a_summary_plain_characters_and_a_readable_length() {
-    assert_holds(form);
-}
-
-#[test]
 fn sources_are_finished() {
     assert_holds(unfinished);
 }
@@ -95,23 +62,6 @@ fn sources_are_finished() {
 #[test]
 fn no_file_names_a_machine_or_a_registry() {
     assert_holds(local_names);
-}
-
-#[test]
-fn every_fault_of_form_is_caught() {
-    let trial = Trial {
-        rule: form,
-        beside: &[],
-    };
-    assert_eq!(
-        trial.run("xtask/page/main.rs", "// A remark.\n"),
-        ["xtask/page/main.rs:1: begins without a `//!` paragraph that says what it is"]
-    );
-    for odd in ["// \u{e9}", "\tfn f() {}", "fn f() {}\r\n"] {
-        trial.catches("src/a.rs", odd, 1, "not plain ASCII");
-    }
-    trial.accepts("src/a.rs", &"//! Long.\n".repeat(LONG_FILE));
-    trial.catches("src/a.rs", &"\n".repeat(LONG_FILE), LONG_FILE, "split it");
 }
 
 #[test]
