@@ -262,6 +262,20 @@ pub(crate) fn chromium() -> Result<PathBuf> {
     browser::find().context("Chromium is not on the PATH: set OTTERKEEPER_CHROMIUM to its location")
 }
 
+/// Debian's headless shell, which has Chromium's engine without its user interface, and runs the
+/// page's tests with a third less CPU time. Where it is not available, Chromium itself.
+pub(crate) fn light_chromium() -> Result<PathBuf> {
+    const SHELL: &str = "chromium-headless-shell";
+    let chromium = chromium()?;
+    if std::env::var_os("OTTERKEEPER_CHROMIUM").is_some() {
+        return Ok(chromium);
+    }
+    if !has(SHELL) && can_apt() && debian(&[SHELL]).is_err() {
+        say(&format!("{SHELL} cannot be installed, so Chromium is used"));
+    }
+    Ok(find(SHELL).unwrap_or(chromium))
+}
+
 /// The folder of npm's package `name`. Each package has a prefix of its own, because npm removes from a
 /// prefix what it was not asked for.
 fn npm(name: &str, version: &str) -> Result<PathBuf> {

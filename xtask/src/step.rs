@@ -242,8 +242,12 @@ fn read_lines(reader: PipeReader, lines: &Sender<Line>) {
 
 /// Runs two jobs at once, so that one uses the cores that the other leaves idle.
 pub(crate) fn both<A: Send, B>(a: impl FnOnce() -> A + Send, b: impl FnOnce() -> B) -> (A, B) {
+    let is_background = IS_BACKGROUND.get();
     std::thread::scope(|scope| {
-        let a = scope.spawn(a);
+        let a = scope.spawn(move || {
+            IS_BACKGROUND.set(is_background);
+            a()
+        });
         let b = b();
         (
             a.join()
@@ -438,6 +442,13 @@ mod tests {
             .expect("it starts");
         assert!(!outcome.status.success());
         assert!(outcome.output.contains("took longer"));
+    }
+
+    #[test]
+    fn both_jobs_inherit_the_priority() {
+        let both_priorities = || both(|| IS_BACKGROUND.get(), || IS_BACKGROUND.get());
+        assert_eq!(both_priorities(), (false, false));
+        assert_eq!(in_background(both_priorities), (true, true));
     }
 
     #[test]

@@ -28,8 +28,8 @@ use crate::{dist, install, npm, page, play, server, versus};
 /// How many random clusters run with `--quick`. The main suite runs the tests' default numbers.
 const QUICK_SEEDS: &str = "30";
 /// Which of the commit's own seeds `--rest` runs, and which `--long` adds.
-const REST_SEEDS: Range<u64> = 0..5_000;
-const LONG_SEEDS: Range<u64> = 5_000..20_000;
+const REST_SEEDS: Range<u64> = 0..1_000;
+const LONG_SEEDS: Range<u64> = 1_000..20_000;
 /// The time limit of the steps that `--long` extends.
 const LONG_LIMIT: Duration = Duration::from_secs(2 * 60 * 60);
 /// The checks that `cargo xtask play` passes with each build.
@@ -168,7 +168,7 @@ fn main_suite(report: &Report) {
             (
                 page,
                 python,
-                report.prepare(browser("main stories in a browser")),
+                report.prepare(browser("main stories in a browser", install::chromium)),
             )
         },
         || report.prepare(Runner::build(report)),
@@ -214,32 +214,39 @@ fn main_suite(report: &Report) {
 }
 
 /// What CI adds to the main suite. It tests the same builds of the server and the page.
+///
+/// The tests that mostly wait run one after the other, and everything that only computes fills the
+/// gaps. The browser goes first, because it needs no further build.
 fn rest(report: &Report) -> Result<()> {
     let runner = Runner::build(report)?;
-    let ((page, environment, tarball), (release, sample)) = both(
-        || {
-            (
-                report.prepare(page::draft()),
-                report.prepare(rest_environment()),
-                report.prepare(npm::pack()),
-            )
-        },
-        || {
-            (
-                report.prepare(released::last_server()),
-                report.prepare(rust_sample()),
-            )
-        },
-    );
-    runner.run(
-        Kind::Processes,
-        "programs for earlier releases",
-        PROGRAMS,
-        |step| step,
-    );
-    let compute = || {
+    let page = report.prepare(page::draft());
+    let stories = || {
+        let Some(page) = &page else { return Ok(()) };
+        let step = browser("other stories in a browser", install::light_chromium)?
+            .env("OTTERKEEPER_STORIES", "rest");
+        in_browser(report, step, page, &runner.server);
+        Ok(())
+    };
+    // Cargo locks a build folder, so each of these two keeps to its own.
+    let wasm = || {
+        let environment = report.prepare(rest_environment());
+        (environment, report.prepare(npm::pack()))
+    };
+    let native = || {
+        let release = report.prepare(released::last_server());
+        let sample = report.prepare(rust_sample());
+        let what = "programs for earlier releases";
+        runner.run(Kind::Processes, what, PROGRAMS, |step| step);
         checks::run(report, &checks::LINTS);
         checks::run(report, &checks::RELEASE);
+        (release, sample)
+    };
+    let (((environment, tarball), (release, sample)), _) = both(
+        || in_background(|| both(wasm, native)),
+        || report.prepare(stories()),
+    );
+
+    let compute = || {
         checks::run(report, &checks::BUILDS);
         swarm(&runner, REST_SEEDS);
     };
@@ -257,13 +264,9 @@ fn rest(report: &Report) -> Result<()> {
             report.prepare(npm_package(report, &runner.server, &tarball, &sample, &[]));
         }
         report.prepare(chart::render(report, &runner.server));
-        if let Some(page) = page {
-            let step = browser("other stories in a browser")?.env("OTTERKEEPER_STORIES", "rest");
-            in_browser(report, step, &page, &runner.server);
-        }
-        Ok(())
     };
-    both(|| in_background(compute), wait).1
+    both(|| in_background(compute), wait);
+    Ok(())
 }
 
 /// What `--long` adds to CI: more seeds, the builds that are shipped, older releases and ZooKeeper.
@@ -286,7 +289,7 @@ fn long(report: &Report) -> Result<()> {
         );
         in_browser(
             report,
-            browser("stories on the optimised page")?,
+            browser("stories on the optimised page", install::chromium)?,
             &page,
             &server,
         );
@@ -441,9 +444,9 @@ fn digest() -> Result<PathBuf> {
     Ok(folder.join("draft/otterkeeper_digest.wasm"))
 }
 
-/// Installs headless Chromium and its driver, and returns the step that runs the browser tests.
-fn browser(what: &str) -> Result<Step> {
-    let chromium = install::chromium()?;
+/// Installs a browser and its driver, and returns the step that runs the browser tests.
+fn browser(what: &str, install_browser: fn() -> Result<PathBuf>) -> Result<Step> {
+    let chromium = install_browser()?;
     Ok(
         node_tests(what, Path::new("node"), "tests/browser/page.mjs")
             .env("TMPDIR", install::browser::temp_folder(&chromium)?)
