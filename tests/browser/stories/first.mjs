@@ -126,7 +126,7 @@ export function first({ open, home, browser }) {
   });
 
   test("a link takes a note along, and a step is embedded with its text", async () => {
-    const page = await visit(`${home()}#/learn/majority/2`);
+    const page = await visit(`${home()}#/learn/majority/2`, { permissions: ["clipboard-read", "clipboard-write"] });
     await page.getByTestId("share").click();
     await page.getByTestId("note-field").fill("Which node is slowest?");
     await page.getByTestId("note-field").press("Enter");

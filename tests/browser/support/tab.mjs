@@ -13,8 +13,33 @@ export const LIMIT = 30_000;
 export async function leader(page, fits = () => true) {
   const leaders = () => page.locator('[data-testid^="node-"][data-role="leader"]').evaluateAll((nodes) =>
     nodes.map((node) => ({ id: Number(node.dataset.testid.slice(5)), term: Number(node.dataset.term) })).sort((a, b) => b.term - a.term));
-  const [newest] = await until(leaders, ([newest]) => newest && fits(newest), `a leader for which ${fits}`);
+  const wait = () => until(leaders, ([newest]) => newest && fits(newest), `a leader for which ${fits}`);
+  const [newest] = await fastForward(page, wait);
   return newest;
+}
+
+/**
+ * The page plays elections in slow motion, and drawing them takes most of the tests' CPU time. During
+ * `wait`, each frame tells the page that four frames' time has passed, as on a slow device. Its
+ * controls are not touched, and a paused run stays paused.
+ */
+async function fastForward(page, wait) {
+  const setRate = (rate) => page.evaluate((rate) => {
+    if (!window.frameClock) {
+      const clock = (window.frameClock = { real: performance.now(), ahead: 0 });
+      const request = window.requestAnimationFrame.bind(window);
+      window.requestAnimationFrame = (callback) => request((now) => {
+        clock.ahead += Math.max(0, now - clock.real) * (clock.rate - 1);
+        clock.real = now;
+        callback(now + clock.ahead);
+      });
+    }
+    window.frameClock.rate = rate;
+  }, rate);
+  await setRate(4);
+  const result = await wait();
+  await setRate(1);
+  return result;
 }
 
 /** Asks again and again until the answer fits, and gives it. */
