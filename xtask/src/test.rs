@@ -52,7 +52,7 @@ pub(crate) struct Options {
     #[arg(long, group = "extent")]
     long: bool,
     /// Only what --long adds to CI: more random clusters, optimised builds, older releases,
-    /// packages, the check for macOS, and --against-zookeeper
+    /// packages, other targets, and --against-zookeeper
     #[arg(long, group = "extent")]
     long_only: bool,
     /// Only this: the same 100,000 requests to ZooKeeper 3.9.5 and to three nodes, and all answers compared
@@ -101,12 +101,14 @@ pub(crate) fn test(options: &Options) -> Result<ExitCode> {
     };
     let all = checks::LINTS
         .iter()
-        .chain(&checks::BUILDS)
+        .chain(&checks::TARGETS)
         .chain(&checks::RELEASE);
-    for name in
-        all.map(|(name, _)| *name)
-            .chain([checks::FORMAT.0, checks::MAC.0, PLAY, PLAY_RELEASE])
-    {
+    for name in all.map(|(name, _)| *name).chain([
+        checks::FORMAT.0,
+        checks::DOCUMENTATION.0,
+        PLAY,
+        PLAY_RELEASE,
+    ]) {
         report.not_run_yet(name);
     }
     if options.quick {
@@ -237,8 +239,6 @@ fn rest(report: &Report) -> Result<()> {
         let sample = report.prepare(rust_sample());
         let what = "programs for earlier releases";
         runner.run(Kind::Processes, what, PROGRAMS, |step| step);
-        checks::run(report, &checks::LINTS);
-        checks::run(report, &checks::RELEASE);
         (release, sample)
     };
     let (((environment, tarball), (release, sample)), _) = both(
@@ -247,7 +247,9 @@ fn rest(report: &Report) -> Result<()> {
     );
 
     let compute = || {
-        checks::run(report, &checks::BUILDS);
+        checks::run(report, &checks::LINTS);
+        checks::run(report, &checks::RELEASE);
+        checks::run(report, &[checks::DOCUMENTATION]);
         swarm(&runner, REST_SEEDS);
     };
     let wait = || {
@@ -274,7 +276,7 @@ fn long(report: &Report) -> Result<()> {
     let runner = Runner::build(report)?;
     let compute = || {
         swarm(&runner, LONG_SEEDS);
-        checks::run(report, &[checks::MAC]);
+        checks::run(report, &checks::TARGETS);
     };
     let on_release_build = || {
         let (page, releases) = both(page::optimised, released::servers);

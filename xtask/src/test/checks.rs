@@ -42,12 +42,13 @@ pub(super) const LINTS: [Check; 6] = [
     ("shellcheck", shellcheck),
 ];
 
-pub(super) const BUILDS: [Check; 2] = [
-    ("documentation", documentation),
-    ("the core without a standard library", bare),
-];
+pub(super) const DOCUMENTATION: Check = ("documentation", documentation);
 
-pub(super) const MAC: Check = ("server, xtask and tests for macOS", mac);
+/// These compile the same code again for other targets, so CI leaves them to `--long`.
+pub(super) const TARGETS: [Check; 2] = [
+    ("the core without a standard library", bare),
+    ("server, xtask and tests for macOS", mac),
+];
 
 /// These need programs from conda-forge, so `--quick` leaves them out.
 pub(super) const RELEASE: [Check; 2] = [("licences and sources", deny), ("actionlint", actionlint)];
