@@ -262,8 +262,8 @@ pub(crate) fn chromium() -> Result<PathBuf> {
     browser::find().context("Chromium is not on the PATH: set OTTERKEEPER_CHROMIUM to its location")
 }
 
-/// Debian's headless shell, which has Chromium's engine without its user interface, and runs the
-/// page's tests with a third less CPU time. Where it is not available, Chromium itself.
+/// Debian's headless shell, which has Chromium's engine without its user interface, and so needs
+/// less CPU time. Falls back to Chromium itself.
 pub(crate) fn light_chromium() -> Result<PathBuf> {
     const SHELL: &str = "chromium-headless-shell";
     let chromium = chromium()?;

@@ -19,9 +19,9 @@ export async function leader(page, fits = () => true) {
 }
 
 /**
- * The page plays elections in slow motion, and drawing them takes most of the tests' CPU time. During
- * `wait`, each frame tells the page that four frames' time has passed, as on a slow device. Its
- * controls are not touched, and a paused run stays paused.
+ * The page plays elections in slow motion, which keeps a core busy for seconds. During `wait`, each
+ * frame tells the page that four frames' time has passed, as on a slow device. Its controls are not
+ * touched, and a paused run stays paused.
  */
 async function fastForward(page, wait) {
   const setRate = (rate) => page.evaluate((rate) => {
