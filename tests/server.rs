@@ -17,6 +17,7 @@ mod packages;
 mod promises;
 mod protocol;
 mod rust_client;
+mod shipped;
 mod slow_members;
 mod snapshots;
 mod stays_up;

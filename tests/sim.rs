@@ -15,6 +15,7 @@ mod recipe;
 mod replay;
 mod reserve;
 mod script;
+mod shipped;
 mod swarm;
 mod tree_size;
 mod wasm;

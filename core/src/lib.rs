@@ -406,9 +406,10 @@ pub mod sim {
     pub use otterkeeper_sim::sim::{
         Breach, Call, CallEnd, Cargo, ClientEvent, ClientId, ClientView, Counterexample,
         DRIFT_PER_MILLE, DiskProfile, DiskView, End, Event, EventDetail, Fault, Faults, Finding,
-        Flight, FlightId, Guarantee, Intervention, Invariant, LinkProfile, LinkState, LossReason,
-        Packet, PacketBody, Property, Sim, SimAction, SimConfig, SimEvent, SimEventKind,
-        SimSettings, Store, TimedAction, TimedIntervention, Violation, Workload, digest_of_seed,
+        Flight, FlightId, Guarantee, HardPaths, Intervention, Invariant, LinkProfile, LinkState,
+        LossReason, Packet, PacketBody, Property, Sim, SimAction, SimConfig, SimEvent,
+        SimEventKind, SimSettings, Store, TimedAction, TimedIntervention, Violation, Workload,
+        digest_of_seed,
     };
 
     #[doc(hidden)]

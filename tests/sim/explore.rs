@@ -1,142 +1,167 @@
-//! Explores every order in which few events can happen to three members, breadth first, up to a bound:
-//! messages arrive in any order or never, disks report at any time, timers fire at any time, one process ends
-//! and restarts. The members are real `Node`s, and the invariants are checked in every state.
+//! A bounded search. It starts where a script says so, on a cluster as shipped, and tries every
+//! schedule that deviates from the orderly one a few times within a window of events. A deviation
+//! is a loss, a delay, a crash, a timeout, or one of the moment's requests.
 //!
-//! The search is our own and not stateright's, for three reasons. stateright asks for `Hash` on the state,
-//! and a derived hash would differ between targets. A state here is a few numbers, because equal members and
-//! equal messages are stored once, and a step that was taken once is looked up the next time. And the
-//! shortest path to a violation runs again on members that share nothing, which rules out a mistake of the
-//! bookkeeping.
-//!
-//! `OTTERKEEPER_STATES=2000000` sets where a search ends that has not closed its bound.
+//! No state is merged with another, and nothing is cut off: the search ends when it has tried all.
 
-mod member;
 mod search;
 
-use std::env;
+use std::fs;
 use std::time::Instant;
 
 use otterkeeper_core::config::Flaw;
+use otterkeeper_core::scenario::play;
+use otterkeeper_core::sim::Sim;
+use otterkeeper_tests::workspace::root;
 
 use self::search::{Bound, Search};
+use super::script::as_shipped;
 
-/// States of each model in a run of the suite.
-const STATES: usize = 120_000;
+const MARK: &str = "# The search starts here.";
 
-fn states() -> usize {
-    env::var("OTTERKEEPER_STATES").map_or(STATES, |n| n.parse().expect("a number"))
+/// A hard moment: its script, the lines that set it going, and the requests that may come.
+struct Moment {
+    script: &'static str,
+    then: &'static [&'static str],
+    requests: &'static [&'static str],
 }
 
-/// Explores one model, prints a summary, and returns the violation if there is one.
-fn explore(name: &str, bug: Option<Flaw>, bound: Bound, states: usize) -> Option<String> {
-    let begun = Instant::now();
-    let mut search = Search::new(bug, bound);
-    let found = search.run(states);
-    println!(
-        "{name}: {} states, {} of them open, depth {}, {} members, {} messages, {:.1} s: {}",
-        search.count(),
-        search.open(),
-        search.depth(),
-        search.members(),
-        search.messages(),
-        begun.elapsed().as_secs_f64(),
-        match &found {
-            Some(violation) => violation.what.as_str(),
-            None if search.open() == 0 => "closed",
-            None => "nothing found",
+const FIGURE_8: Moment = Moment {
+    script: "replication/prior-term-entries",
+    then: &["restart 5"],
+    requests: &[],
+};
+const STALE_ACK: Moment = Moment {
+    script: "replication/stale-ack",
+    then: &[],
+    requests: &[],
+};
+const CONFLICTING_TAIL: Moment = Moment {
+    script: "snapshots/conflict-at-snapshot",
+    then: &[],
+    requests: &["snapshot leader", "rejoin 1", "a create /more"],
+};
+const TWO_CANDIDATES: Moment = Moment {
+    script: "durability/vote-remembered",
+    then: &[],
+    requests: &[],
+};
+const DEPOSED_LEADER: Moment = Moment {
+    script: "reads/read-index",
+    then: &["b set /x 2"],
+    requests: &["a latest /x", "rejoin 1"],
+};
+const LEASE: Moment = Moment {
+    script: "reads/lease-reads",
+    then: &["b set /x 2"],
+    requests: &["a latest /x", "b latest /x", "transfer leader"],
+};
+const TRANSFER: Moment = Moment {
+    script: "elections/leadership-transfer",
+    then: &["a create /x 1"],
+    requests: &["transfer 1 to 2", "cancel-transfer 1", "a latest /x"],
+};
+const JOINT: Moment = Moment {
+    script: "membership/joint-consensus",
+    then: &[],
+    requests: &["snapshot leader", "transfer leader"],
+};
+const REPLACEMENT: Moment = Moment {
+    script: "membership/wiped-replica",
+    then: &["members leader to 1,2,3"],
+    requests: &["snapshot leader", "transfer leader"],
+};
+const SNAPSHOT: Moment = Moment {
+    script: "snapshots/catch-up-by-snapshot",
+    then: &["restart 3"],
+    requests: &["snapshot leader", "transfer leader", "a create /5"],
+};
+const RESERVE: Moment = Moment {
+    script: "durability/reserve",
+    then: &["workload 0"],
+    requests: &["snapshot 3", "transfer 1 to 3"],
+};
+
+const MOMENTS: [Moment; 11] = [
+    FIGURE_8,
+    STALE_ACK,
+    CONFLICTING_TAIL,
+    TWO_CANDIDATES,
+    DEPOSED_LEADER,
+    LEASE,
+    TRANSFER,
+    JOINT,
+    REPLACEMENT,
+    SNAPSHOT,
+    RESERVE,
+];
+
+/// The bounds of every commit, and of `--long`. `docs/testing.md` states them.
+const BOUNDS: [Bound; 2] = [Bound::new(1, 150), Bound::new(2, 16)];
+const DEEP_BOUNDS: [Bound; 2] = [Bound::new(2, 40), Bound::new(3, 6)];
+
+impl Moment {
+    fn start(&self, flaw: Option<Flaw>) -> Sim {
+        let path = root().join(format!("tests/scripts/{}.txt", self.script));
+        let text = fs::read_to_string(path).expect("a script can be read");
+        let (before, _) = text.split_once(MARK).expect("the script marks its moment");
+        let mut text = as_shipped(before) + "\n" + &self.then.join("\n");
+        if let Some(flaw) = flaw {
+            let planted = format!(" planted {} settings server", flaw.name());
+            text = text.replacen(" settings server", &planted, 1);
         }
-    );
-    let found = found?;
-    for line in &found.path {
-        println!("    {line}");
+        play(&text).expect("the script gets to its moment")
     }
-    assert_eq!(
-        found.again.as_ref(),
-        Some(&found.what),
-        "the path does not lead there on members that share nothing"
-    );
-    Some(found.what)
 }
 
-/// Elections, replication and a crash.
-const LIFE: Bound = Bound {
-    timeouts: 2,
-    beats: 0,
-    lapses: 1,
-    proposals: 1,
-    crashes: 1,
-    members: 0,
-    flights: 6,
-};
-
-/// One member joins, and leadership changes meanwhile.
-const JOINING: Bound = Bound {
-    timeouts: 1,
-    beats: 1,
-    lapses: 1,
-    proposals: 0,
-    crashes: 1,
-    members: 1,
-    flights: 6,
-};
-
-#[test]
-fn three_members_keep_their_promises_in_every_state() {
-    assert_eq!(explore("three members", None, LIFE, states()), None);
+fn explore_all(bounds: [Bound; 2]) {
+    for (moment, bound) in MOMENTS
+        .iter()
+        .flat_map(|it| bounds.map(|bound| (it, bound)))
+    {
+        let (begun, mut search) = (Instant::now(), Search::new(moment.requests));
+        let outcome = search.run(moment.start(None), bound);
+        println!(
+            "* {}, {bound:?}: {} schedules, {} events, {} states, {:.1} s",
+            moment.script,
+            search.schedules,
+            search.events,
+            search.states.len(),
+            begun.elapsed().as_secs_f64()
+        );
+        assert_eq!(outcome, Ok(()), "{}", moment.script);
+    }
 }
 
 #[test]
-fn a_change_of_members_keeps_them_too() {
-    assert_eq!(explore("a member joins", None, JOINING, states()), None);
-}
-
-/// This bound closes: the search sees everything that can happen in one election.
-#[test]
-fn one_election_is_explored_to_its_end() {
-    let bound = Bound {
-        timeouts: 1,
-        beats: 0,
-        lapses: 0,
-        proposals: 0,
-        crashes: 0,
-        members: 0,
-        flights: 32,
-    };
-    let mut search = Search::new(None, bound);
-    assert!(search.run(2_000_000).is_none());
-    println!(
-        "one election: {} states, depth {}",
-        search.count(),
-        search.depth()
-    );
-    assert_eq!(search.open(), 0, "it does not close");
-    assert_eq!(search.terms_led(), 2, "nobody is elected");
+fn every_schedule_within_the_bounds_is_safe_and_recovers() {
+    explore_all(BOUNDS);
 }
 
 #[test]
-fn planted_bugs_are_found() {
-    let no_crash = Bound {
-        crashes: 0,
-        lapses: 0,
-        timeouts: 1,
-        ..LIFE
-    };
-    let crash = Bound {
-        lapses: 0,
-        timeouts: 1,
-        ..LIFE
-    };
-    let duel = Bound {
-        proposals: 0,
-        lapses: 0,
-        ..LIFE
-    };
-    for (bug, bound) in [
-        (Flaw::NoLogCheck, no_crash),
-        (Flaw::LeaderCountsBeforeSync, crash),
-        (Flaw::ForgetVote, duel),
+#[ignore = "takes minutes"]
+fn every_schedule_within_deeper_bounds_is_too() {
+    explore_all(DEEP_BOUNDS);
+}
+
+#[test]
+fn planted_bugs_are_found_by_deviating() {
+    for (flaw, moment) in [
+        (Flaw::CommitOldTerm, FIGURE_8),
+        (Flaw::AckOfOldTermCounts, STALE_ACK),
+        (Flaw::KeepTailOnConflict, CONFLICTING_TAIL),
+        (Flaw::ForgetVote, TWO_CANDIDATES),
+        (Flaw::ReadUnconfirmed, DEPOSED_LEADER),
+        (Flaw::LeaderCountsBeforeSync, TRANSFER),
+        (Flaw::NewSetDecidesAlone, JOINT),
+        (Flaw::NoLogCheck, SNAPSHOT),
     ] {
-        let found = explore(&format!("{bug:?}"), Some(bug), bound, 2_000_000);
-        assert!(found.is_some(), "{bug:?} survived");
+        let search = |bound| Search::new(moment.requests).run(moment.start(Some(flaw)), bound);
+        assert_eq!(search(Bound::new(0, 0)), Ok(()), "{flaw:?} needs no search");
+        let found = BOUNDS.into_iter().find_map(|bound| search(bound).err());
+        println!(
+            "{flaw:?}: {}",
+            found.unwrap_or_else(|| panic!("{flaw:?} survived"))
+        );
     }
 }

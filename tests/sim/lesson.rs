@@ -96,6 +96,9 @@ fn teach(lesson: &Lesson) -> Result<(), String> {
 fn scene(lesson: &Lesson, scene: usize) -> Result<Sim, String> {
     let scene = &lesson.scenes[scene];
     let words: Vec<&str> = scene.nodes.split_whitespace().collect();
+    if !words.contains(&"settings") {
+        return Err("a scene names its settings: `settings paper` or `settings server`".into());
+    }
     let (config, seed) = scenario::parse_settings(&words)?;
     let mut sim = Sim::launch(config, seed);
     for order in &scene.begin {

@@ -2,29 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use otterkeeper_core::config::Flaw;
-use otterkeeper_core::sim::Property;
 use otterkeeper_core::sim::swarm::simulate_life;
 
 use super::swarm::setting;
-
-/// The flaws that only a whole life shows, and the property that each must break.
-pub(super) const FLAWS: [(Flaw, Property); 11] = [
-    (Flaw::MirrorSkipsCopy, Property::MirrorHasData),
-    (Flaw::OpenConnectionsIgnored, Property::OneHistory),
-    (Flaw::FoundsAtOnce, Property::OneHistory),
-    (Flaw::NeverYields, Property::OneHistory),
-    (Flaw::SlowDiskNeverVotes, Property::WantedServerJoins),
-    (Flaw::ChangeHasDeadline, Property::WantedServerJoins),
-    (Flaw::PromisesAssumedEqual, Property::NoStaleReads),
-    (
-        Flaw::FoundingLevelForgotten,
-        Property::FeatureLevelSupported,
-    ),
-    (Flaw::LearnerBlocksChange, Property::WantedServerJoins),
-    (Flaw::TakesOverAlone, Property::AdviceWorks),
-    (Flaw::CopyNotResumed, Property::AdviceWorks),
-];
 
 #[test]
 fn every_life_keeps_one_history() {
@@ -38,6 +18,10 @@ fn every_life_keeps_one_history() {
         if only.is_some() {
             println!("{}", life.log.join("\n"));
         }
+        assert!(
+            life.failure.is_some() || life.calls > 0,
+            "seed {seed} has no clients"
+        );
         states.extend(life.states);
         failures.extend(
             life.failure
@@ -49,25 +33,6 @@ fn every_life_keeps_one_history() {
         only.is_some() || states.len() == 12,
         "reached only {states:?}"
     );
-}
-
-#[test]
-fn every_planted_flaw_is_caught() {
-    for (flaw, property) in FLAWS {
-        let mut failures =
-            (1..=300).filter_map(|seed| Some((seed, simulate_life(seed, Some(flaw)).failure?)));
-        let caught = failures.find(|(_, failure)| failure.name == property.name());
-        let (seed, failure) = caught.unwrap_or_else(|| panic!("{flaw:?} survived"));
-        assert_eq!(
-            simulate_life(seed, None).failure,
-            None,
-            "seed {seed} fails without {flaw:?}"
-        );
-        println!(
-            "{flaw:?}: {} in seed {seed}: {}",
-            failure.name, failure.text
-        );
-    }
 }
 
 #[test]

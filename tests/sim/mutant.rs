@@ -11,7 +11,7 @@ use otterkeeper_core::base::time::Span;
 use otterkeeper_core::config::Flaw;
 use otterkeeper_core::scenario::FailingRun;
 use otterkeeper_core::sim::Property;
-use otterkeeper_core::sim::swarm::{Profile, SeedOptions, simulate_seed};
+use otterkeeper_core::sim::swarm::{Profile, SeedOptions, simulate_life, simulate_seed};
 
 use super::script::{self, By};
 use super::swarm::run_caught;
@@ -49,19 +49,28 @@ const BY_STORY: &[Flaw] = &[
 /// The first seed that caught each of the rarest bugs and flaws. It is tried before the others, so
 /// an outdated entry only costs time. These tests print the current seeds.
 const CAUGHT_BY: &[(&str, u64)] = &[
-    ("OldTermIgnored", 462),
+    ("StaleBelowSnapshot", 467),
+    ("HintBeyondProbe", 451),
+    ("OldTermIgnored", 341),
+    ("VoteForgottenOnStepDown", 315),
+    ("FoundsAtOnce", 194),
     ("ForgetVote", 153),
-    ("RaisesLevelUnasked", 151),
-    ("ReadBeforeOwnTerm", 103),
-    ("HintBeyondProbe", 95),
-    ("VoteForgottenOnStepDown", 68),
+    ("ReadBeforeOwnTerm", 107),
+    ("ClientsOutliveInstall", 87),
+    ("WrongClockLeads", 82),
     ("ClientSuspendsLate", 64),
+    ("RaisesLevelUnasked", 61),
     ("ServesWithoutLease", 51),
     ("CleanUpUnbounded", 48),
     ("NoWriteWindow", 43),
-    ("SnapshotOfNewestMembers", 41),
+    ("ParentCopiedPerChild", 41),
+    ("ShortLogStarts", 37),
     ("SnapshotPartPerRoundTrip", 37),
+    ("MirrorSkipsCopy", 36),
     ("RepliesNotCounted", 35),
+    ("TakesOverAlone", 32),
+    ("CopyNotResumed", 30),
+    ("RemovalDeferred", 25),
     ("ReadUnconfirmed", 30),
 ];
 
@@ -233,13 +242,36 @@ const EXPECTED: &[(Flaw, Property)] = &[
     (Flaw::SentBytesKept, Property::MemoryWithinLimits),
     (Flaw::ReplacesLiveMember, Property::AutoJoinIsSafe),
     (Flaw::RemovalForgotten, Property::AutoJoinIsSafe),
+    (Flaw::WritesOutrunReplies, Property::OneHolder),
+];
+
+/// The flaws that only a whole life shows, and the property that each must break.
+const IN_A_LIFE: &[(Flaw, Property)] = &[
+    (Flaw::MirrorSkipsCopy, Property::MirrorHasData),
+    (Flaw::OpenConnectionsIgnored, Property::OneHistory),
+    (Flaw::FoundsAtOnce, Property::OneHistory),
+    (Flaw::NeverYields, Property::OneHistory),
+    (Flaw::SlowDiskNeverVotes, Property::WantedServerJoins),
+    (Flaw::ChangeHasDeadline, Property::WantedServerJoins),
+    (Flaw::PromisesAssumedEqual, Property::NoStaleReads),
+    (
+        Flaw::FoundingLevelForgotten,
+        Property::FeatureLevelSupported,
+    ),
+    (Flaw::LearnerBlocksChange, Property::WantedServerJoins),
+    (Flaw::TakesOverAlone, Property::AdviceWorks),
+    (Flaw::CopyNotResumed, Property::AdviceWorks),
+    (Flaw::RemovalDeferred, Property::MajorityCommits),
+    (Flaw::YieldsAtAnyAge, Property::MajorityCommits),
+    (Flaw::ReplacementTakenForOldCopy, Property::NoHalt),
+    (Flaw::OldCopyAdmitted, Property::ShortLogStopsStart),
 ];
 
 fn hunted() -> impl Iterator<Item = &'static Flaw> {
     let is_expected = |flaw| {
         EXPECTED
             .iter()
-            .chain(&super::life::FLAWS)
+            .chain(IN_A_LIFE)
             .any(|(listed, _)| *listed == flaw)
     };
     Flaw::ALL.iter().filter(move |flaw| !is_expected(**flaw))
@@ -260,6 +292,25 @@ fn every_planted_flaw_is_caught() {
             .filter_map(run)
             .find(|(_, failure)| failure.name == guarantee.name());
         let (seed, failure) = catch.unwrap_or_else(|| panic!("{flaw:?} survived"));
+        println!(
+            "{flaw:?}: {} in seed {seed}: {}",
+            failure.name, failure.text
+        );
+    }
+}
+
+#[test]
+fn every_flaw_of_a_whole_life_is_caught() {
+    for &(flaw, property) in IN_A_LIFE {
+        let mut failures = seeds_for(flaw)
+            .filter_map(|seed| Some((seed, simulate_life(seed, Some(flaw)).failure?)));
+        let caught = failures.find(|(_, failure)| failure.name == property.name());
+        let (seed, failure) = caught.unwrap_or_else(|| panic!("{flaw:?} survived"));
+        assert_eq!(
+            simulate_life(seed, None).failure,
+            None,
+            "seed {seed} fails without {flaw:?}"
+        );
         println!(
             "{flaw:?}: {} in seed {seed}: {}",
             failure.name, failure.text

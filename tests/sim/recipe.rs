@@ -39,7 +39,7 @@ struct World {
 
 impl World {
     fn new(seed: u64, faults: Option<Faults>) -> Self {
-        let mut config = SimSettings::new(3);
+        let mut config = SimSettings::as_shipped(3);
         config.node.session_max = TIMEOUT;
         config.faults = faults;
         let mut sim = Sim::launch(config, seed);

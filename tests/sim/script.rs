@@ -10,7 +10,7 @@ mod stage;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use otterkeeper_core::config::Flaw;
+use otterkeeper_core::config::{FEATURE_LEVEL, Flaw};
 use otterkeeper_core::scenario::ScriptError;
 use otterkeeper_core::sim::Property;
 
@@ -21,8 +21,7 @@ use stage::Stage;
 fn stories() {
     let only = env::var("OTTERKEEPER_SCRIPT").ok();
     let rewrite = env::var_os("OTTERKEEPER_REWRITE").is_some();
-    let bug = env::var("OTTERKEEPER_BUG").ok();
-    let bug = bug.map(|name| rule::bug_of(&name).expect("OTTERKEEPER_BUG is a known bug"));
+    let bug = chosen_bug();
     let mut failed = Vec::new();
     for (name, path) in scripts() {
         if only
@@ -57,6 +56,46 @@ fn stories() {
         }
     }
     assert!(failed.is_empty(), "failed: {}", failed.join(", "));
+}
+
+/// The recorded text is that of the paper's settings. As shipped, a story's conditions must hold.
+#[test]
+fn stories_hold_as_shipped() {
+    let only = env::var("OTTERKEEPER_SCRIPT").unwrap_or_default();
+    let mut failed = Vec::new();
+    for (name, path) in scripts().iter().filter(|(name, _)| name.contains(&only)) {
+        let text = fs::read_to_string(path).expect("a script can be read");
+        let story = tell(&as_shipped(&text), chosen_bug());
+        if !only.is_empty() {
+            println!("{}", story.text);
+        }
+        if let Some(first) = story.complaints.first() {
+            failed.push(format!("{name}: {}", first.text));
+        }
+    }
+    assert!(failed.is_empty(), "{}", failed.join("\n"));
+}
+
+fn chosen_bug() -> Option<Flaw> {
+    let name = env::var("OTTERKEEPER_BUG").ok()?;
+    Some(rule::bug_of(&name).expect("OTTERKEEPER_BUG is a known bug"))
+}
+
+/// The script on clusters as shipped. A story that needs an option off names it, as in `lean off`.
+pub(crate) fn as_shipped(text: &str) -> String {
+    let shipped = |line: &str| {
+        let mut words: Vec<&str> = line.split(' ').collect();
+        if words[0] != "nodes" {
+            return line.to_owned() + "\n";
+        }
+        // The limits follow from the election timeout, and the script's own take precedence.
+        let election = words.iter().position(|it| *it == "election");
+        let election = election.map_or(Vec::new(), |at| words.drain(at..at + 2).collect());
+        let settings = format!("settings server level {FEATURE_LEVEL}");
+        words.splice(2..2, election.into_iter().chain([&*settings]));
+        words.join(" ") + "\n"
+    };
+    text.lines().map(shipped).collect()
 }
 
 /// What fails in a script.

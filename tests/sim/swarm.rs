@@ -15,7 +15,7 @@ use otterkeeper_core::scenario::format::{describe, moment};
 use otterkeeper_core::sim::swarm::{
     Failure, Profile, Reached, SeedOptions, SeedOutcome, simulate_seed,
 };
-use otterkeeper_core::sim::{SimEvent, SimSettings};
+use otterkeeper_core::sim::{HardPaths, SimEvent, SimSettings};
 
 /// How many fresh seeds run by default.
 const SEEDS: u64 = 300;
@@ -62,7 +62,8 @@ fn seeds() {
         tally.virtual_ms / 1_000,
         tally.events as f64 / took
     );
-    for (name, count) in tally.reached.counts() {
+    let counts = || tally.reached.counts().chain(tally.hard_paths.counts());
+    for (name, count) in counts() {
         println!("  {count:>9} {}", name.replace('_', " "));
     }
     if let Some(seed) = tally.failed.first()
@@ -80,7 +81,12 @@ fn seeds() {
     );
     assert_eq!(tally.forgotten, 0, "the oracle forgot something in a seed");
     if ENOUGH <= tally.seeds && options.profile == Profile::Mixed {
-        for (name, count) in tally.reached.counts() {
+        // Only the fixed seeds are known to reach the rarest combinations.
+        let hard_paths = tally
+            .hard_paths
+            .counts()
+            .filter(|_| from == 1 && count >= SEEDS);
+        for (name, count) in tally.reached.counts().chain(hard_paths) {
             assert_ne!(count, 0, "no seed reached: {}", name.replace('_', " "));
         }
     }
@@ -94,6 +100,7 @@ struct Tally {
     virtual_ms: u64,
     forgotten: u64,
     reached: Reached,
+    hard_paths: HardPaths,
     failed: Vec<u64>,
 }
 
@@ -103,6 +110,7 @@ impl Tally {
         match run {
             Ok(run) => {
                 self.reached.add(&run.reached);
+                self.hard_paths.add(&run.hard_paths);
                 self.events += run.events;
                 self.virtual_ms += run.time.as_ms();
                 self.forgotten += run.forgotten;

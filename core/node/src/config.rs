@@ -43,10 +43,8 @@ pub(crate) const LASTING_CHANGES_LEVEL: u32 = 4;
 
 /// The feature level from which an administrator can end a session.
 pub(crate) const END_SESSION_LEVEL: u32 = 4;
-/// The feature level from which snapshots are compressed, and paced by the size of the tree.
+/// The feature level from which snapshots are compressed, and members announce slow entries.
 pub(crate) const LARGE_TREES_LEVEL: u32 = 4;
-/// The feature level from which a leader under light load reports each commit at once.
-pub(crate) const PROMPT_COMMITS_LEVEL: u32 = 4;
 
 /// The feature level from which members hold leases on sessions.
 #[doc(hidden)]
@@ -307,8 +305,8 @@ impl NodeConfig {
         }
     }
 
-    /// These settings with the options that servers turn on by default. The server, the swarm and the page's rehearsal of
-    /// a real cluster all start from this.
+    /// These settings with the options that servers turn on by default. With [`FEATURE_LEVEL`], at
+    /// which new clusters start, this defines the product as shipped.
     #[must_use]
     pub fn for_server(self) -> Self {
         let mut config = Self {

@@ -13,15 +13,19 @@
 //! | a swapped server imports | `swap::import_if_chosen` |
 //! | a provisional cluster starts serving | `member::establish_if_joined` |
 //! | the leader adds a server by itself | `recruiting::recruit` |
+//! | an operator changes the members | `changes::ChangeCheck` |
+//! | an old copy stops | `old_copies::stop_if_old_copy` |
 //! | a mirror takes over | `take_over::obstacles` |
 //! | a cluster yields to an older one | `rivals::may_yield` |
 
 mod admission;
+mod changes;
 mod contacts;
 mod founding;
 mod greeting;
 mod import_rules;
 mod member;
+mod old_copies;
 mod record;
 mod recruiting;
 mod rivals;
@@ -37,9 +41,13 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+pub use self::admission::Connected;
+pub use self::changes::ChangeCheck;
 use self::contacts::Contacts;
 pub use self::greeting::{Greeting, NoReply, Process, Refusal};
 pub use self::import_rules::{Fingerprint, Import, Position, Report};
+use self::old_copies::Acknowledged;
+pub use self::old_copies::Mark;
 pub use self::record::{
     Cluster, Founder, History, Mirror, Origin, Ports, Record, Stage, State, Uid,
 };
@@ -69,6 +77,7 @@ pub struct Lifecycle {
     now: Time,
     has_stopped: bool,
     contacts: Contacts,
+    acknowledged: Acknowledged,
     /// The connected peers that are empty, with the newest feature level that each supports.
     empty_peers: BTreeMap<NodeId, (Founder, u32)>,
     /// The last greeting from a member of a cluster, while this server is empty.

@@ -65,7 +65,7 @@ use crate::base::rng::Rng;
 use crate::base::time::Time;
 use crate::compat::ConfigMemo;
 use crate::config::Flaw;
-use crate::config::{FEATURE_LEVEL, NodeConfig, PROMPT_COMMITS_LEVEL};
+use crate::config::{FEATURE_LEVEL, NodeConfig};
 use crate::raft::halt::REPLACE_MEMBER;
 use crate::raft::{Effect, Raft};
 use crate::request::Request;
@@ -428,8 +428,6 @@ impl Node {
                 self.begin_leadership();
             }
         }
-        let level = self.replica.machine.features();
-        self.replica.raft.set_prompt(level >= PROMPT_COMMITS_LEVEL);
         if self.replica.has_leases() {
             self.replica.deadlines.grant_grace();
         }

@@ -143,6 +143,8 @@ pub struct Client {
     pub(crate) keeps_watches: bool,
     /// Accepted authentications, which are repeated on each new connection.
     proofs: Vec<Request>,
+    /// A planted flaw: the client sends more writes than its session keeps replies.
+    pub(crate) has_no_window: bool,
     /// A planted flaw, which only the simulator sets.
     #[doc(hidden)]
     pub suspends_late: bool,
@@ -191,6 +193,7 @@ impl Client {
             watches: Watches::default(),
             keeps_watches: false,
             proofs: Vec::new(),
+            has_no_window: false,
             suspends_late: false,
         }
     }

@@ -7,3 +7,8 @@ pub use crate::request::reply_cache::{KEPT_REPLIES, KEPT_REPLY_BYTES, reply_byte
 pub const fn keep_watches(client: &mut Client) {
     client.keeps_watches = true;
 }
+
+/// Plants a flaw for the simulator: the client sends more writes than its session keeps replies.
+pub const fn remove_window(client: &mut Client) {
+    client.has_no_window = true;
+}

@@ -12,6 +12,7 @@ mod act;
 mod cow_vec;
 mod event;
 mod guests;
+mod hard_paths;
 mod hash;
 mod intervention;
 mod operator;
@@ -29,6 +30,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 pub use self::event::{Call, CallEnd, ClientEvent, EventDetail, LossReason, SimEvent};
+pub use self::hard_paths::HardPaths;
 pub use self::intervention::{SimAction, TimedAction};
 pub use self::profile::{DiskProfile, Faults, LinkProfile, SimSettings, Workload};
 pub use self::swarm::digest_of_seed;
@@ -68,7 +70,7 @@ use crate::base::id::{Index, NodeId, ReplicaId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
 use crate::compat::SimMemo;
-use crate::config::Flaw;
+use crate::config::{Flaw, LEASE_LEVEL};
 use crate::node::{NodeOutput, View};
 use crate::raft::note::Role;
 use crate::recipe::group::GroupMember;
@@ -120,6 +122,10 @@ pub struct Sim {
     diverted: Option<Vec<NodeOutput>>,
     /// What has arrived for clients that run outside of the simulator.
     for_guests: Vec<PacketBody>,
+    /// Whether the servers' lifecycles decide which members run and are connected, and not the
+    /// simulator.
+    is_hosted: bool,
+    hard_paths: HardPaths,
 }
 
 /// The random stream of each cause, so that more chance in one does not change the others.
@@ -148,9 +154,22 @@ impl Sim {
     /// Makes a cluster whose nodes have booted on empty disks at `config.start`.
     #[must_use]
     pub fn launch(config: SimSettings, seed: u64) -> Self {
+        let mut sim = Self::all_down(config, seed);
+        if sim.config.begins_after != Index(0) {
+            sim.restore();
+        }
+        for id in sim.nodes() {
+            sim.boot(id);
+        }
+        sim.pace(sim.config.workload.map_or(0, |it| it.ops_per_second));
+        sim
+    }
+
+    fn all_down(config: SimSettings, seed: u64) -> Self {
+        let is_restored = config.begins_after != Index(0);
         let now = config.start;
         let net_rng = Rng::stream(seed, stream::NET);
-        let mut sim = Self {
+        Self {
             seed,
             now,
             events: 0,
@@ -167,8 +186,7 @@ impl Sim {
                 .faults
                 .map(|faults| Nemesis::new(faults, now, Rng::stream(seed, stream::FAULTS))),
             checker: Checker::new(&config),
-            // A cluster that was restored before the run is at the first feature level.
-            monitor: Monitor::new(now, config.begins_after == Index(0)),
+            monitor: Monitor::new(now, !is_restored && config.level >= LEASE_LEVEL),
             clocks: Clocks::new(now),
             wrong_clocks: Vec::new(),
             flaw: config.planted,
@@ -185,20 +203,10 @@ impl Sim {
             out: Vec::new(),
             diverted: None,
             for_guests: Vec::new(),
+            is_hosted: false,
+            hard_paths: HardPaths::default(),
             config,
-        };
-        if sim.config.begins_after != Index(0) {
-            sim.restore();
         }
-        for id in sim.nodes() {
-            sim.boot(id);
-        }
-        sim.pace(
-            sim.config
-                .workload
-                .map_or(0, |workload| workload.ops_per_second),
-        );
-        sim
     }
 
     /// The configuration that the cluster was made with.
@@ -328,6 +336,12 @@ impl Sim {
     #[must_use]
     pub fn node(&self, id: NodeId) -> Option<View<'_>> {
         self.member(id)?.view()
+    }
+
+    /// The [fingerprint](crate::node::Node::fingerprint) of a member. `None` while it is down.
+    #[must_use]
+    pub fn fingerprint(&self, id: NodeId) -> Option<u64> {
+        self.member(id)?.fingerprint()
     }
 
     /// The time on a member's clock, by which the deadlines in its view are meant.

@@ -34,7 +34,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use otterkeeper_api::take_over::Switch;
-use otterkeeper_node::base::id::{Index, NodeId};
+use otterkeeper_node::base::id::NodeId;
 use otterkeeper_node::flow::{Limits, is_bulk};
 #[doc(hidden)]
 pub use otterkeeper_node::lifecycle::KEEP_ONE_CLUSTER;
@@ -59,7 +59,6 @@ use self::wire::compression::Compressor;
 pub(crate) use self::wire::credentials::{Channel, NONCE};
 use self::wire::lane::{Lane, LaneKind};
 use self::wire::last_append::LastAppend;
-use self::wire::pulse::Mark;
 pub(crate) use self::wire::traffic::LinkView;
 use self::wire::traffic::Traffic;
 use crate::driver::{NodeHandle, Transport};
@@ -87,8 +86,6 @@ struct Shared {
     said: RefCell<Said>,
     /// This process, as another one may claim to be the same member.
     process: RefCell<Option<Process>>,
-    /// The last committed entry that each replica has acknowledged, as far as this member has heard.
-    acknowledged: RefCell<BTreeMap<Mark, Index>>,
     warnings: Warnings,
     room: Room,
     /// How connections to and from peers are protected.
@@ -208,7 +205,6 @@ impl Peers {
             data,
             listed: members,
             process: RefCell::default(),
-            acknowledged: RefCell::default(),
             warnings: Warnings::default(),
             room: Room::default(),
             gate,

@@ -16,7 +16,7 @@ use std::fs;
 use otterkeeper_core::config::Flaw;
 use otterkeeper_tests::workspace::root;
 
-use super::{By, Complaint, scripts, tell};
+use super::{By, Complaint, as_shipped, scripts, tell};
 
 /// A trap: its number, the rule against it, and what holds the rule.
 type Trap = (&'static str, &'static str, Pin);
@@ -199,6 +199,9 @@ fn every_trap_is_pinned_and_every_story_needs_its_rule() {
                             println!("         {name} without {bug:?}: {}", failure.sentence());
                         }
                         None => wrong.push(format!("{name} does not fail with {bug:?}")),
+                    }
+                    if first_failure(&as_shipped(text), *bug).is_none() {
+                        wrong.push(format!("as shipped, {name} does not fail with {bug:?}"));
                     }
                 }
             }

@@ -271,6 +271,8 @@ pub(crate) fn is_sane(intervention: &SimAction, nodes: u8) -> bool {
         | SimAction::CloseClient(client)
         | SimAction::KillClient(client)
         | SimAction::DropClient(client)
+        | SimAction::CutClient(client)
+        | SimAction::HealClient(client)
         | SimAction::PauseClient(client)
         | SimAction::ResumeClient(client)
         | SimAction::Recipe { client, .. } => client.0 < WORKLOAD,
@@ -279,6 +281,7 @@ pub(crate) fn is_sane(intervention: &SimAction, nodes: u8) -> bool {
         | SimAction::DropFlight(_)
         | SimAction::DuplicateFlight(_)
         | SimAction::DeliverFlight(_)
+        | SimAction::RaiseLevel(_)
         | SimAction::Faults(_) => true,
         // A link may contain only what has been checked above.
         _ => false,

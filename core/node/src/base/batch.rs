@@ -44,6 +44,14 @@ pub(crate) struct Load {
 }
 
 impl Batch {
+    pub(crate) fn fingerprint(&self, into: &mut impl FnMut(u64)) {
+        into(self.expected);
+        into(self.since.is_some().into());
+        into(self.last.commands);
+        into(self.late.into());
+        into(self.pause.into());
+    }
+
     pub(crate) const fn new() -> Self {
         Self {
             expected: 0,

@@ -265,6 +265,17 @@ bugs! {
     LearnerBlocksChange = "learner-blocks-change",
     /// A leader assumes that its followers have the same election timeout as itself.
     PromisesAssumedEqual = "promises-assumed-equal",
+    /// A removal waits for a pending promotion, and is later carried out without a majority.
+    RemovalDeferred = "removal-deferred",
+    /// A cluster yields to an older one at any age, even if `cluster-id` names it.
+    YieldsAtAnyAge = "yields-at-any-age",
+    /// A replacement server is blamed for lacking what its predecessor acknowledged.
+    ReplacementTakenForOldCopy = "replacement-taken-for-old-copy",
+    /// Members do not pass on what each replica has acknowledged, so an old copy can rejoin.
+    OldCopyAdmitted = "old-copy-admitted",
+    /// A client has more writes in flight than its session keeps replies, and its consumers cannot
+    /// tell their claims apart.
+    WritesOutrunReplies = "writes-outrun-replies",
 }
 
 impl Flaw {

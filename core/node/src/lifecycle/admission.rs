@@ -1,20 +1,25 @@
 //! Which servers may exchange the node's messages with this one, and which may be added.
 
 use alloc::format;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 
-use super::greeting::{Greeting, Refusal};
-use super::record::State;
+use super::greeting::{Greeting, Process, Refusal};
+use super::record::{State, Uid};
 use super::rivals::KEEP_ONE_CLUSTER;
 use super::{Lifecycle, Output};
 use crate::base::id::{Index, ReplicaId};
 use crate::base::time::Time;
 use crate::config::FEATURE_LEVEL;
 use crate::node::View;
-use crate::raft::halt::Halt;
 
 /// The feature level of releases that announce none.
 const UNANNOUNCED_LEVEL: u32 = 2;
+
+/// The process that already has a connection under a peer's ID.
+pub struct Connected {
+    pub process: Process,
+    pub replica: Uid,
+}
 
 impl Lifecycle {
     /// Takes the handshake of a connection. An empty server learns here which cluster it is in.
@@ -25,6 +30,7 @@ impl Lifecycle {
         &mut self,
         now: Time,
         peer: &Greeting,
+        connected: Option<&Connected>,
         node: Option<View<'_>>,
     ) -> Result<(), Refusal> {
         self.now = self.now.max(now);
@@ -35,6 +41,9 @@ impl Lifecycle {
                  --peer",
                 peer.to
             )));
+        }
+        if let Some(connected) = connected {
+            self.refuse_twin(peer, connected)?;
         }
         self.note_rival(peer, node);
         self.compare_levels(peer, node)
@@ -96,16 +105,31 @@ impl Lifecycle {
         Ok(())
     }
 
-    /// A replica that lacks an entry which it has acknowledged is an old copy, whose votes cannot
-    /// be trusted. But a peer that lags may be speaking of the replica that this one has replaced.
-    fn stop_if_old_copy(&mut self, peer: &Greeting, node: View<'_>) -> Result<(), Refusal> {
-        let (commit, last) = (Index(peer.acknowledged), node.last().index);
-        if peer.expected != Some(self.record.replica) || last >= commit {
+    /// Of two processes that claim to be one member, the connected one stays.
+    fn refuse_twin(&self, peer: &Greeting, connected: &Connected) -> Result<(), Refusal> {
+        let Some(other) = peer.process.as_ref() else {
+            return Ok(());
+        };
+        // A member of another cluster is no twin, whatever its ID.
+        let is_foreign = peer.cluster.is_some() && peer.belongs_to() != self.cluster();
+        if is_foreign || other.id == connected.process.id {
             return Ok(());
         }
-        let sentence = Halt::AcknowledgedLost { commit, last }.to_string();
-        self.stop(sentence.clone());
-        Err(Refusal::temporary(sentence))
+        let is_copy = connected.replica == peer.replica;
+        let remedy = if is_copy {
+            "one uses a copy of the other's data directory. Stop the copy"
+        } else {
+            "start one of them with a different --id"
+        };
+        Err(Refusal {
+            sentence: format!(
+                "{} and {} both claim to be member {}: {remedy}",
+                connected.process.place, other.place, peer.from
+            ),
+            // A restarted member may be back before its old connections have ended. An empty
+            // server under a member's ID waits in vain.
+            r#final: !is_copy && self.cluster().is_some(),
+        })
     }
 
     /// Checks the reply of a server that is to become a member.

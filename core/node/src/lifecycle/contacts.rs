@@ -183,7 +183,7 @@ impl Lifecycle {
         }
         match (self.cluster(), &peer.cluster) {
             // Whether this server has joined or waits shows in its state.
-            (None, Some(_)) => drop(self.admit(self.now, peer, node)),
+            (None, Some(_)) => drop(self.admit(self.now, peer, None, node)),
             (Some(_), None) if peer.to == self.settings.id => self.note_applicant(peer, node),
             _ => {}
         }

@@ -26,7 +26,7 @@ pub struct Greeting {
     /// The receiver's replica according to the sender's log.
     #[serde(rename = "whom")]
     pub expected: Option<Uid>,
-    /// The last committed entry that this replica has acknowledged. The driver fills it in.
+    /// The last committed entry that this replica has acknowledged.
     pub acknowledged: u64,
     /// The driver fills this in.
     pub process: Option<Process>,
@@ -123,7 +123,8 @@ impl Lifecycle {
         let members = node.map_or(&[][..], |it| it.configuration().members());
         let expected = members
             .iter()
-            .find(|it| it.id == to && it.replica != ReplicaId(0));
+            .find(|it| it.id == to && it.replica != ReplicaId(0))
+            .map(|it| Uid(it.replica.0));
         let yielded_to = match self.record.state {
             State::Yielded { to, .. } => Some(to),
             _ => None,
@@ -134,8 +135,8 @@ impl Lifecycle {
             to,
             via: via.into(),
             replica: self.record.replica,
-            expected: expected.map(|it| Uid(it.replica.0)),
-            acknowledged: 0,
+            expected,
+            acknowledged: expected.map_or(0, |it| self.acknowledged.by(it).0),
             process: None,
             address: settings.address.clone(),
             clients: settings.clients.clone(),

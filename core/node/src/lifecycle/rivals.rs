@@ -127,8 +127,7 @@ impl Lifecycle {
         let is_young = self.age().is_some_and(|age| age < FIRST_MINUTE);
         own.origin == Origin::Empty
             && is_unchanged
-            && is_young
-            && !self.is_named()
+            && (is_young && !self.is_named() || self.has(Flaw::YieldsAtAnyAge))
             && !self.has(Flaw::NeverYields)
     }
 

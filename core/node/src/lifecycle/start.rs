@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use super::contacts::Contacts;
 use super::import_rules::AFTER_A_RERUN;
+use super::old_copies::Acknowledged;
 use super::record::{Cluster, History, Origin, Record, Stage, State, Uid};
 use super::settings::{Intent, Settings};
 use super::take_over::TakeOver;
@@ -53,6 +54,7 @@ impl Lifecycle {
             now,
             has_stopped: false,
             contacts: Contacts::default(),
+            acknowledged: Acknowledged::default(),
             empty_peers: BTreeMap::new(),
             met: None,
             chosen: None,

@@ -3,7 +3,9 @@
 use alloc::vec;
 
 use super::*;
+use crate::base::id::{Index, ReplicaId};
 use crate::config::NodeConfig;
+use crate::members::{Configuration, Member};
 use crate::node::{Boot, Node};
 
 const OURS: Uid = Uid(1);
@@ -46,7 +48,7 @@ fn after(greetings: &[Greeting], age_s: u64, cluster_id: Option<Uid>) -> Lifecyc
     .unwrap();
     let mut life = Lifecycle::start(settings, Intent::Serve, Some(record), [7; 32], now);
     for greeting in greetings {
-        let _ = life.admit(now, greeting, Some(node.view()));
+        let _ = life.admit(now, greeting, None, Some(node.view()));
     }
     life
 }
@@ -103,4 +105,20 @@ fn only_its_own_acknowledgements_show_a_replica_to_be_an_old_copy() {
         };
         assert_eq!(after(&[greeting], 1, None).has_stopped, stops);
     }
+}
+
+#[test]
+fn pings_name_only_the_replicas_of_members() {
+    let mut config = NodeConfig::new(NodeId(1), vec![NodeId(1), NodeId(2)]);
+    let replica = |id: u64| ReplicaId(u128::from(id) << 64);
+    let members = config.members.members().iter().map(|it| Member {
+        replica: replica(it.id.0),
+        ..it.clone()
+    });
+    (config.members, config.replica) = (Configuration::new(members.collect()), replica(1));
+    let node = Node::new(config, Boot::default(), [7; 32], Time(0)).unwrap();
+    let mut life = after(&[], 1, None);
+    let (member, retired) = ((Mark(2), Index(5)), (Mark(9), Index(3)));
+    life.learn_acknowledged(&[member, retired, (Mark(2), Index(4))], node.view());
+    assert_eq!(life.share_acknowledged(node.view()), [member]);
 }

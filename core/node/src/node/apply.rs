@@ -102,7 +102,7 @@ impl Node {
             let replica = &mut self.replica;
             if replica.config.has(Flaw::PageSkips)
                 && in_a_row >= 4
-                && let Some(Entry { id, stamp, .. }) = replica.raft.entry(replica.raft.ready())
+                && let Some(Entry { id, stamp, .. }) = replica.raft.entry(replica.raft.applicable())
             {
                 (replica.applied, replica.stamp) = (*id, *stamp);
             }
@@ -133,9 +133,7 @@ impl Node {
     /// A new leader needs the state up to its own term first, and a replay has no next step.
     fn may_pause_before(&self, index: Index) -> bool {
         let replica = &self.replica;
-        index > self.announced
-            && replica.applied.term == replica.raft.term()
-            && replica.machine.features() >= LARGE_TREES_LEVEL
+        index > self.announced && replica.applied.term == replica.raft.term()
     }
 
     /// Warns the other members before this one stalls on a command, so that they start no election.

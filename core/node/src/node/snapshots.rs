@@ -13,6 +13,7 @@ use core::mem;
 use bytes::Bytes;
 use litemap::LiteMap;
 
+pub(super) use self::policy::is_large;
 use self::sending::{Sending, WINDOW};
 use super::io::{NodeOutput, Note, SavePart, SnapshotStage};
 use super::replica::Replica;
@@ -274,7 +275,7 @@ impl Snapshots {
             .take_if(|taking| taking.cursor.is_none() && taking.id <= saved)
         {
             let meta = taken.frozen.meta.clone();
-            if policy::freezes_on_demand(replica) {
+            if replica.config.lean {
                 // Offering it would make a peer on a slow link start again.
                 self.retired.push(taken.frozen.machine.retire());
                 self.bytes = taken.bytes;
@@ -367,7 +368,7 @@ impl Snapshots {
     /// becomes one.
     fn offer(&mut self, replica: &Replica) -> Option<SnapshotMeta> {
         let is_outdated = |it: &Frozen| it.meta.last.index.next() < replica.raft.first_index();
-        if self.newest.as_ref().is_none_or(is_outdated) && policy::freezes_on_demand(replica) {
+        if self.newest.as_ref().is_none_or(is_outdated) && replica.config.lean {
             let (meta, machine) = replica.frozen();
             self.keep(Frozen { meta, machine }, self.bytes);
         }
@@ -377,7 +378,7 @@ impl Snapshots {
     /// Changes Raft's offer of the snapshot on disk into one that this node can serve.
     pub(super) fn amend(&mut self, message: &mut RaftMessage, replica: &Replica) {
         if let RaftMessage::SnapshotOffer { meta, .. } = message
-            && policy::freezes_on_demand(replica)
+            && replica.config.lean
             && let Some(held) = self.offer(replica)
         {
             *meta = held;
@@ -576,7 +577,7 @@ impl Snapshots {
             self.retired.push(previous.machine.retire());
         }
         if self.newest.is_some()
-            && policy::freezes_on_demand(replica)
+            && replica.config.lean
             && !replica.raft.expects_pull(policy::ABSENCE)
         {
             let held = [self.newest.take(), self.previous.take()];

@@ -225,6 +225,14 @@ impl<'a> View<'a> {
         self.node.snapshots.progress_of(id, &self.node.replica)
     }
 
+    pub(crate) fn paces_snapshots(&self) -> bool {
+        super::snapshots::is_large(&self.node.replica)
+    }
+
+    pub(crate) fn has_reserve(&self) -> bool {
+        self.node.replica.raft.has_reserve()
+    }
+
     pub(crate) fn awaited_voters(&self) -> Vec<NodeId> {
         self.node.members.awaited.clone()
     }

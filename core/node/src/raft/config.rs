@@ -36,8 +36,6 @@ pub(super) struct RaftConfig {
 
     // Replication and its limits.
     pub(super) spares_messages: bool,
-    /// Off below feature level 4, so that traces of earlier releases replay unchanged.
-    pub(super) is_prompt: bool,
     pub(super) batch_wait: Span,
     pub(super) reserve_wait: Span,
     pub(super) inflight_messages: u32,
@@ -77,7 +75,6 @@ impl RaftConfig {
             stamp_ahead_limit: config.stamp_ahead_limit,
             waiting_reads: config.waiting_reads,
             spares_messages: config.spares_messages,
-            is_prompt: false,
             batch_wait: config.batch_wait,
             reserve_wait: config.reserve_wait,
             inflight_messages: config.inflight_messages,

@@ -8,7 +8,6 @@ mod reserve;
 mod snapshot;
 pub(super) mod timing;
 
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use self::progress::{Progress, Stream};
@@ -169,13 +168,6 @@ impl Raft {
             entries,
             commit,
         })
-    }
-
-    /// Sets whether followers hear at once of commits of single entries.
-    pub(crate) fn set_prompt(&mut self, is_prompt: bool) {
-        if self.config.is_prompt != is_prompt {
-            Arc::make_mut(&mut self.config).is_prompt = is_prompt;
-        }
     }
 
     /// Notes that clients of this peer wait for the commit of an entry.

@@ -49,7 +49,8 @@ impl Client {
     /// Whether the session could keep the reply to this request and to every write in flight.
     /// Otherwise, a broken connection would leave the outcome of the oldest ones unknown.
     fn has_room_for(&self, request: &Request) -> bool {
-        let Some(ops) = request.ops().filter(|_| self.config.repeat) else {
+        let has_window = self.config.repeat && !self.has_no_window;
+        let Some(ops) = request.ops().filter(|_| has_window) else {
             return true;
         };
         let (mut count, mut bytes) = (1, most_reply_bytes(ops));

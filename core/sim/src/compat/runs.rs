@@ -68,6 +68,7 @@ frozen! {
         forgotten: u64,
         trace: Option<Trace> as maybe,
     }
+    ..SeedOutcome::default()
 }
 
 pub(super) fn each_timed<A, B: TryFrom<A>>(items: Vec<(Time, A)>) -> Vec<(Time, B)> {

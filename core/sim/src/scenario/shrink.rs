@@ -376,6 +376,7 @@ const CALMER: [fn(&mut SimSettings); 9] = [
     |config| {
         let usual = SimSettings::new(config.nodes).node;
         config.node.compact_entries = usual.compact_entries;
+        config.node.compact_bytes = usual.compact_bytes;
         config.node.keep_entries = usual.keep_entries;
         config.node.keep_bytes = usual.keep_bytes;
         config.node.snapshot_part_bytes = usual.snapshot_part_bytes;

@@ -20,12 +20,17 @@ pub use crate::compat::scripts::{intervention, settings};
 /// The first line of a script, `nodes 3 seed 7 ...`, with all settings that differ from the usual ones.
 #[must_use]
 pub fn settings_line(config: &SimSettings, seed: u64) -> String {
-    let usual = SimSettings::new(config.nodes);
+    let mut usual = SimSettings::new(config.nodes);
     let mut text = format!("nodes {} seed {seed}", config.nodes);
     let election = |config: &SimSettings| (config.node.election_min, config.node.election_spread);
     let (min, spread) = election(config);
     if (min, spread) != election(&usual) {
         let _ = write!(text, " election {}us+{}us", min.0, spread.0);
+    }
+    if config.has_server_options() {
+        text += " settings server";
+        (usual.node.election_min, usual.node.election_spread) = (min, spread);
+        usual.node = usual.node.for_server();
     }
     for ((name, value), (_, usual)) in numbers(config).into_iter().zip(numbers(&usual)) {
         if value != usual {
@@ -52,9 +57,10 @@ pub fn settings_line(config: &SimSettings, seed: u64) -> String {
     text
 }
 
-fn numbers(config: &SimSettings) -> [(&'static str, u64); 5] {
+fn numbers(config: &SimSettings) -> [(&'static str, u64); 6] {
     let link = &config.link;
     [
+        ("level", config.level.into()),
         ("voters", config.voters.unwrap_or(config.nodes).into()),
         ("loss", link.loss_per_mille.into()),
         ("duplicate", link.duplicate_per_mille.into()),
@@ -129,6 +135,7 @@ pub fn action_line(intervention: &SimAction) -> Option<String> {
         SimAction::Wipe(id) => format!("wipe {id}"),
         SimAction::CopyDisk(id) => format!("copy-disk {id}"),
         SimAction::PutBackDisk(id) => format!("put-back-disk {id}"),
+        SimAction::RaiseLevel(level) => format!("raise-level {level}"),
         SimAction::Members {
             node,
             voters,
@@ -169,6 +176,8 @@ fn of_client(intervention: &SimAction) -> Option<String> {
         SimAction::KillClient(client) => (client, "kill".into()),
         SimAction::PauseClient(client) => (client, "pause".into()),
         SimAction::ResumeClient(client) => (client, "resume".into()),
+        SimAction::CutClient(client) => (client, "cut".into()),
+        SimAction::HealClient(client) => (client, "heal".into()),
         SimAction::Client { client, request } => (client, request_text(request)?),
         SimAction::Recipe { client, wish } => (client, command_text(wish)?),
         SimAction::Store {

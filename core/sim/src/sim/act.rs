@@ -134,6 +134,9 @@ impl Sim {
                 }
             }
             SimAction::PutBackDisk(id) => self.put_back_disk(id),
+            SimAction::RaiseLevel(level) => self.ask_for_level(level),
+            SimAction::CutClient(id) => self.net.cut_client(id),
+            SimAction::HealClient(id) => self.net.heal_client(now, id),
             SimAction::CancelTransfer(id) => self.admin(id, Admin::CancelTransfer),
             SimAction::OpenClient { client, node } => {
                 if self.member(node).is_some() {

@@ -52,7 +52,7 @@ pub enum SimAction {
         /// The receiving member.
         to: NodeId,
     },
-    /// Ends every `Cut`, `Clog` and `Isolate`. Chances of loss and delays stay.
+    /// Ends every `Cut`, `CutClient`, `Clog` and `Isolate`. Chances of loss and delays stay.
     HealAll,
     /// Sets the chance that a message is lost.
     Loss {
@@ -233,6 +233,12 @@ pub enum SimAction {
     /// Ends a member's process, and boots it on the copy of its disk: the same replica, without the records
     /// since the copy. Does nothing without a `CopyDisk` before.
     PutBackDisk(NodeId),
+    /// Asks the leader to raise the feature level to this one.
+    RaiseLevel(u32),
+    /// Cuts a client's own link. Neither end is told, and its messages wait until `HealClient`.
+    CutClient(ClientId),
+    /// Repairs a client's link. The opposite of `CutClient`.
+    HealClient(ClientId),
 }
 
 impl SimAction {
@@ -337,6 +343,9 @@ impl SimAction {
             | Self::Workload { .. }
             | Self::OpenClientWith { .. }
             | Self::Store { .. }
+            | Self::RaiseLevel(_)
+            | Self::CutClient(_)
+            | Self::HealClient(_)
             | Self::Faults(_) => Vec::new(),
         }
     }

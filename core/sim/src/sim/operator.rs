@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::verify::check::Checker;
 use super::verify::oracle::Oracle;
 use super::world::disk::Disk;
-use super::{Property, Sim, SimSettings};
+use super::{Property, Sim, SimAction, SimSettings};
 use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::config::{FEATURE_LEVEL, Flaw};
@@ -16,9 +16,6 @@ use crate::wire::message::PeerMessage;
 
 /// The feature level that version 0.1.1 supports.
 pub(crate) const OLD_LEVEL: u32 = 2;
-/// The level at which simulated clusters start. It is fixed, so that scripts and links keep their
-/// runs; the swarm raises it.
-const FOUNDING_LEVEL: u32 = 3;
 /// The offset from which servers consider a clock wrong.
 const WRONG_CLOCK: Span = Span::from_ms(60_000);
 
@@ -38,7 +35,7 @@ impl Sim {
         let notices = later.map(NodeInput::Plant).into_iter();
         let notices = notices.chain(clocks.map(NodeInput::WrongClocks));
         notices
-            .chain([NodeInput::FoundingLevel(FOUNDING_LEVEL)])
+            .chain([NodeInput::FoundingLevel(self.config.level)])
             .collect()
     }
 
@@ -74,12 +71,16 @@ impl Sim {
         self.boot(id);
     }
 
-    /// Asks the leader to raise the feature level. A leader of an earlier version has no such command.
+    /// Asks the leader for the newest feature level.
     #[doc(hidden)]
     pub fn raise_level(&mut self) {
-        let (tag, level) = (0, FEATURE_LEVEL);
-        if let Some(leader) = self.leader().filter(|id| !self.is_old(*id)) {
-            self.notify(leader, NodeInput::RaiseLevel { tag, level });
+        self.intervene(&SimAction::RaiseLevel(FEATURE_LEVEL));
+    }
+
+    pub(super) fn ask_for_level(&mut self, level: u32) {
+        let supports = |id: &NodeId| self.member(*id).is_some_and(|it| it.level >= level);
+        if let Some(leader) = self.leader().filter(supports) {
+            self.notify(leader, NodeInput::RaiseLevel { tag: 0, level });
         }
     }
 
@@ -100,14 +101,13 @@ impl Sim {
 
     /// Checks that a member's cluster has not risen above the level of any of its members.
     pub(crate) fn judge_level(&mut self, id: NodeId) {
-        let Some(view) = self
-            .node(id)
-            .filter(|it| OLD_LEVEL < it.machine().features())
-        else {
+        let Some(view) = self.node(id) else {
             return;
         };
+        let level = view.machine().features();
+        let is_below = |id| self.member(id).is_some_and(|it| it.level < level);
         let mut members = view.configuration().members().iter();
-        if let Some(old) = members.find(|member| self.is_old(member.id)) {
+        if let Some(old) = members.find(|member| is_below(member.id)) {
             let text = format!(
                 "the level was raised although member {} is not upgraded",
                 old.id

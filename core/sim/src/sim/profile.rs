@@ -4,7 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};
-use crate::config::{Flaw, NodeConfig};
+use crate::config::{FEATURE_LEVEL, Flaw, NodeConfig};
+
+/// The feature level of scripts and links that name none.
+const UNNAMED_LEVEL: u32 = 3;
 
 /// All that a run starts from, beside its seed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -17,6 +20,8 @@ pub struct SimSettings {
     pub voters: Option<u8>,
     /// The settings of every node. The simulator fills in `id`, `members` and `planted`.
     pub node: NodeConfig,
+    /// The feature level at which the cluster is founded. One with `begins_after` starts at 1.
+    pub level: u32,
     /// The state of every link at the start.
     pub link: LinkProfile,
     /// The state of the links between clients and members.
@@ -43,7 +48,33 @@ pub struct SimSettings {
 }
 
 impl SimSettings {
-    /// A calm cluster with the usual settings: checks and log are on, and there are no clients.
+    /// A calm cluster as a new real one runs: with a server's settings, at the newest feature level.
+    #[must_use]
+    pub fn as_shipped(nodes: u8) -> Self {
+        let paper = Self::new(nodes);
+        Self {
+            node: paper.node.for_server(),
+            level: FEATURE_LEVEL,
+            ..paper
+        }
+    }
+
+    /// Whether the nodes use all of a server's optimisations. Sizes and timeouts may differ.
+    pub(crate) fn has_server_options(&self) -> bool {
+        let options = |it: &NodeConfig| {
+            let switches = [it.gives_way, it.spares_messages, it.lean];
+            (
+                switches,
+                it.batch_wait,
+                it.reserve_wait,
+                it.apply_later_from,
+            )
+        };
+        options(&self.node) == options(&self.node.clone().for_server())
+    }
+
+    /// A calm cluster for teaching: Raft as the paper has it, without a server's optimisations, at
+    /// feature level 3. Checks and log are on, and there are no clients.
     #[must_use]
     pub fn new(nodes: u8) -> Self {
         let nodes = nodes.clamp(1, 9);
@@ -53,6 +84,7 @@ impl SimSettings {
             nodes,
             voters: None,
             node,
+            level: UNNAMED_LEVEL,
             link: LinkProfile::new(5, 15),
             client_link: LinkProfile::new(1, 2),
             disk: DiskProfile {

@@ -1,9 +1,10 @@
 //! Runs one seed from beginning to end. The seed draws a cluster and its faults (`plan`), and the
-//! safety phase runs them under load. Then everything is healed, and the cluster must work again
-//! (`heal`). Half of the seeds end with a fault that is never repaired (`ordeal`). A quarter go on
-//! to overload a second cluster (`load`), and a quarter follow one from empty disks on (`life`).
-//! `reached` counts the situations that came up.
+//! safety phase runs them under load, with some well-timed ones (`ambush`). Then everything is
+//! healed, and the cluster must work again (`heal`). Half of the seeds end with an `ordeal`, such
+//! as a fault that is never repaired. A quarter go on to overload a second cluster (`load`), and a
+//! quarter follow one from empty disks on (`life`). `reached` counts the situations that came up.
 
+mod ambush;
 mod heal;
 mod life;
 mod load;
@@ -24,16 +25,17 @@ pub use self::reached::Reached;
 #[allow(deprecated)]
 pub use crate::compat::runs::{Options, Outcome, plan, run_seed, run_seed_with};
 
+use self::ambush::Ambush;
 use self::heal::heal;
 use self::ordeal::Ordeal;
 use self::reached::count;
 use super::hash::mix;
 use super::operator::OLD_LEVEL;
-use super::{ClientId, Sim, SimAction, SimEvent};
+use super::{ClientId, HardPaths, Sim, SimAction, SimEvent};
 use crate::base::id::Index;
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
-use crate::config::Flaw;
+use crate::config::{FEATURE_LEVEL, Flaw};
 use crate::trace::CallTrace;
 
 /// The fewest events of a safety phase.
@@ -96,7 +98,7 @@ pub struct Failure {
 }
 
 /// The result of a run.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
 pub struct SeedOutcome {
     /// The seed.
@@ -113,6 +115,8 @@ pub struct SeedOutcome {
     pub failure: Option<Failure>,
     /// The situations that came up.
     pub reached: Reached,
+    /// The rare combinations that came up while members ran as shipped.
+    pub hard_paths: HardPaths,
     /// The last events of a run that failed.
     pub last: Vec<SimEvent>,
     /// The faults of the safety phase, with their moments.
@@ -157,13 +161,17 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         sim.plant(flaw);
     }
     let mut rng = Rng::stream(seed, 16);
-    let upgrades = sim.settings().begins_after != Index(0) && rng.chance(500);
-    if upgrades && mix_versions(&mut sim, &mut rng) {
+    let is_restored = sim.settings().begins_after != Index(0);
+    let level = if is_restored {
+        OLD_LEVEL
+    } else {
+        sim.settings().level
+    };
+    let upgrades = level < FEATURE_LEVEL && rng.chance(600);
+    if upgrades && mix_versions(&mut sim, level, &mut rng) {
         plan += ", mixed versions";
     }
-    // Membership changes follow other rules at the newest level.
-    let is_plain = options.profile == Profile::Mixed && sim.flaw.is_none();
-    let raises = is_plain && sim.settings().voters.is_some() && Rng::stream(seed, 18).chance(500);
+    let mut ambush = Ambush::new(seed);
     let mut gathered = Gathered {
         keep: options.last,
         ..Gathered::default()
@@ -174,10 +182,12 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         let until = sim.now() + Span::from_ms(1_000);
         sim.run_until(until, SLICE);
         count(&mut sim, &mut gathered);
-        if upgrades && rng.chance(100) || raises {
+        if upgrades && rng.chance(100) {
             sim.raise_level();
         }
+        ambush.strike(&mut sim);
     }
+    count(&mut sim, &mut gathered);
     let until = sim.now();
     let faults = core::mem::take(&mut gathered.faults);
     let mut failure = first_violation(&sim)
@@ -214,6 +224,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
         },
         failure,
         reached: gathered.reached,
+        hard_paths: sim.hard_paths,
         deeds: faults,
         until,
         forgotten,
@@ -223,7 +234,7 @@ pub(crate) fn run(seed: u64, options: &SeedOptions, flaw: Option<Flaw>) -> SeedO
 
 /// Whether a flaw shows only in a whole life.
 fn needs_life(flaw: Flaw) -> bool {
-    (Flaw::MirrorSkipsCopy..=Flaw::PromisesAssumedEqual).contains(&flaw)
+    (Flaw::MirrorSkipsCopy..=Flaw::OldCopyAdmitted).contains(&flaw)
 }
 
 /// Whether a flaw shows only when a cluster is overloaded.
@@ -231,16 +242,16 @@ fn needs_load(flaw: Flaw) -> bool {
     (Flaw::ParentCopiedPerChild..=Flaw::SentBytesKept).contains(&flaw)
 }
 
-/// Gives some members the version before the newest feature level, unless the members change in this run: an old member
-/// that is added later is refused at the handshake. Returns whether any member is old.
-fn mix_versions(sim: &mut Sim, rng: &mut Rng) -> bool {
+/// Gives some members a version that supports only this level, unless the members change in this
+/// run: an old member that is added later is refused at the handshake. Returns whether any is old.
+fn mix_versions(sim: &mut Sim, level: u32, rng: &mut Rng) -> bool {
     let is_fixed = sim.settings().voters.is_none() && rng.chance(700);
     let old: Vec<_> = sim
         .nodes()
         .filter(|_| is_fixed && rng.chance(500))
         .collect();
     for id in &old {
-        sim.install_version(*id, OLD_LEVEL);
+        sim.install_version(*id, level);
     }
     !old.is_empty()
 }

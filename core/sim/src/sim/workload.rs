@@ -4,6 +4,7 @@
 
 pub(super) mod client;
 pub(super) mod contender;
+pub(super) mod crowd;
 mod service;
 pub(super) mod store;
 

@@ -3,14 +3,13 @@
 use core::time::Duration;
 use std::collections::BTreeMap;
 
-use otterkeeper_node::base::id::{Index, NodeId};
-use otterkeeper_node::members::{Configuration, MemberRole};
-use otterkeeper_node::node::{NodeInput, Outage, View};
-use otterkeeper_node::raft::note::Role;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::members::MemberRole;
+use otterkeeper_node::node::{NodeInput, Outage};
 use tokio::time::sleep;
 
 use super::Peers;
-use super::wire::pulse::{Mark, Pulse};
+use super::wire::pulse::Pulse;
 use crate::driver::NodeHandle;
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
@@ -48,30 +47,6 @@ impl Peers {
             }
             outage = present;
         }
-    }
-
-    /// Whether `id` is this member, or is connected to it.
-    pub(crate) fn reaches(&self, id: NodeId) -> bool {
-        id == self.own_id() || self.is_connected(id)
-    }
-
-    /// Checks that this member reaches a majority of the voters in `target`. New members have just answered.
-    ///
-    /// # Errors
-    /// Which members are missing.
-    pub fn check_quorum(&self, target: &Configuration) -> Result<(), String> {
-        let present = self.0.members.borrow();
-        let is_missing = |id: &NodeId| present.member(*id).is_some() && !self.reaches(*id);
-        let missing = target.voters().filter(is_missing);
-        let missing: Vec<String> = missing.map(|id| id.to_string()).collect();
-        let voters = target.voters().count();
-        if 2 * missing.len() < voters {
-            return Ok(());
-        }
-        Err(format!(
-            "after this change there would be {voters} voters, and too few of them would be reachable to form a majority, because member {} is down: start or remove it first, or use --force to make the change anyway",
-            missing.join(" and member ")
-        ))
     }
 
     /// The leader logs which peers are lost, and when they are back.
@@ -150,15 +125,10 @@ impl Peers {
     pub(super) fn pulse(&self) -> Option<Pulse> {
         let hub = self.0.hub.borrow();
         let hub = hub.as_ref()?;
-        let mut acknowledged = self.0.acknowledged.borrow_mut();
-        hub.with_view(|view| note_acknowledged(&view, &mut acknowledged));
         Some(Pulse {
             now: hub.now(),
             lacks_room: self.0.room.own_is_low.get(),
-            acknowledged: acknowledged
-                .iter()
-                .map(|(mark, index)| (*mark, *index))
-                .collect(),
+            acknowledged: hub.with_view(|view| self.0.life.borrow_mut().share_acknowledged(view)),
         })
     }
 
@@ -171,33 +141,8 @@ impl Peers {
             peer.clock.set(Some(
                 pulse.now.0.cast_signed().wrapping_sub(own.0.cast_signed()),
             ));
-        }
-        let members = self.0.members.borrow();
-        let mut known = self.0.acknowledged.borrow_mut();
-        for (mark, index) in &pulse.acknowledged {
-            let is_it = |replica| Mark::of(replica) == *mark;
-            if members.members().iter().any(|member| is_it(member.replica)) {
-                let highest = known.entry(*mark).or_insert(*index);
-                *highest = (*highest).max(*index);
-            }
-        }
-    }
-}
-
-/// The leader notes which committed entries each member has acknowledged.
-fn note_acknowledged(view: &View<'_>, acknowledged: &mut BTreeMap<Mark, Index>) {
-    if view.role() != Role::Leader {
-        return;
-    }
-    let own = (view.id(), view.durable());
-    let peers = view.peers().into_iter().map(|peer| (peer.id, peer.matched));
-    for (id, index) in peers.chain([own]) {
-        if let Some(member) = view.configuration().member(id) {
-            let index = index.min(view.commit());
-            let highest = acknowledged
-                .entry(Mark::of(member.replica))
-                .or_insert(index);
-            *highest = (*highest).max(index);
+            let mut life = self.0.life.borrow_mut();
+            hub.with_view(|view| life.learn_acknowledged(&pulse.acknowledged, view));
         }
     }
 }

@@ -2,7 +2,6 @@
 
 pub(super) mod admission;
 pub(super) mod applicants;
-pub(super) mod duplicate;
 pub(super) mod growth;
 pub(super) mod relocation;
 pub(super) mod roster;

@@ -16,6 +16,7 @@ use std::time::Instant;
 use anyhow::Context;
 use clap::builder::PossibleValuesParser;
 use otterkeeper_sim::scenario::FailingRun;
+use otterkeeper_sim::sim::HardPaths;
 use otterkeeper_sim::sim::swarm::{Profile, Reached, SeedOptions, SeedOutcome, simulate_seed};
 use otterkeeper_sim::trace::wire::encode_calls;
 use serde_json::{Map, Value, json};
@@ -225,6 +226,7 @@ struct Tally {
     /// Sum of all digests, which does not depend on the order in which the seeds end.
     digest: u64,
     reached: Reached,
+    hard_paths: HardPaths,
     failed: std::collections::BTreeMap<u64, Value>,
 }
 
@@ -234,6 +236,7 @@ impl Tally {
         self.virtual_ms += outcome.time.as_ms();
         self.digest = self.digest.wrapping_add(outcome.digest);
         self.reached.add(&outcome.reached);
+        self.hard_paths.add(&outcome.hard_paths);
         if let Some(failure) = &outcome.failure {
             let line = json!({
                 "seed": outcome.seed,
@@ -251,6 +254,7 @@ impl Tally {
         let reached: Map<String, Value> = self
             .reached
             .counts()
+            .chain(self.hard_paths.counts())
             .map(|(name, count)| (name.to_owned(), count.into()))
             .collect();
         json!({

@@ -5,7 +5,6 @@ use std::collections::VecDeque;
 use otterkeeper_sim::base::id::{ConnId, NodeId, SessionId};
 use otterkeeper_sim::base::rng::Rng;
 use otterkeeper_sim::base::time::{Span, Time};
-use otterkeeper_sim::config::FEATURE_LEVEL;
 use otterkeeper_sim::sim::{LinkProfile, PacketBody, Sim, SimAction, SimSettings};
 use otterkeeper_sim::wire::client::{ClientFrame, ServerFrame, decode_client, encode_server};
 use wasm_bindgen::prelude::*;
@@ -26,20 +25,18 @@ fn node(id: u8) -> NodeId {
 
 #[wasm_bindgen]
 impl Simulator {
-    /// Starts a cluster, and runs it until it has a leader and the newest feature level.
+    /// Starts a cluster, and runs it until every member is ready.
     #[wasm_bindgen(constructor)]
     pub fn new(nodes: u8, seed: u64) -> Self {
-        let mut settings = SimSettings::new(nodes);
-        settings.node = settings.node.for_server();
+        let mut settings = SimSettings::as_shipped(nodes);
         settings.link = LinkProfile::new(1, 3);
         (settings.checks, settings.log, settings.node.notes) = (false, false, false);
         let mut sim = Sim::launch(settings, seed);
         while sim
             .nodes()
             .filter_map(|id| sim.node(id))
-            .any(|it| it.machine().features() < FEATURE_LEVEL)
+            .any(|it| !it.machine().initialised())
         {
-            sim.raise_level();
             sim.run_until(sim.now() + Span::from_ms(200), u64::MAX);
         }
         Self {

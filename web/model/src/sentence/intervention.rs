@@ -119,6 +119,9 @@ pub fn intervention_text(words: &Words, intervention: &SimAction) -> String {
         SimAction::CloseClient(id) => client("did-close", id),
         SimAction::KillClient(id) => client("did-kill-client", id),
         SimAction::DropClient(id) => client("did-drop-client", id),
+        SimAction::CutClient(id) => client("did-cut-client", id),
+        SimAction::HealClient(id) => client("did-heal-client", id),
+        SimAction::RaiseLevel(level) => number("did-raise-level", u64::from(*level)),
         SimAction::PauseClient(id) => client("did-pause-client", id),
         SimAction::ResumeClient(id) => client("did-resume-client", id),
         SimAction::Recipe { client: id, wish } => words.with(

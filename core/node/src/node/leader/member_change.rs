@@ -106,7 +106,11 @@ impl Members {
         if lasts && replica.applied.index < replica.raft.configuration_index() {
             return; // Applying the last step can change the target.
         }
-        if lasts && let Some(step) = self.requested_removal(replica) {
+        let defers = replica.config.has(Flaw::RemovalDeferred);
+        if lasts
+            && !defers
+            && let Some(step) = self.requested_removal(replica)
+        {
             // If this fails, the next step tries again.
             let _ = replica.raft.reconfigure(step, effects);
             return;
@@ -129,7 +133,7 @@ impl Members {
             return self.refuse(pending.at, replica);
         }
         // A lasting change may be old, so the check of its request proves nothing now.
-        if lasts && !replica.machine.blocks_additions() {
+        if lasts && !defers && !replica.machine.blocks_additions() {
             self.awaited = missing_for(&step, replica);
         }
         if self.awaited.is_empty() {

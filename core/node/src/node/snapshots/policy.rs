@@ -4,7 +4,7 @@
 use super::Snapshots;
 use crate::base::id::Index;
 use crate::base::time::Span;
-use crate::config::{Flaw, LARGE_TREES_LEVEL};
+use crate::config::Flaw;
 use crate::node::replica::Replica;
 
 /// How many times `NodeConfig::compact_bytes` the log may hold for a peer that catches up.
@@ -21,13 +21,9 @@ pub(super) struct Pace {
     pub(super) in_flight: u64,
 }
 
-/// Whether snapshots leave memory once they are saved. Older levels keep their recorded behaviour.
-pub(super) fn freezes_on_demand(replica: &Replica) -> bool {
-    replica.config.lean && replica.machine.features() >= LARGE_TREES_LEVEL
-}
-
-fn is_large(replica: &Replica) -> bool {
-    freezes_on_demand(replica) && replica.machine.tree.record_bytes() > replica.config.compact_bytes
+/// Whether the tree is large enough for its snapshots to be paced and staggered.
+pub(in crate::node) fn is_large(replica: &Replica) -> bool {
+    replica.config.lean && replica.machine.tree.record_bytes() > replica.config.compact_bytes
 }
 
 pub(super) fn pace(replica: &Replica) -> Pace {

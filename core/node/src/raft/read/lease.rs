@@ -23,7 +23,7 @@ use crate::raft::{Raft, State};
 #[derive(Clone, Copy, Default)]
 pub(in crate::raft) struct Promise {
     /// The leader; `None` after a restart, when it is unknown.
-    to: Option<NodeId>,
+    pub(in crate::raft) to: Option<NodeId>,
     until: Time,
 }
 
@@ -68,7 +68,7 @@ impl Raft {
     }
 
     /// For how long this leader relies on a peer's last promise.
-    fn lease_from(&self, peer: &Progress) -> Span {
+    pub(in crate::raft) fn lease_from(&self, peer: &Progress) -> Span {
         let own = self.config.election_min;
         let length = match self.peer_promises.iter().find(|it| it.peer == peer.id) {
             _ if self.config.has(Flaw::PromisesAssumedEqual) => own,

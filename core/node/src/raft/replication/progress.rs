@@ -188,7 +188,7 @@ impl Progress {
         let is_busy = self.is_in_reserve || self.pace <= COMMIT_DELAY;
         // Commits of single entries mean light load, where a message is cheap and a stale read is
         // not.
-        let is_light = config.is_prompt && known == self.sent_commit.next();
+        let is_light = known == self.sent_commit.next();
         if config.spares_messages && !is_awaited && is_busy && !is_light {
             self.sent_at + COMMIT_DELAY
         } else {

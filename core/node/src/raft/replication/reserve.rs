@@ -58,6 +58,11 @@ impl Raft {
         }
     }
 
+    /// Whether this node leads, and keeps a follower in reserve.
+    pub(crate) fn has_reserve(&self) -> bool {
+        matches!(&self.state, State::Leader(it) if it.peers.iter().any(|peer| peer.is_in_reserve))
+    }
+
     /// Whether the entries up to `last` stay in memory for more to come, because all are committed without this node. Their
     /// acks must not fill the leader's window.
     pub(in crate::raft) fn postpones_write(&mut self, last: Index) -> bool {

@@ -41,6 +41,12 @@ impl Timing {
         }
     }
 
+    pub(in crate::raft) fn fingerprint(&self, into: &mut impl FnMut(u64)) {
+        into(self.entry.map_or(0, |entry| entry.0));
+        into(self.commits);
+        into(self.doublings.into());
+    }
+
     /// The length of this race.
     pub(in crate::raft) const fn race_commits(&self) -> u64 {
         RACE << self.doublings

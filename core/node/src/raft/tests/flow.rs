@@ -67,17 +67,23 @@ fn news_of_a_commit_is_spared_while_entries_flow() {
     let mut net = Net::of(configs);
     net.elect(1);
     let told = |net: &Net| net.raft(2).commit().0;
-    let write = |net: &mut Net, after_us: u64| {
+    let write = |net: &mut Net, after_us: u64, entries: u32| {
         net.pass(Span(after_us));
-        let entry = net.propose(1).index.0;
+        net.step(1, |raft, now, _| {
+            for _ in 0..entries {
+                raft.propose(now, Payload::Noop).unwrap();
+            }
+        });
         net.settle();
-        entry
+        net.raft(1).last().index.0
     };
-    let alone = write(&mut net, 10_000);
+    let after_a_pause = write(&mut net, 10_000, 2);
+    assert_eq!(told(&net), after_a_pause, "no entry is expected soon");
+    let alone = write(&mut net, 300, 1);
     assert_eq!(told(&net), alone, "a single write is told at once");
-    let first = write(&mut net, 300);
+    let first = write(&mut net, 300, 2);
     assert_eq!(told(&net), alone, "the next entry may come soon");
-    let second = write(&mut net, 300);
+    let second = write(&mut net, 300, 2);
     assert_eq!(told(&net), first, "and it has come");
     assert!(net.raft(1).deadline() <= net.now + COMMIT_DELAY);
     net.pass(COMMIT_DELAY);
@@ -86,11 +92,15 @@ fn news_of_a_commit_is_spared_while_entries_flow() {
     net.deliver();
     assert_eq!(told(&net), second, "no more came");
     assert!(net.wire.is_empty(), "{:?}", net.wire);
-    let third = write(&mut net, 300);
+    let third = write(&mut net, 300, 2);
     // A client of node 2 waits for the next.
     net.pass(Span(300));
-    let awaited = net.propose(1).index;
-    net.step(1, |raft, _, _| raft.await_commit(NodeId(2), awaited));
+    let awaited = net.raft(1).last().index.next().next();
+    net.step(1, |raft, now, _| {
+        raft.propose(now, Payload::Noop).unwrap();
+        raft.propose(now, Payload::Noop).unwrap();
+        raft.await_commit(NodeId(2), awaited);
+    });
     net.settle();
     assert_eq!((told(&net), net.raft(3).commit().0), (awaited.0, third));
 }

@@ -2,6 +2,8 @@
 
 use super::*;
 use crate::config::RESERVE_WAIT;
+use crate::raft::State;
+use crate::raft::leadership::Leadership;
 use crate::raft::replication::progress::COMMIT_DELAY;
 use crate::raft::replication::timing::{PERIOD, RACE};
 
@@ -69,6 +71,13 @@ fn a_follower_in_reserve_applies_soon_and_syncs_once() {
     for _ in 0..10 {
         write(&mut net, USUAL, &[]);
     }
+    assert_eq!(net.raft(3).applicable(), net.raft(1).commit());
+    // Several entries at once mean load, so the reserve gets them a little later.
+    net.step(1, |raft, now, _| {
+        raft.propose(now, Payload::Noop).unwrap();
+        raft.propose(now, Payload::Noop).unwrap();
+    });
+    net.settle();
     assert!(wake(&mut net, 1) <= COMMIT_DELAY);
     let commit = net.raft(1).commit();
     assert_eq!(
@@ -101,10 +110,8 @@ fn the_reserve_replaces_a_disk_that_stalls() {
         net.disk(stalled).frozen = true;
         let (index, since) = (net.propose(1).index, net.now);
         net.settle();
-        for _ in 0..2 {
-            assert!(net.raft(1).commit() < index);
-            wake(&mut net, 1);
-        }
+        assert!(net.raft(1).commit() < index);
+        wake(&mut net, 1);
         assert_eq!(
             (net.raft(1).applicable(), net.now),
             (index, since + USUAL.times(4))
@@ -184,4 +191,29 @@ fn applied_entries_outlive_a_power_cut_and_the_leader() {
     net.heartbeat(2);
     assert_eq!(net.raft(3).entry(applied), net.raft(1).entry(applied));
     assert!(applied < net.raft(3).ready());
+}
+
+#[test]
+fn the_fingerprint_covers_the_reserve_batches_and_promises() {
+    let fingerprint = |change: fn(&mut Raft)| {
+        let (mut raft, mut words) = (raced(3, &[3]).raft(1).clone(), Vec::new());
+        change(&mut raft);
+        raft.fingerprint(&mut |word| words.push(word));
+        words
+    };
+    fn leading(raft: &mut Raft) -> &mut Leadership {
+        let State::Leader(leadership) = &mut raft.state else {
+            panic!("node 1 leads");
+        };
+        leadership
+    }
+    let changes: [fn(&mut Raft); 4] = [
+        |raft| leading(raft).peers[1].is_in_reserve = false,
+        |raft| raft.write_due = raft.now,
+        |raft| leading(raft).released = Index(1),
+        |raft| raft.promise.to = Some(NodeId(2)),
+    ];
+    for (number, change) in changes.into_iter().enumerate() {
+        assert_ne!(fingerprint(change), fingerprint(|_| {}), "change {number}");
+    }
 }

@@ -1,8 +1,9 @@
 //! A fingerprint of the state that determines future behaviour. It leaves out clocks, randomness and
-//! identifiers, so that an exhaustive search recognises states that it has seen.
+//! identifiers, so that a search can tell states apart.
 
 use crate::base::hash;
 use crate::base::id::NodeId;
+use crate::base::time::Time;
 use crate::raft::message::Payload;
 use crate::raft::{Raft, State};
 
@@ -32,6 +33,10 @@ impl Raft {
             self.round,
             self.ballot,
             u64::from(self.halted),
+            u64::from(self.write_due != Time::NEVER),
+            u64::from(self.now < self.promised_until()),
+            id(self.promise.to),
+            u64::from(self.lease().is_some()),
         ] {
             into(word);
         }
@@ -63,6 +68,9 @@ impl Raft {
             State::Leader(leadership) => {
                 into(leadership.noop_index().0);
                 into(leadership.waiting_reads.len() as u64);
+                into(leadership.released.0);
+                leadership.batch.fingerprint(into);
+                leadership.timing.fingerprint(into);
                 for peer in &leadership.peers {
                     let view = peer.view();
                     for word in [
@@ -75,6 +83,9 @@ impl Raft {
                         peer.sent_commit.0,
                         peer.round,
                         u64::from(peer.removed.is_some()),
+                        u64::from(peer.is_in_reserve),
+                        peer.wins,
+                        u64::from(self.now < peer.promised + self.lease_from(peer)),
                     ] {
                         into(word);
                     }

@@ -75,7 +75,7 @@ pub(crate) fn of_role(sim: &Sim, role: &str, path: &str) -> Result<String, Strin
 /// Reads what a client does:
 ///
 /// - Sessions: `a at 2`, `a at 4,5 only`, `a at 4 only read-only timeout 4s`, `a at 2 repeat`, `a close`,
-///   `a kill`, `a pause`, `a resume`.
+///   `a kill`, `a pause`, `a resume`, and `a cut`, `a heal` for its own link.
 /// - Znodes: `a create /x v`, `a create-ephemeral /x`, `a create-sequential /x-`, `a set /x v`,
 ///   `a set-if 0 /x v`, `a get /x`, `a latest /x`, `a delete /x`, `a ls /`, `a sync`.
 /// - Watches: `a watch /x`, `a get-watch /x`, `a ls-watch /x`.
@@ -101,6 +101,8 @@ pub(crate) fn intervention(sim: &Sim, name: &str, words: &[&str]) -> Result<SimA
         ["at", ids, ref how @ ..] => return open(sim, client, list(sim, ids)?, how),
         ["close"] => return Ok(SimAction::CloseClient(client)),
         ["kill"] => return Ok(SimAction::KillClient(client)),
+        ["cut"] => return Ok(SimAction::CutClient(client)),
+        ["heal"] => return Ok(SimAction::HealClient(client)),
         ["pause"] => return Ok(SimAction::PauseClient(client)),
         ["resume"] => return Ok(SimAction::ResumeClient(client)),
         [verb @ ("store" | "store-fenced"), path, value] => {

@@ -23,7 +23,8 @@ pub const PATIENCE: Span = Span::from_ms(60_000);
 ///
 /// - Leaders and terms: `leader`, `leader 2`, `no leader`, `leaders 2`, `role 3 follower`, `one term`,
 ///   `term 2 < 5`.
-/// - Logs: `commit 3 = 7`, `entry 3 4@2`, `snapshot 3 > 0`, `behind 8`, `same`.
+/// - Logs: `commit 3 = 7`, `entry 3 4@2`, `snapshot 3 > 0`, `behind 8`, `same`, and
+///   `ahead 3` if it has applied more than its disk holds.
 /// - Members: `down 1`, `paused 2`, `isolated 0`, `all vote`, `voters 3 = 1,2`, `joint 3`, `sessions 3 = 2`,
 ///   `children 1 /q = 2`, `value 1 /x v`.
 /// - Messages: `flight any append`, `flight 1->2 append`, `no flight 1->2 append`.
@@ -136,6 +137,7 @@ pub fn holds(sim: &Sim, words: &[&str]) -> Result<bool, String> {
         },
         ["broken", name] => sim
             .violates(Property::named(name).ok_or_else(|| format!("{name} is not an invariant"))?),
+        ["ahead", id] => view(sim, id).map(|it| it.applied() > it.durable())?,
         ["joint", id] => view(sim, id)?.configuration().is_joint(),
         ["voters", id, "=", voters] => {
             let voters = list(sim, voters)?;

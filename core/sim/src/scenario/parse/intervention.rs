@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use super::client;
 use super::{link, list, node, number, span, spans};
 use crate::base::id::{Index, NodeId};
-use crate::config::{Flaw, MAX_COUNTER};
+use crate::config::{FEATURE_LEVEL, Flaw, MAX_COUNTER};
 use crate::scenario::format::packet_body;
 use crate::scenario::settings::fields;
 use crate::scenario::write;
@@ -28,7 +28,9 @@ const CLIENTS: u64 = 1_000;
 /// ```
 ///
 /// `settings server` turns on the options of a real server, with the limits that follow from the election timeout given
-/// before it. The other limits of a node have words too, such as `pending-bytes 500`.
+/// before it. `settings paper` names the default, and resets the node's settings before it.
+/// `level 4` sets the feature level, which is otherwise 3. The other limits of a node have words
+/// too, such as `pending-bytes 500`.
 ///
 /// # Errors
 /// The part of the line that cannot be read.
@@ -74,6 +76,8 @@ pub fn parse_settings(words: &[&str]) -> Result<(SimSettings, u64), String> {
             "disk" => (config.disk.min, config.disk.max) = spans(value)?,
             "restored" => config.begins_after = Index(number(value)?.min(MAX_COUNTER / 2)),
             "settings" if *value == "server" => config.node = config.node.for_server(),
+            "settings" if *value == "paper" => config.node = SimSettings::new(config.nodes).node,
+            "level" => config.level = level(value)?,
             "planted" => {
                 let bug =
                     Flaw::named(value).ok_or_else(|| format!("{value} is not a known bug"))?;
@@ -140,6 +144,7 @@ fn intervention(sim: &Sim, words: &[&str]) -> Result<SimAction, String> {
             from: node(from)?,
             to: None,
         },
+        ["raise-level", to] => SimAction::RaiseLevel(level(to)?),
         ["wipe", id] => SimAction::Wipe(node(id)?),
         ["copy-disk", id] => SimAction::CopyDisk(node(id)?),
         ["put-back-disk", id] => SimAction::PutBackDisk(node(id)?),
@@ -261,6 +266,12 @@ pub(crate) fn line(sim: &Sim, intervention: &SimAction) -> String {
     format!("raw {}", hex::encode(bytes))
 }
 
+fn level(text: &str) -> Result<u32, String> {
+    let known = |level: &u32| (1..=FEATURE_LEVEL).contains(level);
+    let level = text.parse().ok().filter(known);
+    level.ok_or_else(|| format!("{text} is not a feature level from 1 to {FEATURE_LEVEL}"))
+}
+
 fn raw(text: &str) -> Result<SimAction, String> {
     let bad = || format!("{text} is not an intervention");
     let bytes = hex::decode(text).map_err(|_| bad())?;
@@ -311,6 +322,13 @@ mod tests {
         let words: Vec<&str> = line.split_whitespace().collect();
         let (config, seed) = parse_settings(&words).expect("those are its words");
         assert_eq!(write::settings_line(&config, seed), line);
+        let line = "nodes 3 seed 7 election 300000us+300000us settings server level 4 compact 9";
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let (config, seed) = parse_settings(&words).expect("those are its words");
+        assert_eq!(write::settings_line(&config, seed), line);
+        for wrong in ["0", "99", "newest"] {
+            assert!(parse_settings(&["nodes", "3", "level", wrong]).is_err());
+        }
         for wrong in ["9s..1s", "0ms..1s", "soon"] {
             let words = ["nodes", "3", "sessions", wrong];
             assert!(parse_settings(&words).is_err(), "{wrong}");

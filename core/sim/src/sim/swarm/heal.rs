@@ -39,6 +39,11 @@ pub(super) fn heal(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure> {
     for intervention in healing(sim) {
         sim.intervene(&intervention);
     }
+    converge(sim, gathered)
+}
+
+/// Demands that a cluster without faults works, and audits it once its members agree.
+pub(super) fn converge(sim: &mut Sim, gathered: &mut Gathered) -> Option<Failure> {
     let limit = Span(sim.settings().node.election_max().0 * RECOVERY_TIMEOUTS) + transfer_time(sim);
     let mut deadline = sim.now() + limit;
     open_probe(sim);

@@ -1,12 +1,13 @@
-//! The whole life of a few servers, from empty disks on. Each runs the real lifecycle and the real
-//! node. Unlike in a [`Sim`](crate::sim::Sim), there can be several clusters at once.
+//! The whole life of a few servers, from empty disks on. Each runs the real lifecycle. There can be
+//! several clusters at once, and each is a [`Sim`] with all of its checks (`clusters`).
 //!
 //! A run is a birth and a few episodes (`story`). After each, an operator who only follows the
 //! servers' advice must end up with the cluster that was wanted (`operator`).
 
-mod clients;
+mod clusters;
 mod network;
 mod operator;
+mod probes;
 mod server;
 mod story;
 mod zookeeper;
@@ -18,8 +19,8 @@ use alloc::vec::Vec;
 
 use otterkeeper_node::lifecycle::{Phase, Uid};
 
-use self::clients::Writes;
 use self::network::Network;
+use self::probes::Writes;
 use self::server::Server;
 use self::zookeeper::ZooKeeper;
 use super::{Failure, Flow, Over};
@@ -29,7 +30,7 @@ use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::members::MemberRole;
 use crate::node::Inheritance;
-use crate::sim::Property;
+use crate::sim::{Property, Sim};
 
 const TICK: Span = Span::from_ms(10);
 /// 2026-01-01 00:00 UTC.
@@ -53,6 +54,8 @@ pub struct LifeOutcome {
     pub failure: Option<Failure>,
     /// The names of the states that any server was in.
     pub states: BTreeSet<&'static str>,
+    /// The calls that the clusters' clients made, each checked like those of any random run.
+    pub calls: u64,
     /// What the servers logged, and what was done to them.
     pub log: Vec<String>,
 }
@@ -62,6 +65,7 @@ struct World {
     rng: Rng,
     flaw: Option<Flaw>,
     servers: Vec<Server>,
+    clusters: BTreeMap<Uid, Sim>,
     network: Network,
     zookeeper: Option<ZooKeeper>,
 
@@ -90,14 +94,11 @@ struct World {
 pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
     let mut rng = Rng::stream(seed, 20);
     let auto_join = rng.chance(300);
-    if !auto_join {
-        // The seeds that found faults depend on this draw.
-        rng.chance(300);
-    }
     let mut world = World {
         now: START,
         flaw,
         servers: SERVERS.map(|_| Server::new()).into(),
+        clusters: BTreeMap::new(),
         network: Network::default(),
         zookeeper: None,
         auto_join,
@@ -113,6 +114,7 @@ pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
             plan: String::new(),
             failure: None,
             states: BTreeSet::new(),
+            calls: 0,
             log: Vec::new(),
         },
         rng,
@@ -125,6 +127,7 @@ impl World {
     fn pass(&mut self, span: Span) -> Flow {
         for _ in 0..span.0.div_ceil(TICK.0) {
             self.now += TICK;
+            self.run_clusters();
             self.deliver();
             self.run_zookeeper();
             for id in SERVERS {

@@ -80,10 +80,9 @@ pub(super) fn run(seed: u64, flaw: Option<Flaw>, plan: &mut String) -> Option<Fa
     first_violation(&load.sim)
 }
 
-/// Three or five members with a server's settings in a data center.
+/// Three or five members as shipped, in a data center.
 fn cluster(rng: &mut Rng) -> SimSettings {
-    let mut config = SimSettings::new(if rng.chance(800) { 3 } else { 5 });
-    config.node = config.node.for_server();
+    let mut config = SimSettings::as_shipped(if rng.chance(800) { 3 } else { 5 });
     config.log = false;
     config.link = LinkProfile::new(0, 1);
     let node = &mut config.node;

@@ -2,6 +2,7 @@
 //! and die. The guarantees then have deadlines.
 
 mod auto_join;
+mod crowd;
 mod disaster;
 mod lasting;
 
@@ -95,6 +96,11 @@ impl<'a> Ordeal<'a> {
             }
             *plan += ", then lost disks";
             return self.lose_disks();
+        }
+        // Small limits would close the connection of so many recipes.
+        if self.sim.settings().has_server_options() && self.rng.chance(200) {
+            *plan += ", then a crowd of recipes";
+            return self.disturb_crowd();
         }
         let (fault, victim, role) = self.draw_fault()?;
         *plan += &format!(", then {fault:?} at a {role}");

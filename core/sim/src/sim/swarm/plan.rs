@@ -8,7 +8,7 @@ use super::SeedOptions;
 use crate::base::id::Index;
 use crate::base::rng::Rng;
 use crate::base::time::Span;
-use crate::config::NodeConfig;
+use crate::config::{FEATURE_LEVEL, NodeConfig};
 use crate::sim::{Faults, SimSettings, Workload};
 
 /// The last entry before a cluster that was restored from a backup.
@@ -176,7 +176,7 @@ pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
     };
     let nodes = options.nodes.unwrap_or(nodes);
     let spares = rng.between(0, 2) as u8;
-    let mut config = SimSettings::new(nodes);
+    let mut config = SimSettings::as_shipped(nodes);
     config.checks = options.checks;
     config.record = options.record;
     config.planted = options.planted;
@@ -188,13 +188,17 @@ pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
     }
     families.roughen(&mut config, &mut rng);
     let settings = &mut Rng::stream(seed, 10);
-    let is_server = settings.chance(500) && options.profile == Profile::Mixed;
+    let is_server = settings.chance(650);
     if is_server {
-        config.node = config.node.for_server();
         if settings.chance(500) {
             speed_up(&mut config);
         }
+        // With a server's own sizes, a short run would never fill its log.
+        if families.snapshots && (options.profile != Profile::Mixed || settings.chance(800)) {
+            draw_snapshots(&mut config.node, settings);
+        }
     } else {
+        config.node = SimSettings::new(nodes).node;
         draw_options(&mut config.node, settings);
         draw_limits(&mut config.node, settings);
         if families.snapshots {
@@ -202,10 +206,17 @@ pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
         }
     }
     let leases = config.node.lease_reads;
-    let is_restored = Rng::stream(seed, 11).chance(200);
-    if is_restored {
-        config.begins_after = Index(RESTORED);
-    }
+    let age = match Rng::stream(seed, 11).below(100) {
+        0..13 => {
+            config.begins_after = Index(RESTORED);
+            ", restored"
+        }
+        13..22 => {
+            config.level = FEATURE_LEVEL - 1;
+            ", previous level"
+        }
+        _ => "",
+    };
     let faults = families.faults(&mut rng, leases);
     config.faults = (options.profile != Profile::Calm).then_some(faults);
     let repeat = rng.chance(500);
@@ -221,7 +232,7 @@ pub fn plan_seed(seed: u64, options: &SeedOptions) -> (SimSettings, String) {
         "{nodes} nodes,{}{}{}{}{}{}",
         if names.is_empty() { " calm" } else { &names },
         if is_server { ", server's settings" } else { "" },
-        if is_restored { ", restored" } else { "" },
+        age,
         if leases { ", leases" } else { "" },
         if repeat { ", repeats" } else { "" },
         if reads { ", mostly read" } else { "" }
@@ -309,7 +320,12 @@ fn draw_limits(node: &mut NodeConfig, rng: &mut Rng) {
 /// Makes logs short and snapshots frequent.
 fn draw_snapshots(node: &mut NodeConfig, rng: &mut Rng) {
     node.compact_entries = rng.between(20, 150);
-    node.compact_bytes = rng.between(2_000, 40_000);
+    // A tree that is larger than this has its snapshots paced.
+    node.compact_bytes = if rng.chance(500) {
+        rng.between(500, 2_000)
+    } else {
+        rng.between(2_000, 40_000)
+    };
     node.keep_entries = rng.between(0, 20);
     node.keep_bytes = rng.between(0, 4_000);
     node.snapshot_part_bytes = rng.between(200, 2_000);

@@ -76,6 +76,9 @@ struct Shadow {
     before: Lost,
     /// The configuration after the last step, which decides what the member commits in the next one.
     members: Configuration,
+    /// Whether the member may apply committed entries that are not on its own disk
+    /// (`NodeConfig::reserve_wait`).
+    has_reserve: bool,
     /// The indexes of configurations in the log.
     changes: Vec<Index>,
     /// The last of `changes` that was checked.
@@ -123,9 +126,6 @@ pub(crate) struct Checker {
     joined: Joined,
     /// The cluster began after this entry.
     begins_after: Index,
-    /// Whether members may apply committed entries that are not on their own disks
-    /// (`NodeConfig::reserve_wait`).
-    has_reserve: bool,
     /// Committed configurations by index, from `begins_after` on.
     configurations: BTreeMap<Index, Configuration>,
     found: Found,
@@ -151,6 +151,7 @@ impl Checker {
             acknowledged: (Term(0), Index(0)),
             before: Lost::default(),
             members: Configuration::default(),
+            has_reserve: false,
             changes: Vec::new(),
             seen_change: Index(0),
         };
@@ -162,7 +163,6 @@ impl Checker {
             digests: CowVec::new(begins_after.0),
             joined: Joined::new(),
             begins_after,
-            has_reserve: config.node.reserve_wait != Span(0),
             configurations: BTreeMap::new(),
             found: Vec::new(),
         }
@@ -197,6 +197,7 @@ impl Checker {
             return;
         };
         shadow.members = view.configuration().clone();
+        shadow.has_reserve = view.settings().reserve_wait != Span(0);
         let at = view.configuration_index();
         if at <= self.begins_after && !shadow.members.members().is_empty() {
             let first = shadow.members.clone();

@@ -20,7 +20,7 @@ use alloc::vec::Vec;
 
 pub(crate) use self::marks::{
     EXPIRABLES, GUARDED, QUEUE, REGISTERS, TOGGLES, USERS, audit_reads, below_queue,
-    is_open_to_all, mark_text, user_name,
+    is_of_workload, is_open_to_all, mark_text, user_name,
 };
 
 use self::authors::{Authors, Sent};

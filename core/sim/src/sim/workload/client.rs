@@ -7,15 +7,18 @@ mod interventions;
 mod persistent;
 mod watches;
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use litemap::LiteMap;
+use otterkeeper_node::internal::remove_window;
 
 use self::interventions::Intent;
 use self::persistent::PersistentWatches;
 use self::watches::Watches;
+use super::crowd::Crowd;
 use super::{Next, Worker};
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::rng::Rng;
@@ -119,6 +122,7 @@ pub(crate) struct Client {
     firsts: LiteMap<u64, (Since, Index)>,
     worker: Option<Worker>,
     recipes: recipe::RecipeSet,
+    pub(crate) crowd: Option<Box<Crowd>>,
     /// What has arrived since the process was paused. `None` while the process runs.
     paused: Option<VecDeque<PacketBody>>,
     /// Whether the process was paused since it opened its connection.
@@ -152,6 +156,9 @@ impl Client {
         };
         let mut core = client::Client::new(config, rng.next_u64(), now);
         core.suspends_late = Flaw::ClientSuspendsLate.is(flaw);
+        if Flaw::WritesOutrunReplies.is(flaw) {
+            remove_window(&mut core);
+        }
         Self {
             id,
             servers,
@@ -174,6 +181,7 @@ impl Client {
             firsts: LiteMap::new(),
             worker,
             recipes: recipe::RecipeSet::default(),
+            crowd: None,
             paused: None,
             was_frozen: false,
             intends: Vec::new(),
@@ -400,6 +408,7 @@ impl Client {
                         let mut wanted = RecipeOutput::default();
                         self.recipes.handle(&event, &mut wanted);
                         self.carry_out(context, wanted, &mut inputs);
+                        self.with_crowd(|crowd| crowd.handle(&event), &mut inputs)?;
                     }
                 }
             }
@@ -421,6 +430,35 @@ impl Client {
         }
         let events = wanted.told.into_iter().map(ClientEvent::Recipe);
         context.events.extend(events);
+    }
+
+    /// Has the client's crowd of recipes do something.
+    pub(crate) fn direct_crowd(
+        &mut self,
+        context: &mut ClientContext<'_>,
+        act: fn(&mut Crowd) -> Verdict,
+    ) -> Verdict {
+        let mut inputs = VecDeque::new();
+        self.with_crowd(act, &mut inputs)?;
+        self.inputs(context, inputs)
+    }
+
+    fn with_crowd(
+        &mut self,
+        act: impl FnOnce(&mut Crowd) -> Verdict,
+        inputs: &mut VecDeque<Input>,
+    ) -> Verdict {
+        let Some(crowd) = &mut self.crowd else {
+            return Ok(());
+        };
+        act(crowd)?;
+        for (who, request) in crowd.requests.drain(..) {
+            self.last_call += 1;
+            let id = self.last_call;
+            crowd.callers.insert(id, who);
+            inputs.push_back(Input::Call { id, request });
+        }
+        Ok(())
     }
 
     fn close_connection(&self, context: &mut ClientContext<'_>) {

@@ -13,10 +13,11 @@ use super::clock::Clock;
 use super::disk::Disk;
 use crate::base::id::{ConnId, Index, LogId, NodeId, ReplicaId, Term};
 use crate::base::time::{Span, Time};
-use crate::config::FEATURE_LEVEL;
+use crate::config::{FEATURE_LEVEL, NodeConfig};
 use crate::members::{self, Configuration, MemberRole};
 use crate::node::{Node, NodeInput, NodeOutput, Note, ReadNow, SnapshotImage, View};
 use crate::raft::halt::Halt;
+use crate::sim::hard_paths::Trail;
 use crate::sim::hash::mix;
 use crate::sim::verify::monitor::Observed;
 use crate::sim::{
@@ -24,6 +25,7 @@ use crate::sim::{
     Sim, place_of,
 };
 use crate::trace::{DIGEST_EVERY, TraceStep};
+use crate::wire::message::PeerMessage;
 
 #[derive(Clone)]
 pub(crate) struct Member {
@@ -45,8 +47,9 @@ pub(crate) struct Member {
     /// The newest feature level that the member's version supports.
     pub(crate) level: u32,
     pub(crate) observed: Observed,
+    pub(crate) trail: Trail,
     /// Whether the disk was put back from an older copy, so that votes and acknowledgements are lost.
-    forgetful: bool,
+    pub(crate) forgetful: bool,
     pub(crate) disk: Disk,
 }
 
@@ -56,6 +59,7 @@ impl Member {
             replica,
             level: FEATURE_LEVEL,
             observed: Observed::new(now),
+            trail: Trail::default(),
             notices: Vec::new(),
             forgetful: false,
             clock: Clock::new(now),
@@ -74,6 +78,10 @@ impl Member {
         self.node.as_ref().map(Node::view)
     }
 
+    pub(crate) fn fingerprint(&self) -> Option<u64> {
+        self.node.as_ref().map(Node::fingerprint)
+    }
+
     pub(crate) const fn node_mut(&mut self) -> Option<&mut Node> {
         self.node.as_mut()
     }
@@ -86,6 +94,10 @@ impl Member {
     /// Tells the node something in its next step.
     pub(crate) fn tell(&mut self, notice: NodeInput) {
         self.notices.push(notice);
+    }
+
+    pub(crate) const fn has_notices(&self) -> bool {
+        !self.notices.is_empty()
     }
 
     pub(crate) const fn is_up(&self) -> bool {
@@ -151,12 +163,17 @@ impl Sim {
 
     /// Boots a member from its disk. The opposite of `kill`.
     pub(crate) fn boot(&mut self, id: NodeId) {
-        let now = self.clock(id);
         let mut config = self.config.node.clone();
         config.id = id;
         config.replica = self.member(id).map_or(ReplicaId(0), |it| it.replica);
         config.members = self.first_members(id);
         config.planted = self.config.planted;
+        self.boot_with(config);
+    }
+
+    pub(crate) fn boot_with(&mut self, config: NodeConfig) {
+        let id = config.id;
+        let now = self.clock(id);
         let (entropy, notices) = (self.draw_entropy(), self.first_notices());
         let (observed, flaw) = (Observed::new(self.now), self.flaw);
         let Some(member) = self.member_mut(id) else {
@@ -323,7 +340,7 @@ impl Sim {
             host.view()
                 .is_none_or(|view| view.admits(guest, guest_member.replica, since).is_ok())
         };
-        admits(to, from) && admits(from, to)
+        self.is_hosted || admits(to, from) && admits(from, to)
     }
 
     /// Ends a member's process; of the records that are not synced, `keep` survive. The opposite of `boot`.
@@ -347,6 +364,7 @@ impl Sim {
         }
         if self.config.checks {
             self.checker.crashed(id, &image);
+            self.trail_crash(id);
         }
         for (conn, client) in conns {
             let end = PacketBody::End { conn, reason: None };
@@ -457,8 +475,7 @@ impl Sim {
                         member.touched.insert(place, conn);
                     }
                     if self.config.checks {
-                        let disk = &self.members[place_of(id)].disk;
-                        self.checker.durable_before_shown(id, reply.zxid, disk);
+                        self.shown(id, reply.zxid);
                     }
                     let cargo = PacketBody::Reply { conn, tag, reply };
                     self.net.member_sends(now, id, client, cargo);
@@ -546,6 +563,7 @@ impl Sim {
             let stall = self.clocks.at_most(stall);
             self.checker.stepped(now, id, view, &disks, stall);
             self.judge_level(id);
+            self.trail_step(id, &out);
         }
         for output in out.drain(..) {
             self.carry_out_output(id, output);
@@ -568,12 +586,8 @@ impl Sim {
                 NodeOutput::Send { to, message } => {
                     self.checker.durable_before_sent(id, *to, message, disk);
                 }
-                NodeOutput::Reply { reply, .. } => {
-                    self.checker.durable_before_shown(id, reply.zxid, disk);
-                }
-                NodeOutput::Notify { event, .. } => {
-                    self.checker.durable_before_shown(id, event.zxid, disk);
-                }
+                NodeOutput::Reply { reply, .. } => self.shown(id, reply.zxid),
+                NodeOutput::Notify { event, .. } => self.shown(id, event.zxid),
                 _ => {}
             }
         }
@@ -598,7 +612,11 @@ impl Sim {
                     .disk
                     .save(now, save, part, &mut self.disk_rng);
             }
-            NodeOutput::Send { to, message } => {
+            NodeOutput::Send { to, mut message } => {
+                // An earlier version is played by this one, which would claim too much.
+                if let PeerMessage::Level { level, .. } = &mut message {
+                    *level = self.members[place].level.min(*level);
+                }
                 self.send(id, to, PacketBody::Peer(Arc::new(message)));
             }
             NodeOutput::Reply {
@@ -646,6 +664,13 @@ impl Sim {
             | NodeOutput::DeferredReply { .. } => {}
             other => unreachable!("the simulator cannot carry out {other:?}"),
         }
+    }
+
+    /// A member shows a client the state at this zxid.
+    fn shown(&mut self, id: NodeId, zxid: Index) {
+        let member = &mut self.members[place_of(id)];
+        member.trail.shown = member.trail.shown.max(zxid);
+        self.checker.durable_before_shown(id, zxid, &member.disk);
     }
 
     /// Sends a message to another member, and notes one that is lost at once.

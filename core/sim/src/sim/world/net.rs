@@ -6,12 +6,17 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use litemap::LiteMap;
+use otterkeeper_node::flow::is_bulk;
 
 use crate::base::id::{ConnId, NodeId};
 use crate::base::rng::Rng;
 use crate::base::time::{Span, Time};
 use crate::sim::profile::LinkProfile;
 use crate::sim::{ClientId, End, FlightId, LinkState, Packet, PacketBody, place_of};
+use crate::wire::message::PeerMessage;
+
+/// How long each byte takes on a narrow link: 10 KB/s.
+const PER_BYTE: Span = Span(100);
 
 #[derive(Clone)]
 struct Link {
@@ -28,7 +33,10 @@ pub(crate) struct Net {
     members: usize,
     links: Vec<Link>,
     isolated: Vec<bool>,
+    /// The members behind a narrow link, and until when it is busy with entries and snapshots.
+    pub(crate) narrow: LiteMap<NodeId, Time>,
     client_link: LinkProfile,
+    cut_clients: Vec<ClientId>,
     /// For each open client connection, when the last message in each direction arrives.
     streams: LiteMap<ConnId, [Time; 2]>,
     flights: LiteMap<FlightId, Packet>,
@@ -56,7 +64,9 @@ impl Net {
                 members * members
             ],
             isolated: vec![false; members],
+            narrow: LiteMap::new(),
             client_link,
+            cut_clients: Vec::new(),
             streams: LiteMap::new(),
             flights: LiteMap::new(),
             arrivals: BTreeSet::new(),
@@ -130,6 +140,34 @@ impl Net {
         }
         self.links.iter_mut().for_each(|link| link.cut = false);
         self.isolated.fill(false);
+        for id in self.cut_clients.clone() {
+            self.heal_client(now, id);
+        }
+    }
+
+    /// Holds back all messages from and to a client, as TCP does while a link is down.
+    pub(crate) fn cut_client(&mut self, id: ClientId) {
+        if !self.cut_clients.contains(&id) {
+            self.cut_clients.push(id);
+            self.deliver_at(Time::NEVER, End::Client(id));
+        }
+    }
+
+    pub(crate) fn heal_client(&mut self, now: Time, id: ClientId) {
+        if self.cut_clients.contains(&id) {
+            self.cut_clients.retain(|it| *it != id);
+            self.deliver_at(now, End::Client(id));
+        }
+    }
+
+    fn deliver_at(&mut self, arrives: Time, end: End) {
+        let flights = self.flights().filter(|it| it.from == end || it.to == end);
+        for id in Vec::from_iter(flights.map(|it| it.id)) {
+            if let Some(mut flight) = self.take(id) {
+                flight.arrives = arrives;
+                self.add(flight);
+            }
+        }
     }
 
     /// Changes one direction, or all.
@@ -174,6 +212,16 @@ impl Net {
         );
         let reliable = matches!(cargo, PacketBody::PeerLost);
         let mut arrives = now + delay;
+        // Bulk data has a connection of its own, so heartbeats do not wait behind it.
+        let mut is_queued = false;
+        if let (Some(busy), PacketBody::Peer(message)) = (self.narrow.get_mut(&to), &cargo)
+            && let PeerMessage::Raft(raft) = &**message
+            && is_bulk(message)
+            && up
+        {
+            *busy = now.max(*busy) + PER_BYTE.times(raft.encoded_bytes());
+            (arrives, is_queued) = (*busy + profile.delay_max, true);
+        }
         if !overtakes {
             arrives = arrives.max(self.links[place].latest);
         }
@@ -187,7 +235,7 @@ impl Net {
         }
         if overtakes {
             self.overtook += 1;
-        } else if !clogged {
+        } else if !clogged && !is_queued {
             self.links[place].latest = arrives;
         }
         if twice && !reliable {
@@ -234,6 +282,12 @@ impl Net {
         let latest = &mut self.streams.entry(conn).or_default()[direction];
         let arrives = (now + delay).max(*latest);
         *latest = arrives;
+        let is_cut = |end| matches!(end, End::Client(id) if self.cut_clients.contains(&id));
+        let arrives = if is_cut(from) || is_cut(to) {
+            Time::NEVER
+        } else {
+            arrives
+        };
         let flight = self.make(now, from, to, arrives, cargo);
         self.add(flight);
     }
@@ -302,7 +356,9 @@ impl Net {
                 core::cmp::Ordering::Equal => arrives,
                 core::cmp::Ordering::Greater => flight.arrives.max(arrives),
             };
-            if let Some((conn, from)) = stream {
+            if let Some((conn, from)) = stream
+                && flight.arrives != Time::NEVER
+            {
                 let direction = usize::from(matches!(from, End::Node(_)));
                 let latest = &mut self.streams.entry(conn).or_default()[direction];
                 *latest = (*latest).max(flight.arrives);

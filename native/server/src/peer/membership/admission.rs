@@ -1,12 +1,14 @@
-//! What a handshake has beside the lifecycle's greeting, and the checks that need the connections.
+//! What a handshake has beside the lifecycle's greeting, and what the lifecycle needs to judge one.
 
-use otterkeeper_node::base::id::{Index, NodeId};
-use otterkeeper_node::lifecycle::{Refusal, Uid};
+use core::net::SocketAddr;
 
-use crate::peer::Peers;
+use otterkeeper_node::base::id::NodeId;
+use otterkeeper_node::lifecycle::{Connected, Process, Refusal};
+
 use crate::peer::wire::handshake::{Hello, SecretProof, VERSION};
 use crate::peer::wire::lane::LaneKind;
-use crate::peer::wire::pulse::Mark;
+use crate::peer::{Peer, Peers};
+use crate::storage::identity::RandomId;
 
 impl Peers {
     /// `via` is the address at which `to` was dialled for a greeting, or empty.
@@ -19,7 +21,6 @@ impl Peers {
     ) -> Hello {
         let mut greeting = self.life(|life, node| life.greeting(to, via, node));
         greeting.process.clone_from(&self.0.process.borrow());
-        greeting.acknowledged = self.acknowledged_by(greeting.expected).0;
         Hello {
             version: VERSION,
             lane,
@@ -32,23 +33,36 @@ impl Peers {
 
     /// Decides whether the peer that sent `hello` may connect.
     pub(in crate::peer) fn check(&self, hello: &Hello) -> Result<(), Refusal> {
-        let ours = self.0.life.borrow().cluster();
-        // A member of another cluster is no twin, whatever its ID.
-        if hello.to == self.own_id()
-            && hello
-                .cluster
-                .as_ref()
-                .is_none_or(|theirs| Some(theirs.id) == ours)
-        {
-            self.refuse_twin(hello)?;
-        }
-        self.update(|life, now, node| life.admit(now, hello, node))
+        let connected = self.peer(hello.from).and_then(|peer| peer.connected());
+        self.update(|life, now, node| life.admit(now, hello, connected.as_ref(), node))
     }
 
-    /// The last committed entry that a replica has acknowledged, as far as this member has heard.
-    fn acknowledged_by(&self, replica: Option<Uid>) -> Index {
-        let acknowledged = self.0.acknowledged.borrow();
-        let index = replica.and_then(|it| acknowledged.get(&Mark::of(it.number())));
-        index.copied().unwrap_or_default()
+    /// Sets the address at which this process listens. Peers name it when another process claims to
+    /// be the same member.
+    pub fn listens_at(&self, address: SocketAddr) {
+        let address = if address.ip().is_unspecified() {
+            self.0.said.borrow().address.clone()
+        } else {
+            address.to_string()
+        };
+        let place = format!("{address} (process {})", std::process::id());
+        // Without random bytes, this process cannot be told from others.
+        let process = RandomId::draw().ok().map(|id| Process {
+            id: id.uid(),
+            place,
+        });
+        self.0.process.replace(process);
+    }
+}
+
+impl Peer {
+    fn connected(&self) -> Option<Connected> {
+        if !self.lanes.iter().any(|lane| lane.up.get()) {
+            return None;
+        }
+        Some(Connected {
+            process: self.process.borrow().clone()?,
+            replica: (*self.replica.borrow())?,
+        })
     }
 }

@@ -2,8 +2,9 @@
 //! acknowledged.
 
 use bytes::Bytes;
-use otterkeeper_node::base::id::{Index, ReplicaId};
+use otterkeeper_node::base::id::Index;
 use otterkeeper_node::base::time::Time;
+use otterkeeper_node::lifecycle::Mark;
 
 /// Limit on the pairs in one pulse. A WebSocket's ping carries at most 125 bytes.
 const PAIRS: usize = 7;
@@ -19,16 +20,6 @@ pub(in crate::peer) struct Pulse {
     pub(in crate::peer) lacks_room: bool,
     /// The last committed entry that each replica has acknowledged, as far as the sender knows.
     pub(in crate::peer) acknowledged: Vec<(Mark, Index)>,
-}
-
-/// The first half of a replica id.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(in crate::peer) struct Mark(u64);
-
-impl Mark {
-    pub(in crate::peer) const fn of(replica: ReplicaId) -> Self {
-        Self((replica.0 >> 64) as u64)
-    }
 }
 
 impl Pulse {
@@ -67,7 +58,7 @@ mod tests {
 
     #[test]
     fn a_pulse_fits_into_a_ping() {
-        let replica = |number: u128| (Mark::of(ReplicaId(number << 64)), Index(number as u64));
+        let replica = |number| (Mark(number), Index(number));
         let mut pulse = Pulse {
             now: Time(1_700_000_000_000_000),
             lacks_room: false,

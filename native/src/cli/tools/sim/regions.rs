@@ -5,7 +5,6 @@
 use comfy_table::{Table, presets};
 use otterkeeper_sim::base::id::NodeId;
 use otterkeeper_sim::base::time::Span;
-use otterkeeper_sim::config::{BATCH_WAIT, RESERVE_WAIT};
 use otterkeeper_sim::request::{CreateMode, Op, Request};
 use otterkeeper_sim::sim::{CallEnd, ClientId, Sim, SimAction, SimSettings};
 use serde_json::{Value, json};
@@ -176,15 +175,12 @@ struct Cluster {
 
 impl Cluster {
     fn start(timeouts: &Timeouts, seed: u64) -> Self {
-        let mut config = SimSettings::new(3);
+        let mut config = SimSettings::as_shipped(3);
         (config.checks, config.log, config.node.notes) = (false, false, false);
-        config.node.gives_way = true;
-        config.node.spares_messages = true;
-        config.node.batch_wait = BATCH_WAIT;
-        config.node.reserve_wait = RESERVE_WAIT;
         config.node.election_min = Span::from_ms(timeouts.election_min);
         config.node.election_spread = Span::from_ms(timeouts.election_spread);
         config.node.heartbeat = Span::from_ms(timeouts.heartbeat);
+        config.node.derive_limits();
         let mut cluster = Self {
             sim: Sim::launch(config, seed),
             client: ClientId(1),

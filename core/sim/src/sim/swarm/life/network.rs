@@ -1,39 +1,36 @@
-//! Greetings, and connections that both ends have admitted. Messages die with their connection.
+//! Greetings, and connections that both ends have admitted. A cluster's own network carries the
+//! messages of such a connection, and loses them when it ends.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::vec::Vec;
+use alloc::format;
 
-use otterkeeper_node::flow::is_bulk;
 use otterkeeper_node::lifecycle::{Greeting, Input, NoReply, Uid};
 
 use super::{SERVERS, World};
 use crate::base::id::{Index, NodeId};
 use crate::base::time::{Span, Time};
-use crate::node::{Node, NodeInput};
-use crate::wire::message::PeerMessage;
+use crate::node::NodeInput;
+use crate::sim::{Property, SimAction};
 
 /// When a greeting to a server that is cut off is given up.
 const TIMEOUT: Span = Span::from_ms(2_000);
-/// How long each byte takes on a narrow link: 10 KB/s.
-const PER_BYTE: Span = Span(100);
 
 #[derive(Default)]
 pub(super) struct Network {
     /// These servers reach only each other.
     pub(super) cut_off: BTreeSet<NodeId>,
+    /// Two servers that do not reach each other.
+    pub(super) cut: Option<[NodeId; 2]>,
     /// The one-way delay of distant servers.
     pub(super) delays: BTreeMap<NodeId, Span>,
-    /// The servers behind a narrow link, and until when it is busy.
-    pub(super) narrow: BTreeMap<NodeId, Time>,
     links: BTreeMap<[NodeId; 2], Link>,
     packets: BTreeMap<(Time, u64), Packet>,
     count: u64,
 }
 
 struct Link {
-    number: u64,
-    /// Whether a message was lost. The ends notice once the partition is over.
+    /// Whether a partition has hit it. The ends notice once that is over.
     is_broken: bool,
     /// The configuration of each end at the handshake. A server looks again only when it changes.
     admitted_at: [(NodeId, Option<Index>); 2],
@@ -50,29 +47,26 @@ enum Packet {
         run: Uid,
         input: Box<Input>,
     },
-    Message {
-        link: u64,
-        from: NodeId,
-        to: NodeId,
-        message: PeerMessage,
-    },
 }
 
-fn ends(one: NodeId, other: NodeId) -> [NodeId; 2] {
+pub(super) fn ends(one: NodeId, other: NodeId) -> [NodeId; 2] {
     [one.min(other), one.max(other)]
 }
 
 impl Network {
     fn connects(&self, one: NodeId, other: NodeId) -> bool {
         self.cut_off.contains(&one) == self.cut_off.contains(&other)
+            && self.cut != Some(ends(one, other))
+    }
+
+    pub(super) fn is_linked(&self, one: NodeId, other: NodeId) -> bool {
+        let link = self.links.get(&ends(one, other));
+        link.is_some_and(|it| !it.is_broken)
     }
 
     fn delay(&self, one: NodeId, other: NodeId) -> Span {
-        self.delays
-            .get(&one)
-            .max(self.delays.get(&other))
-            .copied()
-            .unwrap_or(Span(1))
+        let longer = self.delays.get(&one).max(self.delays.get(&other));
+        longer.copied().unwrap_or(Span::from_ms(1))
     }
 
     fn post(&mut self, arrives: Time, packet: Packet) {
@@ -89,34 +83,6 @@ impl World {
             .post(self.now + delay, Packet::Greeting { number, greeting });
     }
 
-    pub(super) fn send(&mut self, from: NodeId, to: NodeId, message: PeerMessage) {
-        let network = &mut self.network;
-        let connects = network.connects(from, to);
-        let Some(link) = network.links.get_mut(&ends(from, to)) else {
-            return;
-        };
-        link.is_broken |= !connects;
-        if link.is_broken {
-            return;
-        }
-        let (link, mut leaves) = (link.number, self.now);
-        if let (Some(busy), PeerMessage::Raft(raft)) = (network.narrow.get_mut(&to), &message)
-            && is_bulk(&message)
-        {
-            leaves = leaves.max(*busy) + PER_BYTE.times(raft.encoded_bytes());
-            *busy = leaves;
-        }
-        network.post(
-            leaves + network.delay(from, to),
-            Packet::Message {
-                link,
-                from,
-                to,
-                message,
-            },
-        );
-    }
-
     pub(super) fn deliver(&mut self) {
         while let Some(first) = self.network.packets.first_entry()
             && first.key().0 <= self.now
@@ -126,21 +92,6 @@ impl World {
                 Packet::Notice { to, run, input } => {
                     if self.server(to).run.as_ref().is_some_and(|it| it.id == run) {
                         self.tell(to, *input);
-                    }
-                }
-                Packet::Message {
-                    link,
-                    from,
-                    to,
-                    message,
-                } => {
-                    let is_open = self
-                        .network
-                        .links
-                        .get(&ends(from, to))
-                        .is_some_and(|it| it.number == link);
-                    if is_open && let Some(run) = &mut self.server_mut(to).run {
-                        run.inbox.push(NodeInput::Peer { from, message });
                     }
                 }
             }
@@ -157,7 +108,7 @@ impl World {
         let (mut reply, mut delay) = (None, TIMEOUT);
         if self.network.connects(from, to) {
             self.tell(to, Input::Greeted(greeting));
-            reply = self.server(to).run.as_ref().map(|it| it.greeting(from, ""));
+            reply = self.greeting(to, from, "");
             delay = self.network.delay(from, to) + self.span(0, 40);
         }
         let reply = reply.ok_or_else(|| NoReply::Silent("no reply".into()));
@@ -178,12 +129,12 @@ impl World {
             let Some(run) = &self.server(id).run else {
                 return;
             };
-            let member = run.view().and_then(|it| it.configuration().member(peer));
+            let member = self.view(id).and_then(|it| it.configuration().member(peer));
             if peer == id || !self.network.connects(id, peer) {
                 continue;
             }
             if let Some(link) = self.network.links.get(&ends(id, peer)) {
-                let theirs = self.server(peer).view().map(|it| it.replica());
+                let theirs = self.view(peer).map(|it| it.replica());
                 if link.is_broken
                     || member
                         .zip(theirs)
@@ -196,7 +147,7 @@ impl World {
                     self.unlink(id, peer);
                 }
             } else if (member.is_some() || run.known.contains(&peer))
-                && !run.life.holds_back_from(peer, run.view())
+                && !run.life.holds_back_from(peer, self.view(id))
             {
                 // The higher ID dials. The lower one does so only now and then.
                 if self.rng.chance(if id > peer { 300 } else { 20 }) {
@@ -206,32 +157,37 @@ impl World {
         }
     }
 
+    /// Now and then tells a member's peers what each replica has acknowledged.
+    pub(super) fn ping(&mut self, id: NodeId) -> Option<()> {
+        self.rng.chance(300).then_some(())?;
+        let news = self.with_life(id, |life, node| Some(life.share_acknowledged(node?)))??;
+        for peer in SERVERS {
+            if self.network.is_linked(id, peer) {
+                self.with_life(peer, |life, node| {
+                    node.map(|node| life.learn_acknowledged(&news, node))
+                });
+            }
+        }
+        Some(())
+    }
+
     fn configuration_index(&self, id: NodeId) -> Option<Index> {
-        Some(self.server(id).view()?.configuration_index())
+        Some(self.view(id)?.configuration_index())
     }
 
     fn shake_hands(&mut self, caller: NodeId, callee: NodeId) -> Option<()> {
-        let (now, mut notices) = (self.now, Vec::new());
-        for (peer, id) in [(caller, callee), (callee, caller)] {
-            let greeting = self.server(peer).run.as_ref()?.greeting(id, "");
-            let run = self.server_mut(id).run.as_mut()?;
-            let verdict = run
-                .life
-                .admit(now, &greeting, run.node.as_ref().map(Node::view));
+        let now = self.now;
+        let mut admit = |peer, id| {
+            let greeting = self.greeting(peer, id, "")?;
+            let verdict = self.with_life(id, |life, node| life.admit(now, &greeting, None, node));
             self.carry_out(id);
-            verdict.ok()?;
-            notices.push((
-                id,
-                Input::Linked {
-                    peer,
-                    promise: greeting.promise,
-                },
-            ));
-        }
+            verdict?.ok()?;
+            let promise = greeting.promise;
+            Some((id, Input::Linked { peer, promise }))
+        };
+        let notices = [admit(caller, callee)?, admit(callee, caller)?];
         self.server(caller).run.as_ref()?;
-        self.network.count += 1;
         let link = Link {
-            number: self.network.count,
             is_broken: false,
             admitted_at: [caller, callee].map(|id| (id, self.configuration_index(id))),
         };
@@ -240,7 +196,53 @@ impl World {
             self.network.links.get(&ends(caller, callee))?;
             self.tell(id, notice);
         }
+        self.open_links(caller);
         Some(())
+    }
+
+    /// Lets a node's messages pass on its server's connections.
+    pub(super) fn open_links(&mut self, id: NodeId) {
+        for peer in SERVERS {
+            let [ours, theirs] = [id, peer].map(|it| self.server(it).run.as_ref()?.cluster);
+            if !self.network.is_linked(id, peer) || ours.is_none() || theirs.is_none() {
+                continue;
+            }
+            if ours != theirs {
+                let text = format!("servers {id} and {peer} of two clusters are connected");
+                return self.breach(Property::OneHistory, text);
+            }
+            let min = self.network.delay(id, peer);
+            let max = min + Span::from_ms(4);
+            let Some(sim) = self.sim_of(id) else { return };
+            for (from, to) in [(id, peer), (peer, id)] {
+                let link = Some((from, to));
+                sim.carry_out(&SimAction::Delay { link, min, max });
+                sim.carry_out(&SimAction::Heal { from, to });
+            }
+        }
+    }
+
+    /// Breaks the connections that cross a partition.
+    pub(super) fn break_links(&mut self) {
+        let network = &self.network;
+        let is_hit = |[one, other]: &&[NodeId; 2]| {
+            network.is_linked(*one, *other) && !network.connects(*one, *other)
+        };
+        let hit = BTreeSet::from_iter(network.links.keys().filter(is_hit).copied());
+        for (ends, link) in &mut self.network.links {
+            link.is_broken |= hit.contains(ends);
+        }
+        for [one, other] in hit {
+            self.lose_messages(one, other);
+        }
+    }
+
+    fn lose_messages(&mut self, one: NodeId, other: NodeId) {
+        for sim in self.clusters.values_mut() {
+            for (from, to) in [(one, other), (other, one)] {
+                sim.carry_out(&SimAction::Cut { from, to });
+            }
+        }
     }
 
     pub(super) fn disconnect(&mut self, id: NodeId) {
@@ -253,17 +255,16 @@ impl World {
         if self.network.links.remove(&ends(one, other)).is_none() {
             return;
         }
+        self.lose_messages(one, other);
         let now = self.now;
         for (id, peer) in [(one, other), (other, one)] {
-            if let Some(run) = &mut self.server_mut(id).run {
-                run.inbox.push(NodeInput::PeerLost { peer });
-                // Its next tick carries out what follows from this.
-                run.life.handle(
-                    now,
-                    Input::Unlinked(peer),
-                    run.node.as_ref().map(Node::view),
-                );
+            if let Some(sim) = self.sim_of(id) {
+                sim.notify(id, NodeInput::PeerLost { peer });
             }
+            // Its next tick carries out what follows from this.
+            self.with_life(id, |life, node| {
+                life.handle(now, Input::Unlinked(peer), node)
+            });
         }
     }
 }

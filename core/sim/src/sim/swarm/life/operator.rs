@@ -2,9 +2,10 @@
 
 use alloc::collections::BTreeSet;
 use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
-use otterkeeper_node::lifecycle::{Intent, Origin, Phase, Remedy, State, Status};
+use otterkeeper_node::lifecycle::{ChangeCheck, Intent, Origin, Phase, Remedy, State, Status};
 
 use super::{Flow, Over, SERVERS, World, address};
 use crate::base::id::NodeId;
@@ -25,13 +26,12 @@ pub(super) fn mirror() -> Intent {
 impl World {
     /// The leader of the main cluster, or of any while that is unknown.
     pub(super) fn leader(&self) -> Option<View<'_>> {
-        let servers = self
-            .servers
-            .iter()
-            .filter(|it| self.main.is_none() || it.cluster() == self.main);
-        let leaders = servers
-            .filter_map(|it| it.view())
-            .filter(|it| it.leader() == Some(it.id()));
+        let is_main = |id: &NodeId| self.main.is_none() || self.server(*id).cluster() == self.main;
+        let views = SERVERS
+            .into_iter()
+            .filter(is_main)
+            .filter_map(|id| self.view(id));
+        let leaders = views.filter(|it| it.leader() == Some(it.id()));
         leaders.max_by_key(View::term)
     }
 
@@ -42,7 +42,8 @@ impl World {
 
     /// Follows the servers' advice until `is_done`, which may act too.
     pub(super) fn work_until(&mut self, mut is_done: impl FnMut(&mut Self) -> bool) -> Flow {
-        let limit = if self.network.narrow.is_empty() && self.network.delays.is_empty() {
+        let has_narrow_link = self.clusters.values().any(|it| !it.net.narrow.is_empty());
+        let limit = if !has_narrow_link && self.network.delays.is_empty() {
             LIMIT
         } else {
             LONG_COPY_LIMIT
@@ -81,16 +82,10 @@ impl World {
                 && writes(world).last_at > begun + LOOK_EVERY
                 && world.wanted.keys().all(|id| world.is_in_place(*id))
         })?;
-        let versions = self.wanted.keys().filter_map(|id| {
-            Some(
-                self.server(*id)
-                    .view()?
-                    .machine()
-                    .stored_at("/")?
-                    .stat
-                    .version,
-            )
-        });
+        let versions = self
+            .wanted
+            .keys()
+            .filter_map(|id| Some(self.view(*id)?.machine().stored_at("/")?.stat.version));
         let (kept, acknowledged) = (versions.max().unwrap_or(0), writes(self).count);
         if kept < acknowledged {
             self.breach(
@@ -98,13 +93,13 @@ impl World {
                 format!("{kept} of {acknowledged} writes are left"),
             );
         }
+        self.judge_clusters();
         self.may_split = None;
         Ok(())
     }
 
     /// Whether a server serves in its wanted role, according to all of its views.
     pub(super) fn is_in_place(&self, id: NodeId) -> bool {
-        let server = self.server(id);
         let has_role = |view: View<'_>| {
             let views = [view.configuration(), view.machine().members().settled()];
             view.outage().is_none()
@@ -112,14 +107,14 @@ impl World {
                     .iter()
                     .all(|it| it.member(id).map(|own| &own.standing) == self.wanted.get(&id))
         };
-        server.cluster() == self.main
-            && server.view().is_some_and(has_role)
-            && server.status().is_some_and(|it| it.phase == Phase::Member)
+        self.server(id).cluster() == self.main
+            && self.view(id).is_some_and(has_role)
+            && self.status(id).is_some_and(|it| it.phase == Phase::Member)
     }
 
     fn give_up(&mut self) -> Flow {
         let stuck = self.wanted.keys().filter(|id| !self.is_in_place(**id));
-        let stuck = Vec::from_iter(stuck.map(|id| (*id, self.server(*id).status())));
+        let stuck = Vec::from_iter(stuck.map(|id| (*id, self.status(*id))));
         let is_split = self
             .writes
             .values()
@@ -194,7 +189,7 @@ impl World {
             phase,
             waits_for,
             remedy,
-        }) = server.status()
+        }) = self.status(id)
         else {
             return self.start(id, server.command.clone());
         };
@@ -241,8 +236,8 @@ impl World {
         let Some(run) = &self.server(id).run else {
             return false;
         };
-        let has_changed = run
-            .view()
+        let has_changed = self
+            .view(id)
             .is_some_and(|it| *it.configuration() != run.life.founding_members());
         let is_late = self
             .may_split
@@ -263,7 +258,7 @@ impl World {
             && self.lists[0].contains(&id)
             && remedy == Remedy::Add;
         let is_automatic = (self.auto_join || is_invited) && !members.was_removed(id);
-        let reply = self.server(id).run.as_ref()?.greeting(view.id(), "");
+        let reply = self.greeting(id, view.id(), "")?;
         let known = members.wanted().member(id).map(|it| it.replica);
         let fits =
             known.is_some() == (remedy != Remedy::Add) && known != Some(reply.replica.number());
@@ -282,19 +277,47 @@ impl World {
             clients: reply.clients,
             standing: *self.wanted.get(&id)?,
         };
-        self.change(Vec::from([member]), Vec::new())
+        self.change(id, Some(member))
     }
 
-    pub(super) fn change(&mut self, joining: Vec<Member>, leaving: Vec<NodeId>) -> Option<()> {
-        let view = self.leader()?;
-        let (leader, version) = (view.id(), Some(view.machine().members_revision()));
-        let ids = Vec::from_iter(joining.iter().map(|it| (it.id, it.standing)));
-        self.log(
-            leader,
-            &format!("is asked to add {ids:?} and remove {leaving:?}"),
-        );
+    /// Asks the leader to give a server this seat, or to remove it. Returns `None` if it refuses.
+    pub(super) fn change(&mut self, id: NodeId, seat: Option<Member>) -> Option<()> {
+        let leaving = Vec::from_iter(seat.is_none().then_some(id));
+        let joining = Vec::from_iter(seat);
         let change = Change::Incremental { joining, leaving };
-        self.admin(leader, Admin::Reconfigure(Reconfigure { version, change }));
-        Some(())
+        self.ask_leader(|check| {
+            check.change(id, &change)?;
+            let version = Some(check.node.machine().members_revision());
+            Ok(Reconfigure { version, change })
+        })
+    }
+
+    /// Runs `cluster cancel`. Returns `None` if the leader refuses.
+    pub(super) fn cancel(&mut self, id: NodeId) -> Option<()> {
+        self.ask_leader(|check| check.cancel(id))
+    }
+
+    fn ask_leader(
+        &mut self,
+        form: impl FnOnce(ChangeCheck<'_>) -> Result<Reconfigure, String>,
+    ) -> Option<()> {
+        let node = self.leader()?;
+        let leader = node.id();
+        let is_connected = &|id| self.network.is_linked(leader, id);
+        match form(ChangeCheck { node, is_connected }) {
+            Ok(request) => {
+                if let Change::Incremental { joining, leaving } = &request.change {
+                    let ids = Vec::from_iter(joining.iter().map(|it| (it.id, it.standing)));
+                    let text = format!("is asked to add {ids:?} and remove {leaving:?}");
+                    self.log(leader, &text);
+                }
+                self.admin(leader, Admin::Reconfigure(request));
+                Some(())
+            }
+            Err(why) => {
+                self.log(leader, &why);
+                None
+            }
+        }
     }
 }

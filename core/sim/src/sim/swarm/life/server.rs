@@ -1,25 +1,27 @@
-//! One machine, and the driver that carries out the outputs of its lifecycle and its node.
+//! One machine, and the driver that carries out the outputs of its lifecycle.
 
 use alloc::collections::BTreeSet;
 use alloc::format;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
-use core::mem;
 
 use otterkeeper_node::lifecycle::{
     Greeting, Input, Intent, Lifecycle, Output, Process, Record, Settings, Status, Uid,
 };
 
-use super::clients::Client;
+use super::probes::Probe;
 use super::zookeeper::Follower;
 use super::{World, address};
 use crate::base::id::NodeId;
 use crate::base::time::{Span, Time};
 use crate::config::NodeConfig;
 use crate::members::{Member, MemberRole};
-use crate::node::{Admin, Inheritance, Node, NodeInput, NodeOutput, SnapshotImage, View};
+use crate::node::{Admin, Inheritance, SnapshotImage, View};
 use crate::sim::world::disk::Disk;
 use crate::sim::{DiskProfile, Property};
+
+/// Short enough for the end of a run to wait for expired znodes.
+pub(super) const CONTAINER_CHECK: Span = Span::from_ms(1_000);
 
 pub(super) const FAST_DISK: DiskProfile = DiskProfile {
     min: Span::from_ms(1),
@@ -32,7 +34,10 @@ pub(super) struct Server {
     pub(super) listed: Vec<NodeId>,
     pub(super) cluster_id: Option<Uid>,
     pub(super) record: Option<Record>,
+    /// Its disk while no node runs.
     pub(super) disk: Disk,
+    /// Whether the record and the disk were put back from an older image.
+    pub(super) is_old_copy: bool,
     pub(super) run: Option<Run>,
     /// The state in which the last start was refused.
     pub(super) refused: Option<Status>,
@@ -44,11 +49,11 @@ pub(super) struct Server {
 pub(super) struct Run {
     pub(super) id: Uid,
     pub(super) life: Lifecycle,
-    pub(super) node: Option<Node>,
-    pub(super) inbox: Vec<NodeInput>,
+    /// The cluster in which its node runs, once that has booted.
+    pub(super) cluster: Option<Uid>,
     /// The peers that it dials, besides those in its log.
     pub(super) known: BTreeSet<NodeId>,
-    pub(super) clients: [Client; 2],
+    pub(super) probes: [Probe; 2],
     pub(super) follower: Follower,
     intent: Intent,
     config: NodeConfig,
@@ -63,44 +68,48 @@ impl Server {
             cluster_id: None,
             record: None,
             disk: Disk::new(FAST_DISK),
+            is_old_copy: false,
             run: None,
             refused: None,
             fuse: None,
         }
     }
 
-    pub(super) fn view(&self) -> Option<View<'_>> {
-        self.run.as_ref()?.view()
-    }
-
     pub(super) fn cluster(&self) -> Option<Uid> {
         Some(self.record.as_ref()?.history()?.cluster.id)
-    }
-
-    pub(super) fn status(&self) -> Option<Status> {
-        let running = self.run.as_ref().map(|it| it.life.status(it.view()));
-        running.or_else(|| self.refused.clone())
-    }
-}
-
-impl Run {
-    pub(super) fn view(&self) -> Option<View<'_>> {
-        self.node.as_ref().map(Node::view)
-    }
-
-    pub(super) fn greeting(&self, to: NodeId, via: &str) -> Greeting {
-        let process = Some(Process {
-            id: self.id,
-            place: String::new(),
-        });
-        Greeting {
-            process,
-            ..self.life.greeting(to, via, self.view())
-        }
     }
 }
 
 impl World {
+    pub(super) fn status(&self, id: NodeId) -> Option<Status> {
+        let server = self.server(id);
+        let running = server.run.as_ref().map(|it| it.life.status(self.view(id)));
+        running.or_else(|| server.refused.clone())
+    }
+
+    pub(super) fn greeting(&self, id: NodeId, to: NodeId, via: &str) -> Option<Greeting> {
+        let run = self.server(id).run.as_ref()?;
+        let process = Some(Process {
+            id: run.id,
+            place: String::new(),
+        });
+        Some(Greeting {
+            process,
+            ..run.life.greeting(to, via, self.view(id))
+        })
+    }
+
+    /// Calls the lifecycle of a running server. Its outputs wait for `carry_out`.
+    pub(super) fn with_life<R>(
+        &mut self,
+        id: NodeId,
+        call: impl FnOnce(&mut Lifecycle, Option<View<'_>>) -> R,
+    ) -> Option<R> {
+        let run = self.servers[id.0 as usize - 1].run.as_mut()?;
+        let view = run.cluster.and_then(|it| self.clusters.get(&it)?.node(id));
+        Some(call(&mut run.life, view))
+    }
+
     /// Starts a command on a machine that runs none.
     pub(super) fn start(&mut self, id: NodeId, intent: Intent) {
         let config = self.draw_config(id);
@@ -126,10 +135,9 @@ impl World {
         let run = Run {
             id: Uid(self.rng.next_u64().into()),
             life: Lifecycle::start(settings, intent.clone(), record, self.entropy(), self.now),
-            node: None,
-            inbox: Vec::new(),
+            cluster: None,
             known,
-            clients: Default::default(),
+            probes: Default::default(),
             follower: Follower::default(),
             intent,
             config,
@@ -156,22 +164,18 @@ impl World {
         config.compact_entries = self.pick(&[300, 1_000_000]);
         // Small messages let a small tree make a long copy.
         (config.snapshot_part_bytes, config.append_bytes) = (1_000, 1_000);
-        (config.notes, config.planted) = (false, self.flaw);
+        (config.container_check, config.planted) = (CONTAINER_CHECK, self.flaw);
         config.derive_limits();
         config
     }
 
     pub(super) fn kill(&mut self, id: NodeId) {
-        if self.server_mut(id).run.take().is_none() {
+        if self.server(id).run.is_none() {
             return;
         }
         self.log(id, "ends");
-        let kept = self
-            .rng
-            .below(u64::from(self.server(id).disk.unsynced()) + 1);
-        if let Err(why) = self.server_mut(id).disk.crash(kept as u32) {
-            self.breach(Property::NoHalt, why);
-        }
+        self.stop_node(id);
+        self.server_mut(id).run = None;
         self.disconnect(id);
     }
 
@@ -179,22 +183,19 @@ impl World {
         self.kill(id);
         self.log(id, "gets an empty disk");
         let server = self.server_mut(id);
-        (server.record, server.refused) = (None, None);
+        (server.record, server.refused, server.is_old_copy) = (None, None, false);
         server.disk = Disk::new(server.disk.profile);
     }
 
     pub(super) fn tell(&mut self, id: NodeId, input: Input) {
         let now = self.now;
-        if let Some(run) = &mut self.server_mut(id).run {
-            run.life
-                .handle(now, input, run.node.as_ref().map(Node::view));
-            self.carry_out(id);
-        }
+        self.with_life(id, |life, node| life.handle(now, input, node));
+        self.carry_out(id);
     }
 
     pub(super) fn admin(&mut self, id: NodeId, wish: Admin) {
-        if let Some(run) = &mut self.server_mut(id).run {
-            run.inbox.push(NodeInput::Admin { tag: 0, wish });
+        if let Some(sim) = self.sim_of(id) {
+            sim.admin(id, wish);
         }
     }
 
@@ -203,7 +204,7 @@ impl World {
             let server = self.server_mut(id);
             let Some(run) = &mut server.run else { return };
             let Some(output) = run.life.next_output() else {
-                return;
+                return self.wake_node(id);
             };
             // Greetings and log lines are so frequent that they would take nearly all crashes.
             let is_routine = matches!(
@@ -218,31 +219,49 @@ impl World {
             match output {
                 Output::Store(record) | Output::Remember(record) => {
                     server.record = Some(record);
-                    let phase = run.life.status(run.view()).phase;
-                    self.reach(phase);
+                    if let Some(status) = self.status(id) {
+                        self.reach(status.phase);
+                    }
                 }
                 Output::Clear => server.disk = Disk::new(server.disk.profile),
                 Output::Fill { level } => self.fill(id, level),
                 Output::Boot => self.boot(id),
-                Output::Tell(input) => run.inbox.push(input),
+                Output::Tell(input) => {
+                    if let Some(member) = self.sim_of(id).and_then(|it| it.member_mut(id)) {
+                        member.tell(input);
+                    }
+                }
                 Output::Propose(request) => self.admin(id, Admin::Reconfigure(request)),
                 Output::Greet {
                     number,
                     to,
                     address,
                 } => {
-                    let greeting = run.greeting(to, &address);
-                    self.greet(number, greeting);
+                    if let Some(greeting) = self.greeting(id, to, &address) {
+                        self.greet(number, greeting);
+                    }
                 }
                 Output::Reach(members) => run.known.extend(members.into_keys()),
                 Output::Disconnect => self.disconnect(id),
                 Output::Info(text) | Output::Warn(text) => self.log(id, &text),
                 Output::Stop(why) => {
                     server.refused = Some(run.life.status(None));
+                    if run.cluster.is_some() && !server.is_old_copy {
+                        self.breach(Property::NoHalt, format!("server {id} exits: {why}"));
+                    }
                     self.log(id, &why);
                     return self.kill(id);
                 }
             }
+        }
+    }
+
+    /// Lets the node take what the lifecycle has told it.
+    fn wake_node(&mut self, id: NodeId) {
+        if let Some(sim) = self.sim_of(id)
+            && sim.member(id).is_some_and(|it| it.has_notices())
+        {
+            sim.call(id, Vec::new());
         }
     }
 
@@ -280,19 +299,22 @@ impl World {
     }
 
     fn boot(&mut self, id: NodeId) {
-        let (entropy, now) = (self.entropy(), self.now);
-        let server = self.server_mut(id);
-        let Some(run) = &mut server.run else { return };
+        let Some(run) = &self.server(id).run else {
+            return;
+        };
         if !matches!(run.intent, Intent::Serve | Intent::Mirror(_)) {
             return self.kill(id);
         }
         let mut config = run.config.clone();
         config.replica = run.life.record().replica.number();
         config.members = run.life.founding_members();
-        match Node::new(config, server.disk.image(), entropy, now) {
-            Ok(node) => (run.node, run.inbox) = (Some(node), Vec::new()),
-            Err(why) => return self.breach(Property::NoHalt, why.0),
-        }
+        let Some(cluster) = run.life.cluster() else {
+            return self.breach(
+                Property::OneHistory,
+                format!("server {id} boots in no cluster"),
+            );
+        };
+        self.start_node(cluster, config);
         self.tell(id, Input::Booted);
     }
 
@@ -305,54 +327,9 @@ impl World {
             run.tick_at = now + run.life.interval();
             self.tell(id, Input::Tick);
             self.dial(id);
+            self.ping(id);
         }
         self.follow_zookeeper(id);
-        self.run_clients(id);
-        self.step_node(id);
-    }
-
-    fn step_node(&mut self, id: NodeId) {
-        let (now, place) = (self.now, id.0 as usize - 1);
-        let Server {
-            run:
-                Some(Run {
-                    node: Some(node),
-                    inbox,
-                    ..
-                }),
-            disk,
-            ..
-        } = &mut self.servers[place]
-        else {
-            return;
-        };
-        while disk.deadline() <= now {
-            let (written, saved) = match disk.complete(now, &mut self.rng) {
-                Ok(done) => done,
-                Err(why) => return self.breach(Property::NoHalt, why),
-            };
-            inbox.extend(written.map(NodeInput::Written));
-            inbox.extend(saved.map(NodeInput::Saved));
-        }
-        if inbox.is_empty() && now < node.deadline() {
-            return;
-        }
-        let mut outputs = Vec::new();
-        node.handle(now, mem::take(inbox), &mut outputs);
-        for output in outputs {
-            let disk = &mut self.servers[place].disk;
-            match output {
-                NodeOutput::Write { id, records } => disk.write(now, id, records, &mut self.rng),
-                NodeOutput::Save { id, part } => disk.save(now, id, part, &mut self.rng),
-                NodeOutput::Send { to, message } => self.send(id, to, message),
-                NodeOutput::Reply { conn, reply, .. } => self.replied(id, conn, Some(&reply)),
-                NodeOutput::Hangup { conn, .. } => self.replied(id, conn, None),
-                NodeOutput::Done {
-                    result: Err(why), ..
-                } => self.log(id, &why),
-                NodeOutput::Halt(why) => self.breach(Property::NoHalt, why.to_string()),
-                _ => {}
-            }
-        }
+        self.run_probes(id);
     }
 }

@@ -1,10 +1,13 @@
 //! How a cluster comes to be, and what happens to it afterwards.
 
+mod changes;
+mod returns;
+
 use alloc::format;
 use alloc::vec::Vec;
 use core::mem;
 
-use otterkeeper_node::lifecycle::{Input, Intent, Phase, Wish};
+use otterkeeper_node::lifecycle::{Input, Intent, Wish};
 
 use super::operator::mirror;
 use super::server::FAST_DISK;
@@ -34,22 +37,28 @@ impl World {
         self.settle()?;
         for _ in 0..EPISODES {
             let (voters, has_room) = (self.voters().len(), self.wanted.len() < SERVERS.len());
-            match self.rng.below(9) {
+            match self.rng.below(13) {
                 _ if voters < 3 && has_room => self.grow(2)?,
                 0 | 1 if has_room => self.grow(1)?,
                 2 if has_room => self.lose_member_during_change()?,
                 3 if voters > 3 => self.shrink()?,
                 4 => self.cut_off_leader()?,
                 5 => self.disaster()?,
+                6 if has_room => self.change_ones_mind()?,
+                7 => self.put_back_old_image()?,
+                8 if voters == 3 => self.switch_on_retired()?,
+                9 => self.replace_beside_laggard()?,
                 _ => self.lose_disks()?,
             }
             self.settle()?;
-            self.network.narrow.clear();
-            self.servers
-                .iter_mut()
-                .for_each(|it| it.disk.profile = FAST_DISK);
+            self.clusters
+                .values_mut()
+                .for_each(|it| it.net.narrow.clear());
+            for id in SERVERS {
+                self.with_disk(id, |disk| disk.profile = FAST_DISK);
+            }
         }
-        Ok(())
+        self.audit()
     }
 
     fn name(&mut self, episode: &str) {
@@ -179,8 +188,8 @@ impl World {
         else {
             return;
         };
-        let has_gone_on = run
-            .view()
+        let has_gone_on = self
+            .view(id)
             .is_some_and(|it| zookeeper::copied(it) < zookeeper.zxid);
         if zookeeper.fence != Fence::Lost && has_gone_on != run.life.late_write_alarm().is_some() {
             let text = format!("the alarm is wrong: ZooKeeper has later writes: {has_gone_on}");
@@ -232,85 +241,15 @@ impl World {
         if self.rng.chance(250) {
             self.name("a slow disk");
             let sync = self.span(250, 2_000);
-            self.server_mut(id).disk.profile = DiskProfile {
-                min: sync,
-                max: sync,
-            };
+            let (min, max) = (sync, sync);
+            self.with_disk(id, |disk| disk.profile = DiskProfile { min, max });
         } else if self.rng.chance(80)
             && let Some(leader) = self.leader()
         {
-            self.add_ballast(leader.id())?;
+            let (leader, now) = (leader.id(), self.now);
+            self.add_ballast(leader)?;
             self.name("a long copy");
-            self.network.narrow.insert(id, self.now);
-        }
-        Ok(())
-    }
-
-    fn remove(&mut self, id: NodeId) -> Flow {
-        self.wanted.remove(&id);
-        let mut asked = None;
-        self.work_until(|world| {
-            let Some(members) = world.leader().map(|it| it.machine().members().clone()) else {
-                return false;
-            };
-            // A new leader holds an inherited removal back, until the operator asks again.
-            let term = world.leader().map(|it| it.term());
-            if members.wanted().member(id).is_some()
-                || members.settled().member(id).is_some() && asked != term
-            {
-                asked = term;
-                world.change(Vec::new(), Vec::from([id]));
-            }
-            members
-                .wanted()
-                .member(id)
-                .or(members.settled().member(id))
-                .is_none()
-        })
-    }
-
-    fn shrink(&mut self) -> Flow {
-        self.name("shrunk");
-        let id = self.pick(&self.voters());
-        self.risk_chaos();
-        self.remove(id)?;
-        self.settle()?;
-        if let Some(status) = self.server(id).status() {
-            self.reach(status.phase);
-        }
-        self.wipe(id);
-        Ok(())
-    }
-
-    /// A voter is lost while a new server is stuck. It must be removed or replaced all the same.
-    fn lose_member_during_change(&mut self) -> Flow {
-        self.name("a loss during a change");
-        let lost = self.pick(&self.voters());
-        let Some(stuck) = self.want(MemberRole::Voter) else {
-            return Ok(());
-        };
-        self.server_mut(stuck).disk.freeze();
-        self.work_until(|world| {
-            world
-                .server(stuck)
-                .status()
-                .is_some_and(|it| it.phase == Phase::Joining)
-        })?;
-        self.wipe(lost);
-        if self.rng.chance(500) {
-            self.remove(lost)?;
-        } else {
-            self.work_until(|world| world.is_in_place(lost))?;
-        }
-        match self.rng.below(3) {
-            0 => self.wipe(stuck),
-            1 => {
-                self.remove(stuck)?;
-                self.wipe(stuck);
-            }
-            _ => self.servers[stuck.0 as usize - 1]
-                .disk
-                .thaw(self.now, &mut self.rng),
+            self.sim_of(leader).ok_or(Over)?.net.narrow.insert(id, now);
         }
         Ok(())
     }
@@ -348,12 +287,7 @@ impl World {
             lost = Vec::from([self.pick(&voters)]);
         }
         for id in &lost {
-            self.wipe(*id);
-            self.server_mut(*id).listed.clone_from(&list);
-            // Listening may fail below, and an import never yields. The manual asks for this.
-            if let Some(zookeeper) = &mut self.zookeeper {
-                zookeeper.files.remove(id);
-            }
+            self.lose_disk(*id, list.clone());
         }
         self.handicap(lost[0])?;
         // Listening works only if a member gets through. Otherwise, the new cluster must yield.
@@ -387,8 +321,17 @@ impl World {
         Ok(())
     }
 
+    fn lose_disk(&mut self, id: NodeId, listed: Vec<NodeId>) {
+        self.wipe(id);
+        self.server_mut(id).listed = listed;
+        // Listening may fail, and an import never yields. The manual asks for this.
+        if let Some(zookeeper) = &mut self.zookeeper {
+            zookeeper.files.remove(&id);
+        }
+    }
+
     fn back_up(&mut self) {
-        let views = self.wanted.keys().filter_map(|id| self.server(*id).view());
+        let views = self.wanted.keys().filter_map(|id| self.view(*id));
         let frozen = views.max_by_key(|it| it.applied()).map(|it| it.frozen());
         self.backup = frozen.map(|(meta, state)| Inheritance::new(state, meta.last, meta.stamp));
     }

@@ -181,7 +181,7 @@ impl World {
     }
 
     pub(super) fn check_has_zookeepers_data(&mut self, id: NodeId) {
-        let Some((zookeeper, view)) = self.zookeeper.as_ref().zip(self.server(id).view()) else {
+        let Some((zookeeper, view)) = self.zookeeper.as_ref().zip(self.view(id)) else {
             return;
         };
         let (has, needs) = (copied(view), zookeeper.unproven.unwrap_or(zookeeper.zxid));
@@ -197,7 +197,8 @@ impl World {
             self.zookeeper.as_mut()?,
             self.servers[id.0 as usize - 1].run.as_mut()?,
         );
-        let (view, follower) = (run.node.as_ref()?.view(), &mut run.follower);
+        let view = self.clusters.get(&run.cluster?)?.node(id)?;
+        let follower = &mut run.follower;
         if self.now < follower.ping_at {
             return None;
         }

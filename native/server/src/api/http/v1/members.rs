@@ -1,8 +1,6 @@
 //! The members over HTTP: the list, and changes of it. This file checks a request against the configuration and the
 //! members that this member knows; the leader decides about the change.
 
-mod quorum;
-
 use core::time::Duration;
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -16,6 +14,7 @@ use otterkeeper_api::Decimal;
 use otterkeeper_api::members::{self as api, ForceQuery, Members, NewMember};
 use otterkeeper_node::base::id::{NodeId, ReplicaId};
 use otterkeeper_node::internal::awaited_voters;
+use otterkeeper_node::lifecycle::ChangeCheck;
 use otterkeeper_node::members::{Change, Configuration, Member, MemberRole};
 use otterkeeper_node::node::{Admin, Reconfigure, View};
 use otterkeeper_node::request::Error;
@@ -185,35 +184,16 @@ pub(in crate::api::http) async fn cancel(
 ) -> Result<StatusCode, Refusal> {
     let id = NodeId::of_server(id);
     on_node(&site, async move |site, hub| {
-        let request = hub
-            .with_view(|view| cancellation(view, id))
-            .map_err(Refusal::conflict)?;
-        quorum::check_cancel(&site, &hub, id, &request.change).map_err(Refusal::conflict)?;
+        let request = check(&site, &hub, |check| check.cancel(id)).map_err(Refusal::conflict)?;
         outcome(&hub, id, request).await.map_err(Refusal::conflict)
     })
     .await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// The change that keeps a member as it is now.
-fn cancellation(view: View<'_>, id: NodeId) -> Result<Reconfigure, String> {
-    let machine = view.machine();
-    if !machine.has_lasting_changes() {
-        return Err(
-            "cancelling needs feature level 4; until then, a change is abandoned after a \
-                    minute"
-                .into(),
-        );
-    }
-    if pending(view).iter().all(|it| it.id != id.server_id()) {
-        return Err(format!("no change of member {id} is pending"));
-    }
-    let joining = Vec::from_iter(machine.members().settled().member(id).cloned());
-    let leaving = Vec::from_iter(joining.is_empty().then_some(id));
-    Ok(Reconfigure {
-        version: Some(machine.members_revision()),
-        change: Change::Incremental { joining, leaving },
-    })
+fn check<R>(site: &Site, hub: &NodeHandle, ask: impl FnOnce(ChangeCheck<'_>) -> R) -> R {
+    let is_connected = &|id| site.peers.is_connected(id);
+    hub.with_view(|node| ask(ChangeCheck { node, is_connected }))
 }
 
 /// `DELETE /api/v1/members/4` removes a member. A leader that is removed leads until the change is complete.
@@ -309,7 +289,7 @@ async fn change(
     let seen = hub.with_view(|view| roles(&view));
     let until = Instant::now() + RETRY_FOR;
     loop {
-        let (version, target) = hub.with_view(|view| {
+        let version = hub.with_view(|view| {
             let members = view.machine().members();
             let target = members.settled().changed(&change);
             // Only retiring a replica justifies overriding a client's `reconfig`.
@@ -317,13 +297,13 @@ async fn change(
             let retires = replica(members.settled())
                 .is_some_and(|old| target.as_ref().is_ok_and(|it| replica(it) != Some(old)));
             if view.machine().blocks_additions() && !retires {
-                (members.version(), target)
+                members.version()
             } else {
-                (view.machine().members_revision(), target)
+                view.machine().members_revision()
             }
         });
-        if let (Ok(target), false) = (target, force) {
-            quorum::check_change(site, hub, id, &change, &target)?;
+        if !force {
+            check(site, hub, |check| check.change(id, &change))?;
         }
         let request = Reconfigure {
             version: Some(version),

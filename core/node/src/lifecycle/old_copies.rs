@@ -1,0 +1,88 @@
+//! Recognises a data directory that has been put back from an older copy. Such a replica has
+//! forgotten votes and entries, so members tell each other what every replica has acknowledged.
+
+use alloc::collections::BTreeMap;
+use alloc::string::ToString;
+use alloc::vec::Vec;
+
+use super::Lifecycle;
+use super::greeting::{Greeting, Refusal};
+use super::record::Uid;
+use crate::base::id::{Index, ReplicaId};
+use crate::config::Flaw;
+use crate::node::View;
+use crate::raft::halt::Halt;
+
+/// The first half of a replica ID, which is all that fits into a ping.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Mark(pub u64);
+
+impl Mark {
+    #[must_use]
+    pub const fn of(replica: ReplicaId) -> Self {
+        Self((replica.0 >> 64) as u64)
+    }
+}
+
+/// The last committed entry that each member's replica is known to have acknowledged.
+#[derive(Default)]
+pub(super) struct Acknowledged(BTreeMap<Mark, Index>);
+
+impl Acknowledged {
+    pub(super) fn by(&self, replica: Uid) -> Index {
+        let index = self.0.get(&Mark::of(replica.number()));
+        index.copied().unwrap_or_default()
+    }
+
+    fn merge(&mut self, news: impl IntoIterator<Item = (Mark, Index)>, node: View<'_>) {
+        for (mark, index) in news {
+            let highest = self.0.entry(mark).or_default();
+            *highest = index.max(*highest);
+        }
+        // A ping holds only a few replicas, so retired ones must not crowd out the members.
+        let members = node.configuration().members();
+        self.0
+            .retain(|mark, _| members.iter().any(|it| Mark::of(it.replica) == *mark));
+    }
+}
+
+impl Lifecycle {
+    /// What this member tells its peers with each ping.
+    pub fn share_acknowledged(&mut self, node: View<'_>) -> Vec<(Mark, Index)> {
+        if node.leader() == Some(node.id()) {
+            let peers = node.peers().into_iter().map(|it| (it.id, it.matched));
+            let all = peers.chain([(node.id(), node.durable())]);
+            let news = all.filter_map(|(id, index)| {
+                let replica = node.configuration().member(id)?.replica;
+                Some((Mark::of(replica), index.min(node.commit())))
+            });
+            self.acknowledged.merge(news, node);
+        }
+        Vec::from_iter(self.acknowledged.0.clone())
+    }
+
+    /// Takes what a peer has shared.
+    pub fn learn_acknowledged(&mut self, news: &[(Mark, Index)], node: View<'_>) {
+        if !self.has(Flaw::OldCopyAdmitted) {
+            self.acknowledged.merge(news.iter().copied(), node);
+        }
+    }
+
+    /// Stops this server if it lacks an entry that it has acknowledged.
+    pub(super) fn stop_if_old_copy(
+        &mut self,
+        peer: &Greeting,
+        node: View<'_>,
+    ) -> Result<(), Refusal> {
+        let (commit, last) = (Index(peer.acknowledged), node.last().index);
+        // A peer that lags may be speaking of the replica that this one has replaced.
+        let is_about_us = peer.expected == Some(self.record.replica)
+            || self.has(Flaw::ReplacementTakenForOldCopy);
+        if !is_about_us || last >= commit {
+            return Ok(());
+        }
+        let sentence = Halt::AcknowledgedLost { commit, last }.to_string();
+        self.stop(sentence.clone());
+        Err(Refusal::temporary(sentence))
+    }
+}

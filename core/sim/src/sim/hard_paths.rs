@@ -1,0 +1,149 @@
+//! Counts the rare moments at which a fault meets one of a server's own mechanisms. Only members
+//! that run as shipped count: with a server's optimisations, at the newest feature level.
+
+use core::mem;
+
+use otterkeeper_node::internal::{has_reserve, paces_snapshots};
+
+use super::{Sim, place_of};
+use crate::base::id::{Index, NodeId};
+use crate::config::FEATURE_LEVEL;
+use crate::node::{NodeOutput, Note, SnapshotStage, View};
+use crate::raft::note::{Note as RaftNote, Role};
+
+macro_rules! hard_paths {
+    ($($(#[$doc:meta])* $name:ident),* $(,)?) => {
+        /// How often each rare combination came up in members that ran as shipped.
+        #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+        pub struct HardPaths {
+            $($(#[$doc])* $name: u64,)*
+        }
+
+        impl HardPaths {
+            /// Names and counts, in the order of declaration.
+            pub fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> + use<> {
+                [$((stringify!($name), self.$name)),*].into_iter()
+            }
+
+            /// Adds the counts of another run.
+            pub fn add(&mut self, other: &Self) {
+                $(self.$name += other.$name;)*
+            }
+        }
+    };
+}
+
+hard_paths! {
+    /// A member showed a client a state that a crash then took from its own disk.
+    reserve_replies_before_a_crash,
+    leaders_lost_with_a_reserve,
+    leaders_lost_in_a_joint_configuration,
+    leaders_crashed_during_a_transfer,
+    configurations_rolled_back,
+    truncations_with_withheld_messages,
+    crashes_while_saving_a_paced_snapshot,
+    crashes_while_pulling_a_snapshot,
+    leaders_changed_while_pulling_a_snapshot,
+    /// When a paced snapshot was installed, the leader's log no longer continued it.
+    paced_snapshots_overtaken_by_the_log,
+}
+
+/// What a member's process was in the middle of after its last step.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Trail {
+    /// The latest state that it has shown to a client.
+    pub(super) shown: Index,
+    is_shipped: bool,
+    leads_with_reserve: bool,
+    leads_joint: bool,
+    transfers: bool,
+    withholds: bool,
+    saves_paced: bool,
+    configuration: Index,
+    /// The snapshot that it pulls, and the leader that it last followed meanwhile.
+    pulls: Option<(Index, Option<NodeId>)>,
+}
+
+impl Sim {
+    pub(super) fn trail_step(&mut self, id: NodeId, outputs: &[NodeOutput]) {
+        let member = &self.members[place_of(id)];
+        let (mut trail, mut paths) = (member.trail, self.hard_paths);
+        let Some(view) = member.view() else { return };
+        trail.is_shipped = trail.is_shipped
+            || view.machine().features() == FEATURE_LEVEL && self.config.has_server_options();
+        if trail.is_shipped {
+            for output in outputs {
+                if let NodeOutput::Note(note) = output {
+                    self.follow_note(note, view, &mut trail, &mut paths);
+                }
+            }
+            trail.follow(view, &mut paths);
+            (self.members[place_of(id)].trail, self.hard_paths) = (trail, paths);
+        }
+    }
+
+    fn follow_note(&self, note: &Note, view: View<'_>, trail: &mut Trail, paths: &mut HardPaths) {
+        match *note {
+            Note::Raft(RaftNote::Truncated { .. }) => {
+                paths.truncations_with_withheld_messages += u64::from(trail.withholds);
+            }
+            Note::Snapshot { last, stage } => match stage {
+                SnapshotStage::Taken => trail.saves_paced = paces_snapshots(view),
+                SnapshotStage::InForce => trail.saves_paced = false,
+                SnapshotStage::Offered => {
+                    let leader = trail.pulls.map_or(view.leader(), |(_, leader)| leader);
+                    (trail.saves_paced, trail.pulls) = (false, Some((last, leader)));
+                }
+                SnapshotStage::Installed => {
+                    let is_ahead =
+                        |it: View<'_>| paces_snapshots(it) && it.first_index() > last.next();
+                    let is_overtaken = self.leader_view().is_some_and(is_ahead);
+                    paths.paced_snapshots_overtaken_by_the_log += u64::from(is_overtaken);
+                }
+            },
+            _ => {}
+        }
+    }
+
+    /// A member's process has ended, and its disk holds what survived.
+    pub(super) fn trail_crash(&mut self, id: NodeId) {
+        let member = &mut self.members[place_of(id)];
+        let (trail, paths) = (mem::take(&mut member.trail), &mut self.hard_paths);
+        if trail.is_shipped {
+            trail.end_leadership(paths);
+            paths.reserve_replies_before_a_crash += u64::from(trail.shown > member.disk.last());
+            paths.leaders_crashed_during_a_transfer += u64::from(trail.transfers);
+            paths.crashes_while_saving_a_paced_snapshot += u64::from(trail.saves_paced);
+            paths.crashes_while_pulling_a_snapshot += u64::from(trail.pulls.is_some());
+        }
+    }
+}
+
+impl Trail {
+    fn follow(&mut self, view: View<'_>, paths: &mut HardPaths) {
+        let leads = view.role() == Role::Leader;
+        if !leads {
+            self.end_leadership(paths);
+        }
+        self.leads_with_reserve = has_reserve(view);
+        self.leads_joint = leads && view.configuration().is_joint();
+        self.transfers = leads && view.transfer().is_some();
+        self.withholds = view.withheld_bytes() > 0;
+
+        let before = mem::replace(&mut self.configuration, view.configuration_index());
+        paths.configurations_rolled_back += u64::from(self.configuration < before);
+
+        self.pulls.take_if(|(last, _)| *last <= view.applied());
+        if let Some((_, leader)) = &mut self.pulls
+            && view.leader().is_some()
+        {
+            let has_changed = mem::replace(leader, view.leader()) != view.leader();
+            paths.leaders_changed_while_pulling_a_snapshot += u64::from(has_changed);
+        }
+    }
+
+    fn end_leadership(&self, paths: &mut HardPaths) {
+        paths.leaders_lost_with_a_reserve += u64::from(self.leads_with_reserve);
+        paths.leaders_lost_in_a_joint_configuration += u64::from(self.leads_joint);
+    }
+}
