@@ -1,5 +1,6 @@
-//! Real members under load, while everything goes wrong that can: they are killed, paused, cut off, replaced. All that
-//! clients were told must be true all the same. `cargo xtask nemesis` runs it for longer, and leaves a picture.
+//! Real members under load, while everything goes wrong that can: they are killed, paused, cut off
+//! and replaced, often at once. All that clients were told must be true all the same.
+//! `cargo xtask nemesis` runs it for longer, and leaves a picture.
 
 mod clients;
 mod faults;
@@ -8,31 +9,41 @@ mod judge;
 mod links;
 mod locks;
 mod machines;
+mod power;
+mod strike;
+mod watches;
 
+use core::panic::AssertUnwindSafe;
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
 use std::collections::BTreeMap;
+use std::panic::{catch_unwind, resume_unwind};
 use std::path::Path;
-use std::sync::Arc;
-use std::thread::{sleep, spawn};
+use std::sync::{Arc, Mutex};
+use std::thread::{scope, sleep, spawn};
 use std::time::Instant;
 use std::{env, fs};
 
+use futures_util::future::join_all;
 use otterkeeper_core::base::rng::Rng;
-use otterkeeper_tests::process::{Cluster, otterkeeper};
+use otterkeeper_tests::credentials::LOGIN;
+use otterkeeper_tests::process::{Cluster, skip};
 use tokio::runtime::{Builder, Runtime};
-use tokio::task::LocalSet;
 use zookeeper_client::{Acls, Client, CreateMode};
 
 use self::clients::{Notes, PARENTS, Work, Worker};
-use self::faults::{Deck, Nemesis};
-use self::history::History;
-use self::locks::{Contenders, Record};
+use self::faults::{Deck, Fault};
+use self::history::{Colour, History};
+use self::locks::Contenders;
+use self::machines::{Machines, Part};
+use self::strike::Strike;
 
 /// Seconds after which the clients stop and are judged. They begin anew on the same members.
 const ROUND: u64 = 60;
+/// A snapshot every second or so, and a log so short that a member which was away needs one.
+const FREQUENT_SNAPSHOTS: &str = "compact-entries = 400\nkeep-entries = 50\ncompact-bytes = 20000";
 /// What the clients do.
-const WORK: [Work; 10] = [
+const WORK: [Work; 13] = [
     Work::Registers,
     Work::Registers,
     Work::Registers,
@@ -43,7 +54,243 @@ const WORK: [Work; 10] = [
     Work::Lock,
     Work::Lock,
     Work::Watch,
+    Work::OurWrites,
+    Work::OurWatch,
+    Work::OurJobs,
 ];
+
+/// What happened in all rounds.
+#[derive(Default, Debug)]
+struct Sums {
+    rounds: u64,
+    replies: u64,
+    /// Requests without a reply.
+    unknown: u64,
+    events: usize,
+    jobs: usize,
+    sessions: u64,
+    /// How often kazoo's lock changed hands, and how often the machine starved those clients.
+    handovers: u64,
+    freezes: u64,
+    /// Unsynced writes that power cuts took.
+    lost_writes: u64,
+    faults: BTreeMap<Fault, u64>,
+}
+
+#[test]
+#[ignore = "needs kazoo: cargo xtask test --full"]
+fn what_clients_are_told_is_true() {
+    let (seconds, seed) = (told("SECONDS", 30), told("SEED", 1));
+    // The second cluster gets the faults that the first had no time for.
+    let mut decks = Deck::all(seed, env::var("OTTERKEEPER_NEMESIS_FAULT").ok().as_deref());
+    for members in [3, 5] {
+        if told("MEMBERS", members) == members {
+            torment(members as usize, seconds, seed, &mut decks);
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs the faulty disk: cargo xtask test --full"]
+fn a_sync_that_does_nothing_is_caught() {
+    let machines = Arc::new(Machines::start(3, ""));
+    if !machines.can_fail(Part::Disk) {
+        return skip("OTTERKEEPER_BAD_DISK is not set");
+    }
+    let history = History::begin();
+    let notes = under_load(&machines, &history, 1, || {
+        sleep(Duration::from_secs(2));
+        (0..3).for_each(|it| machines.set(Part::Disk, it, "lies"));
+        machines.cluster().wait_for_entries(300);
+        (0..3).for_each(|it| machines.kill(it));
+        for member in 0..3 {
+            machines.cut_power(member, || true);
+            machines.set(Part::Disk, member, "healthy");
+            machines.run(member);
+        }
+    });
+    let wrong = verdict(&machines, notes);
+    assert!(wrong.iter().any(|it| it.contains("is lost")), "{wrong:?}");
+}
+
+/// Runs a cluster for some seconds, in rounds that are judged one by one.
+fn torment(members: usize, seconds: u64, seed: u64, decks: &mut [Deck]) {
+    let machines = Arc::new(Machines::start(members, FREQUENT_SNAPSHOTS));
+    let before = memory(&machines.cluster());
+    let (begun, mut sums) = (Instant::now(), Sums::default());
+    while let left @ 1.. = seconds.saturating_sub(begun.elapsed().as_secs()) {
+        let (length, history) = (left.min(ROUND), History::begin());
+        let contenders = Mutex::new(Contenders::start(&machines.cluster(), &history));
+        let notes = under_load(&machines, &history, seed + sums.rounds, || {
+            strike_for(length, &machines, decks, &contenders, &history, &mut sums);
+        });
+        let locks = contenders
+            .into_inner()
+            .expect("no fault has failed")
+            .finish();
+        sums.add(&notes);
+        sums.handovers += locks.handovers();
+        sums.freezes += locks.freezes();
+
+        let mut wrong = verdict(&machines, notes);
+        wrong.extend(locks.judge(length));
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/nemesis");
+        let picture = folder.join(format!("{members}-{seed}.html"));
+        let title = format!("{members} members, seed {seed}, round {}", sums.rounds);
+        history.write(&picture, &title);
+        let (wrong, picture) = (wrong.join("\n"), picture.display());
+        assert!(wrong.is_empty(), "{title}:\n{wrong}\nsee {picture}");
+    }
+    let cluster = machines.cluster();
+    let installs = |number| {
+        cluster
+            .log(number)
+            .matches("installed the snapshot")
+            .count()
+    };
+    let installed: usize = (0..members).map(installs).sum();
+    println!("* {members} members, seed {seed}, {seconds} s: {sums:?}, nothing wrong");
+    println!(
+        "* {installed} snapshots installed; memory of all members {before} kB, then {} kB",
+        memory(&cluster)
+    );
+    assert!(
+        sums.replies > 1_000 && sums.events > 100 && sums.jobs > 0,
+        "the clients had work"
+    );
+    assert!(
+        installed > 0 || sums.faults.len() == 1,
+        "no member needed a snapshot"
+    );
+}
+
+/// Runs each deck's faults on a thread of its own.
+fn strike_for(
+    seconds: u64,
+    machines: &Machines,
+    decks: &mut [Deck],
+    contenders: &Mutex<Contenders>,
+    history: &History,
+    sums: &mut Sums,
+) {
+    let sums = Mutex::new(sums);
+    let schedule = |deck: &mut Deck| {
+        while history.now() < seconds * 1_000_000 {
+            let (fault, rng) = deck.draw();
+            let mut strike = Strike {
+                machines,
+                contenders,
+                rng,
+                lost_writes: 0,
+            };
+            strike.wait(200, 3_000);
+            if fault.needs().is_some_and(|part| !machines.can_fail(part)) {
+                continue;
+            }
+            let from = history.now();
+            let lane = format!("member {}", strike.inject(fault) + 1);
+            history.draw(
+                &lane,
+                (from, history.now()),
+                Colour::Fault,
+                &format!("{fault:?}"),
+            );
+            let mut sums = sums.lock().expect("nothing panics with it");
+            *sums.faults.entry(fault).or_default() += 1;
+            sums.lost_writes += strike.lost_writes;
+        }
+    };
+    scope(|scope| {
+        for deck in decks {
+            scope.spawn(|| schedule(deck));
+        }
+    });
+}
+
+/// Lets the clients work on fresh znodes while `faults` runs, and returns what they were told.
+fn under_load(
+    machines: &Arc<Machines>,
+    history: &History,
+    seed: u64,
+    faults: impl FnOnce(),
+) -> Vec<Notes> {
+    let login = format!("--auth=digest:{}:{}", LOGIN.0, LOGIN.1);
+    for path in PARENTS {
+        // There is nothing to delete in the first round.
+        let _ = machines
+            .credentials
+            .run(&machines.http[0], &["deleteall", path, &login]);
+    }
+    runtime().block_on(async {
+        let client = connect(machines).await;
+        let open = CreateMode::Persistent.with_acls(Acls::anyone_all());
+        for path in PARENTS {
+            client.create(path, b"0", &open).await.expect("it is new");
+        }
+    });
+    let stop = Arc::new(AtomicBool::new(false));
+    let worker = |(work, number)| {
+        let worker = Worker {
+            number,
+            machines: Arc::clone(machines),
+            history: history.clone(),
+            stop: Arc::clone(&stop),
+            rng: Rng::stream(seed, number),
+            notes: Notes::default(),
+            written: 0,
+        };
+        (worker, work)
+    };
+    let workers = Vec::from_iter(WORK.into_iter().zip(0..).map(worker));
+    let clients = spawn(move || {
+        let runs = workers.into_iter().map(|(worker, work)| worker.run(work));
+        runtime().block_on(join_all(runs))
+    });
+    // The clients hold the machines, so they must also stop if a fault fails.
+    let outcome = catch_unwind(AssertUnwindSafe(|| {
+        faults();
+        machines.cluster().wait_all();
+    }));
+    stop.store(true, Ordering::Relaxed);
+    let notes = clients.join().expect("the clients end");
+    outcome.map_or_else(|panic| resume_unwind(panic), |()| notes)
+}
+
+/// Everything that is wrong with what the clients were told, and with what is left.
+fn verdict(machines: &Machines, notes: Vec<Notes>) -> Vec<String> {
+    let remains = runtime().block_on(async {
+        let client = connect(machines).await;
+        judge::wait_for_no_leftovers(&client).await;
+        judge::remains(&client).await
+    });
+    let mut wrong = judge::judge(notes, &remains);
+    if !judge::have_equal_trees(&machines.cluster()) {
+        wrong.push("the members have different trees".into());
+    }
+    wrong
+}
+
+impl Sums {
+    fn add(&mut self, all: &[Notes]) {
+        self.rounds += 1;
+        for notes in all {
+            self.replies += notes.replies;
+            self.unknown += notes.unknown;
+            self.events += notes
+                .stretches
+                .iter()
+                .map(|it| it.events.len())
+                .sum::<usize>();
+            self.jobs += notes.held.len();
+            self.sessions += notes.sessions;
+        }
+    }
+}
+
+async fn connect(machines: &Machines) -> Client {
+    let (connector, hosts) = (machines.credentials.connector(), machines.zk.join(","));
+    connector.secure_connect(&hosts).await.expect("a session")
+}
 
 /// A number from the environment.
 fn told(name: &str, otherwise: u64) -> u64 {
@@ -56,31 +303,6 @@ fn runtime() -> Runtime {
     runtime.expect("a runtime")
 }
 
-/// Runs all clients until `stop`.
-fn load(servers: &str, history: &History, stop: &Arc<AtomicBool>, seed: u64) -> Vec<Notes> {
-    let all = LocalSet::new();
-    let workers = WORK.into_iter().zip(0..).map(|(work, number)| {
-        let worker = Worker {
-            number,
-            servers: servers.to_owned(),
-            history: history.clone(),
-            stop: Arc::clone(stop),
-            rng: Rng::stream(seed, number),
-            notes: Notes::default(),
-            written: 0,
-        };
-        all.spawn_local(worker.run(work))
-    });
-    let workers: Vec<_> = workers.collect();
-    runtime().block_on(all.run_until(async {
-        let mut notes = Vec::new();
-        for worker in workers {
-            notes.push(worker.await.expect("a client does not panic"));
-        }
-        notes
-    }))
-}
-
 /// Kilobytes of memory that the members have.
 fn memory(cluster: &Cluster) -> u64 {
     let of = |number| {
@@ -91,121 +313,4 @@ fn memory(cluster: &Cluster) -> u64 {
         size.expect("Linux tells it")
     };
     (0..cluster.count()).map(of).sum()
-}
-
-#[test]
-#[ignore = "needs kazoo: cargo xtask test --full"]
-fn what_clients_are_told_is_true() {
-    let (seconds, seed) = (told("SECONDS", 30), told("SEED", 1));
-    // The second cluster gets the faults that the first had no time for.
-    let mut deck = Deck::new(seed);
-    for members in [3, 5] {
-        let only = told("MEMBERS", members as u64);
-        if only == members as u64 {
-            torment(members, seconds, seed, &mut deck);
-        }
-    }
-}
-
-/// Runs a cluster for some seconds, in rounds that are judged one by one.
-fn torment(members: usize, seconds: u64, seed: u64, deck: &mut Deck) {
-    let (mut cluster, machines) = machines::start(members);
-    let before = memory(&cluster);
-    let servers = cluster.zk_hosts();
-    let mut nemesis = Nemesis {
-        cluster: &mut cluster,
-        machines,
-        rng: Rng::new(seed),
-        history: History::begin(),
-        counts: BTreeMap::new(),
-        deck,
-    };
-    let (begun, mut sums) = (Instant::now(), Sums::default());
-    while let left @ 1.. = seconds.saturating_sub(begun.elapsed().as_secs()) {
-        let length = left.min(ROUND);
-        let (notes, locks) = round(&mut nemesis, &servers, length, seed + sums.rounds);
-        let requests = notes.iter().map(|notes| (notes.replies, notes.unknown));
-        for (replies, unknown) in requests {
-            sums.replies += replies;
-            sums.unknown += unknown;
-        }
-        sums.events += notes.iter().map(|notes| notes.events).sum::<u64>();
-        sums.sessions += notes.iter().map(|notes| notes.sessions).sum::<u64>();
-        sums.handovers += locks.handovers();
-        sums.freezes += locks.freezes();
-        sums.rounds += 1;
-
-        let (left, count) = runtime().block_on(async {
-            let client = Client::connect(&servers).await.expect("a session");
-            judge::remains(&client).await
-        });
-        let mut wrong = judge::judge(notes, &left, count);
-        wrong.extend(locks.judge(length));
-        judge::wait_for_no_leftovers(&servers);
-        if !judge::have_equal_trees(nemesis.cluster) {
-            wrong.push("the members have different trees".into());
-        }
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/nemesis");
-        let picture = folder.join(format!("{members}-{seed}.html"));
-        let title = format!("{members} members, seed {seed}, round {}", sums.rounds);
-        nemesis.history.write(&picture, &title);
-        let (wrong, picture) = (wrong.join("\n"), picture.display());
-        assert!(wrong.is_empty(), "{title}:\n{wrong}\nsee {picture}");
-    }
-    let faults = nemesis.counts;
-    let after = memory(&cluster);
-    println!("* {members} members, seed {seed}, {seconds} s: {sums:?}, nothing wrong");
-    println!("* {faults:?}; memory of all members {before} kB, then {after} kB");
-    assert!(
-        1_000 < sums.replies && 100 < sums.events,
-        "the clients had work"
-    );
-}
-
-/// What happened in all rounds.
-#[derive(Default, Debug)]
-struct Sums {
-    rounds: u64,
-    replies: u64,
-    /// Requests without a reply.
-    unknown: u64,
-    events: u64,
-    sessions: u64,
-    /// How often kazoo's lock changed hands, and how often the machine starved those clients.
-    handovers: u64,
-    freezes: u64,
-}
-
-/// Lets the clients work for some seconds while things go wrong, and returns what they were told.
-fn round(
-    nemesis: &mut Nemesis<'_>,
-    servers: &str,
-    seconds: u64,
-    seed: u64,
-) -> (Vec<Notes>, Record) {
-    let open = CreateMode::Persistent.with_acls(Acls::anyone_all());
-    let first = &nemesis.cluster.member(0).http;
-    for path in PARENTS {
-        // There is nothing to delete in the first round.
-        let _ = otterkeeper(&["deleteall", path, "--server", first]);
-    }
-    runtime().block_on(async {
-        let client = Client::connect(servers).await.expect("a session");
-        for path in PARENTS {
-            client.create(path, b"0", &open).await.expect("it is new");
-        }
-    });
-    let (history, stop) = (History::begin(), Arc::new(AtomicBool::new(false)));
-    let (seen, told, hosts) = (history.clone(), Arc::clone(&stop), servers.to_owned());
-    let clients = spawn(move || load(&hosts, &seen, &told, seed));
-    let mut contenders = Contenders::start(servers, &history);
-    nemesis.history = history;
-    while nemesis.history.now() < seconds * 1_000_000 {
-        nemesis.strike(&mut contenders);
-        sleep(Duration::from_millis(nemesis.rng.between(0, 1_500)));
-    }
-    nemesis.cluster.wait_all();
-    stop.store(true, Ordering::Relaxed);
-    let notes = clients.join().expect("the clients end");
-    (notes, contenders.finish())
 }

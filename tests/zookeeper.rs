@@ -12,5 +12,4 @@ pub(crate) mod migration;
 mod monitors;
 mod pipeline;
 mod swap;
-mod wire;
 mod zk_server;

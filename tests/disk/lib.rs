@@ -2,19 +2,35 @@
 //! library calls the functions here instead of those of the C library. The file that
 //! `OTTERKEEPER_DISK` names says what its disk does meanwhile: `slow 50` for syncs that take 50 ms
 //! longer, `hung` for syncs that wait until the file changes, `hung-data` for the same with
-//! `fdatasync` only, `full`, or `fails`; anything else means a healthy disk.
+//! `fdatasync` only, `lies` for syncs that do nothing, `full`, or `fails`; anything else means a
+//! healthy disk.
+//!
+//! With `OTTERKEEPER_UNSYNCED`, that folder records what a power cut could take (`unsynced`).
+//! `OTTERKEEPER_SYNC_US` adds a fixed latency to each sync, and costs a benchmark nothing else.
 #![cfg(target_os = "linux")]
 
+mod unsynced;
+
 use core::time::Duration;
+use std::env;
+use std::ffi::OsString;
 use std::fs::read_to_string;
+use std::sync::LazyLock;
+use std::thread::sleep;
 
 use libc::{c_int, c_long, c_void, off64_t, size_t, ssize_t};
 
 /// What the disk does with a call: nothing, or an error of this number.
 type Fault = Result<(), c_int>;
 
+static SWITCH: LazyLock<Option<OsString>> = LazyLock::new(|| env::var_os("OTTERKEEPER_DISK"));
+static LATENCY: LazyLock<Duration> = LazyLock::new(|| {
+    let us = env::var("OTTERKEEPER_SYNC_US").map_or(0, |us| us.parse().unwrap_or(0));
+    Duration::from_micros(us)
+});
+
 fn state() -> String {
-    let file = std::env::var_os("OTTERKEEPER_DISK");
+    let file = SWITCH.as_ref();
     file.and_then(|file| read_to_string(file).ok())
         .unwrap_or_default()
 }
@@ -27,17 +43,24 @@ fn while_writing() -> Fault {
     }
 }
 
-fn while_syncing() -> Fault {
-    while state().trim() == "hung" {
-        std::thread::sleep(Duration::from_millis(10));
+/// Syncs a file with this system call, which hangs in these states.
+fn sync(call: c_long, file: c_int, hangs_in: &[&str]) -> c_int {
+    while hangs_in.contains(&state().trim()) {
+        sleep(Duration::from_millis(10));
     }
-    let state = state();
-    if let Some(ms) = state.trim().strip_prefix("slow ") {
-        std::thread::sleep(Duration::from_millis(ms.parse().unwrap_or(0)));
-    }
-    match state.trim() {
-        "fails" => Err(libc::EIO),
-        _ => Ok(()),
+    let slow = state()
+        .trim()
+        .strip_prefix("slow ")
+        .and_then(|ms| ms.parse().ok());
+    sleep(*LATENCY + Duration::from_millis(slow.unwrap_or(0)));
+    match state().trim() {
+        "fails" => answer(Err(libc::EIO), || 0) as c_int,
+        "lies" => 0,
+        _ => {
+            unsynced::forget(file);
+            // SAFETY: the kernel checks the number of the file.
+            unsafe { libc::syscall(call, file) as c_int }
+        }
     }
 }
 
@@ -55,23 +78,14 @@ fn answer(fault: Fault, call: impl FnOnce() -> c_long) -> c_long {
 /// As for the function of this name in the C library.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn fsync(file: c_int) -> c_int {
-    // SAFETY: the kernel checks the number of the file.
-    answer(while_syncing(), || unsafe {
-        libc::syscall(libc::SYS_fsync, file)
-    }) as c_int
+    sync(libc::SYS_fsync, file, &["hung"])
 }
 
 /// # Safety
 /// As for the function of this name in the C library.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn fdatasync(file: c_int) -> c_int {
-    while state().trim() == "hung-data" {
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    // SAFETY: the kernel checks the number of the file.
-    answer(while_syncing(), || unsafe {
-        libc::syscall(libc::SYS_fdatasync, file)
-    }) as c_int
+    sync(libc::SYS_fdatasync, file, &["hung", "hung-data"])
 }
 
 /// Sockets and pipes have no disk.
@@ -89,7 +103,7 @@ fn is_on_disk(file: c_int) -> bool {
 /// As for the function of this name in the C library.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn write(file: c_int, bytes: *const c_void, count: size_t) -> ssize_t {
-    let fault = if is_on_disk(file) {
+    let fault = if SWITCH.is_some() && is_on_disk(file) {
         while_writing()
     } else {
         Ok(())
@@ -109,8 +123,9 @@ pub unsafe extern "C" fn pwrite64(
     count: size_t,
     offset: off64_t,
 ) -> ssize_t {
-    // SAFETY: the caller vouches for `count` bytes, as it does to the C library.
-    answer(while_writing(), || unsafe {
-        libc::syscall(libc::SYS_pwrite64, file, bytes, count, offset)
+    answer(while_writing(), || {
+        unsynced::note(file, offset.cast_unsigned(), count);
+        // SAFETY: the caller vouches for `count` bytes, as it does to the C library.
+        unsafe { libc::syscall(libc::SYS_pwrite64, file, bytes, count, offset) }
     }) as ssize_t
 }

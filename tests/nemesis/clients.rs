@@ -1,5 +1,7 @@
 //! The clients of the cluster: each one does its work again and again, and notes what it was told. `judge` compares that.
 
+mod ours;
+
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
 use std::sync::Arc;
@@ -9,16 +11,27 @@ use otterkeeper_core::sim::linearizability::{Cell, Operation, Outcome, Reason, S
 use tokio::time::{sleep, timeout};
 use zookeeper_client::{
     Acls, AddWatchMode, Client, CreateMode, CreateOptions, Error, EventType, LockOptions,
-    LockPrefix, SessionState, Stat,
+    LockPrefix, Stat,
 };
 
 use super::history::{Colour, History};
+use super::machines::Machines;
+use super::watches::{Change, Stretch, WATCHED};
 
 const OPEN: CreateOptions<'static> = CreateMode::Persistent.with_acls(Acls::anyone_all());
 const EPHEMERAL: CreateOptions<'static> = CreateMode::Ephemeral.with_acls(Acls::anyone_all());
 const ITEM: CreateOptions<'static> = CreateMode::PersistentSequential.with_acls(Acls::anyone_all());
 /// The parents of everything that the clients create.
-pub(super) const PARENTS: [&str; 5] = ["/registers", "/queue", "/lock", "/counter", "/alive"];
+pub(super) const PARENTS: [&str; 8] = [
+    "/registers",
+    "/queue",
+    "/lock",
+    "/counter",
+    "/alive",
+    WATCHED,
+    "/jobs",
+    "/jobs/entries",
+];
 /// New registers take the place of the old ones after this time, so that their histories stay short.
 const PERIOD_US: u64 = 2_000_000;
 const REGISTERS: u64 = 3;
@@ -40,6 +53,13 @@ pub(super) struct Item {
     pub(super) number: i64,
 }
 
+/// A job that a consumer held, and whether it is known to have deleted it.
+pub(super) struct Held {
+    pub(super) job: String,
+    pub(super) token: u64,
+    pub(super) is_finished: bool,
+}
+
 /// What a client was told.
 #[derive(Default)]
 pub(super) struct Notes {
@@ -51,9 +71,14 @@ pub(super) struct Notes {
     /// How often it has counted under the lock, and how often perhaps.
     pub(super) counted: u64,
     pub(super) perhaps_counted: u64,
-    /// What cannot be right at once, such as events in the wrong order.
+    /// Its writes to the watched znode, and what its watches reported.
+    pub(super) changes: Vec<Change>,
+    pub(super) stretches: Vec<Stretch>,
+    /// The jobs that it has added, and those that it has held.
+    pub(super) jobs: Vec<String>,
+    pub(super) held: Vec<Held>,
+    /// What cannot be right at once, such as a request that never ends.
     pub(super) wrong: Vec<String>,
-    pub(super) events: u64,
     /// Requests with a reply, and without one.
     pub(super) replies: u64,
     pub(super) unknown: u64,
@@ -66,11 +91,15 @@ pub(super) enum Work {
     Queue,
     Lock,
     Watch,
+    // With our own client.
+    OurWrites,
+    OurWatch,
+    OurJobs,
 }
 
 pub(super) struct Worker {
     pub(super) number: u64,
-    pub(super) servers: String,
+    pub(super) machines: Arc<Machines>,
     pub(super) history: History,
     pub(super) stop: Arc<AtomicBool>,
     pub(super) rng: Rng,
@@ -81,9 +110,17 @@ pub(super) struct Worker {
 impl Worker {
     /// Works until it is told to stop, with a new session whenever the last one has expired.
     pub(super) async fn run(mut self, work: Work) -> Notes {
-        while !self.stop.load(Ordering::Relaxed) {
-            let connector = Client::connector().with_session_timeout(SESSION);
-            let Ok(client) = connector.connect(&self.servers).await else {
+        if matches!(work, Work::OurWrites | Work::OurWatch | Work::OurJobs) {
+            self.run_ours(work).await;
+            return self.notes;
+        }
+        while !self.must_stop() {
+            let connector = self
+                .machines
+                .credentials
+                .connector()
+                .with_session_timeout(SESSION);
+            let Ok(client) = connector.secure_connect(&self.machines.zk.join(",")).await else {
                 sleep(Duration::from_millis(100)).await;
                 continue;
             };
@@ -99,14 +136,27 @@ impl Worker {
         self.notes
     }
 
+    fn must_stop(&self) -> bool {
+        self.stop.load(Ordering::Relaxed)
+    }
+
+    fn note_call(&mut self, called: u64, colour: Colour, text: &str) {
+        match colour {
+            Colour::Unknown => self.notes.unknown += 1,
+            _ => self.notes.replies += 1,
+        }
+        let (lane, now) = (format!("client {}", self.number), self.history.now());
+        self.history.draw(&lane, (called, now), colour, text);
+    }
+
     async fn work(&mut self, client: &Client, work: Work) {
-        while !self.stop.load(Ordering::Relaxed) {
+        while !self.must_stop() {
             let called = self.history.now();
             let request = async {
                 match work {
                     Work::Registers => self.use_register(client, called).await,
                     Work::Queue => self.use_queue(client, called).await,
-                    Work::Lock | Work::Watch => self.count(client).await,
+                    _ => self.count(client).await,
                 }
             };
             let Ok(outcome) = timeout(PATIENCE, request).await else {
@@ -118,12 +168,7 @@ impl Worker {
                 Err(Error::SessionExpired | Error::ClientClosed) => return,
                 Err(error) => (Colour::Unknown, error.to_string()),
             };
-            match colour {
-                Colour::Unknown => self.notes.unknown += 1,
-                _ => self.notes.replies += 1,
-            }
-            let (lane, now) = (format!("client {}", self.number), self.history.now());
-            self.history.draw(&lane, (called, now), colour, &text);
+            self.note_call(called, colour, &text);
             if work == Work::Lock && colour == Colour::Unknown {
                 // The library's request to give the lock back may be lost too. The end of the session does it.
                 return;
@@ -277,35 +322,22 @@ impl Worker {
         }
     }
 
-    /// Hears of all changes of the queue, which must come in the order in which they were made.
+    /// Notes the changes of the watched znode, for as long as the connection lasts.
     async fn watch(&mut self, client: &Client) {
-        let Ok(mut events) = client
-            .watch("/queue", AddWatchMode::PersistentRecursive)
-            .await
-        else {
+        let Ok(mut events) = client.watch(WATCHED, AddWatchMode::Persistent).await else {
             return sleep(Duration::from_millis(100)).await;
         };
-        let mut last = 0;
-        while !self.stop.load(Ordering::Relaxed) {
+        let mut stretch = Stretch::default();
+        while !self.must_stop() {
             let next = timeout(Duration::from_millis(200), events.changed());
-            let Ok(event) = next.await else {
-                continue;
-            };
-            if event.event_type == EventType::Session {
-                // The library does not restore persistent watches when it reconnects, so start over.
-                let state = event.session_state;
-                if state.is_terminated() || state == SessionState::SyncConnected {
-                    return;
-                }
-                continue;
+            match next.await {
+                // The library does not restore persistent watches when it reconnects.
+                Ok(event) if event.event_type == EventType::Session => break,
+                Ok(event) => stretch.events.push(event.zxid.cast_unsigned()),
+                Err(_) => {}
             }
-            self.notes.events += 1;
-            if event.zxid < last {
-                let wrong = format!("{event:?} came after zxid {last}");
-                self.notes.wrong.push(wrong);
-            }
-            last = event.zxid;
         }
+        self.notes.stretches.push(stretch);
     }
 }
 

@@ -21,10 +21,11 @@ import uuid
 from collections.abc import Callable
 from contextlib import suppress
 
-from kazoo.client import KazooClient, KazooState
+from kazoo.client import KazooState
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.retry import KazooRetry
+from secured import kazoo
 
 SESSION_SECONDS = 4
 # How long a client may take to get the lock on a loaded machine.
@@ -78,7 +79,7 @@ class Session:
         self.token: int | None = None
         self.hold: dict[str, int | None] | None = None
         retry = KazooRetry(max_tries=-1, delay=0.05, max_delay=0.2)
-        self.client = KazooClient(
+        self.client = kazoo(
             hosts, timeout=SESSION_SECONDS, randomize_hosts=False, connection_retry=retry, command_retry=retry.copy()
         )
         self.client.add_listener(self.on_state)

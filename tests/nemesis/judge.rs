@@ -3,18 +3,31 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use otterkeeper_core::sim::linearizability::{History, Operation, Verdict};
-use otterkeeper_tests::process::{Cluster, http, wait_until};
+use otterkeeper_tests::process::{Cluster, http, wait_until, wait_until_async};
 use serde_json::Value;
 use zookeeper_client::Client;
 
 use super::clients::Notes;
+use super::watches;
 
 /// More placements than the history of one register needs.
-const BUDGET: u64 = 5_000_000;
+const BUDGET: u64 = 200_000_000;
 
-/// Everything that is wrong, if these items are left in the queue, and this is the count.
-pub(super) fn judge(notes: Vec<Notes>, left: &BTreeSet<String>, count: u64) -> Vec<String> {
-    let mut wrong = Vec::new();
+/// What is in the tree at the end.
+#[derive(Default)]
+pub(super) struct Remains {
+    items: BTreeSet<String>,
+    jobs: BTreeSet<String>,
+    count: u64,
+}
+
+/// Everything that is wrong.
+pub(super) fn judge(mut notes: Vec<Notes>, remains: &Remains) -> Vec<String> {
+    let changes = Vec::from_iter(notes.iter().flat_map(|it| it.changes.clone()));
+    let stretches = Vec::from_iter(notes.iter_mut().flat_map(|it| it.stretches.drain(..)));
+    let mut wrong = watches::judge(&changes, &stretches);
+    wrong.extend(judge_jobs(&notes, &remains.jobs));
+    let (left, count) = (&remains.items, remains.count);
     let mut registers: BTreeMap<(u64, u64), Vec<Operation>> = BTreeMap::new();
     let (mut put, mut taken, mut perhaps_taken) = (Vec::new(), Vec::new(), BTreeSet::new());
     let (mut counted, mut perhaps_counted) = (0, 0);
@@ -32,7 +45,6 @@ pub(super) fn judge(notes: Vec<Notes>, left: &BTreeSet<String>, count: u64) -> V
         perhaps_counted += note.perhaps_counted;
         wrong.extend(note.wrong);
     }
-    let (all, mut undecided) = (registers.len(), 0);
     for (register, operations) in registers {
         let history = History {
             operations,
@@ -46,12 +58,8 @@ pub(super) fn judge(notes: Vec<Notes>, left: &BTreeSet<String>, count: u64) -> V
                     "register {register:?}: {operation:?} fits nowhere: {why:?}"
                 ));
             }
-            Verdict::Undecided => undecided += 1,
+            Verdict::Undecided => wrong.push(format!("register {register:?} is undecided")),
         }
-    }
-    // Many requests without a reply can make a search too long, but seldom.
-    if all / 10 < undecided {
-        wrong.push(format!("{undecided} of {all} registers are undecided"));
     }
 
     // Each item is there, or was taken once.
@@ -92,11 +100,44 @@ pub(super) fn judge(notes: Vec<Notes>, left: &BTreeSet<String>, count: u64) -> V
     wrong
 }
 
-/// What is left in the queue, and the count.
-pub(super) async fn remains(client: &Client) -> (BTreeSet<String>, u64) {
-    let left = children(client, "/queue").await;
-    let (data, _) = client.get_data("/counter").await.expect("it is there");
-    (left, String::from_utf8_lossy(&data).parse().unwrap_or(0))
+/// No job is lost or finished twice, and no two holders have the same token.
+fn judge_jobs(notes: &[Notes], left: &BTreeSet<String>) -> Vec<String> {
+    let mut wrong = Vec::new();
+    let (mut tokens, mut finished, mut seen) = (BTreeSet::new(), BTreeSet::new(), left.clone());
+    for held in notes.iter().flat_map(|it| &it.held) {
+        seen.insert(held.job.clone());
+        if !tokens.insert(held.token) {
+            wrong.push(format!("two consumers had the token {}", held.token));
+        }
+        if held.is_finished && (!finished.insert(&held.job) || left.contains(&held.job)) {
+            wrong.push(format!("job {} was finished, and came back", held.job));
+        }
+    }
+    let lost = notes
+        .iter()
+        .flat_map(|it| &it.jobs)
+        .filter(|it| !seen.contains(*it));
+    wrong.extend(lost.map(|job| format!("job {job} is lost")));
+    wrong
+}
+
+pub(super) async fn remains(client: &Client) -> Remains {
+    let text = async |path: &str| {
+        let (data, _) = client.get_data(path).await.ok()?;
+        Some(String::from_utf8_lossy(&data).into_owned())
+    };
+    let mut jobs = BTreeSet::new();
+    for name in children(client, "/jobs/entries").await {
+        jobs.extend(text(&format!("/jobs/entries/{name}")).await);
+    }
+    Remains {
+        items: children(client, "/queue").await,
+        jobs,
+        count: text("/counter")
+            .await
+            .and_then(|it| it.parse().ok())
+            .unwrap_or(0),
+    }
 }
 
 async fn children(client: &Client, path: &str) -> BTreeSet<String> {
@@ -126,18 +167,9 @@ pub(super) fn have_equal_trees(cluster: &Cluster) -> bool {
 }
 
 /// Waits until the ephemeral znodes of ended sessions are gone.
-pub(super) fn wait_for_no_leftovers(servers: &str) {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
-    let runtime = runtime.expect("a runtime");
-    let left = || {
-        runtime.block_on(async {
-            let client = Client::connect(servers).await.expect("a session");
-            children(&client, "/alive").await
-        })
-    };
-    wait_until("/alive has no children", left, BTreeSet::is_empty);
+pub(super) async fn wait_for_no_leftovers(client: &Client) {
+    let left = async || children(client, "/alive").await;
+    wait_until_async("/alive has no children", left, BTreeSet::is_empty).await;
 }
 
 #[test]
@@ -149,14 +181,35 @@ fn what_cannot_be_true_is_noticed() {
         returned,
         number,
     };
+    let held = |job: &str, token| super::clients::Held {
+        job: job.into(),
+        token,
+        is_finished: true,
+    };
     let notes = Notes {
+        jobs: vec!["a".into(), "b".into()],
+        held: vec![held("a", 7), held("a", 7)],
         put: vec![item(1, 2, 5), item(3, 4, 4)],
         taken: vec!["0000000005".into(), "0000000005".into()],
         counted: 3,
         ..Notes::default()
     };
-    let wrong = judge(vec![notes], &BTreeSet::new(), 2);
-    let expected = ["taken twice", "is lost", "came after", "the count is 2"];
+    let wrong = judge(
+        vec![notes],
+        &Remains {
+            count: 2,
+            ..Remains::default()
+        },
+    );
+    let expected = [
+        "token 7",
+        "came back",
+        "job b is lost",
+        "taken twice",
+        "is lost",
+        "came after",
+        "the count is 2",
+    ];
     assert_eq!(wrong.len(), expected.len(), "{wrong:?}");
     for (wrong, expected) in wrong.iter().zip(expected) {
         assert!(wrong.contains(expected), "{wrong}");

@@ -5,7 +5,7 @@ use core::ops::Range;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{ChildStdout, Stdio};
 
-use otterkeeper_tests::process::{Process, python};
+use otterkeeper_tests::process::{Cluster, Process};
 use serde_json::Value;
 
 use super::history::{Colour, History};
@@ -24,10 +24,10 @@ pub(super) struct Contenders {
 }
 
 impl Contenders {
-    /// Starts one client for each of these servers.
-    pub(super) fn start(servers: &str, history: &History) -> Self {
-        let mut command = python("nemesis/contenders.py");
-        command.arg(servers);
+    /// Starts one client for each member.
+    pub(super) fn start(cluster: &Cluster, history: &History) -> Self {
+        let mut command = cluster.python("nemesis/contenders.py");
+        command.arg(cluster.zk_hosts());
         let mut process = Process::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()));
         let replies = BufReader::new(process.stdout.take().expect("it is piped"));
         let mut contenders = Self {

@@ -1,12 +1,16 @@
-//! The machines of the members: their network, their clocks and disks, and the certificates of the members on them.
+//! The members and their machines: network, clocks, disks and power. Several faults use them at
+//! once, and each claims the members whose processes it touches.
 
+use core::sync::atomic::{AtomicBool, Ordering};
 use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{env, fs};
 
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::Cluster;
+use otterkeeper_tests::process::{Cluster, http, wait_until, word};
 
 use super::links::Links;
+use super::power;
 
 /// What a member's machine has that can fail.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -16,15 +20,165 @@ pub(super) enum Part {
 }
 
 pub(super) struct Machines {
+    cluster: Mutex<Cluster>,
     pub(super) links: Links,
-    pub(super) credentials: Credentials,
+    pub(super) credentials: Arc<Credentials>,
+    /// The members' addresses, which need no lock.
+    pub(super) http: Vec<String>,
+    pub(super) zk: Vec<String>,
+    claimed: Vec<AtomicBool>,
     /// Has a file for each part of each machine, which says what the part does.
     switches: PathBuf,
     /// The libraries that read these files. A machine without one has parts that do not fail.
     libraries: Vec<(Part, String)>,
 }
 
+/// Keeps other faults from starting or stopping a member, until it is dropped.
+pub(super) struct Claim<'a> {
+    pub(super) member: usize,
+    flag: &'a AtomicBool,
+}
+
+impl Drop for Claim<'_> {
+    fn drop(&mut self) {
+        self.flag.store(false, Ordering::Release);
+    }
+}
+
 impl Machines {
+    /// Starts a secure cluster with these settings, whose members reach each other through `Links`.
+    pub(super) fn start(members: usize, settings: &str) -> Self {
+        let settings = format!("enforce-auth = ['sasl', 'digest']\n{settings}");
+        let mut cluster = Cluster::prepare_secure(members, &settings);
+        cluster.use_default_timers();
+        let all = || (0..members).map(|number| cluster.member(number));
+        let http = Vec::from_iter(all().map(|it| it.http.clone()));
+        let zk = Vec::from_iter(all().map(|it| it.zk.clone()));
+        let links = Links::open(&http);
+        cluster.set_addresses(&Vec::from_iter(
+            links.relays.iter().map(|it| it.address.clone()),
+        ));
+
+        for (relay, id) in links.relays.iter().zip(1..) {
+            // A replacement would otherwise be dialled directly, past all link faults.
+            cluster.add_settings(id, &format!("advertise = '{}'", relay.address));
+        }
+
+        let parts = [
+            (Part::Clock, "OTTERKEEPER_FAKETIME"),
+            (Part::Disk, "OTTERKEEPER_BAD_DISK"),
+        ];
+        let library = |(part, variable)| Some((part, env::var(variable).ok()?));
+        let libraries = Vec::from_iter(parts.into_iter().filter_map(library));
+        let preload = Vec::from_iter(libraries.iter().map(|(_, file)| file.as_str()));
+        let switches = cluster.folder().join("switches");
+        let switch = |name| {
+            switches
+                .join(format!("{name}-{{id}}"))
+                .display()
+                .to_string()
+        };
+        for (name, value) in [
+            ("LD_PRELOAD", preload.join(":")),
+            ("OTTERKEEPER_DISK", switch("Disk")),
+            ("OTTERKEEPER_UNSYNCED", switch("unsynced")),
+            ("FAKETIME_TIMESTAMP_FILE", switch("Clock")),
+            ("FAKETIME_CACHE_DURATION", "1".into()),
+            ("FAKETIME_DONT_FAKE_MONOTONIC", "1".into()),
+            ("DONT_FAKE_MONOTONIC", "1".into()),
+        ] {
+            cluster.set_variable(name, &value);
+        }
+        let machines = Self {
+            credentials: cluster.credentials(),
+            cluster: Mutex::new(cluster),
+            links,
+            http,
+            zk,
+            claimed: (0..members).map(|_| AtomicBool::new(false)).collect(),
+            switches,
+            libraries,
+        };
+        for member in 0..members {
+            fs::create_dir_all(machines.unsynced(member)).expect("there is room");
+            machines.set(Part::Clock, member, "+0");
+            machines.set(Part::Disk, member, "healthy");
+        }
+        machines.cluster().run_all();
+        machines.cluster().wait_all();
+        machines
+    }
+
+    pub(super) const fn count(&self) -> usize {
+        self.zk.len()
+    }
+
+    /// Whoever holds this must not wait for a member, which another fault may have stopped.
+    pub(super) fn cluster(&self) -> MutexGuard<'_, Cluster> {
+        self.cluster.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn try_claim(&self, member: usize) -> Option<Claim<'_>> {
+        let flag = &self.claimed[member];
+        (!flag.swap(true, Ordering::Acquire)).then(|| Claim { member, flag })
+    }
+
+    /// Claims the first member that is free, starting from this one.
+    pub(super) fn claim_from(&self, first: usize) -> Claim<'_> {
+        let mut members = (first..).map(|it| it % self.count());
+        self.claim_next(|| members.next().unwrap_or(first))
+    }
+
+    /// Claims this member, as soon as it is free.
+    pub(super) fn claim(&self, member: usize) -> Claim<'_> {
+        self.claim_next(|| member)
+    }
+
+    fn claim_next(&self, mut next: impl FnMut() -> usize) -> Claim<'_> {
+        let claim = core::cell::Cell::new(None);
+        let attempt = || self.try_claim(next()).map(|it| claim.set(Some(it)));
+        wait_until("a member is free", attempt, Option::is_some);
+        claim.take().expect("it was claimed")
+    }
+
+    pub(super) fn mode(&self, member: usize) -> Option<String> {
+        let answer = word(&self.zk[member], "srvr");
+        let mode = answer.lines().find_map(|line| line.strip_prefix("Mode: "));
+        mode.map(str::to_owned)
+    }
+
+    pub(super) fn serves(&self, member: usize) -> bool {
+        word(&self.zk[member], "isro") == "rw"
+    }
+
+    /// Starts a member, and waits until it has opened its data directory.
+    pub(super) fn run(&self, member: usize) {
+        self.cluster().run(member);
+        let health = || http(&self.http[member], "GET", "/healthz");
+        wait_until(
+            &format!("member {} starts", member + 1),
+            health,
+            Option::is_some,
+        );
+    }
+
+    pub(super) fn kill(&self, member: usize) {
+        self.cluster().kill(member);
+    }
+
+    /// Takes unsynced writes from the disk of a member that was killed, and returns how many.
+    pub(super) fn cut_power(&self, member: usize, is_lost: impl FnMut() -> bool) -> u64 {
+        let data = self.cluster().data(member);
+        power::cut(&data, &self.unsynced(member), is_lost)
+    }
+
+    /// Gives a member an empty disk. It then waits to be added.
+    pub(super) fn wipe(&self, member: usize) {
+        self.kill(member);
+        self.cluster().wipe(member, true);
+        power::forget(&self.unsynced(member));
+    }
+
     pub(super) fn can_fail(&self, part: Part) -> bool {
         self.libraries.iter().any(|(has, _)| *has == part)
     }
@@ -34,56 +188,8 @@ impl Machines {
         let file = self.switches.join(format!("{part:?}-{}", member + 1));
         fs::write(file, state).expect("there is room");
     }
-}
 
-/// Starts a cluster whose members reach each other through `Links`, with TLS.
-pub(super) fn start(members: usize) -> (Cluster, Machines) {
-    let credentials = Credentials::make("nemesis");
-    let mut flags = credentials.flags();
-    flags.push("--allow-plain=clients".into());
-    let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
-    let mut cluster = Cluster::prepare(members, &flags);
-    cluster.use_default_timers();
-    let real = (0..members).map(|number| cluster.member(number).http.clone());
-    let links = Links::open(real.collect());
-    cluster.set_addresses(&links.addresses);
-
-    let switches = cluster.folder().join("switches");
-    fs::create_dir_all(&switches).expect("there is room");
-    let parts = [
-        (Part::Clock, "OTTERKEEPER_FAKETIME"),
-        (Part::Disk, "OTTERKEEPER_BAD_DISK"),
-    ];
-    let machines = Machines {
-        links,
-        credentials,
-        switches,
-        libraries: parts
-            .into_iter()
-            .filter_map(|(part, library)| Some((part, env::var(library).ok()?)))
-            .collect(),
-    };
-    for member in 0..members {
-        machines.set(Part::Clock, member, "+0");
-        machines.set(Part::Disk, member, "healthy");
+    fn unsynced(&self, member: usize) -> PathBuf {
+        self.switches.join(format!("unsynced-{}", member + 1))
     }
-    let libraries = machines.libraries.iter();
-    let libraries: Vec<&str> = libraries.map(|(_, library)| &**library).collect();
-    let switch = |part: Part| {
-        let file = machines.switches.join(format!("{part:?}-{{id}}"));
-        file.display().to_string()
-    };
-    for (name, value) in [
-        ("LD_PRELOAD", libraries.join(":")),
-        ("OTTERKEEPER_DISK", switch(Part::Disk)),
-        ("FAKETIME_TIMESTAMP_FILE", switch(Part::Clock)),
-        ("FAKETIME_CACHE_DURATION", "1".into()),
-        ("FAKETIME_DONT_FAKE_MONOTONIC", "1".into()),
-        ("DONT_FAKE_MONOTONIC", "1".into()),
-    ] {
-        cluster.set_variable(name, &value);
-    }
-    cluster.run_all();
-    cluster.wait_all();
-    (cluster, machines)
 }

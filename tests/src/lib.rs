@@ -1,11 +1,12 @@
 //! The harness that the tests share.
 
 pub mod counting;
-pub mod credentials;
 pub mod fuzz;
 pub mod kdc;
 pub mod process;
 pub mod workspace;
+
+pub use self::process::credentials;
 
 #[cfg(doctest)]
 #[doc = include_str!("../../docs/clients.md")]

@@ -13,7 +13,7 @@ pub use rustix::process::Signal;
 use tempfile::TempDir;
 
 pub use self::child::{Process, is_alive, limit_files, signal};
-pub use self::cluster::{Cluster, Member};
+pub use self::cluster::{Cluster, Member, credentials};
 pub use self::ports::{free_address, free_ports, lock_fixed_ports, readdress};
 pub use self::probe::{hello, http, metric, word};
 pub use self::programs::{binary, build, feed, otterkeeper, python, wait_for_success};

@@ -6,7 +6,6 @@ use core::cell::OnceCell;
 use core::convert::Infallible;
 use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::collections::BTreeMap;
-use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 use std::rc::Rc;
@@ -24,7 +23,8 @@ use otterkeeper_core::config::NodeConfig;
 use otterkeeper_core::node::{Boot, Node, Records, SavePart};
 use otterkeeper_core::raft::configuration::Configuration;
 use otterkeeper_core::wire::message::PeerMessage;
-use otterkeeper_tests::process::{self, PATIENCE, metric, temp_folder, wait_until};
+use otterkeeper_rig::wire::{Jute, Wire, error_of};
+use otterkeeper_tests::process::{self, metric, temp_folder, wait_until};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
@@ -249,61 +249,21 @@ impl Transport for Nobody {
 const OK: i32 = 0;
 
 /// A client of ZooKeeper's protocol, with a session.
-struct Zk(TcpStream);
+struct Zk(Wire);
 
 impl Zk {
     fn open(address: &str) -> Self {
-        let stream = TcpStream::connect(address).expect("it listens");
-        let limit = Some(PATIENCE);
-        stream.set_read_timeout(limit).expect("it can be set");
-        let mut zk = Self(stream);
-        // Protocol version, last zxid, a timeout of 30 s, no session, a password of zeroes.
-        let mut hello = vec![0; 12];
-        hello.extend(30_000_i32.to_be_bytes());
-        hello.extend([0; 8]);
-        hello.extend(16_i32.to_be_bytes());
-        hello.extend([0; 16]);
-        zk.send(&hello);
-        zk.frame();
-        zk
-    }
-
-    fn send(&mut self, packet: &[u8]) {
-        let mut frame = (packet.len() as u32).to_be_bytes().to_vec();
-        frame.extend(packet);
-        self.0.write_all(&frame).expect("it listens");
-    }
-
-    fn frame(&mut self) -> Vec<u8> {
-        let mut length = [0; 4];
-        self.0.read_exact(&mut length).expect("an answer");
-        let mut packet = vec![0; u32::from_be_bytes(length) as usize];
-        self.0.read_exact(&mut packet).expect("all of it");
-        packet
+        Self(Wire::session(address, 30_000))
     }
 
     fn send_create(&mut self, path: &str, bytes: usize) {
-        let mut packet = [1_i32, 1].map(i32::to_be_bytes).concat();
-        let mut put = |bytes: &[u8]| {
-            packet.extend((bytes.len() as i32).to_be_bytes());
-            packet.extend(bytes);
-        };
-        put(path.as_bytes());
-        put(&vec![b'x'; bytes]);
-        // One entry of the access control list: all permissions for world:anyone. Then the mode: persistent.
-        packet.extend([1_i32, 31].map(i32::to_be_bytes).concat());
-        for word in ["world", "anyone"] {
-            packet.extend((word.len() as i32).to_be_bytes());
-            packet.extend(word.as_bytes());
-        }
-        packet.extend(0_i32.to_be_bytes());
-        self.send(&packet);
+        self.0
+            .request(1, 1, &Jute::create(path, &vec![b'x'; bytes], 0).0);
     }
 
     /// The error code of the next reply.
     fn answer(&mut self) -> i32 {
-        let packet = self.frame();
-        i32::from_be_bytes(packet[12..16].try_into().expect("a header"))
+        error_of(&self.0.frame().expect("an answer")).expect("a header")
     }
 
     fn create(&mut self, path: &str, bytes: usize) -> i32 {

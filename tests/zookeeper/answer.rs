@@ -3,7 +3,7 @@
 
 use core::fmt;
 
-use super::wire::Reader;
+use otterkeeper_rig::wire::Reader;
 
 /// Operations by ZooKeeper's numbers.
 pub(crate) mod op {

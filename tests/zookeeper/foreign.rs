@@ -1,5 +1,5 @@
 //! The Rust crate `zookeeper-client`, an independent client with tests after ZooKeeper's own, on three real
-//! servers. It covers operations that kazoo does not use.
+//! servers, with TLS and a login. It covers operations that kazoo does not use.
 
 use core::time::Duration;
 
@@ -15,11 +15,13 @@ const CONTAINER: zk::CreateOptions<'static> = CreateMode::Container.with_acls(Ac
 
 #[test]
 fn another_rust_client_finds_what_it_expects() {
-    let flags = ["--read-only-mode", "--container-check-ms", "200"];
-    let mut cluster = Cluster::start_with(3, &flags);
+    let mut cluster = Cluster::start_secure(3, "read-only-mode = true\ncontainer-check-ms = 200");
     let runtime = Builder::new_current_thread().enable_all().build();
     runtime.expect("a runtime").block_on(async {
-        let client = Client::connect(&cluster.zk_hosts())
+        let client = cluster
+            .credentials()
+            .connector()
+            .secure_connect(&cluster.zk_hosts())
             .await
             .expect("a session");
         persistent_watches(&cluster, &client).await;
@@ -34,7 +36,10 @@ fn another_rust_client_finds_what_it_expects() {
 
 /// addWatch in both modes, each event with its zxid.
 async fn persistent_watches(cluster: &Cluster, client: &Client) {
-    let watcher = Client::connect(&cluster.member(1).zk)
+    let watcher = cluster
+        .credentials()
+        .connector()
+        .secure_connect(&cluster.member(1).zk)
         .await
         .expect("a session");
     let recursive = AddWatchMode::PersistentRecursive;
@@ -153,9 +158,9 @@ async fn exists(client: &Client, path: &str) -> bool {
 
 /// Another connection, at any server, takes the session over with its id and password.
 async fn a_session_is_restored(cluster: &Cluster, client: &Client) {
-    let connector = Client::connector().with_detached();
+    let connector = cluster.credentials().connector().with_detached();
     let first = connector
-        .connect(&cluster.member(0).zk)
+        .secure_connect(&cluster.member(0).zk)
         .await
         .expect("a session");
     first
@@ -163,9 +168,12 @@ async fn a_session_is_restored(cluster: &Cluster, client: &Client) {
         .await
         .expect("made");
     let (id, session) = (first.session_id(), first.into_session());
-    let connector = Client::connector().with_session(session.clone());
+    let connector = cluster
+        .credentials()
+        .connector()
+        .with_session(session.clone());
     let second = connector
-        .connect(&cluster.member(2).zk)
+        .secure_connect(&cluster.member(2).zk)
         .await
         .expect("the session");
     assert_eq!(second.session_id(), id);
@@ -179,13 +187,16 @@ async fn a_session_is_restored(cluster: &Cluster, client: &Client) {
     // Dropping a client closes its session for good.
     drop(second);
     wait_until_gone(client, "/restored").await;
-    let late = Client::connector().with_session(session);
-    let error = late.connect(&cluster.member(1).zk).await.map(drop);
+    let late = cluster.credentials().connector().with_session(session);
+    let error = late.secure_connect(&cluster.member(1).zk).await.map(drop);
     assert_eq!(error, Err(zk::Error::SessionExpired));
 }
 
 async fn a_session_survives_its_server(cluster: &mut Cluster) {
-    let client = Client::connect(&cluster.zk_hosts())
+    let client = cluster
+        .credentials()
+        .connector()
+        .secure_connect(&cluster.zk_hosts())
         .await
         .expect("a session");
     client
@@ -214,8 +225,12 @@ async fn read_only(cluster: &mut Cluster) {
     cluster.kill(1);
     let last = &cluster.member(2).zk;
     let connect = async || {
-        let connector = Client::connector().with_readonly(true).with_fail_eagerly();
-        connector.connect(last).await
+        let connector = cluster
+            .credentials()
+            .connector()
+            .with_readonly(true)
+            .with_fail_eagerly();
+        connector.secure_connect(last).await
     };
     let is_read_only = |client: &Result<Client, _>| {
         client

@@ -1,7 +1,6 @@
 //! Tests that need Java and a real ZooKeeper. Only `cargo xtask test --against-zookeeper` runs them.
 
 pub(crate) mod against;
-mod door;
 mod runbook;
 mod running;
 mod servers;

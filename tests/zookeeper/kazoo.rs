@@ -1,4 +1,5 @@
-//! Three real servers and kazoo, an unmodified ZooKeeper client. `recipes.py` runs its recipes and asks for
+//! Three real servers and kazoo, an unmodified ZooKeeper client, with TLS and a login.
+//! `recipes.py` runs its recipes and asks for
 //! the death of a leader in the middle of them; `daily.py` does what deployments do with kazoo every day; `beside.py`
 //! shares locks and barriers with the Rust client.
 //! `cargo xtask test` builds the server, installs kazoo, and passes both paths.
@@ -13,13 +14,13 @@ use bytes::Bytes;
 use otterkeeper_client::recipe::barrier::{DoubleBarrier, DoubleBarrierEvent};
 use otterkeeper_client::recipe::lock::{Kind, Lock};
 use otterkeeper_client::{Client, ConnectOptions, LockEvent, Running, unique};
-use otterkeeper_tests::process::{Cluster, PATIENCE, Process, python};
+use otterkeeper_tests::process::{Cluster, PATIENCE, Process};
 use tokio::time::timeout;
 
 #[test]
 #[ignore = "needs kazoo: cargo xtask test"]
 fn kazoos_recipes_keep_their_promises_while_leaders_die() {
-    let mut cluster = Cluster::start_with_default_timers(3);
+    let mut cluster = start_with_default_timers();
     let mut driver = converse("zookeeper/kazoo/recipes.py", &cluster);
     let mut ears = driver.stdin.take().expect("it was asked for");
     let said = BufReader::new(driver.stdout.take().expect("it was asked for"));
@@ -47,8 +48,9 @@ fn kazoos_recipes_keep_their_promises_while_leaders_die() {
 #[test]
 #[ignore = "needs kazoo: cargo xtask test"]
 fn what_deployments_do_day_by_day_goes_as_with_zookeeper() {
-    let cluster = Cluster::start(3);
-    let output = python("zookeeper/kazoo/daily.py")
+    let cluster = Cluster::start_secure(3, "");
+    let output = cluster
+        .python("zookeeper/kazoo/daily.py")
         .arg(cluster.zk_hosts())
         .stderr(Stdio::inherit())
         .output()
@@ -59,9 +61,17 @@ fn what_deployments_do_day_by_day_goes_as_with_zookeeper() {
     assert_eq!(said.lines().count(), 9, "a task was left out");
 }
 
+fn start_with_default_timers() -> Cluster {
+    let mut cluster = Cluster::prepare_secure(3, "");
+    cluster.use_default_timers();
+    cluster.run_all();
+    cluster.wait_all();
+    cluster
+}
+
 /// Starts a Python script on a cluster, with pipes for its input and output.
 fn converse(script: &str, cluster: &Cluster) -> Process {
-    let mut command = python(script);
+    let mut command = cluster.python(script);
     command.arg(cluster.zk_hosts());
     Process::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()))
 }
@@ -140,9 +150,10 @@ async fn release(mut lock: Running<Lock>) {
 #[tokio::test]
 #[ignore = "needs kazoo: cargo xtask test"]
 async fn locks_and_barriers_are_shared_with_kazoo() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_secure(1, "");
     let member = cluster.member(0);
-    let client = Client::connect(ConnectOptions::new([&*member.http]));
+    let client =
+        Client::connect(ConnectOptions::new([&*member.http]).tls(cluster.credentials().tls()));
     let client = client.await.expect("it serves");
     let mut kazoo = Kazoo::start(&cluster);
 

@@ -6,12 +6,12 @@ mod overload;
 use core::time::Duration;
 use std::thread::sleep;
 
+use otterkeeper_rig::wire::{Jute, Wire};
 use otterkeeper_tests::process::{Cluster, skip_unless_linux, wait_until};
 use tokio::net::TcpSocket;
 use tokio::runtime::Builder;
 
 use super::answer::{Answer, Part, Value, op};
-use super::wire::{Jute, Wire};
 
 const OPEN: &[(i32, &str, &str)] = &[(31, "world", "anyone")];
 
@@ -42,9 +42,7 @@ impl Client {
     }
 
     fn send(&mut self, xid: i32, op: i32, body: &Jute) {
-        let head = Jute::default().int(xid).int(op);
-        let frame = Jute([&head.0[..], &body.0].concat());
-        self.wire.send(&frame.framed());
+        self.wire.request(xid, op, &body.0);
     }
 
     /// The next reply.
@@ -67,8 +65,7 @@ impl Client {
 }
 
 fn hello(timeout_ms: i32, session: i64, password: &[u8]) -> Jute {
-    let jute = Jute::default().int(0).long(0).int(timeout_ms);
-    jute.long(session).buffer(Some(password)).bool(false)
+    Jute::resume(0, timeout_ms, session, password).bool(false)
 }
 
 fn create(path: &str, data: Option<&[u8]>, acl: &[(i32, &str, &str)], flags: i32) -> Jute {

@@ -44,3 +44,10 @@ fn build(what: &str, profile: &str, feature: &str) -> Step {
         feature,
     ])
 }
+
+/// Builds the library that slows or breaks a server's disk.
+pub(crate) fn faulty_disk() -> Result<PathBuf> {
+    let disk = ["build", "--profile", "staging", "-p", "otterkeeper-disk"];
+    Step::cargo("build the faulty disk", &disk).run()?;
+    Ok(crate::target("staging/libotterkeeper_disk.so"))
+}

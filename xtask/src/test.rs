@@ -19,7 +19,7 @@ use anyhow::Result;
 
 pub(crate) use self::report::Report;
 pub(crate) use self::runner::{Kind, Runner};
-use self::suites::{LONG, PROCESSES, PROGRAMS, REST, SIMULATIONS, SWARM, ZOOKEEPER};
+use self::suites::{DEEP_SEARCH, LONG, PROCESSES, PROGRAMS, REST, SIMULATIONS, SWARM, ZOOKEEPER};
 use crate::screen::say;
 use crate::step::{Step, both, in_background};
 use crate::toolchain::{self, Toolchain};
@@ -276,6 +276,9 @@ fn long(report: &Report) -> Result<()> {
     let runner = Runner::build(report)?;
     let compute = || {
         swarm(&runner, LONG_SEEDS);
+        runner.run(Kind::Processes, "the deeper search", DEEP_SEARCH, |step| {
+            step
+        });
         checks::run(report, &checks::TARGETS);
     };
     let on_release_build = || {
@@ -420,12 +423,7 @@ fn rest_environment() -> Result<Vec<(&'static str, PathBuf)>> {
 
 /// The libraries that give a server a faulty disk and, if one can be had, a wrong clock.
 pub(crate) fn nemesis_environment() -> Result<Vec<(&'static str, PathBuf)>> {
-    let disk = ["build", "--profile", "staging", "-p", "otterkeeper-disk"];
-    Step::cargo("build the faulty disk", &disk).run()?;
-    let mut variables = vec![(
-        "OTTERKEEPER_BAD_DISK",
-        crate::target("staging/libotterkeeper_disk.so"),
-    )];
+    let mut variables = vec![("OTTERKEEPER_BAD_DISK", server::faulty_disk()?)];
     variables.extend(install::faketime().map(|library| ("OTTERKEEPER_FAKETIME", library)));
     Ok(variables)
 }

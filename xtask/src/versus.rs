@@ -7,7 +7,6 @@ mod deployed;
 mod ensemble;
 mod etcd;
 mod large;
-mod line;
 mod memory;
 mod observe;
 mod results;

@@ -1,14 +1,11 @@
 //! The directories of 0.1.2 open in the state in which it left them.
 
 use std::fs;
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::process::Command;
 
 use otterkeeper_core::node::digest_id;
-use otterkeeper_tests::process::{
-    Cluster, PATIENCE, Process, binary, hello, http, wait_for_success, wait_until,
-};
+use otterkeeper_rig::wire::{Jute, Wire};
+use otterkeeper_tests::process::{Cluster, Process, binary, http, wait_for_success, wait_until};
 use serde_json::{Value, json};
 
 use super::{
@@ -147,24 +144,14 @@ fn a_mirror_shows_its_readers_no_zxid() {
     let (_ports, mut cluster) = MIRRORING.prepare();
     cluster.run_all();
     wait_for_success(&["get", "/app", "--server", &cluster.member(0).http]);
-    let mut stream = TcpStream::connect(&cluster.member(0).zk).expect("it listens");
-    stream.set_read_timeout(Some(PATIENCE)).expect("it is open");
-    let mut exchange = |request: &[u8]| {
-        let mut length = (request.len() as u32).to_be_bytes();
-        stream
-            .write_all(&[&length, request].concat())
-            .expect("it is open");
-        stream.read_exact(&mut length).expect("it replies");
-        let mut reply = vec![0; u32::from_be_bytes(length) as usize];
-        stream.read_exact(&mut reply).expect("it replies");
-        reply
-    };
-    let read_only = [&hello(0, 10_000)[4..], &[1]].concat();
-    exchange(&read_only);
-    let exists = [[1, 3, 4].map(i32::to_be_bytes).as_flattened(), b"/app\0"].concat();
-    let ping = [-2, 11].map(i32::to_be_bytes).concat();
-    for request in [exists, ping] {
-        assert_eq!(exchange(&request)[4..16], [0; 12], "the zxid and the error");
+    let mut wire = Wire::open(&cluster.member(0).zk).expect("it listens");
+    wire.send(&Jute::hello(0, 10_000).bool(true).framed());
+    wire.frame().expect("a read-only session");
+    let exists = Jute::default().text(b"/app").bool(false);
+    for (xid, op, body) in [(1, 3, exists), (-2, 11, Jute::default())] {
+        wire.request(xid, op, &body.0);
+        let reply = wire.frame().expect("it replies");
+        assert_eq!(reply[4..16], [0; 12], "the zxid and the error");
     }
 }
 

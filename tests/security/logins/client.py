@@ -10,59 +10,12 @@ Kerberos takes its keys from KRB5_CLIENT_KTNAME, and asks for a ticket for SERVI
 """
 
 import ctypes
-import hashlib
 import http.client
 import json
 import os
-import re
-import socket
-import struct
 import sys
 
-PATIENCE = 60
-AUTH, SASL, WHO_AM_I = 100, 102, 107
-
-
-class RefusedError(Exception):
-    pass
-
-
-def sized(data):
-    return struct.pack(">i", len(data)) + data
-
-
-class Session:
-    def __init__(self, address):
-        host, port = address.split(":")
-        self.stream = socket.create_connection((host, int(port)), PATIENCE).makefile("rwb")
-        self.exchange(struct.pack(">iqiq", 0, 0, 30000, 0) + sized(bytes(16)))
-
-    def exchange(self, packet):
-        self.stream.write(sized(packet))
-        self.stream.flush()
-        length = self.stream.read(4)
-        if not length:
-            raise RefusedError("closed")
-        return self.stream.read(int.from_bytes(length, "big"))
-
-    def ask(self, op, body=b""):
-        reply = self.exchange(struct.pack(">ii", -4 if op == AUTH else 1, op) + body)
-        (error,) = struct.unpack_from(">i", reply, 12)
-        if error:
-            raise RefusedError(f"error {error}")
-        return reply[16:]
-
-    def sasl(self, token):
-        reply = self.ask(SASL, sized(token))
-        return None if reply == struct.pack(">i", -1) else reply[4:]
-
-    def identities(self):
-        rest, texts = self.ask(WHO_AM_I)[4:], []
-        while rest:
-            end = 4 + int.from_bytes(rest[:4], "big")
-            texts.append(rest[4:end].decode())
-            rest = rest[end:]
-        return zip(texts[::2], texts[1::2], strict=True)
+from wire import PATIENCE, RefusedError, Session, auth, dial, digest_md5
 
 
 class Buffer(ctypes.Structure):
@@ -101,7 +54,7 @@ def kerberos(session, manner=""):
     client = Initiator(integrity | (mutual | sequence if manner == "mutual" else 0))
     ticket = client.step(b"")
     if manner == "replayed":
-        Session(sys.argv[1]).sasl(ticket)
+        Session(dial(sys.argv[1])).sasl(ticket)
     offer = session.sasl(ticket)
     if offer is None:
         return
@@ -113,26 +66,6 @@ def kerberos(session, manner=""):
     if manner == "forged":
         token = token[:-1] + bytes([token[-1] ^ 1])
     assert session.sasl(token) is None
-
-
-def digest_md5(session, user, password, encoding):
-    nonce = re.search('nonce="(.*?)"', session.sasl(b"").decode())[1]
-    secret = hashlib.md5(f"{user}:zk-sasl-md5:{password}".encode(encoding)).digest()
-    first = hashlib.md5(secret + f":{nonce}:c".encode()).hexdigest()
-
-    def response(method):
-        second = hashlib.md5(f"{method}:zookeeper/zk-sasl-md5".encode()).hexdigest()
-        return hashlib.md5(f"{first}:{nonce}:00000001:c:auth:{second}".encode()).hexdigest()
-
-    proof = session.sasl(
-        f'charset=utf-8,username="{user}",realm="zk-sasl-md5",nonce="{nonce}",nc=00000001,cnonce="c",'
-        f'digest-uri="zookeeper/zk-sasl-md5",response={response("AUTHENTICATE")},qop=auth'.encode()
-    )
-    assert proof in (None, f"rspauth={response('')}".encode())
-
-
-def auth(session, scheme, proof):
-    session.ask(AUTH, bytes(4) + sized(scheme.encode()) + sized(proof.encode()))
 
 
 def websocket(address, scheme, proof):
@@ -160,7 +93,7 @@ def main(address, way, *arguments):
     if way == "websocket":
         identities = websocket(address, *arguments)
     else:
-        session = Session(address)
+        session = Session(dial(address))
         {"kerberos": kerberos, "digest-md5": digest_md5, "auth": auth}[way](session, *arguments)
         identities = session.identities()
     return " ".join(sorted(f"{scheme}:{name}" for scheme, name in identities if scheme != "ip"))

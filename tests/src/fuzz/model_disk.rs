@@ -1,4 +1,4 @@
-//! The disk of a fuzzed or explored member: synced records stay, and a crash keeps any prefix of the others.
+//! The disk of a fuzzed member: synced records stay, and a crash keeps any prefix of the others.
 
 use std::collections::VecDeque;
 

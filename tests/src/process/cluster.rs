@@ -1,11 +1,16 @@
 //! Real servers on loopback, each with a temporary data directory. Members are addressed by their index, from 0.
 
+pub mod credentials;
+mod secure;
+
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Arc;
 
 use rustix::process::Signal;
 use tempfile::TempDir;
 
+use self::credentials::Credentials;
 use super::child::Log;
 use super::{Process, binary, free_address, http, metric, temp_folder, wait_until, word};
 
@@ -26,6 +31,8 @@ pub struct Cluster {
     /// What members run when they start, and the variables that it gets.
     binary: PathBuf,
     environment: Vec<(String, String)>,
+    /// The certificates and secrets of a secure cluster.
+    credentials: Option<Arc<Credentials>>,
     folder: TempDir,
 }
 
@@ -98,6 +105,7 @@ impl Cluster {
             flags: flags.iter().map(|&flag| flag.to_owned()).collect(),
             binary: binary().to_owned(),
             environment: calm.into(),
+            credentials: None,
             folder: temp_folder(),
         };
         let addresses = (1..=members as u64).map(|id| cluster.add(id).http.clone());
@@ -260,9 +268,10 @@ impl Cluster {
     /// Starts a member that is not running, with changes to its command for this start only.
     pub fn run_with(&mut self, number: usize, change: impl FnOnce(&mut Command) -> &mut Command) {
         let member = &mut self.members[number];
-        let told: &[String] = match member.joins {
-            true => &["--join".to_owned()],
-            false => &self.peers,
+        let told: &[String] = if member.joins {
+            &["--join".to_owned()]
+        } else {
+            &self.peers
         };
         let id = member.id.to_string();
         let fill = |text: &String| text.replace("{zk}", &member.zk).replace("{id}", &id);
@@ -294,6 +303,15 @@ impl Cluster {
     pub fn ends(&mut self, number: usize) -> bool {
         let process = self.members[number].process.take();
         process.expect("it runs").ends().success()
+    }
+
+    /// Whether a member's process has exited with code 0; `None` while it runs.
+    pub fn exit(&mut self, number: usize) -> Option<bool> {
+        let process = self.members[number]
+            .process
+            .as_mut()
+            .expect("it was started");
+        Some(process.try_wait().expect("it is a child")?.success())
     }
 
     /// Stops a member with SIGTERM, as an operator does. It must exit with code 0.

@@ -4,6 +4,8 @@ use core::time::Duration;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 
+use otterkeeper_rig::wire::Jute;
+
 use super::Request;
 
 /// The answer to a four-letter word; empty without a server.
@@ -38,10 +40,5 @@ pub fn metric(address: &str, name: &str) -> Option<u64> {
 /// A request of a new session with this timeout, by a ZooKeeper client that has seen this zxid.
 #[must_use]
 pub fn hello(zxid: u64, timeout_ms: u32) -> Vec<u8> {
-    let mut hello = vec![0; 48];
-    hello[3] = 44;
-    hello[8..16].copy_from_slice(&zxid.to_be_bytes());
-    hello[16..20].copy_from_slice(&timeout_ms.to_be_bytes());
-    hello[31] = 16;
-    hello
+    Jute::hello(zxid.cast_signed(), timeout_ms.cast_signed()).framed()
 }

@@ -79,5 +79,6 @@ pub fn python(script: &str) -> Command {
     let mut command = Command::new(python);
     // -B keeps bytecode out of the source tree.
     command.arg("-B").arg(script);
+    command.env("PYTHONPATH", concat!(env!("CARGO_MANIFEST_DIR"), "/python"));
     command
 }

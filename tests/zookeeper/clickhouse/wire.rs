@@ -1,13 +1,11 @@
 //! The extensions' bytes, as ClickHouse's client writes and reads them.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
-
 use bytes::{Buf, Bytes};
 use otterkeeper::zk::keeper::Dialect;
 use otterkeeper_core::base::id::Index;
 use otterkeeper_core::request::{Error, Reply};
-use otterkeeper_tests::process::{Cluster, PATIENCE, hello, otterkeeper, temp_folder, wait_until};
+use otterkeeper_rig::wire::{Wire, is_event};
+use otterkeeper_tests::process::{Cluster, otterkeeper, temp_folder, wait_until};
 
 use super::EXTENSIONS_ON;
 
@@ -126,7 +124,7 @@ fn describe(op: i32, code: i32, bytes: &mut Bytes) -> String {
 }
 
 struct Client {
-    stream: TcpStream,
+    wire: Wire,
     xid: i32,
     /// Watch events, as their type and path.
     events: Vec<String>,
@@ -134,39 +132,27 @@ struct Client {
 
 impl Client {
     fn connect(cluster: &Cluster, member: usize) -> Self {
-        let mut stream = TcpStream::connect(&cluster.member(member).zk).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
-        stream.write_all(&hello(0, 40_000)).unwrap();
-        let mut client = Self {
-            stream,
+        Self {
+            wire: Wire::session(&cluster.member(member).zk, 40_000),
             xid: 0,
             events: Vec::new(),
-        };
-        client.frame();
-        client
+        }
     }
 
     fn frame(&mut self) -> Bytes {
-        let mut length = [0; 4];
-        self.stream.read_exact(&mut length).unwrap();
-        let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-        self.stream.read_exact(&mut frame).unwrap();
-        frame.into()
+        self.wire.frame().expect("a reply").into()
     }
 
     /// Sends all calls before it reads a reply, and checks each reply.
     #[track_caller]
     fn expect<const N: usize>(&mut self, calls: [(Call, &str); N]) {
         for (xid, (Call(op, record), _)) in (self.xid + 1..).zip(&calls) {
-            let header = [8 + record.len() as i32, xid, *op].map(i32::to_be_bytes);
-            self.stream
-                .write_all(&[header.as_flattened(), record].concat())
-                .unwrap();
+            self.wire.request(xid, *op, record);
         }
         for (Call(op, _), expected) in calls {
             self.xid += 1;
             let mut frame = self.frame();
-            while frame.starts_with(&[255; 4]) {
+            while is_event(&frame) {
                 frame.advance(16);
                 let (kind, _state) = (frame.get_i32(), frame.get_i32());
                 self.events

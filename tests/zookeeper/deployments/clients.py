@@ -10,8 +10,9 @@ import struct
 import time
 from pathlib import Path
 
-import client
-from client import RefusedError, auth, digest_md5, kerberos, sized
+import wire
+from client import kerberos
+from wire import RefusedError, acl, auth, digest_md5, sized
 
 CREATE, GET, SET, GET_ACL, SET_ACL, CHILDREN = 1, 4, 5, 6, 7, 8
 CREATE_CONTAINER, CREATE_TTL, CLOSE = 19, 21, -11
@@ -39,9 +40,9 @@ ZNODES = {
 }
 
 
-class Session(client.Session):
+class Session(wire.Session):
     def __init__(self, host="127.0.0.1", port=2181, certificate=None):
-        stream = socket.create_connection((host, port), client.PATIENCE)
+        stream = socket.create_connection((host, port), wire.PATIENCE)
         if certificate is not None:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
@@ -49,18 +50,14 @@ class Session(client.Session):
             if certificate:
                 context.load_cert_chain(f"/pki/{certificate}.pem")
             stream = context.wrap_socket(stream)
-        self.stream = stream.makefile("rwb")
-        granted = self.exchange(struct.pack(">iqiq", 0, 0, 600_000, 0) + sized(bytes(16)))
-        self.timeout = int.from_bytes(granted[4:8], "big")
+        super().__init__(stream, 600_000)
 
     def on(self, op, path, rest=b""):
         return self.ask(op, sized(path.encode()) + rest)
 
     def create(self, path, data=b"", reader="world:anyone", mode=0, op=CREATE, rest=b""):
-        acl = struct.pack(">i", 2)
-        for entry in (reader, "digest:" + digest("owner:secret")):
-            acl += struct.pack(">i", 31) + b"".join(map(sized, entry.encode().split(b":", 1)))
-        self.on(op, path, sized(data) + acl + struct.pack(">i", mode) + rest)
+        readers = acl((31, reader), (31, "digest:" + digest("owner:secret")))
+        self.on(op, path, sized(data) + readers + struct.pack(">i", mode) + rest)
 
     def then(self, login, *arguments):
         login(self, *arguments)
@@ -109,10 +106,7 @@ def exceed_quota(session):
 
 
 def grant(session, path, *entries):
-    acl = struct.pack(">i", len(entries))
-    for perms, entry in entries:
-        acl += struct.pack(">i", perms) + b"".join(map(sized, entry.encode().split(b":", 1)))
-    session.then(auth, "digest", "super:secret").on(SET_ACL, path, acl + ANY_VERSION)
+    session.then(auth, "digest", "super:secret").on(SET_ACL, path, acl(*entries) + ANY_VERSION)
 
 
 def command(method, name, headers, expected=200):

@@ -44,7 +44,7 @@ def sandboxed(arguments, stdin=""):
     command += "--dir /tmp --dir /var/tmp --chdir /".split()
     for source, target in mounts.items():
         command += ["--ro-bind-try", source, target]
-    env = ENVIRONMENT | {"PYTHONPATH": "/tests/security/logins"}
+    env = ENVIRONMENT | {"PYTHONPATH": "/tests/python:/tests/security/logins"}
     return subprocess.run(
         command + arguments, input=stdin, env=env, capture_output=True, text=True, timeout=300
     )

@@ -8,13 +8,13 @@ use std::process::Command;
 use std::sync::Arc;
 use std::thread::{sleep, spawn};
 
+use otterkeeper_rig::relay::Relay;
 use otterkeeper_tests::process::{
-    Cluster, Process, Signal, binary, free_address, free_ports, otterkeeper, signal,
-    wait_for_success, wait_until, word,
+    Cluster, Process, Signal, binary, free_address, otterkeeper, signal, wait_for_success,
+    wait_until, word,
 };
 use zookeeper_client::{Acls, Client, CreateMode, Error};
 
-use super::door::Door;
 use super::running::{SNAPSHOTS, fill};
 use super::servers::{Lives, ZooKeeper};
 use crate::zookeeper::migration::{Age, SUPER_DIGEST, Znodes, assert_equal, read_all, runtime};
@@ -82,9 +82,8 @@ fn start_mirror(
 #[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
 fn a_mirror_takes_over_without_losing_a_write() {
     let mut zookeeper = ZooKeeper::start_with(3, Lives::Short, &[SNAPSHOTS]);
-    let doors = free_ports(3).into_iter().zip(zookeeper.addresses());
-    let doors = doors.map(|(port, server)| Door::open(format!("127.0.0.1:{port}"), server));
-    let doors: Vec<Door> = doors.collect();
+    let door = |server: String| Relay::open(&free_address(), &server, Duration::ZERO).unwrap();
+    let doors: Vec<Relay> = zookeeper.addresses().into_iter().map(door).collect();
     let servers: Vec<&str> = doors.iter().map(|door| &*door.address).collect();
     let runtime = runtime();
     drop(runtime.block_on(fill(servers[0], Age::New)));
@@ -134,7 +133,7 @@ fn a_mirror_takes_over_without_losing_a_write() {
         "the ports are open: {}",
         mirror.log()
     );
-    doors.iter().for_each(Door::close);
+    doors.iter().for_each(Relay::close);
     let there = runtime.block_on(read_all(&zookeeper.addresses()[(leader + 1) % 3]));
     wait_for_mode(servers[0], "rw");
     // The first member of the new cluster leads it, and is killed under load.

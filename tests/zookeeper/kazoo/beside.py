@@ -7,12 +7,12 @@ A line is a verb, the name of one of kazoo's recipes, and a path; after `acquire
 
 import sys
 
-from kazoo.client import KazooClient
 from kazoo.exceptions import LockTimeout
 
+from secured import kazoo
 
 def main(host):
-    client = KazooClient(hosts=host)
+    client = kazoo(hosts=host)
     client.start(timeout=30)
     locks = {}
     for line in sys.stdin:

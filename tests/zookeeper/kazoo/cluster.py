@@ -14,7 +14,7 @@ import sys
 import threading
 import time
 
-from kazoo.client import KazooClient, KazooState
+from kazoo.client import KazooState
 from kazoo.exceptions import (
     AuthFailedError,
     BadArgumentsError,
@@ -33,6 +33,7 @@ from kazoo.exceptions import (
 )
 
 from kazoo.security import ACL, Id, Permissions, make_acl, make_digest_acl
+from secured import kazoo
 from waiting import PATIENCE_SECONDS, wait_until
 
 WRITERS = 6
@@ -41,8 +42,8 @@ SESSION_SECONDS = 10
 UNKNOWN = (ConnectionLoss, OperationTimeoutError, SessionExpiredError)
 
 
-def connect(hosts):
-    client = KazooClient(hosts=hosts, timeout=SESSION_SECONDS, connection_retry={"max_tries": -1, "delay": 0.05, "max_delay": 0.2})
+def connect(hosts, **options):
+    client = kazoo(hosts=hosts, timeout=SESSION_SECONDS, connection_retry={"max_tries": -1, "delay": 0.05, "max_delay": 0.2}, **options)
     client.start(timeout=30)
     return client
 
@@ -167,7 +168,7 @@ class Writer(threading.Thread):
 
 def access(hosts):
     here, there, _ = hosts.split(",")
-    anyone, otter, root = connect(here), connect(there), connect(here)
+    anyone, otter, root = (connect(host, sasl_options=None) for host in (here, there, here))
     otter.add_auth("digest", "otter:raft")
     root.add_auth("digest", "super:test")
 
@@ -226,12 +227,12 @@ def access(hosts):
 
     # SASL, and what is no proof.
     sasl = {"mechanism": "DIGEST-MD5", "username": "beaver", "password": "dam"}
-    beaver = KazooClient(hosts=here, timeout=SESSION_SECONDS, sasl_options=sasl)
+    beaver = kazoo(hosts=here, timeout=SESSION_SECONDS, sasl_options=sasl)
     beaver.start(timeout=30)
     beaver.create("/dam", b"", acl=[make_acl("sasl", "beaver", all=True)])
     beaver.set("/dam", b"logs")
     expect(NoAuthError, lambda: otter.get("/dam") if otter.sync("/dam") else None)
-    liar = KazooClient(hosts=here, timeout=SESSION_SECONDS, sasl_options=sasl | {"password": "no"}, connection_retry={"max_tries": 1})
+    liar = kazoo(hosts=here, timeout=SESSION_SECONDS, sasl_options=sasl | {"password": "no"}, connection_retry={"max_tries": 1})
     liar.start(timeout=5)
     wait_until("a wrong password ends the connection", lambda: liar.client_state, lambda _: not liar.connected)
     expect(AuthFailedError, lambda: connect(here).add_auth("world", "anyone"))

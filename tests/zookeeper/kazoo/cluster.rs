@@ -8,7 +8,9 @@ use std::process::{Command, Stdio};
 use std::time::Instant;
 use std::{fs, thread};
 
-use otterkeeper_tests::process::{Cluster, Process, Signal, binary, python, signal, wait_until};
+use otterkeeper_tests::process::{Cluster, Process, Signal, binary, signal, wait_until};
+
+use super::start_with_default_timers;
 
 const KILLS: usize = 5;
 /// Entries that are committed before each kill, and after the last one.
@@ -19,34 +21,29 @@ const BEYOND_SESSION_TIMEOUT: Duration = Duration::from_secs(12);
 #[test]
 #[ignore = "needs kazoo: cargo xtask test"]
 fn a_zookeeper_client_finds_what_it_expects() {
-    let cluster = Cluster::start(3);
-    drive(&["basics", &cluster.zk_hosts()]);
+    let cluster = Cluster::start_secure(3, "");
+    drive(&cluster, &["basics", &cluster.zk_hosts()]);
 }
 
 #[test]
 #[ignore = "needs kazoo: cargo xtask test"]
 fn a_zookeeper_client_is_kept_from_what_is_not_its_own() {
-    let cluster = Cluster::start_with(3, ACCESS);
-    drive(&["access", &cluster.zk_hosts()]);
+    let cluster = Cluster::start_secure(3, ACCESS);
+    drive(&cluster, &["access", &cluster.zk_hosts()]);
 }
 
-/// The superuser super:test, the SASL user beaver, and permission for clients to change the members.
-const ACCESS: &[&str] = &[
-    "--super-digest",
-    "super:D/InIHSb7yEEbrWz8b9l71RjZJU=",
-    "--sasl-user",
-    "beaver:dam",
-    "--reconfig",
-];
+/// The superuser super:test, and permission for clients to change the members.
+const ACCESS: &str = "super-digest = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='\nreconfig = true";
 
 #[test]
 #[ignore = "needs kazoo: cargo xtask test"]
 fn killed_leaders_lose_no_acknowledged_write_and_no_session() {
-    let mut cluster = Cluster::start_with_default_timers(3);
+    let mut cluster = start_with_default_timers();
     let record = cluster.folder().join("acknowledged.json");
     let record = record.to_str().expect("an ASCII path").to_owned();
     let mut driver = Process::spawn(
-        python("zookeeper/kazoo/cluster.py")
+        cluster
+            .python("zookeeper/kazoo/cluster.py")
             .args(["load", &cluster.zk_hosts(), &record])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped()),
@@ -80,7 +77,7 @@ fn killed_leaders_lose_no_acknowledged_write_and_no_session() {
         driver.wait().expect("it ends").success(),
         "a promise was broken: see above"
     );
-    drive(&["verify", &cluster.zk_hosts(), &record]);
+    drive(&cluster, &["verify", &cluster.zk_hosts(), &record]);
 
     // The data must be there after a clean stop of all members too.
     for member in 0..3 {
@@ -91,7 +88,7 @@ fn killed_leaders_lose_no_acknowledged_write_and_no_session() {
     }
     cluster.run_all();
     cluster.wait_all();
-    drive(&["verify", &cluster.zk_hosts(), &record]);
+    drive(&cluster, &["verify", &cluster.zk_hosts(), &record]);
 }
 
 /// kazoo's `Lock` and ours on one path: each holder reads a number from a file and writes the next one.
@@ -101,14 +98,15 @@ fn kazoos_locks_and_ours_exclude_each_other() {
     const OURS: usize = 3;
     const EACH: usize = 8;
     const KAZOOS: usize = 3;
-    let mut cluster = Cluster::start_with_default_timers(3);
+    let mut cluster = start_with_default_timers();
     let file = cluster.folder().join("number");
     fs::write(&file, "0").expect("it can be written");
     let text = file.to_str().expect("an ASCII path").to_owned();
     let count = "n=$(cat $0); sleep 0.02; echo $((n+1)) > $0; echo $OTTERKEEPER_TOKEN >> $0.tokens";
     let servers = cluster.servers();
     let mut kazoo = Process::spawn(
-        python("zookeeper/kazoo/cluster.py")
+        cluster
+            .python("zookeeper/kazoo/cluster.py")
             .args(["locks", &cluster.zk_hosts(), &text])
             .args([KAZOOS.to_string(), EACH.to_string()]),
     );
@@ -149,8 +147,9 @@ fn kazoos_locks_and_ours_exclude_each_other() {
 }
 
 /// Runs the Python driver to its end.
-fn drive(arguments: &[&str]) {
-    let status = python("zookeeper/kazoo/cluster.py")
+fn drive(cluster: &Cluster, arguments: &[&str]) {
+    let status = cluster
+        .python("zookeeper/kazoo/cluster.py")
         .args(arguments)
         .status();
     assert!(

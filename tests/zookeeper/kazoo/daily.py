@@ -14,7 +14,7 @@ import threading
 import time
 from datetime import datetime, timedelta
 
-from kazoo.client import KazooClient, KazooState
+from kazoo.client import KazooState
 from kazoo.exceptions import (
     BadVersionError,
     InvalidACLError,
@@ -25,13 +25,14 @@ from kazoo.exceptions import (
     RuntimeInconsistency,
 )
 from kazoo.security import make_acl, make_digest_acl
+from secured import kazoo
 from waiting import PATIENCE_SECONDS, wait_until
 
 # A process of its own, so that it can be paused: it says what it learns of its session.
 PAUSED = """
 import sys, time
-from kazoo.client import KazooClient
-client = KazooClient(hosts=sys.argv[1], timeout=4)
+from secured import kazoo
+client = kazoo(hosts=sys.argv[1], timeout=4)
 client.add_listener(lambda state: print(state, flush=True))
 client.start(timeout=30)
 client.create("/daily/paused", ephemeral=True)
@@ -54,7 +55,7 @@ class Day:
         self.clients = []
 
     def client(self, chroot="", **options):
-        client = KazooClient(hosts=self.hosts + chroot, timeout=10, **options)
+        client = kazoo(hosts=self.hosts + chroot, timeout=10, **options)
         client.start(timeout=PATIENCE_SECONDS)
         self.clients.append(client)
         return client

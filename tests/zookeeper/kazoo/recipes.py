@@ -12,9 +12,9 @@ import threading
 import time
 from collections.abc import Callable
 
-from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss, NoNodeError, OperationTimeoutError, SessionExpiredError
 from kazoo.recipe.cache import TreeCache
+from secured import kazoo
 from waiting import PATIENCE_SECONDS, wait_until
 
 SESSION_SECONDS = 10
@@ -26,7 +26,7 @@ UNKNOWN = (ConnectionLoss, OperationTimeoutError, SessionExpiredError)
 def connected(hosts, number):
     """A client at the server with this number, if it is there."""
     turned = hosts[number % len(hosts):] + hosts[: number % len(hosts)]
-    client = KazooClient(
+    client = kazoo(
         hosts=",".join(turned),
         randomize_hosts=False,
         timeout=SESSION_SECONDS,

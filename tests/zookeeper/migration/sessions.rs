@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
+use otterkeeper_rig::wire::{Jute, Wire};
 use otterkeeper_tests::process::{Cluster, otterkeeper, wait_for_success};
-
-use crate::zookeeper::wire::{Jute, Wire};
 
 /// The owner of `/alive/session` in the files of ZooKeeper 3.9.5, and the password that Java computes for it.
 const SESSION: i64 = 72_059_466_277_322_752;

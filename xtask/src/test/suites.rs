@@ -12,6 +12,9 @@ pub(super) const SIMULATIONS: &str =
 /// The random clusters. The simulator has unit tests of the same name.
 pub(super) const SWARM: &str = "package(otterkeeper-tests) & test(/^sim::swarm::/)";
 
+/// The search with the bounds that take minutes.
+pub(super) const DEEP_SEARCH: &str = "test(/^sim::explore::.*deeper/)";
+
 /// Tests that compile the programs written for earlier releases.
 pub(super) const PROGRAMS: &str = "test(/^released::program::/)";
 

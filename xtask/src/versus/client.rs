@@ -1,10 +1,11 @@
 //! A blocking client of ZooKeeper's protocol for measurements: no retries, and no pings of its own.
 
 use core::time::Duration;
-use std::io::{BufReader, Read, Write};
+use std::io::{BufReader, Write};
 use std::net::TcpStream;
 
 use anyhow::{Context, Result, bail};
+use otterkeeper_rig::wire::{Jute, error_of, is_event, read_frame};
 
 /// Handshakes under way at a time.
 pub(super) const ABREAST: usize = 200;
@@ -24,8 +25,6 @@ pub(super) const CLOSE: i32 = -11;
 pub(super) const PERSISTENT: i32 = 0;
 pub(super) const EPHEMERAL: i32 = 1;
 
-/// The xid of events.
-const EVENT: [u8; 4] = (-1_i32).to_be_bytes();
 /// The xid of pings. ZooKeeper answers every ping with it. A ping that was sent with another xid stays in its
 /// count of open requests, and under load ZooKeeper stops reading from that connection.
 const PING_XID: i32 = -2;
@@ -65,13 +64,7 @@ impl Client {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(PATIENCE))?;
         stream.set_write_timeout(Some(PATIENCE))?;
-        let mut hello = vec![0; 12];
-        hello.extend(timeout_ms.to_be_bytes());
-        hello.extend([0; 8]);
-        put(&mut hello, &[0; 16]);
-        let mut framed = Vec::new();
-        put(&mut framed, &hello);
-        stream.write_all(&framed)?;
+        stream.write_all(&Jute::hello(0, timeout_ms.cast_signed()).framed())?;
         Ok(Self(stream))
     }
 
@@ -101,7 +94,7 @@ impl Client {
             (&self.0).write_all(&window.concat())?;
             for _ in window {
                 let reply = read_frame(&mut replies)?;
-                if reply.get(12..16) != Some(&[0; 4]) {
+                if error_of(&reply) != Some(0) {
                     bail!("the server refused a request: {reply:?}");
                 }
             }
@@ -111,7 +104,7 @@ impl Client {
     /// Whether the server has this znode.
     pub(super) fn finds(&mut self, path: &str) -> Result<bool> {
         self.send(EXISTS, &read(path, false))?;
-        Ok(self.frame()?.get(12..16) == Some(&[0; 4]))
+        Ok(error_of(&self.frame()?) == Some(0))
     }
 
     pub(super) fn send(&mut self, op: i32, body: &[u8]) -> Result<()> {
@@ -128,11 +121,10 @@ impl Client {
         const NO_NODE: i32 = -101;
         loop {
             let frame = self.frame().context("no reply to a request")?;
-            if frame.starts_with(&EVENT) {
+            if is_event(&frame) {
                 continue;
             }
-            let error = frame.get(12..16).and_then(|bytes| bytes.try_into().ok());
-            return match error.map(i32::from_be_bytes) {
+            return match error_of(&frame) {
                 Some(0 | NO_NODE) => Ok(()),
                 other => bail!("unexpected reply from the server: {other:?}"),
             };
@@ -140,34 +132,13 @@ impl Client {
     }
 
     pub(super) fn frame(&mut self) -> Result<Vec<u8>> {
-        read_frame(&self.0)
+        Ok(read_frame(&self.0)?)
     }
-}
-
-fn read_frame(mut from: impl Read) -> Result<Vec<u8>> {
-    let mut length = [0; 4];
-    from.read_exact(&mut length)?;
-    let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-    from.read_exact(&mut frame)?;
-    Ok(frame)
 }
 
 fn framed(op: i32, body: &[u8]) -> Vec<u8> {
     let xid = if op == PING { PING_XID } else { 1 };
-    let mut framed = Vec::new();
-    put(
-        &mut framed,
-        &[&xid.to_be_bytes(), &op.to_be_bytes(), body].concat(),
-    );
-    framed
-}
-
-/// Appends a length and the bytes.
-fn put(out: &mut Vec<u8>, bytes: &[u8]) {
-    // Paths, values and single requests of this file are far below 4 GiB.
-    let length = u32::try_from(bytes.len()).expect("what is sent here is short");
-    out.extend(length.to_be_bytes());
-    out.extend(bytes);
+    Jute::request(xid, op, body).framed()
 }
 
 /// The length of the path that a record begins with; 0 if the record is too short to have one.
@@ -177,15 +148,7 @@ pub(super) fn path_length(record: &[u8]) -> usize {
 }
 
 pub(super) fn create(path: &str, data: &[u8], flags: i32) -> Vec<u8> {
-    let mut out = Vec::new();
-    put(&mut out, path.as_bytes());
-    put(&mut out, data);
-    out.extend(1_i32.to_be_bytes());
-    out.extend(31_i32.to_be_bytes());
-    put(&mut out, b"world");
-    put(&mut out, b"anyone");
-    out.extend(flags.to_be_bytes());
-    out
+    Jute::create(path, data, flags).0
 }
 
 /// A read that registers a watch.
@@ -194,32 +157,17 @@ pub(super) fn watched(path: &str) -> Vec<u8> {
 }
 
 pub(super) fn read(path: &str, watch: bool) -> Vec<u8> {
-    let mut out = Vec::new();
-    put(&mut out, path.as_bytes());
-    out.push(watch.into());
-    out
+    Jute::default().text(path.as_bytes()).bool(watch).0
 }
 
 pub(super) fn set(path: &str, data: &[u8]) -> Vec<u8> {
-    let mut out = Vec::new();
-    put(&mut out, path.as_bytes());
-    put(&mut out, data);
-    out.extend((-1_i32).to_be_bytes());
-    out
+    Jute::default().text(path.as_bytes()).text(data).int(-1).0
 }
 
 pub(super) fn multi(creates: &[Vec<u8>]) -> Vec<u8> {
-    let header = |op: i32, done: u8| {
-        let mut header = op.to_be_bytes().to_vec();
-        header.push(done);
-        header.extend((-1_i32).to_be_bytes());
-        header
-    };
-    let mut out = Vec::new();
-    for record in creates {
-        out.extend(header(CREATE, 0));
-        out.extend(record);
-    }
-    out.extend(header(-1, 1));
-    out
+    let header = |op, is_last| Jute::default().int(op).bool(is_last).int(-1).0;
+    let parts = creates
+        .iter()
+        .flat_map(|it| [header(CREATE, false), it.clone()]);
+    parts.chain([header(-1, true)]).flatten().collect()
 }

@@ -38,15 +38,9 @@ pub(super) fn measure(kinds: &[Kind], args: &Args) -> Result<bool> {
 
 /// A folder in memory, and the library that slows its syncs.
 fn setup(args: &Args) -> Result<Setup> {
-    let source = crate::root().join("xtask/src/versus/slow_sync.c");
-    let library = folder().join("slow_sync.so");
-    Step::new("build the slow sync", "cc")
-        .args(&["-shared", "-fPIC", "-o"])
-        .args(&[&library, &source])
-        .run()?;
     Ok(Setup {
         folder: Path::new("/dev/shm").join(format!("otterkeeper-versus-{}", std::process::id())),
-        library: Some(library),
+        library: Some(crate::server::faulty_disk()?),
         flags: vec![format!("--ephemerals-per-session={}", 100_000 * args.scale)],
         ..Setup::default()
     })

@@ -14,8 +14,8 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 use nix::sys::signal::{Signal, kill};
+use otterkeeper_rig::relay::Relay;
 
-use super::line::Line;
 use super::zookeeper::{self, Ports};
 use crate::http::fetch;
 use crate::step::pid;
@@ -48,7 +48,7 @@ impl Kind {
 pub(super) struct Setup {
     /// Where they keep their data.
     pub(super) folder: PathBuf,
-    /// A library to preload, which changes how the disk behaves.
+    /// The library of `otterkeeper-disk`, which then makes each sync take 1 ms.
     pub(super) library: Option<PathBuf>,
     /// Otterkeeper's server, and more flags for it.
     pub(super) program: PathBuf,
@@ -82,7 +82,7 @@ pub(super) struct Ensemble {
     setup: Setup,
     ports: Vec<Ports>,
     /// A slow line to each member, if they are far apart.
-    lines: Vec<Line>,
+    lines: Vec<Relay>,
     members: Vec<Child>,
 }
 
@@ -98,10 +98,16 @@ impl Ensemble {
             fs::remove_dir_all(&folder)?;
         }
         let ports = free_ports()?;
-        let line = |own: &Ports| Some(Line::to(own.peer, setup.distance? / 2));
+        let line = |own: &Ports| {
+            let target = format!("127.0.0.1:{}", own.peer);
+            Some(Relay::open("127.0.0.1:0", &target, setup.distance? / 2))
+        };
         let mut ensemble = Self {
             kind,
-            lines: ports.iter().filter_map(line).collect::<Result<_>>()?,
+            lines: ports
+                .iter()
+                .filter_map(line)
+                .collect::<std::io::Result<_>>()?,
             setup,
             ports,
             members: Vec::new(),
@@ -234,7 +240,7 @@ impl Ensemble {
         fs::create_dir_all(&folder)?;
         let (own, mut dialled) = (self.ports[at], self.ports.clone());
         for (ports, line) in dialled.iter_mut().zip(&self.lines) {
-            ports.peer = line.port();
+            ports.peer = line.address.parse::<core::net::SocketAddr>()?.port();
         }
         let mut command = match self.kind {
             Kind::ZooKeeper => {
@@ -250,7 +256,11 @@ impl Ensemble {
             }
             Kind::Otterkeeper => otterkeeper(&self.setup, &folder, (at, own), &dialled),
         };
-        command.envs(self.setup.library.iter().map(|it| ("LD_PRELOAD", it)));
+        if let Some(library) = &self.setup.library {
+            command
+                .env("LD_PRELOAD", library)
+                .env("OTTERKEEPER_SYNC_US", "1000");
+        }
         launch(&mut command, &folder)
     }
 }

@@ -2,11 +2,11 @@
 //! no TTL mode, and without a time. ZooKeeper's checks let it pass, and the thread that applies it dies.
 //! Otterkeeper refuses it as bad arguments.
 
+use otterkeeper_rig::wire::{Jute, Wire};
 use otterkeeper_tests::process::{Cluster, wait_until, word};
 
 use crate::zookeeper::answer::{Answer, op};
 use crate::zookeeper::java::servers::{Lives, ZooKeeper};
-use crate::zookeeper::wire::{Jute, Wire};
 
 const BAD_ARGUMENTS: i32 = -8;
 

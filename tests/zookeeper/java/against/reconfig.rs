@@ -4,6 +4,7 @@
 //! Two cases are left out: two members at one address, which ZooKeeper accepts and Otterkeeper refuses (-8),
 //! and a change while another is under way, because this test has one request under way at a time.
 
+use otterkeeper_rig::wire::Jute;
 use otterkeeper_tests::process::{Cluster, http, wait_until, word};
 
 use super::Run;
@@ -12,7 +13,6 @@ use super::side::Side;
 use super::stream::Stream;
 use crate::zookeeper::answer::op;
 use crate::zookeeper::java::servers::{Lives, ZooKeeper};
-use crate::zookeeper::wire::Jute;
 
 /// The slots of the connection that asks for changes and of the one that watches.
 const OPERATOR: usize = 0;

@@ -2,12 +2,12 @@
 
 use std::collections::VecDeque;
 
+use otterkeeper_rig::wire::{Jute, Wire};
 use otterkeeper_tests::process::wait_until;
 
 use super::action::{Action, Hello, Piece};
 use super::digest;
 use crate::zookeeper::answer::{Answer, EVENT, op};
-use crate::zookeeper::wire::{Jute, Wire};
 
 /// Connections of one stream.
 pub(super) const SLOTS: usize = 4;

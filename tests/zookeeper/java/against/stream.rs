@@ -12,12 +12,12 @@ mod moves;
 use std::collections::VecDeque;
 
 use otterkeeper_core::base::rng::Rng;
+use otterkeeper_rig::wire::Jute;
 
 use super::action::{Action, Hello, Piece};
 use super::side::{SLOTS, Side};
 use crate::zookeeper::answer::op;
 use crate::zookeeper::java::servers::Lives;
-use crate::zookeeper::wire::Jute;
 
 /// Draws one stream.
 pub(super) struct Stream {

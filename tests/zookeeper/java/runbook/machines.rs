@@ -1,7 +1,8 @@
 //! Three machines with ZooKeeper and three new ones, each a loopback address and a folder, and an operator who types into them.
 //!
-//! No firewall is touched: where a site has one, clients reach ZooKeeper through a [`Door`], which the rule closes.
+//! No firewall is touched: where a site has one, clients reach ZooKeeper through a [`Relay`], which the rule closes.
 
+use core::time::Duration;
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::TcpStream;
@@ -9,6 +10,7 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
+use otterkeeper_rig::relay::Relay;
 use otterkeeper_tests::process::{
     Process, Signal, binary, free_ports, temp_folder, wait_until, word,
 };
@@ -17,7 +19,6 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::repo::documentation::markdown::{Block, Page};
-use crate::zookeeper::java::door::Door;
 use crate::zookeeper::java::servers::classpath;
 
 const ZOO_CFG: &str = "/etc/zookeeper/conf/zoo.cfg";
@@ -56,7 +57,7 @@ pub(super) struct Machines {
     members: BTreeMap<Machine, Process>,
     /// A command that runs while the operator goes on.
     waiting: Option<Process>,
-    doors: BTreeMap<Machine, Door>,
+    doors: BTreeMap<Machine, Relay>,
     /// What stands for each address and port of the manual.
     replaced: Vec<(&'static str, String)>,
     /// The `clientPort`, and the port that clients dial.
@@ -109,8 +110,12 @@ impl Machines {
             let myid = machines.on(old, "/var/lib/zookeeper/myid");
             fs::write(myid, old.1.to_string()).expect("there is room");
             if site.has_firewall {
-                let door = Door::open(machines.at(old, dialled), machines.at(old, plain));
-                machines.doors.insert(old, door);
+                let door = Relay::open(
+                    &machines.at(old, dialled),
+                    &machines.at(old, plain),
+                    Duration::ZERO,
+                );
+                machines.doors.insert(old, door.expect("the port is free"));
             }
         }
         machines.type_in("# On every machine\nzkServer.sh start");

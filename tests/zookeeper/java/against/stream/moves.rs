@@ -1,10 +1,11 @@
 //! Sessions with two live connections: one connection of a stream takes over the session of another that is
 //! open.
 
+use otterkeeper_rig::wire::Jute;
+
 use super::{Stream, op};
 use crate::zookeeper::java::against::action::{Action, Hello};
 use crate::zookeeper::java::against::side::{SLOTS, Side};
-use crate::zookeeper::wire::Jute;
 
 impl Stream {
     /// This connection closes its session and takes over another one's. From then on both servers accept only

@@ -4,8 +4,12 @@ use std::fs;
 
 use otterkeeper_client::Tls;
 use tempfile::TempDir;
+use zookeeper_client::{Connector, TlsOptions};
 
 use crate::process::{Cluster, otterkeeper, wait_until};
+
+/// The user and the password with which clients log in to a secure cluster.
+pub const LOGIN: (&str, &str) = ("beaver", "dam");
 
 /// Certificates of one authority, and the secrets, in a directory that goes with this value.
 pub struct Credentials(TempDir);
@@ -51,22 +55,34 @@ impl Credentials {
         self.0.path().join(name).display().to_string()
     }
 
-    /// The flags of a member with everything that protects it.
+    /// The settings of a member with everything that protects it. `{id}` stands for its id.
+    pub fn settings(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let files = [
+            ("tls-cert", "", "{id}.pem"),
+            ("tls-key", "", "{id}-key.pem"),
+            ("tls-ca", "", "authority.pem"),
+            ("member-secret", "@", "secret"),
+            ("admin-token", "@", "token"),
+        ];
+        let setting = |(name, at, file): (_, &str, _)| (name, format!("{at}{}", self.path(file)));
+        files.into_iter().map(setting)
+    }
+
+    /// The same as flags.
     #[must_use]
     pub fn flags(&self) -> Vec<String> {
-        [
-            ("tls-cert", "{id}.pem"),
-            ("tls-key", "{id}-key.pem"),
-            ("tls-ca", "authority.pem"),
-            ("member-secret", "secret"),
-            ("admin-token", "token"),
-        ]
-        .map(|(flag, file)| {
-            let is_secret = ["member-secret", "admin-token"].contains(&flag);
-            let at = if is_secret { "@" } else { "" };
-            format!("--{flag}={at}{}", self.path(file))
-        })
-        .into()
+        let flag = |(name, value)| format!("--{name}={value}");
+        self.settings().map(flag).collect()
+    }
+
+    /// A connector of the crate `zookeeper-client` that logs in. Its `secure_connect` uses TLS.
+    #[must_use]
+    pub fn connector(&self) -> Connector {
+        let authority = fs::read_to_string(self.path("authority.pem")).expect("it was made");
+        let tls = TlsOptions::new().with_pem_ca(&authority);
+        zookeeper_client::Client::connector()
+            .with_tls(tls.expect("it is a certificate"))
+            .with_auth("digest", [LOGIN.0, LOGIN.1].join(":").as_bytes())
     }
 
     /// What a client needs to trust the members.

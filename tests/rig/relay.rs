@@ -1,0 +1,150 @@
+//! A faulty link on loopback: a relay that can delay or hold back each direction, and be closed.
+
+use core::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
+use core::time::Duration;
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::{Arc, Mutex, Weak, mpsc};
+use std::thread::{sleep, spawn};
+use std::time::Instant;
+
+const PIECE_BYTES: usize = 256 << 10;
+/// Pieces in flight in one direction, more than any sender's window needs.
+const PIECES: usize = 1_024;
+
+/// The state of one direction, which any number of connections may share.
+#[derive(Default)]
+pub struct Direction {
+    /// Faults may overlap, so cuts are counted.
+    cuts: AtomicU32,
+    delay_us: AtomicU64,
+}
+
+/// Holds back a direction's bytes until it is dropped.
+#[must_use]
+pub struct Cut(Arc<Direction>);
+
+impl Direction {
+    pub fn cut(self: &Arc<Self>) -> Cut {
+        self.cuts.fetch_add(1, Relaxed);
+        Cut(Arc::clone(self))
+    }
+
+    pub fn set_delay(&self, delay: Duration) {
+        self.delay_us.store(delay.as_micros() as u64, Relaxed);
+    }
+}
+
+impl Drop for Cut {
+    fn drop(&mut self) {
+        self.0.cuts.fetch_sub(1, Relaxed);
+    }
+}
+
+/// Relays connections to a target until it is closed or dropped.
+pub struct Relay {
+    /// HOST:PORT at which it listens.
+    pub address: String,
+    /// The sockets of its connections; `None` once it is closed.
+    sockets: Arc<Mutex<Option<Vec<Weak<TcpStream>>>>>,
+}
+
+impl Relay {
+    /// Opens a relay with this delay each way. Port 0 in `address` picks a free one.
+    pub fn open(address: &str, target: &str, delay: Duration) -> io::Result<Self> {
+        let direction = Arc::<Direction>::default();
+        direction.set_delay(delay);
+        Self::routed(address, target, move |_| {
+            Some([Arc::clone(&direction), Arc::clone(&direction)])
+        })
+    }
+
+    /// Opens a relay in which `route` gives each connection its directions, to the target and back.
+    pub fn routed(
+        address: &str,
+        target: &str,
+        route: impl Fn(&TcpStream) -> Option<[Arc<Direction>; 2]> + Send + Sync + 'static,
+    ) -> io::Result<Self> {
+        let listener = TcpListener::bind(address)?;
+        let relay = Self {
+            address: listener.local_addr()?.to_string(),
+            sockets: Arc::new(Mutex::new(Some(Vec::new()))),
+        };
+        let (sockets, target) = (Arc::clone(&relay.sockets), target.to_owned());
+        let is_open = Arc::clone(&sockets);
+        let connect = Arc::new(move |near: TcpStream| {
+            let [there, back] = route(&near)?;
+            let (near, far) = (Arc::new(near), Arc::new(reach(&target).ok()?));
+            let mut sockets = sockets.lock().ok()?;
+            let sockets = sockets.as_mut()?;
+            sockets.retain(|it| it.strong_count() > 0);
+            sockets.extend([&near, &far].map(Arc::downgrade));
+            carry(Arc::clone(&near), Arc::clone(&far), there);
+            carry(far, near, back);
+            Some(())
+        });
+        spawn(move || {
+            let callers = listener.incoming().flatten();
+            for near in callers.take_while(|_| is_open.lock().is_ok_and(|it| it.is_some())) {
+                let connect = Arc::clone(&connect);
+                spawn(move || connect(near));
+            }
+        });
+        Ok(relay)
+    }
+
+    /// Refuses new connections and ends the open ones, as a firewall rule does.
+    pub fn close(&self) {
+        let Some(sockets) = self.sockets.lock().ok().and_then(|mut it| it.take()) else {
+            return;
+        };
+        // The listener ends with this connection.
+        drop(TcpStream::connect(&self.address));
+        for socket in sockets.iter().filter_map(Weak::upgrade) {
+            let _ = socket.shutdown(Shutdown::Both);
+        }
+    }
+}
+
+impl Drop for Relay {
+    fn drop(&mut self) {
+        self.close();
+    }
+}
+
+/// Connects with a few attempts: ZooKeeper's new leader listens late, and its followers cannot
+/// tell through a relay.
+fn reach(target: &str) -> io::Result<TcpStream> {
+    (0..10).fold(TcpStream::connect(target), |last, _| {
+        last.or_else(|_| {
+            sleep(Duration::from_millis(20));
+            TcpStream::connect(target)
+        })
+    })
+}
+
+/// Starts the two threads of one direction. They end with the connection.
+fn carry(from: Arc<TcpStream>, to: Arc<TcpStream>, direction: Arc<Direction>) {
+    let _ = to.set_nodelay(true);
+    let (sender, pieces) = mpsc::sync_channel(PIECES);
+    spawn(move || {
+        let mut piece = vec![0; PIECE_BYTES];
+        while let Ok(length @ 1..) = (&*from).read(&mut piece)
+            && sender
+                .send((Instant::now(), piece[..length].to_vec()))
+                .is_ok()
+        {}
+    });
+    spawn(move || {
+        // An error ends the connection too.
+        let _ = pieces.iter().try_for_each(|(sent, piece)| {
+            let delay = Duration::from_micros(direction.delay_us.load(Relaxed));
+            sleep(delay.saturating_sub(sent.elapsed()));
+            while direction.cuts.load(Relaxed) > 0 {
+                sleep(Duration::from_millis(2));
+            }
+            (&*to).write_all(&piece)
+        });
+        to.shutdown(Shutdown::Both)
+    });
+}

@@ -1,0 +1,66 @@
+//! Clusters as they are deployed: with TLS, logins, secrets and a settings file.
+
+use std::fs;
+use std::process::Command;
+use std::sync::Arc;
+
+use super::Cluster;
+use super::credentials::{Credentials, LOGIN};
+use crate::process::python;
+
+impl Cluster {
+    /// Starts a secure cluster, and waits until each member serves.
+    #[must_use]
+    #[track_caller]
+    pub fn start_secure(members: usize, settings: &str) -> Self {
+        let mut cluster = Self::prepare_secure(members, settings);
+        cluster.run_all();
+        cluster.wait_all();
+        cluster
+    }
+
+    /// Members that are not started yet, whose settings files end with these lines. They accept
+    /// plaintext too, but only the harness's own probes use that.
+    #[must_use]
+    pub fn prepare_secure(members: usize, settings: &str) -> Self {
+        let mut cluster = Self::prepare(members, &[]);
+        let credentials = Credentials::make("cluster");
+        let file = cluster.folder().join("{id}.toml").display().to_string();
+        let mut text = String::new();
+        for (name, value) in credentials.settings() {
+            text += &format!("{name} = '{value}'\n");
+        }
+        let (user, password) = LOGIN;
+        text +=
+            &format!("allow-plain = ['clients']\nsasl-user = ['{user}:{password}']\n{settings}\n");
+        for id in (1..=members).map(|id| id.to_string()) {
+            fs::write(file.replace("{id}", &id), text.replace("{id}", &id)).expect("there is room");
+        }
+        cluster.flags.push(format!("--config={file}"));
+        cluster.credentials = Some(Arc::new(credentials));
+        cluster
+    }
+
+    /// Adds lines to the settings file of the member with this id.
+    pub fn add_settings(&self, id: u64, lines: &str) {
+        let file = self.folder().join(format!("{id}.toml"));
+        let text = fs::read_to_string(&file).expect("the cluster is secure");
+        fs::write(file, format!("{text}{lines}\n")).expect("there is room");
+    }
+
+    /// The certificates and secrets of a secure cluster.
+    #[must_use]
+    pub fn credentials(&self) -> Arc<Credentials> {
+        self.credentials.clone().expect("the cluster is secure")
+    }
+
+    /// A command that runs a Python script, in which the clients of `secured.py` reach this cluster.
+    #[must_use]
+    pub fn python(&self, script: &str) -> Command {
+        let mut command = python(script);
+        command
+            .env("KAZOO_AUTHORITY", self.credentials().path("authority.pem"))
+            .env("KAZOO_LOGIN", [LOGIN.0, LOGIN.1].join(":"));
+        command
+    }
+}
