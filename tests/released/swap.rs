@@ -2,10 +2,9 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use otterkeeper_tests::process::{
-    Process, binary, free_address, free_ports, temp_folder, wait_for_success,
+    Process, binary, free_address, free_ports, serve, temp_folder, wait_for_success,
 };
 
 use super::rolling::release;
@@ -33,10 +32,10 @@ fn a_member_of_0_1_2_keeps_its_reading_of_the_files() {
     );
     write("donn\u{e9}es/version-2/snapshot.5", b"");
     let start = |program: &Path| {
-        let mut command = Command::new(program);
+        let mut command = serve(program);
         command
             .current_dir(&folder)
-            .args(["serve", "--zoo-cfg=zoo.cfg", "--listen", &http]);
+            .args(["--zoo-cfg=zoo.cfg", "--listen", &http]);
         Process::logged("the server", &mut command)
     };
     let old = start(&release("0.1.2"));

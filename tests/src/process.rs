@@ -16,7 +16,9 @@ pub use self::child::{Process, is_alive, limit_files, signal};
 pub use self::cluster::{Cluster, Member, credentials};
 pub use self::ports::{free_address, free_ports, lock_fixed_ports, readdress};
 pub use self::probe::{hello, http, metric, word};
-pub use self::programs::{binary, build, feed, otterkeeper, python, wait_for_success};
+pub use self::programs::{
+    binary, build, feed, otterkeeper, python, serve, serve_zoo_cfg, wait_for_success,
+};
 pub use self::request::{Reply, Request};
 pub use self::wait::{PATIENCE, wait_until, wait_until_async};
 

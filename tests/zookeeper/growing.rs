@@ -3,11 +3,11 @@
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::fs;
-use std::process::Command;
 use std::thread::sleep;
 
+use otterkeeper_rig::zookeeper::configure;
 use otterkeeper_tests::process::{
-    Process, binary, free_address, http, otterkeeper, python, temp_folder, wait_for_success,
+    Process, free_address, http, otterkeeper, python, serve_zoo_cfg, temp_folder, wait_for_success,
     wait_until, word,
 };
 use serde_json::{Value, json};
@@ -78,21 +78,15 @@ impl Ensemble {
     /// Starts a server with all lines. One that runs is killed first.
     fn run(&mut self, id: u64) {
         self.kill(id);
-        let data = self.folder.path().join(id.to_string());
-        let mut text = format!("dataDir={}\n{COMMON}\n{}", data.display(), self.lines());
+        let mut text = format!("{COMMON}\n{}", self.lines());
         let server = self.servers.get_mut(&id).expect("it is listed");
         if !self.names_clients {
             let (host, port) = server.clients.rsplit_once(':').expect("it has a port");
             text += &format!("clientPortAddress={host}\nclientPort={port}\n");
         }
-        fs::create_dir_all(&data).expect("there is room");
-        fs::write(data.join("myid"), id.to_string()).expect("there is room");
-        fs::write(data.join("zoo.cfg"), text).expect("there is room");
-        let mut command = Command::new(binary());
-        command
-            .env_clear()
-            .args(["serve", "--election-min-ms=1500", "--zoo-cfg"]);
-        command.arg(data.join("zoo.cfg"));
+        let folder = self.folder.path().join(id.to_string());
+        let mut command = serve_zoo_cfg(&configure(&folder, id, &text).expect("there is room"));
+        command.arg("--election-min-ms=1500");
         server.process = Some(Process::logged(&format!("server {id}"), &mut command));
     }
 

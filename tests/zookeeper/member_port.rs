@@ -1,11 +1,11 @@
 //! The member port of an ensemble whose client ports listen elsewhere. Loopback aliases stand for machines.
 
-use std::fs;
 use std::io::{Read, Write};
-use std::process::Command;
 
+use otterkeeper_rig::zookeeper::configure;
 use otterkeeper_tests::process::{
-    Process, binary, free_ports, http, skip_unless_linux, temp_folder, wait_for_success, wait_until,
+    Process, free_ports, http, serve_zoo_cfg, skip_unless_linux, temp_folder, wait_for_success,
+    wait_until,
 };
 use tempfile::TempDir;
 use tokio::net::TcpSocket;
@@ -43,18 +43,8 @@ impl Ensemble {
             format!("server.{id}={address}:3888;127.0.0.1:{clients}\n")
         };
         let servers = ["1", "2"].map(|id| {
-            let data = folder.path().join(id);
-            fs::create_dir(&data).unwrap();
-            fs::write(data.join("myid"), id).unwrap();
-            let (cfg, lines) = (data.join("zoo.cfg"), line(0) + &line(1));
-            let text = format!(
-                "dataDir={}\nadmin.enableServer=false\n{lines}",
-                data.display()
-            );
-            fs::write(&cfg, text).unwrap();
-            let mut command = Command::new(binary());
-            command.args(["serve", "--zoo-cfg"]).arg(cfg).args(flags);
-            Process::logged(&format!("server {id}"), &mut command)
+            let cfg = configure(&folder.path().join(id), id, &(line(0) + &line(1))).unwrap();
+            Process::logged(&format!("server {id}"), serve_zoo_cfg(&cfg).args(flags))
         });
         for address in &addresses {
             let ready = || http(address, "GET", "/readyz");

@@ -10,11 +10,12 @@ use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Cluster, Process, binary, free_ports, otterkeeper, temp_folder};
+use otterkeeper_tests::process::{
+    Cluster, Process, free_ports, otterkeeper, serve_zoo_cfg, temp_folder,
+};
 use serde_json::Value;
 use tokio::runtime::{Builder, Runtime};
 use zookeeper_client::{Acls, Client, CreateMode, Error, Permission, Stat};
@@ -210,9 +211,7 @@ fn files_of_settings_are_taken_over() {
         );
         let file = data.join("zoo.cfg");
         fs::write(&file, text).expect("there is room");
-        let mut server = Command::new(binary());
-        server.args(["serve", "--zoo-cfg"]).arg(file);
-        Process::logged(&format!("member {id}"), &mut server)
+        Process::logged(&format!("member {id}"), &mut serve_zoo_cfg(&file))
     };
     let _running: Vec<Process> = (1..=3).map(start).collect();
     let first = format!("127.0.0.1:{}", quorum[0]);

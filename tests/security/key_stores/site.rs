@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Process, binary, free_ports, python, wait_until, word};
+use otterkeeper_tests::process::{Process, free_ports, python, serve_zoo_cfg, wait_until, word};
 
 /// The stores of `make.sh`, as lines of `zoo.cfg`.
 pub(crate) const JKS: &str = "ssl.keyStore.location=own.jks\nssl.keyStore.password=@hush-own\n\
@@ -81,10 +81,7 @@ impl Site {
     }
 
     pub(crate) fn command(&self, id: usize) -> Command {
-        let mut server = Command::new(binary());
-        server
-            .args(["serve", "--zoo-cfg"])
-            .arg(self.path(&format!("{id}.cfg")));
+        let mut server = serve_zoo_cfg(&self.path(&format!("{id}.cfg")));
         server.current_dir(self.path(""));
         server
     }

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use self::credentials::Credentials;
 use super::child::Log;
-use super::{Process, binary, free_address, http, metric, temp_folder, wait_until, word};
+use super::{Process, binary, free_address, http, metric, serve, temp_folder, wait_until, word};
 
 /// A loaded machine can stall a server for longer than the default election timeout, and most tests expect no election that
 /// they did not cause. These are variables so that a test's flags override them.
@@ -276,20 +276,14 @@ impl Cluster {
         let id = member.id.to_string();
         let fill = |text: &String| text.replace("{zk}", &member.zk).replace("{id}", &id);
         let variables = self.environment.iter();
-        let mut command = Command::new(&self.binary);
-        // Inherited variables would change its settings, or fill its log with warnings.
-        for (name, _) in std::env::vars_os() {
-            if name.as_encoded_bytes().starts_with(b"OTTERKEEPER_") {
-                command.env_remove(name);
-            }
-        }
+        let mut command = serve(&self.binary);
         if self.binary == binary() {
             // Few tests lose a disk, and the others need not wait for a cluster to make contact.
             command.env("OTTERKEEPER_DISCOVERY_MS", "0");
         }
         command
             .envs(variables.map(|(name, value)| (name, fill(value))))
-            .args(["serve", "--id", &id, "--data"])
+            .args(["--id", &id, "--data"])
             .arg(&member.data)
             .args(["--listen", &member.http, "--zk-listen", &member.zk])
             .args(told)

@@ -31,6 +31,28 @@ pub fn build(package: &str) -> PathBuf {
     target.join("debug").join(package)
 }
 
+/// The command that starts a server from this binary.
+#[must_use]
+pub fn serve(binary: &Path) -> Command {
+    let mut command = Command::new(binary);
+    // Inherited variables would change its settings, or fill its log with warnings.
+    for (name, _) in std::env::vars_os() {
+        if name.as_encoded_bytes().starts_with(b"OTTERKEEPER_") {
+            command.env_remove(name);
+        }
+    }
+    command.arg("serve");
+    command
+}
+
+/// The command that starts a server from ZooKeeper's settings.
+#[must_use]
+pub fn serve_zoo_cfg(file: &Path) -> Command {
+    let mut command = serve(binary());
+    command.arg("--zoo-cfg").arg(file);
+    command
+}
+
 /// Runs the command line to its end.
 #[must_use]
 pub fn otterkeeper(args: &[&str]) -> Output {

@@ -5,9 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use otterkeeper_rig::zookeeper::{self, SERVER, configure};
 use otterkeeper_tests::process::{Process, free_ports, temp_folder, wait_until, word};
 use tempfile::TempDir;
 
+const HEAP: &str = "256m";
 /// The longest session timeout on both sides.
 const SESSION_MAX_MS: u32 = 40_000;
 /// ZooKeeper's switches for features that Otterkeeper always has (container and TTL znodes, hard quotas), and
@@ -16,7 +18,6 @@ const PROPERTIES: &[&str] = &[
     "-Dzookeeper.extendedTypesEnabled=true",
     "-Dzookeeper.enforceQuota=true",
     "-Dzookeeper.DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=",
-    "-Dzookeeper.admin.enableServer=false",
     "-Dzookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
     "-Dzookeeper.4lw.commands.whitelist=*",
 ];
@@ -171,6 +172,13 @@ pub(crate) fn classpath() -> String {
     format!("{jars}/*")
 }
 
+/// Java with ZooKeeper's jars, tuned to start quickly.
+pub(crate) fn java() -> Command {
+    let mut java = zookeeper::java(&classpath(), HEAP);
+    java.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]);
+    java
+}
+
 fn spawn(
     folder: &Path,
     at: usize,
@@ -178,29 +186,23 @@ fn spawn(
     lives: Lives,
     (classpath, more): (&str, &[&str]),
 ) -> Process {
-    let data = folder.join("data");
-    fs::create_dir_all(&data).expect("a folder for the data");
     let mut config = format!(
         "tickTime=500\ninitLimit=20\nsyncLimit=20\nminSessionTimeout={}\nmaxSessionTimeout={SESSION_MAX_MS}\n\
-         dataDir={}\nmaxClientCnxns=0\nreconfigEnabled=true\n",
+         maxClientCnxns=0\nreconfigEnabled=true\n",
         lives.session_min_ms(),
-        data.display(),
     );
-    if 1 < clients.len() {
-        fs::write(data.join("myid"), format!("{}\n", at + 1)).expect("a file");
+    if clients.len() > 1 {
         for (at, [peers, clients]) in members(clients, peers).iter().enumerate() {
             config += &format!("server.{}={peers};{clients}\n", at + 1);
         }
     } else {
         config += &format!("clientPort={}\nclientPortAddress=127.0.0.1\n", clients[at]);
     }
-    let file = folder.join("zoo.cfg");
-    fs::write(&file, config).expect("a file");
+    let file = configure(folder, at + 1, &config).expect("there is room");
     let users = folder.join("users.jaas");
     fs::write(&users, USERS).expect("a file");
-    let mut java = Command::new("java");
-    java.args(["-Xmx256m", "-cp", classpath])
-        .args(PROPERTIES)
+    let mut java = zookeeper::java(classpath, HEAP);
+    java.args(PROPERTIES)
         .args(more)
         .arg(format!(
             "-Dznode.container.checkIntervalMs={}",
@@ -210,7 +212,7 @@ fn spawn(
             "-Djava.security.auth.login.config={}",
             users.display()
         ))
-        .arg("org.apache.zookeeper.server.quorum.QuorumPeerMain")
+        .arg(SERVER)
         .arg(file);
     Process::logged(&format!("ZooKeeper {}", at + 1), &mut java)
 }

@@ -6,7 +6,7 @@ use std::fs;
 use std::process::Command;
 
 use otterkeeper_tests::process::{
-    Cluster, Process, Signal, binary, free_address, free_ports, http, otterkeeper, signal,
+    Cluster, Process, Signal, binary, free_address, free_ports, http, otterkeeper, serve, signal,
     skip_unless_linux, temp_folder, wait_for_success, wait_until,
 };
 use tempfile::TempDir;
@@ -44,10 +44,10 @@ impl Site {
     }
 
     fn serve(&self, id: u64, address: &str, flags: &[&str]) -> Process {
-        let mut server = Command::new(binary());
+        let mut server = serve(binary());
         server
             .current_dir(self.folder.path())
-            .args(["serve", "--zk-listen=off", "--listen", address])
+            .args(["--zk-listen=off", "--listen", address])
             .args([format!("--id={id}"), format!("--data=data-{id}")])
             .args(flags);
         Process::logged("a server", &mut server)

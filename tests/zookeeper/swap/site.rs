@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
-use std::process::Command;
 
 use otterkeeper_tests::process::{
-    Process, binary, free_ports, http, temp_folder, wait_until, wait_until_async,
+    Process, free_ports, http, serve_zoo_cfg, temp_folder, wait_until, wait_until_async,
 };
 use tempfile::TempDir;
 use tokio::runtime::Builder;
@@ -140,8 +139,7 @@ impl Site {
     }
 
     pub(super) fn start_with(&self, id: usize, flags: &[&str]) -> Process {
-        let mut command = Command::new(binary());
-        command.args(["serve", "--zoo-cfg"]).arg(self.cfg(id));
+        let mut command = serve_zoo_cfg(&self.cfg(id));
         Process::logged(&format!("server {id}"), command.args(flags))
     }
 

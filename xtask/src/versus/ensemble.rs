@@ -240,7 +240,7 @@ impl Ensemble {
         fs::create_dir_all(&folder)?;
         let (own, mut dialled) = (self.ports[at], self.ports.clone());
         for (ports, line) in dialled.iter_mut().zip(&self.lines) {
-            ports.peer = line.address.parse::<core::net::SocketAddr>()?.port();
+            ports.peer = line.address.parse::<SocketAddr>()?.port();
         }
         let mut command = match self.kind {
             Kind::ZooKeeper => {

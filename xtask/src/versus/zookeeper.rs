@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Result, bail};
+use otterkeeper_rig::zookeeper::{SERVER, configure, java};
 
 use crate::install;
 use crate::step::Step;
@@ -112,13 +113,10 @@ pub(super) fn command(
     let Some(own) = members.get(at) else {
         bail!("there is no member {at}");
     };
-    let data = folder.join("data");
-    fs::create_dir_all(&data)?;
-    fs::write(data.join("myid"), format!("{}\n", at + 1))?;
+    fs::create_dir_all(folder)?;
     let mut config = format!(
-        "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir={}\nclientPort={}\n\
-         clientPortAddress=127.0.0.1\nmaxClientCnxns=0\nadmin.enableServer=false\n",
-        data.display(),
+        "tickTime=2000\ninitLimit=10\nsyncLimit=5\nclientPort={}\n\
+         clientPortAddress=127.0.0.1\nmaxClientCnxns=0\n",
         own.client
     );
     for (at, member) in members.iter().enumerate() {
@@ -136,16 +134,7 @@ pub(super) fn command(
             store.display()
         );
     }
-    let file = folder.join("zoo.cfg");
-    fs::write(&file, config)?;
-    let mut command = Command::new("java");
-    command
-        .args([
-            &format!("-Xmx{heap_gib}g"),
-            "-cp",
-            &format!("{}/*", jars().display()),
-        ])
-        .arg("org.apache.zookeeper.server.quorum.QuorumPeerMain")
-        .arg(file);
+    let mut command = java(&format!("{}/*", jars().display()), &format!("{heap_gib}g"));
+    command.arg(SERVER).arg(configure(folder, at + 1, &config)?);
     Ok(command)
 }

@@ -185,7 +185,7 @@ fn a_copy_of_a_running_member_is_refused() {
             sleep(Duration::from_millis(5)).await;
         }
         let hello = two.hello(NodeId(1), "", LaneKind::Control, Default::default());
-        assert!(one.refuse_twin(&hello).is_ok());
+        assert!(one.check(&hello).is_ok());
         fs::create_dir(scratch.path().join("copy")).unwrap();
         fs::copy(
             scratch.path().join("2/identity"),
@@ -195,7 +195,7 @@ fn a_copy_of_a_running_member_is_refused() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let copy = member(&scratch.path().join("copy"), 2, listener, &members);
         let hello = copy.hello(NodeId(1), "", LaneKind::Control, Default::default());
-        let refusal = one.refuse_twin(&hello).unwrap_err();
+        let refusal = one.check(&hello).unwrap_err();
         assert!(
             refusal.sentence.contains("Stop the copy"),
             "{}",

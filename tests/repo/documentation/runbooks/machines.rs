@@ -7,7 +7,9 @@ use std::process::{Command, Output};
 
 use otterkeeper_core::node::digest_id;
 use otterkeeper_tests::credentials::Credentials;
-use otterkeeper_tests::process::{Process, Signal, binary, free_address, temp_folder, wait_until};
+use otterkeeper_tests::process::{
+    Process, Signal, binary, free_address, serve, temp_folder, wait_until,
+};
 use otterkeeper_tests::workspace::root;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -195,9 +197,9 @@ impl Machines {
         if self.servers.contains_key(&id) {
             return;
         }
-        let mut command = Command::new(binary());
+        let mut command = serve(binary());
         let settings = self.on(id, "/etc/otterkeeper/otterkeeper.toml");
-        command.env_clear().args(["serve", "--config", &settings]);
+        command.args(["--config", &settings]);
         let process = Process::logged(&format!("machine {id}"), &mut command);
         self.servers.insert(id, process);
         self.wait_for_log(id, "started");

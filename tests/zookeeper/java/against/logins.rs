@@ -1,19 +1,17 @@
 //! ZooKeeper's Java client logs in at ZooKeeper and at Otterkeeper, both started from the same files, and gets the same
 //! identities.
 
-use std::fs;
 use std::process::Command;
 
+use otterkeeper_rig::zookeeper::{SERVER, configure};
 use otterkeeper_tests::kdc::Kdc;
 use otterkeeper_tests::process::{Process, free_ports, otterkeeper, temp_folder, wait_until, word};
 
 use crate::security::logins::{ENSEMBLE_PROVIDER, printed, with_zoo_cfg};
+use crate::zookeeper::java::servers;
 
 fn java(flags: &str) -> Command {
-    let jars = std::env::var("OTTERKEEPER_ZOOKEEPER").expect("OTTERKEEPER_ZOOKEEPER has the jars");
-    let mut java = Command::new("java");
-    java.args(["-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]);
-    java.args(["-cp", &format!("{jars}/*")]);
+    let mut java = servers::java();
     java.args(flags.split_whitespace());
     java
 }
@@ -32,14 +30,9 @@ fn identities(lines: &str, jaas: &str, flags: &str, logins: &[&str]) -> Vec<Stri
         jaas.display()
     );
     let (folder, port) = (temp_folder(), free_ports(1)[0]);
-    let zoo_cfg = folder.path().join("zoo.cfg");
-    let text = format!(
-        "dataDir={}\nclientPort={port}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n{lines}",
-        folder.path().display()
-    );
-    fs::write(&zoo_cfg, text).expect("there is room");
-    let main = "org.apache.zookeeper.server.ZooKeeperServerMain";
-    let _zookeeper = Process::logged("ZooKeeper", java(&flags).arg(main).arg(zoo_cfg));
+    let lines = &format!("clientPort={port}\nclientPortAddress=127.0.0.1\n{lines}");
+    let zoo_cfg = configure(folder.path(), 1, lines).expect("there is room");
+    let _zookeeper = Process::logged("ZooKeeper", java(&flags).arg(SERVER).arg(zoo_cfg));
     let theirs = format!("127.0.0.1:{port}");
     let serves = |answer: &String| answer.contains("Mode: standalone");
     wait_until("ZooKeeper serves", || word(&theirs, "srvr"), serves);

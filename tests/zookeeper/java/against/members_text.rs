@@ -1,9 +1,9 @@
 //! ZooKeeper's own classes read the members from `/zookeeper/config`. Some of its clients end their program if they
 //! cannot, and some connect to the addresses that they find there.
 
-use std::process::Command;
-
 use otterkeeper_tests::process::Cluster;
+
+use crate::zookeeper::java::servers::java;
 
 #[test]
 #[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
@@ -21,9 +21,7 @@ fn zookeepers_classes_find_the_addresses_that_an_operator_named() {
 
 /// The addresses for clients that `zkCli.sh config -c` prints after the version.
 fn addresses(cluster: &Cluster) -> String {
-    let jars = std::env::var("OTTERKEEPER_ZOOKEEPER").expect("OTTERKEEPER_ZOOKEEPER has the jars");
-    let output = Command::new("java")
-        .args(["-cp", &format!("{jars}/*")])
+    let output = java()
         .args(["org.apache.zookeeper.ZooKeeperMain", "-server"])
         .args([&cluster.member(0).zk, "config", "-c"])
         .output()

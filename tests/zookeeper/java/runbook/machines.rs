@@ -11,6 +11,7 @@ use std::path::Path;
 use std::process::Command;
 
 use otterkeeper_rig::relay::Relay;
+use otterkeeper_rig::zookeeper::SERVER;
 use otterkeeper_tests::process::{
     Process, Signal, binary, free_ports, temp_folder, wait_until, word,
 };
@@ -19,7 +20,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::repo::documentation::markdown::{Block, Page};
-use crate::zookeeper::java::servers::classpath;
+use crate::zookeeper::java::servers;
 
 const ZOO_CFG: &str = "/etc/zookeeper/conf/zoo.cfg";
 const RULE: &str = "iptables -I INPUT -p tcp --dport 2181 -j REJECT --reject-with tcp-reset";
@@ -178,13 +179,8 @@ impl Machines {
 
     /// A small Java with ZooKeeper's jars, which asks no name server.
     pub(super) fn java(&self) -> Command {
-        let mut java = Command::new("java");
-        java.args(["-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"])
-            .arg(format!(
-                "-Djdk.net.hosts.file={}/hosts",
-                self.home().display()
-            ))
-            .args(["-cp", &classpath()]);
+        let (mut java, home) = (servers::java(), self.home().display());
+        java.arg(format!("-Djdk.net.hosts.file={home}/hosts"));
         java
     }
 
@@ -275,7 +271,7 @@ impl Machines {
     fn start_zookeeper(&mut self, machine: Machine) {
         let mut java = self.java();
         java.args(&self.java)
-            .arg("org.apache.zookeeper.server.quorum.QuorumPeerMain")
+            .arg(SERVER)
             .arg(self.on(machine, ZOO_CFG));
         let server = Process::logged(&format!("ZooKeeper on {machine:?}"), &mut java);
         self.zookeepers.insert(machine, server);
