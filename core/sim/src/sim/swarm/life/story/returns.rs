@@ -60,6 +60,10 @@ impl World {
             }
             self.server_mut(id).cluster_id = None;
         }
+        // A greeting that is still on its way would rightly keep the new cluster from forming, and
+        // the distant learner's link is too slow for a voter.
+        self.pass(Span::from_ms(500))?;
+        self.network.delays.clear();
         let spare = SERVERS.into_iter().filter(|id| !old_list.contains(id));
         let founders = Vec::from_iter(spare.take(2).chain([reused]));
         self.wanted = founders.iter().map(|id| (*id, MemberRole::Voter)).collect();
