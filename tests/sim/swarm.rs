@@ -19,6 +19,9 @@ use otterkeeper_core::sim::{HardPaths, SimEvent, SimSettings};
 
 /// How many fresh seeds run by default.
 const SEEDS: u64 = 300;
+/// While a hard path is missing, more fixed seeds run in batches, up to this seed.
+const MOST_SEEDS: u64 = 1_500;
+const BATCH: u64 = 50;
 /// From this many seeds on, every situation must have come up.
 const ENOUGH: u64 = 200;
 /// How often progress is printed.
@@ -54,6 +57,16 @@ fn seeds() {
             println!("{} seeds, {} failed", tally.seeds, tally.failed.len());
         }
     });
+    // Any change of the core redraws the runs, and the rarest combinations come up in one seed of
+    // 200. So the fixed seeds go on until each has been reached.
+    let are_fixed = from == 1 && count >= SEEDS && options.profile == Profile::Mixed;
+    let mut next = from + count;
+    while are_fixed && next < MOST_SEEDS && tally.hard_paths.counts().any(|(_, count)| count == 0) {
+        run_all(next..next + BATCH, &options, |seed, run| {
+            tally.add(seed, run, false);
+        });
+        next += BATCH;
+    }
     let took = begun.elapsed().as_secs_f64();
     println!(
         "* {regressions} seeds that once found something, then {} from {from} on: {} events, {} virtual s, in {took:.1} s: {:.0} events/s",
@@ -81,11 +94,7 @@ fn seeds() {
     );
     assert_eq!(tally.forgotten, 0, "the oracle forgot something in a seed");
     if ENOUGH <= tally.seeds && options.profile == Profile::Mixed {
-        // Only the fixed seeds are known to reach the rarest combinations.
-        let hard_paths = tally
-            .hard_paths
-            .counts()
-            .filter(|_| from == 1 && count >= SEEDS);
+        let hard_paths = tally.hard_paths.counts().filter(|_| are_fixed);
         for (name, count) in tally.reached.counts().chain(hard_paths) {
             assert_ne!(count, 0, "no seed reached: {}", name.replace('_', " "));
         }

@@ -523,3 +523,22 @@ fn without_room_clients_may_only_delete() {
     alone.step(vec![NodeInput::Room { is_left: true }]);
     assert!(alone.ask(conn, Request::Write(create("/b"))).is_ok());
 }
+
+#[test]
+fn the_names_of_children_count_towards_the_limit_of_a_multi_read() {
+    let mut alone = Alone::new();
+    let (conn, ..) = alone.open();
+    let create = format!("create /{}", "x".repeat(1_000_000));
+    alone.ask(conn, write(&create)).unwrap();
+    let children = Read {
+        kind: ReadKind::Children,
+        path: "/".into(),
+        watch: false,
+    };
+    let mut error = |count| {
+        let reads = vec![children.clone(); count];
+        alone.ask(conn, Request::MultiRead(reads)).err()
+    };
+    assert_eq!(error(67), None);
+    assert_eq!(error(68), Some(Error::QuotaExceeded));
+}

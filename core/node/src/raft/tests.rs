@@ -30,6 +30,7 @@ mod read;
 mod reserve;
 mod rules;
 mod safety;
+mod timers;
 mod transfer;
 mod traps;
 

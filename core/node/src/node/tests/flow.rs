@@ -2,6 +2,8 @@
 
 mod large;
 mod removals;
+mod session_leases;
+mod transfers;
 
 use alloc::collections::VecDeque;
 
@@ -38,6 +40,7 @@ struct Trio {
     /// The snapshots of which a first part was sent.
     snapshots_sent: Vec<LogId>,
     replies: usize,
+    errors: Vec<Error>,
     /// The results of operators' requests, with their tags.
     done: Vec<(u64, Result<(), String>)>,
 }
@@ -63,6 +66,7 @@ impl Trio {
             narrow_link: None,
             snapshots_sent: Vec::new(),
             replies: 0,
+            errors: Vec::new(),
             done: Vec::new(),
         };
         let (tag, wish) = (0, Admin::Campaign);
@@ -133,7 +137,8 @@ impl Trio {
                 NodeOutput::Save { id, .. } => self.tell(member, NodeInput::Saved(id)),
                 NodeOutput::Send { to, message } => self.send(member, to.0 as usize - 1, message),
                 NodeOutput::Reply { reply, .. } => {
-                    self.replies += usize::from(reply.result.is_ok())
+                    self.replies += usize::from(reply.result.is_ok());
+                    self.errors.extend(reply.result.err());
                 }
                 NodeOutput::Done { tag, result } => self.done.push((tag, result)),
                 NodeOutput::Hangup {

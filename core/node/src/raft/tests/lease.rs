@@ -189,3 +189,12 @@ fn a_member_without_a_promise_does_not_wait() {
     assert_eq!(net.lease(1), Some(Time::NEVER));
     assert!(net.reads_at_once(1));
 }
+
+#[test]
+fn a_leader_shows_which_followers_have_promised() {
+    let mut net = with_leases(3, |node| node != 3);
+    net.elect(1);
+    let peers = net.raft(1).peers();
+    let promised = Vec::from_iter(peers.iter().map(|peer| peer.promised));
+    assert_eq!(promised, [Some(net.now), None]);
+}

@@ -217,3 +217,14 @@ fn a_leader_that_notices_late_has_less_time_for_the_transfer() {
         net.heartbeat(1);
     }
 }
+
+#[test]
+fn a_follower_that_is_being_probed_succeeds_only_with_a_complete_log() {
+    for missing in [0, 1] {
+        let mut net = Net::new(2);
+        net.elect(1);
+        net.propose_many(1, missing);
+        net.step(1, |raft, _, out| raft.peer_lost(NodeId(2), out));
+        assert_eq!(net.transfer(1, None).is_ok(), missing == 0);
+    }
+}

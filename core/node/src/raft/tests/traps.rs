@@ -659,3 +659,30 @@ fn a_clock_far_behind_the_log_raises_one_alarm() {
     assert_eq!(net.alarms.len(), 1, "once is enough");
     assert!(Span::from_ms(60_000) < net.raft(1).stamp_ahead());
 }
+
+#[test]
+fn a_rejection_of_no_append_in_flight_leaves_the_stream_alone() {
+    let mut net = Net::new(3);
+    net.elect(1);
+    net.propose(1);
+    for prev in [Index(1), Index(3)] {
+        let (term, hint) = (Term(1), id(0, 0));
+        net.receive(1, 2, Message::Rejected { term, prev, hint });
+        assert_eq!(net.peer(1, 2), (PeerState::Replicate, 1, 3), "after {prev}");
+    }
+}
+
+#[test]
+fn an_append_with_a_gap_or_an_impossible_term_is_ignored() {
+    for second in [entry(2, 3), entry(1, 2), entry(3, 2)] {
+        let mut net = Net::new(3);
+        let append = Message::Append {
+            term: Term(2),
+            prev: id(0, 0),
+            entries: vec![entry(2, 1), second],
+            commit: Index(0),
+        };
+        assert_eq!(net.answer(2, 1, append), []);
+        assert_eq!(net.raft(2).last(), id(0, 0));
+    }
+}

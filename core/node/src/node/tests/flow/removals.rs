@@ -3,6 +3,7 @@
 use super::*;
 use crate::base::id::ReplicaId;
 use crate::members::{Change, Member, MemberRole};
+use crate::request::Reconfig;
 
 fn request(trio: &mut Trio, joining: Vec<Member>, leaving: &[u64]) {
     let (version, leaving) = (None, leaving.iter().copied().map(NodeId).collect());
@@ -17,16 +18,20 @@ fn voters(trio: &Trio) -> Vec<u64> {
     view.configuration().voters().map(|id| id.0).collect()
 }
 
+fn server(id: u64, standing: MemberRole) -> Member {
+    Member {
+        id: NodeId(id),
+        replica: ReplicaId(id.into()),
+        address: String::new(),
+        clients: String::new(),
+        standing,
+    }
+}
+
 /// Server 4, which never answers, is to vote in place of `leaving`. Then member 3 goes down.
 fn stuck(leaving: &[u64]) -> Trio {
     let mut trio = Trio::new(|_| {});
-    let new = Member {
-        id: NodeId(4),
-        replica: ReplicaId(4),
-        address: String::new(),
-        clients: String::new(),
-        standing: MemberRole::Voter,
-    };
+    let new = server(4, MemberRole::Voter);
     request(&mut trio, vec![new], leaving);
     trio.delay_ms[FAR] = None;
     trio.pass(2_000);
@@ -83,4 +88,39 @@ fn an_unrelated_request_does_not_undo_a_later_promotion() {
     let last = trio.last(LEADER);
     trio.pass(2_000);
     assert_eq!((voters(&trio), trio.last(LEADER)), (vec![1, 2, 3], last));
+}
+
+#[test]
+fn a_learner_leaves_while_a_promotion_is_stuck() {
+    let mut trio = stuck(&[]);
+    let is_member = |trio: &Trio| {
+        let view = trio.nodes[LEADER].view();
+        view.configuration().member(NodeId(5)).is_some()
+    };
+    request(&mut trio, vec![server(5, MemberRole::Learner)], &[]);
+    assert!(is_member(&trio));
+    request(&mut trio, Vec::new(), &[5]);
+    assert!(!is_member(&trio));
+}
+
+#[test]
+fn a_clients_removal_without_a_majority_is_refused_at_once() {
+    let mut trio = Trio::new(|config| {
+        config.reconfig = true;
+        config.super_digest = Some("super:D/InIHSb7yEEbrWz8b9l71RjZJU=".into());
+    });
+    let (scheme, proof) = ("digest".into(), Bytes::from_static(b"super:test"));
+    trio.ask(Request::Auth { scheme, proof });
+    trio.delay_ms[FAR] = None;
+    trio.pass(2_000);
+    trio.ask(Request::Reconfig(Reconfig {
+        joining: String::new(),
+        leaving: "1".into(),
+        members: String::new(),
+        version: None,
+        met: Vec::new(),
+    }));
+    trio.pass(100);
+    assert_eq!(trio.errors, [Error::NewConfigNoQuorum]);
+    assert_eq!(voters(&trio), [1, 2, 3]);
 }
