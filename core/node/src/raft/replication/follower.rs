@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use crate::base::id::{Index, LogId, NodeId, Term};
+use crate::base::id::{Index, LogId, NodeId};
 use crate::config::Flaw;
 use crate::raft::halt::Halt;
 use crate::raft::message::{Entry, Message, Payload};
@@ -32,7 +32,7 @@ impl Raft {
         out: &mut Vec<Effect>,
     ) {
         let term = self.vote.term;
-        if self.installing.is_some() || !are_contiguous(prev, &entries, term) {
+        if self.installing.is_some() {
             return;
         }
         if self.config.has(Flaw::StaleBelowSnapshot) && !self.log.contains(prev) {
@@ -192,16 +192,4 @@ impl Raft {
         }
         self.send_when_durable(leader, reply, facts, out);
     }
-}
-
-/// Whether the entries follow `prev` and each other, and are of no later term than their leader's.
-fn are_contiguous(prev: LogId, entries: &[Entry], term: Term) -> bool {
-    let mut before = prev;
-    entries.iter().all(|entry| {
-        let fits = entry.id.index == before.index.next()
-            && before.term <= entry.id.term
-            && entry.id.term <= term;
-        before = entry.id;
-        fits
-    })
 }
