@@ -37,6 +37,7 @@ use self::history::{Colour, History};
 use self::locks::Contenders;
 use self::machines::{Machines, Part};
 use self::strike::Strike;
+use crate::zookeeper::foreign::secured;
 
 /// Seconds after which the clients stop and are judged. They begin anew on the same members.
 const ROUND: u64 = 60;
@@ -288,7 +289,7 @@ impl Sums {
 }
 
 async fn connect(machines: &Machines) -> Client {
-    let (connector, hosts) = (machines.credentials.connector(), machines.zk.join(","));
+    let (connector, hosts) = (secured(&machines.credentials), machines.zk.join(","));
     connector.secure_connect(&hosts).await.expect("a session")
 }
 

@@ -3,7 +3,7 @@
 mod answer;
 mod clickhouse;
 mod deployments;
-mod foreign;
+pub(crate) mod foreign;
 mod growing;
 pub(crate) mod java;
 mod kazoo;

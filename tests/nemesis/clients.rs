@@ -17,6 +17,7 @@ use zookeeper_client::{
 use super::history::{Colour, History};
 use super::machines::Machines;
 use super::watches::{Change, Stretch, WATCHED};
+use crate::zookeeper::foreign::secured;
 
 const OPEN: CreateOptions<'static> = CreateMode::Persistent.with_acls(Acls::anyone_all());
 const EPHEMERAL: CreateOptions<'static> = CreateMode::Ephemeral.with_acls(Acls::anyone_all());
@@ -115,11 +116,7 @@ impl Worker {
             return self.notes;
         }
         while !self.must_stop() {
-            let connector = self
-                .machines
-                .credentials
-                .connector()
-                .with_session_timeout(SESSION);
+            let connector = secured(&self.machines.credentials).with_session_timeout(SESSION);
             let Ok(client) = connector.secure_connect(&self.machines.zk.join(",")).await else {
                 sleep(Duration::from_millis(100)).await;
                 continue;

@@ -1,4 +1,5 @@
-//! What goes wrong. Faults of processes, links and membership have a schedule each, so they overlap.
+//! What goes wrong. Faults of processes, links and membership have a schedule each, so they
+//! overlap.
 
 use otterkeeper_core::base::rng::Rng;
 

@@ -2,7 +2,9 @@
 //! servers, with TLS and a login. It covers operations that kazoo does not use.
 
 use core::time::Duration;
+use std::fs;
 
+use otterkeeper_tests::credentials::{Credentials, LOGIN};
 use otterkeeper_tests::process::{Cluster, PATIENCE, wait_until_async};
 use tokio::runtime::Builder;
 use tokio::time::{sleep, timeout};
@@ -13,14 +15,21 @@ const OPEN: zk::CreateOptions<'static> = CreateMode::Persistent.with_acls(Acls::
 const EPHEMERAL: zk::CreateOptions<'static> = CreateMode::Ephemeral.with_acls(Acls::anyone_all());
 const CONTAINER: zk::CreateOptions<'static> = CreateMode::Container.with_acls(Acls::anyone_all());
 
+/// A connector that logs in. Its `secure_connect` uses TLS.
+pub(crate) fn secured(credentials: &Credentials) -> zk::Connector {
+    let authority = fs::read_to_string(credentials.path("authority.pem")).expect("it was made");
+    let tls = zk::TlsOptions::new().with_pem_ca(&authority);
+    Client::connector()
+        .with_tls(tls.expect("it is a certificate"))
+        .with_auth("digest", [LOGIN.0, LOGIN.1].join(":").as_bytes())
+}
+
 #[test]
 fn another_rust_client_finds_what_it_expects() {
     let mut cluster = Cluster::start_secure(3, "read-only-mode = true\ncontainer-check-ms = 200");
     let runtime = Builder::new_current_thread().enable_all().build();
     runtime.expect("a runtime").block_on(async {
-        let client = cluster
-            .credentials()
-            .connector()
+        let client = secured(&cluster.credentials())
             .secure_connect(&cluster.zk_hosts())
             .await
             .expect("a session");
@@ -36,9 +45,7 @@ fn another_rust_client_finds_what_it_expects() {
 
 /// addWatch in both modes, each event with its zxid.
 async fn persistent_watches(cluster: &Cluster, client: &Client) {
-    let watcher = cluster
-        .credentials()
-        .connector()
+    let watcher = secured(&cluster.credentials())
         .secure_connect(&cluster.member(1).zk)
         .await
         .expect("a session");
@@ -158,7 +165,7 @@ async fn exists(client: &Client, path: &str) -> bool {
 
 /// Another connection, at any server, takes the session over with its id and password.
 async fn a_session_is_restored(cluster: &Cluster, client: &Client) {
-    let connector = cluster.credentials().connector().with_detached();
+    let connector = secured(&cluster.credentials()).with_detached();
     let first = connector
         .secure_connect(&cluster.member(0).zk)
         .await
@@ -168,10 +175,7 @@ async fn a_session_is_restored(cluster: &Cluster, client: &Client) {
         .await
         .expect("made");
     let (id, session) = (first.session_id(), first.into_session());
-    let connector = cluster
-        .credentials()
-        .connector()
-        .with_session(session.clone());
+    let connector = secured(&cluster.credentials()).with_session(session.clone());
     let second = connector
         .secure_connect(&cluster.member(2).zk)
         .await
@@ -187,15 +191,13 @@ async fn a_session_is_restored(cluster: &Cluster, client: &Client) {
     // Dropping a client closes its session for good.
     drop(second);
     wait_until_gone(client, "/restored").await;
-    let late = cluster.credentials().connector().with_session(session);
+    let late = secured(&cluster.credentials()).with_session(session);
     let error = late.secure_connect(&cluster.member(1).zk).await.map(drop);
     assert_eq!(error, Err(zk::Error::SessionExpired));
 }
 
 async fn a_session_survives_its_server(cluster: &mut Cluster) {
-    let client = cluster
-        .credentials()
-        .connector()
+    let client = secured(&cluster.credentials())
         .secure_connect(&cluster.zk_hosts())
         .await
         .expect("a session");
@@ -225,9 +227,7 @@ async fn read_only(cluster: &mut Cluster) {
     cluster.kill(1);
     let last = &cluster.member(2).zk;
     let connect = async || {
-        let connector = cluster
-            .credentials()
-            .connector()
+        let connector = secured(&cluster.credentials())
             .with_readonly(true)
             .with_fail_eagerly();
         connector.secure_connect(last).await

@@ -48,7 +48,8 @@ pub struct SimSettings {
 }
 
 impl SimSettings {
-    /// A calm cluster as a new real one runs: with a server's settings, at the newest feature level.
+    /// A calm cluster as a new real one runs: with a server's settings, at the newest feature
+    /// level.
     #[must_use]
     pub fn as_shipped(nodes: u8) -> Self {
         let paper = Self::new(nodes);

@@ -4,7 +4,6 @@ use std::fs;
 
 use otterkeeper_client::Tls;
 use tempfile::TempDir;
-use zookeeper_client::{Connector, TlsOptions};
 
 use crate::process::{Cluster, otterkeeper, wait_until};
 
@@ -73,16 +72,6 @@ impl Credentials {
     pub fn flags(&self) -> Vec<String> {
         let flag = |(name, value)| format!("--{name}={value}");
         self.settings().map(flag).collect()
-    }
-
-    /// A connector of the crate `zookeeper-client` that logs in. Its `secure_connect` uses TLS.
-    #[must_use]
-    pub fn connector(&self) -> Connector {
-        let authority = fs::read_to_string(self.path("authority.pem")).expect("it was made");
-        let tls = TlsOptions::new().with_pem_ca(&authority);
-        zookeeper_client::Client::connector()
-            .with_tls(tls.expect("it is a certificate"))
-            .with_auth("digest", [LOGIN.0, LOGIN.1].join(":").as_bytes())
     }
 
     /// What a client needs to trust the members.

@@ -54,7 +54,8 @@ impl Cluster {
         self.credentials.clone().expect("the cluster is secure")
     }
 
-    /// A command that runs a Python script, in which the clients of `secured.py` reach this cluster.
+    /// A command that runs a Python script, in which the clients of `secured.py` reach this
+    /// cluster.
     #[must_use]
     pub fn python(&self, script: &str) -> Command {
         let mut command = python(script);

@@ -1,6 +1,7 @@
 //! Three machines with ZooKeeper and three new ones, each a loopback address and a folder, and an operator who types into them.
 //!
-//! No firewall is touched: where a site has one, clients reach ZooKeeper through a [`Relay`], which the rule closes.
+//! No firewall is touched: where a site has one, clients reach ZooKeeper through a [`Relay`], which
+//! the rule closes.
 
 use core::time::Duration;
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! Each cluster of a life is a [`Sim`], which has its nodes, links, clients and checks. The servers'
-//! lifecycles decide which of its members run, and which are connected.
+//! Each cluster of a life is a [`Sim`], which has its nodes, links, clients and checks. The
+//! servers' lifecycles decide which of its members run, and which are connected.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -155,7 +155,8 @@ fn has_workload(sim: &Sim) -> bool {
     sim.clients.contains_key(&ClientId(FIRST_WORKER))
 }
 
-/// Starts the workload, once the znodes of an earlier one are gone. The oracle needs an empty start.
+/// Starts the workload, once the znodes of an earlier one are gone. The oracle needs an empty
+/// start.
 fn start_workload(sim: &mut Sim) -> Option<()> {
     if sim.clients().any(|it| it.pending > 0) {
         return None;
