@@ -42,7 +42,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 pub use self::admission::Connected;
-pub use self::changes::ChangeCheck;
+pub use self::changes::{ChangeCheck, check_quorum};
 use self::contacts::Contacts;
 pub use self::greeting::{Greeting, NoReply, Process, Refusal};
 pub use self::import_rules::{Fingerprint, Import, Position, Report};

@@ -87,21 +87,8 @@ impl ChangeCheck<'_> {
         Ok(())
     }
 
-    /// Checks that a majority of the voters in `target` is reachable. New ones have just answered.
     fn quorum(&self, target: &Configuration) -> Result<(), String> {
-        let present = self.node.configuration();
-        let is_missing = |id: &NodeId| present.member(*id).is_some() && !self.reaches(*id);
-        let missing = Vec::from_iter(target.voters().filter(is_missing));
-        let voters = target.voters().count();
-        if 2 * missing.len() < voters {
-            return Ok(());
-        }
-        Err(format!(
-            "after this change there would be {voters} voters, and too few of them would be \
-             reachable to form a majority, because member {} is down: start or remove it first, or \
-             use --force to make the change anyway",
-            Vec::from_iter(missing.iter().map(NodeId::to_string)).join(" and member ")
-        ))
+        check_quorum(self.node.configuration(), target, |id| self.reaches(id))
     }
 
     /// The members after both the pending change and this one, if this one can amend it.
@@ -120,6 +107,29 @@ impl ChangeCheck<'_> {
     fn reaches(&self, id: NodeId) -> bool {
         id == self.node.id() || (self.is_connected)(id)
     }
+}
+
+/// Checks that a majority of the voters in `target` is reachable. New ones have just answered.
+///
+/// # Errors
+/// Which members are missing.
+pub fn check_quorum(
+    present: &Configuration,
+    target: &Configuration,
+    reaches: impl Fn(NodeId) -> bool,
+) -> Result<(), String> {
+    let is_missing = |id: &NodeId| present.member(*id).is_some() && !reaches(*id);
+    let missing = Vec::from_iter(target.voters().filter(is_missing));
+    let voters = target.voters().count();
+    if 2 * missing.len() < voters {
+        return Ok(());
+    }
+    Err(format!(
+        "after this change there would be {voters} voters, and too few of them would be reachable \
+         to form a majority, because member {} is down: start or remove it first, or use --force \
+         to make the change anyway",
+        Vec::from_iter(missing.iter().map(NodeId::to_string)).join(" and member ")
+    ))
 }
 
 fn votes(configuration: &Configuration, id: NodeId) -> bool {

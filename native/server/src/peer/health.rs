@@ -4,7 +4,8 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use otterkeeper_node::base::id::NodeId;
-use otterkeeper_node::members::MemberRole;
+use otterkeeper_node::lifecycle::check_quorum;
+use otterkeeper_node::members::{Configuration, MemberRole};
 use otterkeeper_node::node::{NodeInput, Outage};
 use tokio::time::sleep;
 
@@ -47,6 +48,15 @@ impl Peers {
             }
             outage = present;
         }
+    }
+
+    /// Checks that this member reaches a majority of the voters in `target`.
+    ///
+    /// # Errors
+    /// Which members are missing.
+    pub fn check_quorum(&self, target: &Configuration) -> Result<(), String> {
+        let reaches = |id| id == self.own_id() || self.is_connected(id);
+        check_quorum(&self.0.members.borrow(), target, reaches)
     }
 
     /// The leader logs which peers are lost, and when they are back.
