@@ -311,7 +311,7 @@ fn memory(cluster: &Cluster) -> u64 {
         let status = status.expect("it runs");
         let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
         let size = line.and_then(|line| line.trim().split(' ').next()?.parse::<u64>().ok());
-        size.expect("Linux tells it")
+        size.expect("the status file has a VmRSS line")
     };
     (0..cluster.count()).map(of).sum()
 }

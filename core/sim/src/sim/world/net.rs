@@ -212,7 +212,7 @@ impl Net {
         );
         let reliable = matches!(cargo, PacketBody::PeerLost);
         let mut arrives = now + delay;
-        // Bulk data has a connection of its own, so heartbeats do not wait behind it.
+        // Bulk data uses a separate connection, so heartbeats do not queue behind it.
         let mut is_queued = false;
         if let (Some(busy), PacketBody::Peer(message)) = (self.narrow.get_mut(&to), &cargo)
             && let PeerMessage::Raft(raft) = &**message

@@ -164,7 +164,7 @@ fn start_workload(sim: &mut Sim) -> Option<()> {
     let leader = sim.leader_view()?;
     let paths = leader.machine().stored().map(|it| it.path);
     let mut left = Vec::from_iter(paths.filter(|it| is_of_workload(it)));
-    // Children go before their parents.
+    // Delete children before their parents.
     left.sort_unstable_by(|one, other| other.cmp(one));
     let deletes = Vec::from_iter(left.into_iter().map(|it| Op::delete(it, -1)));
     if deletes.is_empty() {
