@@ -245,7 +245,7 @@ const EXPECTED: &[(Flaw, Property)] = &[
     (Flaw::WritesOutrunReplies, Property::OneHolder),
 ];
 
-/// The flaws that only a whole life shows, and the property that each must break.
+/// The flaws that a whole life must show, and the property that each must break.
 const IN_A_LIFE: &[(Flaw, Property)] = &[
     (Flaw::MirrorSkipsCopy, Property::MirrorHasData),
     (Flaw::OpenConnectionsIgnored, Property::OneHistory),
@@ -265,6 +265,14 @@ const IN_A_LIFE: &[(Flaw, Property)] = &[
     (Flaw::YieldsAtAnyAge, Property::MajorityCommits),
     (Flaw::ReplacementTakenForOldCopy, Property::NoHalt),
     (Flaw::OldCopyAdmitted, Property::ShortLogStopsStart),
+    // Ordeals find these too. Here they prove that a life exercises the same checks.
+    (Flaw::ServesWithoutLease, Property::OneHolder),
+    (
+        Flaw::SessionsSurviveRestore,
+        Property::NoSessionOutlivesHistory,
+    ),
+    (Flaw::ReplaysFromClientZxid, Property::NoEventTwice),
+    (Flaw::WrongClockLeads, Property::WrongClockNeverLeads),
 ];
 
 fn hunted() -> impl Iterator<Item = &'static Flaw> {

@@ -30,6 +30,7 @@ use crate::base::time::{Span, Time};
 use crate::config::Flaw;
 use crate::members::MemberRole;
 use crate::node::Inheritance;
+use crate::sim::workload::contender::Survivors;
 use crate::sim::{Property, Sim};
 
 const TICK: Span = Span::from_ms(10);
@@ -66,6 +67,8 @@ struct World {
     flaw: Option<Flaw>,
     servers: Vec<Server>,
     clusters: BTreeMap<Uid, Sim>,
+    /// The clients that wait for the main cluster to start after a disaster.
+    survivors: Option<Survivors>,
     network: Network,
     zookeeper: Option<ZooKeeper>,
 
@@ -99,6 +102,7 @@ pub fn simulate_life(seed: u64, flaw: Option<Flaw>) -> LifeOutcome {
         flaw,
         servers: SERVERS.map(|_| Server::new()).into(),
         clusters: BTreeMap::new(),
+        survivors: None,
         network: Network::default(),
         zookeeper: None,
         auto_join,

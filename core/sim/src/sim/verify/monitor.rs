@@ -19,7 +19,7 @@ pub(crate) const SLOWEST_SYNC: Span = Span::from_ms(2_000);
 /// The time that a majority has to elect a leader on such disks.
 pub(crate) const SLOW_ELECTION: Span = Span::from_ms(60_000);
 /// The time that a leader with a wrong clock has to hand over. It allows for one failed attempt.
-const HAND_OVER: Span = Span::from_ms(15_000);
+pub(crate) const HAND_OVER: Span = Span::from_ms(15_000);
 /// How long after a slow write a node may still use its longer stall limit, with a margin for drift.
 const SLOW_FOR: Span = Span::from_ms(22_000);
 

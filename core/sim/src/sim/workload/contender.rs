@@ -5,6 +5,7 @@ use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::mem;
 
 use crate::base::id::{ConnId, Index, NodeId, SessionId};
 use crate::base::time::{Span, Time};
@@ -74,6 +75,9 @@ pub(crate) struct Ledger {
     token: (Index, SessionId),
     sessions: Vec<SessionId>,
 }
+
+/// The contenders of a lost cluster, until they find its successor.
+pub(crate) struct Survivors(Vec<Contender>, Ledger);
 
 struct World<'a> {
     now: Time,
@@ -233,7 +237,7 @@ impl Contender {
     }
 
     fn hear(&mut self, event: &WatchEvent) -> Verdict {
-        let last = core::mem::replace(&mut self.last_event, event.zxid);
+        let last = mem::replace(&mut self.last_event, event.zxid);
         if last < event.zxid {
             return Ok(());
         }
@@ -296,7 +300,7 @@ impl Contender {
             (Task::Lock, Ok(Response::Stat(stat))) if stat.ephemeral_owner == self.session.0 => {
                 self.token = Some(stat.czxid);
                 let own = (stat.czxid, self.session.0);
-                let (last, holder) = core::mem::replace(&mut world.ledger.token, own);
+                let (last, holder) = mem::replace(&mut world.ledger.token, own);
                 if stat.czxid <= last && own != (last, holder) {
                     let text = format!("it got the fencing token {} after {last}", stat.czxid);
                     return Err((Property::NoSessionOutlivesHistory, text));
@@ -337,6 +341,32 @@ impl Sim {
             writes: 0,
             disconnects: 0,
         });
+    }
+
+    /// Has the lock's holder release it, and all other rivals compete for it.
+    pub(crate) fn pass_lock(&mut self) {
+        let all = self.contenders.iter_mut();
+        for rival in all.filter(|it| it.task != Task::Write) {
+            let task = if rival.holds() {
+                Task::Unlock
+            } else {
+                Task::Lock
+            };
+            rival.assign(task, self.now);
+        }
+    }
+
+    pub(crate) fn take_survivors(&mut self) -> Survivors {
+        Survivors(mem::take(&mut self.contenders), mem::take(&mut self.ledger))
+    }
+
+    /// Lets the clients of a lost cluster reconnect to this one, with their old sessions.
+    pub(crate) fn adopt(&mut self, survivors: Survivors) {
+        Survivors(self.contenders, self.ledger) = survivors;
+        for contender in &mut self.contenders {
+            contender.lose(self.now, None);
+            contender.orphan();
+        }
     }
 
     /// The position of the contender with this number, if there is one.

@@ -16,12 +16,21 @@ use crate::request::{Op, Request};
 use crate::sim::swarm::Gathered;
 use crate::sim::swarm::heal::converge;
 use crate::sim::verify::oracle::{Oracle, is_of_workload};
+use crate::sim::workload::contender::{Library, Task};
 use crate::sim::world::disk::Disk;
 use crate::sim::{ClientId, FIRST_WORKER, LinkProfile, Sim, SimAction, SimSettings, Workload};
 
 /// The client that deletes what an earlier cluster's workload has left.
 const SWEEPER: ClientId = ClientId(2);
 const OPS_PER_SECOND: u32 = 8;
+/// Three rivals for a lock, and the writer of the znode that the Java clients watch.
+const CONTENDERS: [(Library, Task); 4] = [
+    (Library::Java, Task::Lock),
+    (Library::Kazoo, Task::Lock),
+    (Library::Java, Task::Lock),
+    (Library::Kazoo, Task::Write),
+];
+const CONTENDER_TIMEOUT: Span = Span::from_ms(4_000);
 
 impl World {
     pub(super) fn view(&self, id: NodeId) -> Option<View<'_>> {
@@ -33,6 +42,10 @@ impl World {
     pub(super) fn sim_of(&mut self, id: NodeId) -> Option<&mut Sim> {
         let cluster = self.server(id).run.as_ref()?.cluster?;
         self.clusters.get_mut(&cluster)
+    }
+
+    pub(super) fn main_sim(&mut self) -> Result<&mut Sim, Over> {
+        self.clusters.get_mut(&self.main.ok_or(Over)?).ok_or(Over)
     }
 
     /// Starts a server's node. Its disk belongs to the cluster until `stop_node`.
@@ -98,11 +111,15 @@ impl World {
     pub(super) fn run_clusters(&mut self) {
         self.break_links();
         for (cluster, sim) in &mut self.clusters {
+            if let Some(survivors) = self.survivors.take_if(|_| self.main == Some(*cluster)) {
+                sim.adopt(survivors);
+            }
             sim.run_until(self.now, u64::MAX);
             if has_workload(sim) {
                 sim.judge_along();
             } else if self.writes.contains_key(cluster) {
                 // Until its first write, a cluster may be provisional or a read-only mirror.
+                start_contenders(sim);
                 start_workload(sim);
             }
         }
@@ -134,8 +151,9 @@ impl World {
             main.is_some_and(has_workload)
         })?;
         self.pass(Span::from_ms(1_000))?;
-        let sim = self.main.and_then(|it| self.clusters.get_mut(&it));
-        let sim = sim.ok_or(Over)?;
+        let sim = self.main_sim()?;
+        // Their writes would keep the members from ever being level.
+        sim.contenders.clear();
         let failure = converge(sim, &mut Gathered::default());
         let last_calls = sim.callers().filter_map(|id| sim.history(id).last());
         self.outcome.calls = last_calls.map(|call| call.tag).sum();
@@ -153,6 +171,14 @@ impl World {
 
 fn has_workload(sim: &Sim) -> bool {
     sim.clients.contains_key(&ClientId(FIRST_WORKER))
+}
+
+fn start_contenders(sim: &mut Sim) {
+    if sim.contenders.is_empty() {
+        for (kind, first) in CONTENDERS.into_iter().zip(SERVERS) {
+            sim.add_contender(kind, sim.all_from(first), CONTENDER_TIMEOUT);
+        }
+    }
 }
 
 /// Starts the workload, once the znodes of an earlier one are gone. The oracle needs an empty

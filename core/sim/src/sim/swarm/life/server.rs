@@ -286,7 +286,9 @@ impl World {
             clients: String::new(),
             standing: MemberRole::Voter,
         };
-        let (meta, state) = data.at_level(level).found(own, secret, self.now);
+        let (meta, state) = data
+            .at_level(level)
+            .found_with(self.flaw, own, secret, self.now);
         let parts = state.parts(u64::MAX).map(|(part, _)| part).collect();
         let disk = &mut self.server_mut(id).disk;
         *disk = Disk::restored(disk.profile, SnapshotImage { meta, parts });

@@ -17,7 +17,9 @@ use crate::base::id::NodeId;
 use crate::base::time::Span;
 use crate::members::MemberRole;
 use crate::node::{Admin, Inheritance};
-use crate::sim::{DiskProfile, Property};
+use crate::sim::verify::monitor::HAND_OVER;
+use crate::sim::world::clock::Clock;
+use crate::sim::{DiskProfile, Property, SimAction};
 
 const EPISODES: usize = 4;
 
@@ -37,7 +39,8 @@ impl World {
         self.settle()?;
         for _ in 0..EPISODES {
             let (voters, has_room) = (self.voters().len(), self.wanted.len() < SERVERS.len());
-            match self.rng.below(13) {
+            self.main_sim()?.pass_lock();
+            match self.rng.below(14) {
                 _ if voters < 3 && has_room => self.grow(2)?,
                 0 | 1 if has_room => self.grow(1)?,
                 2 if has_room => self.lose_member_during_change()?,
@@ -48,6 +51,7 @@ impl World {
                 7 => self.put_back_old_image()?,
                 8 if voters == 3 => self.switch_on_retired()?,
                 9 => self.replace_beside_laggard()?,
+                10 if voters >= 3 => self.set_clock_ahead()?,
                 _ => self.lose_disks()?,
             }
             self.settle()?;
@@ -275,6 +279,23 @@ impl World {
         Ok(())
     }
 
+    /// The leader's clock jumps an hour ahead, until the operator stops the server and resets it.
+    fn set_clock_ahead(&mut self) -> Flow {
+        self.name("a wrong clock");
+        let (node, by) = (self.leader().ok_or(Over)?.id(), Span::from_ms(3_600_000));
+        self.main_sim()?
+            .intervene(&SimAction::ClockJump { node, by });
+        self.pass(HAND_OVER + Span::from_ms(1_000))?;
+        self.kill(node);
+        let sim = self.main_sim()?;
+        let right = Clock::new(sim.now);
+        sim.member_mut(node)
+            .ok_or(Over)?
+            .change_clock(|it| *it = right);
+        sim.compare_clocks();
+        Ok(())
+    }
+
     /// A minority loses its disks, and restarts with any peer list that was ever in use.
     fn lose_disks(&mut self) -> Flow {
         self.name("lost disks");
@@ -343,6 +364,9 @@ impl World {
         ]);
         self.name(name);
         self.back_up();
+        // The lock changes hands meanwhile, so the backup lacks the newest token.
+        self.pass(Span::from_ms(1_000))?;
+        let survivors = self.main_sim()?.take_survivors();
         let home = self.pick(&self.voters());
         self.kill(home);
         for id in SERVERS
@@ -356,7 +380,7 @@ impl World {
         self.risk_chaos();
         let all = mem::replace(&mut self.wanted, [(home, MemberRole::Voter)].into());
         self.fill_directory(home, &intent)?;
-        self.wanted = all;
+        (self.wanted, self.survivors) = (all, Some(survivors));
         Ok(())
     }
 }
