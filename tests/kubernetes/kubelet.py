@@ -7,10 +7,10 @@ import socket
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from datetime import datetime, timezone
 
 from container import ADDRESSES, Container, Node
+from relay import relay
 
 
 class Pod:
@@ -134,15 +134,10 @@ class Kubelet:
 
     def forward(self, client, port):
         ready = [it.address for it in self.members().values() if it.is_ready]
-        with client, suppress(OSError):
-            if not ready:
-                return
-            with socket.create_connection((random.choice(ready), port), 5) as server:
-                while self.is_running:
-                    for source in select.select([client, server], [], [], 0.2)[0]:
-                        if not (data := source.recv(65536)):
-                            return
-                        (server if source is client else client).sendall(data)
+        if ready:
+            relay(client, (random.choice(ready), port), is_running=lambda: self.is_running)
+        else:
+            client.close()
 
     def stop(self):
         self.is_running = False

@@ -1,29 +1,22 @@
 // An application with the package installed, real servers behind faulty links, and a browser.
 
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import http from "node:http";
 import net from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 
+import { environment, launch } from "../javascript/process.mjs";
+import { startDev } from "../javascript/servers.mjs";
+
 export const tool = (name) => process.env[`OTTERKEEPER_${name}`];
 export const app = mkdtempSync(join(tmpdir(), "otterkeeper-app-"));
 process.on("exit", () => rmSync(app, { recursive: true, force: true, maxRetries: 5 }));
-
-const inherited = Object.entries(process.env).filter(
-  ([name]) => !/^(OTTERKEEPER_|NODE_TEST)/.test(name),
-);
-const environment = {
-  ...Object.fromEntries(inherited),
-  DENO_NO_UPDATE_CHECK: "1",
-  DO_NOT_TRACK: "1",
-};
 
 export function run(program, args, env) {
   return promisify(execFile)(program, args, {
@@ -33,23 +26,7 @@ export function run(program, args, env) {
   });
 }
 
-export function start(program, args, env, stderr = "inherit") {
-  const child = spawn(program, args, {
-    cwd: app,
-    env: { ...environment, ...env },
-    stdio: ["pipe", "pipe", stderr],
-    timeout: 900_000,
-  });
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const exited = once(child, "exit").then(([code]) => code);
-  return {
-    child,
-    lines,
-    exited,
-    line: async () => (await lines.next()).value,
-    stop: () => (child.kill(), exited),
-  };
-}
+export const start = (program, args, env, stderr) => launch(program, args, { cwd: app, env, stderr });
 
 export async function install(...more) {
   writeFileSync(join(app, "package.json"), '{"type": "module"}');
@@ -140,11 +117,8 @@ export async function stage(settings = {}) {
     response.end(name ? readFileSync(join(app, name)) : PAGE);
   });
   const origin = `http://${await listen(site)}`;
-  const flags = ["--json", "--http=127.0.0.1:0", "--zk=127.0.0.1:0", "--allowed-origins", origin];
-  const dev = start(tool("BIN"), ["dev", ...flags], {
-    OTTERKEEPER_LOG_LEVEL: "error",
-    ...settings,
-  });
+  const flags = ["--http=127.0.0.1:0", "--zk=127.0.0.1:0", "--allowed-origins", origin];
+  const dev = startDev(flags, settings);
   const addresses = JSON.parse(await dev.line());
   const faulty = await Promise.all(addresses.http.map((server) => proxy(server, link)));
   const running = [dev];

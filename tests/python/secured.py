@@ -1,4 +1,4 @@
-"""Kazoo as it is deployed: over TLS, and logged in with SASL. `Cluster::python` sets the variables."""
+"""Kazoo as it is deployed: over TLS, and logged in with SASL. `Credentials::for_python` has the variables."""
 
 import os
 from typing import Any

@@ -9,10 +9,13 @@ use std::sync::Arc;
 use std::thread::spawn;
 
 use otterkeeper_core::config::FEATURE_LEVEL;
+use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{Cluster, binary, http, otterkeeper, wait_until};
 use tokio::runtime::Builder;
 use tokio::time::sleep;
 use zookeeper_client::{Acls, Client, CreateMode, CreateOptions, Error};
+
+use crate::zookeeper::foreign::secured;
 
 const OPEN: CreateOptions<'static> = CreateMode::Persistent.with_acls(Acls::anyone_all());
 const EPHEMERAL: CreateOptions<'static> = CreateMode::Ephemeral.with_acls(Acls::anyone_all());
@@ -43,14 +46,18 @@ impl Load {
 
 /// Creates znodes until it is told to stop, then checks that each acknowledged one exists.
 /// Meanwhile it holds a lock, which a second client keeps trying to take.
-async fn write(servers: String, load: Arc<Load>) {
-    let client = Client::connect(&servers).await.expect("a session");
+async fn write(servers: String, credentials: Option<Arc<Credentials>>, load: Arc<Load>) {
+    let connect = async || match &credentials {
+        Some(credentials) => secured(credentials).secure_connect(&servers).await,
+        None => Client::connect(&servers).await,
+    };
+    let client = connect().await.expect("a session");
     client.create(ROOT, b"", &OPEN).await.expect("made");
     client
         .create("/alive", b"", &EPHEMERAL)
         .await
         .expect("made");
-    let rival = Client::connect(&servers).await.expect("a session");
+    let rival = connect().await.expect("a session");
     let mut acknowledged = Vec::new();
     for number in 0.. {
         if load.stop.load(Ordering::Relaxed) {
@@ -102,6 +109,9 @@ fn level(cluster: &Cluster, number: usize) -> Option<u64> {
 
 /// Runs a command against the cluster. Returns whether it succeeded, and its output.
 fn operate(cluster: &Cluster, words: &[&str]) -> (bool, String) {
+    if cluster.is_secure() {
+        return cluster.credentials().run(&cluster.servers(), words);
+    }
     let output = otterkeeper(&[words, &["--server", &cluster.servers()]].concat());
     let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     (output.status.success(), said)
@@ -182,10 +192,18 @@ fn a_new_cluster_starts_at_the_level_that_all_members_support() {
 /// `old_level` is the feature level at which the release founds a cluster.
 fn serve_together_with(version: &str, old_level: u64) {
     let released = release(version);
-    let mut cluster = Cluster::launch_as(&released, 3, &[]);
+    // The first release has no TLS.
+    let mut cluster = if version == "0.1.0" {
+        Cluster::prepare(3, &[])
+    } else {
+        Cluster::prepare_secure(3, "")
+    };
+    cluster.set_binary(&released);
+    cluster.run_all();
     cluster.wait_all();
     let load = Arc::new(Load::default());
-    let writing = write(cluster.zk_hosts(), Arc::clone(&load));
+    let credentials = cluster.is_secure().then(|| cluster.credentials());
+    let writing = write(cluster.zk_hosts(), credentials, Arc::clone(&load));
     let writer = spawn(move || {
         let runtime = Builder::new_current_thread().enable_all().build();
         runtime.expect("a runtime").block_on(writing);

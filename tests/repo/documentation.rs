@@ -3,6 +3,7 @@
 
 mod commands;
 pub(crate) mod markdown;
+pub(crate) mod operator;
 mod runbooks;
 
 use std::collections::BTreeSet;

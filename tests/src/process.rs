@@ -1,26 +1,43 @@
 //! The harness for tests with real processes. Tests that use it can run in parallel, as threads or as processes: each gets
 //! its own ports and temporary folders, and its processes end with it.
 
-mod child;
 mod cluster;
-mod ports;
 mod probe;
 mod programs;
 mod request;
-mod wait;
 
-pub use rustix::process::Signal;
+use core::fmt::Debug;
+use std::time::Instant;
+
+pub use otterkeeper_rig::child::{Process, Signal, is_alive, limit_files, signal};
+pub use otterkeeper_rig::ports::{free_address, free_ports, lock_fixed_ports, readdress};
+pub use otterkeeper_rig::server::{serve, word};
+use otterkeeper_rig::wait::pause;
+pub use otterkeeper_rig::wait::{PATIENCE, wait_until};
 use tempfile::TempDir;
 
-pub use self::child::{Process, is_alive, limit_files, signal};
 pub use self::cluster::{Cluster, Member, credentials};
-pub use self::ports::{free_address, free_ports, lock_fixed_ports, readdress};
-pub use self::probe::{hello, http, metric, word};
+pub use self::probe::{hello, http, metric};
 pub use self::programs::{
-    binary, build, feed, otterkeeper, python, serve, serve_zoo_cfg, wait_for_success,
+    binary, build, feed, otterkeeper, python, python_of, serve_zoo_cfg, wait_for_success,
 };
 pub use self::request::{Reply, Request};
-pub use self::wait::{PATIENCE, wait_until, wait_until_async};
+
+/// [`wait_until`] for async code, whose other tasks must keep running.
+pub async fn wait_until_async<T: Debug>(
+    what: &str,
+    mut look: impl AsyncFnMut() -> T,
+    holds: impl Fn(&T) -> bool,
+) -> T {
+    let started = Instant::now();
+    loop {
+        let seen = look().await;
+        if holds(&seen) {
+            return seen;
+        }
+        tokio::time::sleep(pause(started.elapsed(), what, &seen)).await;
+    }
+}
 
 /// An empty folder that is removed on drop.
 #[must_use]

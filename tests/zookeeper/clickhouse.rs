@@ -4,5 +4,3 @@
 mod chdb;
 mod model;
 mod wire;
-
-const EXTENSIONS_ON: [&str; 2] = ["--clickhouse-extensions", "true"];

@@ -2,10 +2,10 @@
 
 import sys
 
-from kazoo.client import KazooClient
+from secured import kazoo
 
 address, joining, leaving = sys.argv[1:]
-client = KazooClient(address, timeout=30, auth_data=[("digest", "super:test")])
+client = kazoo(address, timeout=30, sasl_options=None, auth_data=[("digest", "super:test")])
 client.start(60)
 if joining or leaving:
     client.reconfig(joining or None, leaving or None, None)

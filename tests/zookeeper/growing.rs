@@ -5,30 +5,30 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::thread::sleep;
 
-use otterkeeper_rig::zookeeper::configure;
+use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    Process, free_address, http, otterkeeper, python, serve_zoo_cfg, temp_folder, wait_for_success,
-    wait_until, word,
+    Cluster, Member, http, otterkeeper, python, temp_folder, wait_for_success, wait_until, word,
 };
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 const COMMON: &str = "reconfigEnabled=true\n4lw.commands.whitelist=*\n\
     DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
 
 struct Server {
-    quorum: String,
-    clients: String,
+    /// Its index in the cluster.
+    number: usize,
     role: &'static str,
-    process: Option<Process>,
+    /// Where the output of its latest start begins in its log.
+    log_start: usize,
 }
 
-/// Servers by their ZooKeeper ids.
+/// The servers that `zoo.cfg` lists, by their ZooKeeper ids.
 struct Ensemble {
     servers: BTreeMap<u64, Server>,
     /// Whether the lines name client addresses. Otherwise each file has a `clientPort`.
     names_clients: bool,
-    folder: TempDir,
+    cluster: Cluster,
+    credentials: Credentials,
 }
 
 impl Ensemble {
@@ -36,7 +36,8 @@ impl Ensemble {
         let mut ensemble = Self {
             servers: BTreeMap::new(),
             names_clients,
-            folder: temp_folder(),
+            cluster: Cluster::prepare(0, &[]),
+            credentials: Credentials::make("growing"),
         };
         ids.iter().for_each(|id| ensemble.list(*id, "participant"));
         ids.iter().for_each(|id| ensemble.run(*id));
@@ -47,24 +48,25 @@ impl Ensemble {
     /// Puts a server into the files of the servers that start from now on.
     fn list(&mut self, id: u64, role: &'static str) {
         let server = Server {
-            quorum: free_address(),
-            clients: free_address(),
+            number: self.cluster.count(),
             role,
-            process: None,
+            log_start: 0,
         };
+        self.cluster.add(id);
         self.servers.insert(id, server);
     }
 
+    fn member(&self, id: u64) -> &Member {
+        self.cluster.member(self.servers[&id].number)
+    }
+
     fn line(&self, id: u64) -> String {
-        let Server {
-            quorum,
-            clients,
-            role,
-            ..
-        } = &self.servers[&id];
-        match self.names_clients {
-            true => format!("server.{id}={quorum}:3888:{role};{clients}"),
-            false => format!("server.{id}={quorum}:3888:{role}"),
+        let Member { http, zk, .. } = self.member(id);
+        let line = format!("server.{id}={http}:3888:{}", self.servers[&id].role);
+        if self.names_clients {
+            format!("{line};{zk}")
+        } else {
+            line
         }
     }
 
@@ -78,32 +80,27 @@ impl Ensemble {
     /// Starts a server with all lines. One that runs is killed first.
     fn run(&mut self, id: u64) {
         self.kill(id);
-        let mut text = format!("{COMMON}\n{}", self.lines());
-        let server = self.servers.get_mut(&id).expect("it is listed");
+        let mut text = format!("{COMMON}\n{}{}", self.credentials.zoo_cfg(), self.lines());
         if !self.names_clients {
-            let (host, port) = server.clients.rsplit_once(':').expect("it has a port");
+            let (host, port) = self.member(id).zk.rsplit_once(':').expect("it has a port");
             text += &format!("clientPortAddress={host}\nclientPort={port}\n");
         }
-        let folder = self.folder.path().join(id.to_string());
-        let mut command = serve_zoo_cfg(&configure(&folder, id, &text).expect("there is room"));
-        command.arg("--election-min-ms=1500");
-        server.process = Some(Process::logged(&format!("server {id}"), &mut command));
+        let server = self.servers.get_mut(&id).expect("it is listed");
+        server.log_start = self.cluster.log(server.number).len();
+        self.cluster.run_from_zoo_cfg(server.number, &text);
     }
 
     fn kill(&mut self, id: u64) {
-        self.servers.get_mut(&id).expect("it is listed").process = None;
+        self.cluster.kill(self.servers[&id].number);
     }
 
     #[track_caller]
     fn wait(&self, id: u64) {
-        let isro = || word(&self.servers[&id].clients, "isro");
-        wait_until(&format!("server {id} serves"), isro, |answer| {
-            answer == "rw"
-        });
+        self.cluster.wait(self.servers[&id].number);
     }
 
     fn get(&self, id: u64, path: &str) -> Value {
-        let reply = http(&self.servers[&id].quorum, "GET", path);
+        let reply = http(&self.member(id).http, "GET", path);
         reply
             .and_then(|(_, body)| serde_json::from_str(&body).ok())
             .unwrap_or_default()
@@ -122,15 +119,16 @@ impl Ensemble {
     /// Runs a command against a server until it succeeds, and returns its output.
     #[track_caller]
     fn at(&self, id: u64, args: &[&str]) -> String {
-        let output = wait_for_success(&[args, &["--server", &self.servers[&id].quorum]].concat());
+        let output = wait_for_success(&[args, &["--server", &self.member(id).http]].concat());
         String::from_utf8_lossy(&output.stdout).into_owned()
     }
 
     /// Sends one reconfig with kazoo unless both texts are empty, and returns `/zookeeper/config`.
     #[track_caller]
     fn reconfig(&self, id: u64, joining: &str, leaving: &str) -> String {
-        let args = [&self.servers[&id].clients, joining, leaving];
+        let args = [&self.member(id).zk, joining, leaving];
         let output = python("zookeeper/growing.py")
+            .envs(self.credentials.for_python())
             .args(args)
             .output()
             .expect("Python starts");
@@ -145,7 +143,8 @@ impl Ensemble {
     /// Waits for a log line with these words, and returns it.
     #[track_caller]
     fn logged(&self, id: u64, words: &str) -> String {
-        let log = || self.servers[&id].process.as_ref().expect("it runs").log();
+        let server = &self.servers[&id];
+        let log = || self.cluster.log(server.number).split_off(server.log_start);
         let log = wait_until(&format!("server {id} logs {words:?}"), log, |log| {
             log.contains(words)
         });
@@ -169,7 +168,7 @@ fn server_0_and_large_ids_are_shown_and_taken_as_zookeeper_has_them() {
     let mut ensemble = Ensemble::start(&[0, 256, large], true);
     let config = ensemble.reconfig(0, "", "");
     assert!(config.starts_with(&ensemble.lines()), "{config}");
-    let conf = word(&ensemble.servers[&0].clients, "conf");
+    let conf = word(&ensemble.member(0).zk, "conf");
     assert!(
         conf.contains("\nserverId=0\n") && conf.contains(&ensemble.lines()),
         "{conf}"
@@ -200,7 +199,7 @@ fn server_0_and_large_ids_are_shown_and_taken_as_zookeeper_has_them() {
     ensemble.at(256, &["cluster", "transfer", "256"]);
     assert!(!ensemble.reconfig(256, "", "0").contains("server.0="));
     ensemble.kill(0);
-    fs::remove_dir_all(ensemble.folder.path().join("0")).expect("it has a disk");
+    fs::remove_dir_all(&ensemble.member(0).data).expect("it has a disk");
     ensemble.run(0);
     ensemble.advice(0, 0);
     let config = ensemble.reconfig(256, &ensemble.line(0), "");
@@ -278,6 +277,7 @@ fn after_a_rolling_restart_with_new_lines_the_logged_commands_add_the_servers() 
     (4..=7).for_each(|id| ensemble.wait(id));
     ensemble.wait_for_status(7, "voters", &json!([1, 2, 3, 4]));
 
+    ensemble.kill(4);
     ensemble.servers.remove(&4);
     ensemble.run(1);
     ensemble.logged(1, "`otterkeeper cluster remove 4 --server");

@@ -20,9 +20,11 @@ use serde_json::Value;
 use tokio::runtime::{Builder, Runtime};
 use zookeeper_client::{Acls, Client, CreateMode, Error, Permission, Stat};
 
+use super::foreign::secured;
+
 /// The superuser of both sides. Every znode may be read with it.
 const SUPER: &str = "super:test";
-pub(super) const SUPER_DIGEST: &str = "--super-digest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
+pub(super) const SUPER_DIGEST: &str = "super-digest = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='";
 /// What differs on purpose: ephemeral znodes have ended, and each cluster has its own members.
 const OWN: [&str; 2] = ["/zookeeper/config", "/alive"];
 
@@ -43,10 +45,6 @@ pub(super) fn runtime() -> Runtime {
     runtime.expect("a runtime")
 }
 
-async fn superuser(servers: &str) -> Client {
-    connect(servers, Age::New).await
-}
-
 /// Whether servers have the requests that came with version 3.5.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Age {
@@ -63,9 +61,21 @@ pub(super) async fn connect(servers: &str, age: Age) -> Client {
     connector.connect(servers).await.expect("a session")
 }
 
+pub(super) async fn read_zookeeper(servers: &str) -> Znodes {
+    read_all(&connect(servers, Age::New).await).await
+}
+
+/// Reads a member of a secure cluster over TLS.
+pub(super) async fn read_member(cluster: &Cluster, number: usize) -> Znodes {
+    let connector = secured(&cluster.credentials()).with_auth("digest", SUPER.as_bytes());
+    let client = connector
+        .with_readonly(true)
+        .secure_connect(&cluster.member(number).zk);
+    read_all(&client.await.expect("a session")).await
+}
+
 /// All znodes but those that differ on purpose.
-pub(super) async fn read_all(servers: &str) -> Znodes {
-    let client = superuser(servers).await;
+async fn read_all(client: &Client) -> Znodes {
     // A mirror serves reads only.
     let synced = client.sync("/").await;
     assert!(
@@ -153,7 +163,7 @@ fn files_of_each_version_are_read() {
     versions.sort_by_key(|version| version.path());
     assert!(4 < versions.len());
     for version in versions {
-        let mut cluster = Cluster::prepare(1, &[SUPER_DIGEST]);
+        let mut cluster = Cluster::prepare_secure(1, SUPER_DIGEST);
         let (files, data) = (version.path(), cluster.data(0));
         let import = [
             "import-zookeeper",
@@ -168,7 +178,7 @@ fn files_of_each_version_are_read() {
         assert!(said.contains("ephemeral znodes (1)"), "{said}");
         cluster.run(0);
         cluster.wait(0);
-        let here = runtime().block_on(read_all(&cluster.member(0).zk));
+        let here = runtime().block_on(read_member(&cluster, 0));
         let (mut there, mut here) = (expected(&files), here);
         // Version 3.4 has no /zookeeper/config.
         for znodes in [&mut there, &mut here] {
@@ -193,11 +203,6 @@ fn files_of_settings_are_taken_over() {
         let data = folder.path().join(id.to_string());
         fs::create_dir_all(&data).expect("there is room");
         fs::write(data.join("myid"), format!("{id}\n")).expect("there is room");
-        // ZooKeeper has a certificate and its key in one file.
-        let own = data.join("own.pem");
-        let parts = [format!("{id}.pem"), format!("{id}-key.pem")];
-        let parts = parts.map(|part| fs::read(credentials.path(&part)).expect("it is there"));
-        fs::write(&own, parts.concat()).expect("there is room");
         let text = format!(
             "\u{FEFF}# three servers\r\ntickTime = 2000 \r\ndataDir={}\r\nsslQuorum=TRUE\r\nsecureClientPort={}\r\n\
              secureClientPortAddress=127.0.0.1\r\nssl.clientAuth=want\r\nautopurge.purgeInterval=1\r\n\
@@ -206,7 +211,7 @@ fn files_of_settings_are_taken_over() {
              admin.enableServer=false\r\n{servers}",
             data.display(),
             clients[id - 1],
-            own = own.display(),
+            own = credentials.key_store(id),
             trusted = credentials.path("authority.pem"),
         );
         let file = data.join("zoo.cfg");

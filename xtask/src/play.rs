@@ -13,6 +13,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use nix::sys::signal::Signal;
+use otterkeeper_rig::ports::free_ports;
 
 use crate::files::{files, fingerprint};
 use crate::http::{fetch, get};
@@ -105,7 +106,8 @@ pub(crate) fn play(options: &Options) -> Result<ExitCode> {
 /// Starts a cluster, writes through each node, reads it back, fetches the page, and stops it. A `release`
 /// must also serve the page compressed.
 pub(crate) fn check_all(server: &Path, release: bool) -> Result<()> {
-    let (_lease, first) = lease_ports()?;
+    // Two ports for each node, and one for the page.
+    let first = free_ports((2 * NODES + 1).into())[0];
     let options = Options {
         release,
         no_open: true,
@@ -115,19 +117,6 @@ pub(crate) fn check_all(server: &Path, release: bool) -> Result<()> {
         check: true,
     };
     run(&options, server, loopback(first + 2 * NODES), || {})
-}
-
-/// Leases a block of ports as `tests/src/process/ports.rs` does, and returns the first of two free ports per node and
-/// one for the page.
-fn lease_ports() -> Result<(TcpListener, u16)> {
-    let listen = |port| TcpListener::bind(loopback(port)).ok();
-    let lease = |block: u16| {
-        let lease = listen(block)?;
-        let is_free = (1..=2 * NODES + 1).all(|offset| listen(block + offset).is_some());
-        is_free.then_some((lease, block + 1))
-    };
-    let leased = (10_000..28_000).step_by(100).find_map(lease);
-    leased.context("no block of ports is free")
 }
 
 /// Fails if a node could not listen, so that nobody learns of it after minutes of building.
@@ -423,7 +412,7 @@ mod tests {
 
     #[test]
     fn a_taken_port_is_reported_before_anything_is_built() {
-        let (_lease, first) = lease_ports().unwrap();
+        let first = free_ports((2 * NODES).into())[0];
         let options = Options {
             release: false,
             no_open: true,

@@ -1,10 +1,9 @@
 // The four actions on real processes, under `otterkeeper dev`.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http";
 
-import { lease } from "../support/servers.mjs";
+import { lease, startDev } from "../../javascript/servers.mjs";
 import { test } from "../support/suite.mjs";
 import { LIMIT, inSight, leader, says, serve, until } from "../support/tab.mjs";
 
@@ -33,9 +32,8 @@ export function dev({ browser }) {
 
     preview.close().closeAllConnections();
     const flags = ["--page-port", String(ports[0]), "--http", `127.0.0.1:${ports[1]}`, "--zk", `127.0.0.1:${ports[4]}`];
-    const supervisor = spawn(process.env.OTTERKEEPER_BIN, ["dev", ...flags], { stdio: "ignore" });
-    const exited = once(supervisor, "exit");
-    story.after(() => supervisor.kill("SIGINT") && exited);
+    const supervisor = startDev(flags);
+    story.after(() => supervisor.stop("SIGINT"));
     await page.getByTestId("live-cluster").waitFor();
     assert.equal(await page.getByTestId(`node-${id}`).getAttribute("data-role"), "down", "the simulation goes on");
     await page.getByTestId("live-cluster").click();
@@ -47,13 +45,11 @@ export function dev({ browser }) {
     const { ports, release } = await lease(7);
     const [http, zk] = [ports[1], ports[4]].map((port) => `127.0.0.1:${port}`);
     const flags = ["--page-port", String(ports[0]), "--http", http, "--zk", zk];
-    const supervisor = spawn(process.env.OTTERKEEPER_BIN, ["dev", ...flags], { stdio: "ignore" });
-    const exited = once(supervisor, "exit");
+    const supervisor = startDev(flags);
     const context = await browser().newContext({ viewport: { width: 1280, height: 800 }, locale: "en-GB", panels: "" });
     story.after(async () => {
       await context.close();
-      supervisor.kill("SIGINT");
-      await exited;
+      await supervisor.stop("SIGINT");
       await release();
     });
     const home = `http://127.0.0.1:${ports[0]}/`;

@@ -5,7 +5,7 @@ import { after, before, describe } from "node:test";
 
 import { mainTest, test } from "../support/suite.mjs";
 import { LIMIT, until } from "../support/tab.mjs";
-import { HEARTBEAT_MS, cluster } from "../support/servers.mjs";
+import { HEARTBEAT_MS, cluster } from "../../javascript/servers.mjs";
 
 /** A story that takes longer than this hangs. */
 const HANGS = 10 * 60_000;

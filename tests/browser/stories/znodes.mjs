@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { after, afterEach, before, describe } from "node:test";
 
 import { axe, barriers } from "./access.mjs";
-import { cluster } from "../support/servers.mjs";
+import { cluster } from "../../javascript/servers.mjs";
 import { mainTest, test } from "../support/suite.mjs";
 import { LIMIT, until } from "../support/tab.mjs";
 

@@ -3,11 +3,13 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { extname, join, normalize } from "node:path";
 
+import { LIMIT, until } from "../../javascript/wait.mjs";
+
+export { LIMIT, until };
+
 const www = process.env.OTTERKEEPER_WWW ?? "target/www";
 /** Whether this is the quickly built page of CI and `cargo xtask play`, not the one that is shipped. */
 export const IS_DRAFT = existsSync(join(www, "texts.js"));
-/** What a story waits for comes within so many milliseconds. */
-export const LIMIT = 30_000;
 
 /** Waits for exactly one leader, the newest where there are two, that `fits`. */
 export async function leader(page, fits = () => true) {
@@ -40,18 +42,6 @@ async function fastForward(page, wait) {
   const result = await wait();
   await setRate(1);
   return result;
-}
-
-/** Asks again and again until the answer fits, and gives it. */
-export async function until(ask, fits, what = fits) {
-  const limit = Date.now() + LIMIT;
-  let answer;
-  while (Date.now() < limit) {
-    answer = await ask();
-    if (fits(answer)) return answer;
-    await new Promise((later) => setTimeout(later, 50));
-  }
-  throw new Error(`timed out after ${LIMIT} ms waiting for ${what}; last saw ${JSON.stringify(answer)}`);
 }
 
 /** Stops the clock and goes on by so many microseconds of the cluster's time. */

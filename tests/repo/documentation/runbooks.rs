@@ -82,15 +82,19 @@ fn a_member_is_removed() {
 #[test]
 fn a_member_moves() {
     let (machines, _) = unnoticed(|_| {}, "move-a-member", &[1, 2, 3]);
-    machines.wait_for_output("otterkeeper cluster config", "10.0.0.13:8080");
+    machines
+        .operator
+        .wait_for_output("otterkeeper cluster config", "10.0.0.13:8080");
 }
 
 #[test]
 fn a_lost_disk_is_replaced() {
-    let (mut machines, _) = unnoticed(|it| it.lose(3), "replace-a-lost-disk", &[1, 2, 3]);
+    let (mut machines, _) = unnoticed(|it| it.operator.lose(3), "replace-a-lost-disk", &[1, 2, 3]);
     // Its vote counts.
-    machines.lose(1);
-    machines.wait_for_output("otterkeeper set / written && echo done", "done");
+    machines.operator.lose(1);
+    machines
+        .operator
+        .wait_for_output("otterkeeper set / written && echo done", "done");
 }
 
 #[test]
@@ -103,13 +107,17 @@ fn the_writes_of_a_halted_member_are_saved() {
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 40);
     // The member has a write that the cluster no longer shows.
+    machines.operator.type_in(
+        "otterkeeper create /only-here precious && otterkeeper sync --server 10.0.0.3:8080",
+    );
+    machines.operator.stop(3);
     machines
-        .run("otterkeeper create /only-here precious && otterkeeper sync --server 10.0.0.3:8080");
-    machines.stop(3);
-    machines.wait_for_output("otterkeeper delete /only-here && echo done", "done");
+        .operator
+        .wait_for_output("otterkeeper delete /only-here && echo done", "done");
     let said = machines.follow("save-the-writes-of-a-halted-member");
     assert!(said.contains("/only-here"), "{said}");
-    let saved = fs::read_to_string(machines.home().join("halted.jsonl")).expect("it was saved");
+    let saved =
+        fs::read_to_string(machines.operator.home().join("halted.jsonl")).expect("it was saved");
     assert!(saved.contains("precious"), "{saved}");
     let outcome = clients.finish(&machines);
     assert!(outcome.missing.is_empty() && !outcome.lock_was_lost);
@@ -144,15 +152,21 @@ fn restoring_on_every_machine_ends_in_one_cluster() {
     let [put_away, restore] = &runbook("restore-a-backup")[..] else {
         panic!("the runbook has two blocks");
     };
-    machines.type_in(put_away);
-    machines.type_in("# On every machine\nrm -r /var/lib/otterkeeper/data.old");
+    machines.operator.type_in(put_away);
+    machines
+        .operator
+        .type_in("# On every machine\nrm -r /var/lib/otterkeeper/data.old");
     let mistaken = restore.replace("On machine 1", "On every machine");
-    machines.type_in(&mistaken.replace("cluster add", "cluster add # exits with 1"));
+    machines
+        .operator
+        .type_in(&mistaken.replace("cluster add", "cluster add # exits with 1"));
     let written = clients.acknowledged();
     for id in 1..=3 {
-        machines.wait_for_log(id, "belong to another cluster: keep one of them");
+        machines
+            .operator
+            .wait_for_log(id, "belong to another cluster: keep one of them");
         let server = format!("--server 10.0.0.{id}:8080");
-        machines.wait_for_output(
+        machines.operator.wait_for_output(
             &format!("otterkeeper doctor {server} || true"),
             "serves no clients until 2 of",
         );
@@ -173,11 +187,15 @@ fn a_lost_majority_is_recovered() {
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 6);
     let saved = clients.acknowledged();
-    machines.run("otterkeeper sync --server 10.0.0.3:8080");
-    [1, 2].into_iter().for_each(|id| machines.lose(id));
+    machines
+        .operator
+        .type_in("otterkeeper sync --server 10.0.0.3:8080");
+    [1, 2].into_iter().for_each(|id| machines.operator.lose(id));
     // The service manager starts the empty servers again, and they wait.
-    machines.type_in("# On machines 1 and 2\nsystemctl start otterkeeper");
-    machines.wait_for_log(1, "its cluster exists");
+    machines
+        .operator
+        .type_in("# On machines 1 and 2\nsystemctl start otterkeeper");
+    machines.operator.wait_for_log(1, "its cluster exists");
     machines.follow("recover-from-one-member");
     machines.wait_for_voters(&[1, 2, 3]);
     clients.wait_until_lock_is_handed_over();
@@ -192,11 +210,16 @@ fn a_lost_majority_is_recovered() {
 fn a_member_without_a_leader_is_read() {
     let mut machines = Machines::start();
     let clients = Clients::start(&machines, 40);
-    machines.run("otterkeeper sync --server 10.0.0.1:8080");
-    [2, 3].into_iter().for_each(|id| machines.stop(id));
+    machines
+        .operator
+        .type_in("otterkeeper sync --server 10.0.0.1:8080");
+    [2, 3].into_iter().for_each(|id| machines.operator.stop(id));
     machines.follow("read-without-a-leader");
-    let saved = fs::read_to_string(machines.home().join("saved.jsonl")).expect("it was saved");
+    let saved =
+        fs::read_to_string(machines.operator.home().join("saved.jsonl")).expect("it was saved");
     assert!(saved.contains("writes/1"), "{saved}");
-    machines.type_in("# On machines 2 and 3\nsystemctl start otterkeeper");
+    machines
+        .operator
+        .type_in("# On machines 2 and 3\nsystemctl start otterkeeper");
     assert_eq!(clients.finish(&machines).missing, Vec::<u64>::new());
 }

@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
-use rustix::process::Signal;
+use otterkeeper_rig::child::{Log, Signal};
+use otterkeeper_rig::server::{leader, member_flags, peer_flags, wait_for_leader};
+use otterkeeper_rig::zookeeper::configure;
 use tempfile::TempDir;
 
 use self::credentials::Credentials;
-use super::child::Log;
 use super::{Process, binary, free_address, http, metric, serve, temp_folder, wait_until, word};
 
 /// A loaded machine can stall a server for longer than the default election timeout, and most tests expect no election that
@@ -139,8 +140,7 @@ impl Cluster {
 
     /// Sets `--peer`: HOST:PORT of the members with ids 1, 2 and so on.
     pub fn set_addresses(&mut self, addresses: &[String]) {
-        let peer = |(id, address)| format!("--peer={id}=ws://{address}");
-        self.peers = (1..).zip(addresses).map(peer).collect();
+        self.peers = peer_flags(addresses);
     }
 
     /// Sets a variable that members get from their next start. `{id}` in it stands for the member's id.
@@ -191,8 +191,11 @@ impl Cluster {
     /// The ZooKeeper addresses of all members, separated by commas.
     #[must_use]
     pub fn zk_hosts(&self) -> String {
-        let all: Vec<&str> = self.members.iter().map(|member| &*member.zk).collect();
-        all.join(",")
+        self.zk_addresses().join(",")
+    }
+
+    fn zk_addresses(&self) -> Vec<String> {
+        self.members.iter().map(|it| it.zk.clone()).collect()
     }
 
     /// The temporary folder that holds the data directories. Tests may put other files there.
@@ -267,29 +270,50 @@ impl Cluster {
 
     /// Starts a member that is not running, with changes to its command for this start only.
     pub fn run_with(&mut self, number: usize, change: impl FnOnce(&mut Command) -> &mut Command) {
-        let member = &mut self.members[number];
-        let told: &[String] = if member.joins {
-            &["--join".to_owned()]
-        } else {
-            &self.peers
-        };
-        let id = member.id.to_string();
-        let fill = |text: &String| text.replace("{zk}", &member.zk).replace("{id}", &id);
-        let variables = self.environment.iter();
+        let Member {
+            id,
+            data,
+            http,
+            zk,
+            joins,
+            ..
+        } = &self.members[number];
         let mut command = serve(&self.binary);
+        command.args(member_flags(*id, data, http, zk));
+        if *joins {
+            command.arg("--join");
+        } else {
+            command.args(&self.peers);
+        }
         if self.binary == binary() {
             // Few tests lose a disk, and the others need not wait for a cluster to make contact.
             command.env("OTTERKEEPER_DISCOVERY_MS", "0");
         }
+        self.complete(number, &mut command);
+        self.members[number].process = Some(Process::spawn(change(&mut command)));
+    }
+
+    /// Starts a member that is not running from a `zoo.cfg` with these lines, which must name its
+    /// addresses. The file and ZooKeeper's `dataDir` are in the member's directory.
+    pub fn run_from_zoo_cfg(&mut self, number: usize, lines: &str) {
+        let Member { id, data, .. } = &self.members[number];
+        let mut command = serve(&self.binary);
+        command
+            .arg("--zoo-cfg")
+            .arg(configure(data, id, lines).expect("there is room"));
+        self.complete(number, &mut command);
+        self.members[number].process = Some(Process::spawn(&mut command));
+    }
+
+    /// Adds the cluster's variables and flags to a member's command, and captures its output.
+    fn complete(&self, number: usize, command: &mut Command) {
+        let Member { id, zk, log, .. } = &self.members[number];
+        let fill = |text: &String| text.replace("{zk}", zk).replace("{id}", &id.to_string());
+        let variables = self.environment.iter();
         command
             .envs(variables.map(|(name, value)| (name, fill(value))))
-            .args(["--id", &id, "--data"])
-            .arg(&member.data)
-            .args(["--listen", &member.http, "--zk-listen", &member.zk])
-            .args(told)
             .args(self.flags.iter().map(fill));
-        member.log.capture(&mut command);
-        member.process = Some(Process::spawn(change(&mut command)));
+        log.capture(command);
     }
 
     /// Waits until a member exits by itself, and returns whether its exit code was 0.
@@ -369,30 +393,12 @@ impl Cluster {
     /// The index of the member that leads right now; `None` during an election.
     #[must_use]
     pub fn leader(&self) -> Option<usize> {
-        only_leader(&self.modes())
+        leader(&self.zk_addresses()).ok()
     }
 
     /// Waits until exactly one member leads, and returns its index.
     #[track_caller]
     pub fn wait_for_leader(&self) -> usize {
-        let has_one = |modes: &Vec<_>| only_leader(modes).is_some();
-        let modes = wait_until("exactly one member leads", || self.modes(), has_one);
-        only_leader(&modes).expect("one leads")
+        wait_for_leader(&self.zk_addresses())
     }
-
-    /// Each member's mode according to `srvr`; `None` if it does not serve.
-    fn modes(&self) -> Vec<Option<String>> {
-        let mode = |member: &Member| {
-            let answer = word(&member.zk, "srvr");
-            let mode = answer.lines().find_map(|line| line.strip_prefix("Mode: "));
-            mode.map(str::to_owned)
-        };
-        self.members.iter().map(mode).collect()
-    }
-}
-
-/// A deposed leader may still claim to lead, so two claims count as none.
-fn only_leader(modes: &[Option<String>]) -> Option<usize> {
-    let mut leaders = (0..modes.len()).filter(|&at| modes[at].as_deref() == Some("leader"));
-    leaders.next().filter(|_| leaders.next().is_none())
 }

@@ -1,26 +1,8 @@
 //! Single requests to a server, without a client library.
 
-use core::time::Duration;
-use std::io::{self, Read, Write};
-use std::net::TcpStream;
-
 use otterkeeper_rig::wire::Jute;
 
 use super::Request;
-
-/// The answer to a four-letter word; empty without a server.
-#[must_use]
-pub fn word(zk: &str, word: &str) -> String {
-    let ask = || {
-        let mut stream = TcpStream::connect(zk)?;
-        stream.set_read_timeout(Some(Duration::from_secs(5)))?;
-        stream.write_all(word.as_bytes())?;
-        let mut text = String::new();
-        stream.read_to_string(&mut text)?;
-        Ok::<_, io::Error>(text)
-    };
-    ask().unwrap_or_default()
-}
 
 /// Status and body of the reply to an HTTP request; `None` without a server.
 #[must_use]

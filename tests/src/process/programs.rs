@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::OnceLock;
 
-use super::wait_until;
+use super::{serve, wait_until};
 
 /// The server's binary.
 pub fn binary() -> &'static Path {
@@ -29,20 +29,6 @@ pub fn build(package: &str) -> PathBuf {
     let test = std::env::current_exe().expect("a test knows where it lies");
     let target = test.ancestors().nth(3).expect("target/PROFILE/deps/test");
     target.join("debug").join(package)
-}
-
-/// The command that starts a server from this binary.
-#[must_use]
-pub fn serve(binary: &Path) -> Command {
-    let mut command = Command::new(binary);
-    // Inherited variables would change its settings, or fill its log with warnings.
-    for (name, _) in std::env::vars_os() {
-        if name.as_encoded_bytes().starts_with(b"OTTERKEEPER_") {
-            command.env_remove(name);
-        }
-    }
-    command.arg("serve");
-    command
 }
 
 /// The command that starts a server from ZooKeeper's settings.
@@ -96,7 +82,13 @@ pub fn wait_for_success(args: &[&str]) -> Output {
 /// A command that runs a Python script of this package.
 #[must_use]
 pub fn python(script: &str) -> Command {
-    let python = std::env::var_os("OTTERKEEPER_PYTHON").expect("OTTERKEEPER_PYTHON has kazoo");
+    python_of("OTTERKEEPER_PYTHON", script)
+}
+
+/// Like [`python`], with the interpreter that this variable names.
+#[must_use]
+pub fn python_of(variable: &str, script: &str) -> Command {
+    let python = std::env::var_os(variable).unwrap_or_else(|| panic!("{variable} is not set"));
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join(script);
     let mut command = Command::new(python);
     // -B keeps bytecode out of the source tree.

@@ -1,11 +1,12 @@
-"""Runs ClickHouse, as the library chdb, on a server. A relay between them notes which operations it sends.
+"""Runs ClickHouse, as the library chdb, on a server, with a digest login.
 
-Usage: on_chdb.py on|off HOST:PORT, in an empty folder. `on` says that the server has the extensions.
+Usage: on_chdb.py on|off tls|tapped HOST:PORT, in an empty folder. `on` says that the server has the extensions.
+`tapped` uses plaintext, so that a relay can note which operations ClickHouse sends.
 """
 
-import contextlib
 import faulthandler
 import multiprocessing
+import os
 import re
 import socket
 import struct
@@ -14,7 +15,8 @@ import threading
 import time
 from pathlib import Path
 
-from kazoo.client import KazooClient
+from relay import relay
+from secured import kazoo
 
 MULTI, MULTI_READ = 14, 22
 FILTERED_LIST, CREATE_IF_NOT_EXISTS, REMOVE_RECURSIVE = 500, 502, 503
@@ -27,8 +29,8 @@ VIEW_ID = "11111111-1111-4111-8111-111111111111"
 VIEW = f"""ATTACH MATERIALIZED VIEW _ UUID '{VIEW_ID}'
 REFRESH EVERY 1 YEAR APPEND TO default.sink (x UInt64) AS SELECT 7 AS x"""
 
-# Each operation that ClickHouse has sent, and (multi, operation) for each part of a multi.
-sent = set()
+# What ClickHouse has sent on each of its connections.
+streams = []
 
 
 def parts(frame):
@@ -53,25 +55,22 @@ def parts(frame):
         skip("14b" + FIELDS[op])
 
 
-def pump(source, target, note):
-    with source.makefile("rb") as stream, contextlib.suppress(OSError):
-        is_first = True
-        while length := stream.read(4):
-            frame = stream.read(int.from_bytes(length, "big"))
-            if note and not is_first:
-                op = struct.unpack_from(">i", frame, 4)[0]
-                sent.update([op], [(op, part) for part in parts(frame)] if op in (MULTI, MULTI_READ) else [])
-            is_first = False
-            target.sendall(length + frame)
-        target.shutdown(socket.SHUT_WR)
+def operations(stream):
+    """Each operation after the handshake, and (multi, operation) for each part of a multi."""
+    at = 4 + int.from_bytes(stream[:4], "big")
+    while at < len(stream):
+        end = at + 4 + int.from_bytes(stream[at : at + 4], "big")
+        frame, at = stream[at + 4 : end], end
+        yield (op := struct.unpack_from(">i", frame, 4)[0])
+        if op in (MULTI, MULTI_READ):
+            yield from ((op, part) for part in parts(frame))
 
 
-def relay(listener, address):
+def tap(listener, target):
     while True:
         client, _ = listener.accept()
-        server = socket.create_connection(address)
-        for args in [(client, server, True), (server, client, False)]:
-            threading.Thread(target=pump, args=args, daemon=True).start()
+        streams.append(bytearray())
+        threading.Thread(target=relay, args=(client, target, streams[-1].extend), daemon=True).start()
 
 
 def tables(query, is_on):
@@ -122,23 +121,35 @@ def succeeds(step, is_on):
     return process.exitcode == 0
 
 
-def main(setting, address):
+def main(setting, transport, address):
     host, port = address.rsplit(":", 1)
-    listener = socket.create_server(("127.0.0.1", 0))
-    threading.Thread(target=relay, args=(listener, (host, int(port))), daemon=True).start()
+    is_tapped, login = transport == "tapped", os.environ["KAZOO_LOGIN"]
+    if is_tapped:
+        listener = socket.create_server((host, 0))
+        threading.Thread(target=tap, args=(listener, (host, int(port))), daemon=True).start()
+        port = listener.getsockname()[1]
     Path("config.xml").write_text(f"""<clickhouse>
-        <zookeeper><node><host>127.0.0.1</host><port>{listener.getsockname()[1]}</port></node></zookeeper>
+        <zookeeper>
+            <node><host>{host}</host><port>{port}</port><secure>{int(not is_tapped)}</secure></node>
+            <identity>{login}</identity>
+        </zookeeper>
+        <openSSL><client>
+            <caConfig>{os.environ["KAZOO_AUTHORITY"]}</caConfig>
+            <verificationMode>strict</verificationMode>
+        </client></openSSL>
         <keeper_map_path_prefix>/maps</keeper_map_path_prefix>
         <macros><shard>shard</shard><replica>replica</replica></macros>
         <logger><level>debug</level><log>{Path.cwd()}/clickhouse.log</log></logger>
     </clickhouse>""")
     is_on = setting == "on"
     assert succeeds(tables, is_on)
-    print("ClickHouse sent", sorted(sent, key=str))
-    extended = {FILTERED_LIST, (MULTI, CREATE_IF_NOT_EXISTS), REMOVE_RECURSIVE, (MULTI_READ, 3), (MULTI_READ, 4)}
-    assert sent & extended == (extended if is_on else set())
+    if is_tapped:
+        sent = {op for stream in streams for op in operations(stream)}
+        print("ClickHouse sent", sorted(sent, key=str))
+        extended = {FILTERED_LIST, (MULTI, CREATE_IF_NOT_EXISTS), REMOVE_RECURSIVE, (MULTI_READ, 3), (MULTI_READ, 4)}
+        assert sent & extended == (extended if is_on else set())
 
-    client = KazooClient(address, timeout=30)
+    client = kazoo(address, timeout=30, sasl_options=None, auth_data=[("digest", login)])
     client.start()
     define_view(client)
     assert succeeds(refresh_view, is_on) == is_on

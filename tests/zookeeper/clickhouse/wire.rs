@@ -7,7 +7,7 @@ use otterkeeper_core::request::{Error, Reply};
 use otterkeeper_rig::wire::{Wire, is_event};
 use otterkeeper_tests::process::{Cluster, otterkeeper, temp_folder, wait_until};
 
-use super::EXTENSIONS_ON;
+const EXTENSIONS_ON: [&str; 2] = ["--clickhouse-extensions", "true"];
 
 const FLAGS: &str = "/keeper/feature_flags";
 const STAT_BYTES: usize = 68;

@@ -66,7 +66,7 @@ fn a_mirror_takes_over_and_hands_back() {
     });
     let outcome = move_over(&mut machines, MIRROR, &[]);
     // The mirror is an ordinary member from now on.
-    machines.type_in(
+    machines.operator.type_in(
         "# On new machine 1\nsystemctl stop otterkeeper\notterkeeper serve --zoo-cfg /etc/zookeeper/conf/zoo.cfg --id 1",
     );
     machines.wait_for_voters();

@@ -7,7 +7,9 @@ use tokio::task::JoinSet;
 use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Error, Permission};
 
 use super::servers::{Lives, ZooKeeper};
-use crate::zookeeper::migration::{Age, SUPER_DIGEST, assert_equal, connect, read_all, runtime};
+use crate::zookeeper::migration::{
+    Age, SUPER_DIGEST, assert_equal, connect, read_member, read_zookeeper, runtime,
+};
 
 /// So few transactions are between two snapshots, which are written while changes go on.
 pub(super) const SNAPSHOTS: &str = "-Dzookeeper.snapCount=300";
@@ -90,7 +92,7 @@ fn every_znode_comes_over_and_goes_back() {
     let servers = zookeeper.addresses().join(",");
     let runtime = runtime();
     let client = runtime.block_on(fill(&servers, Age::New));
-    let there = runtime.block_on(read_all(&servers));
+    let there = runtime.block_on(read_zookeeper(&servers));
     (0..3).for_each(|at| zookeeper.kill(at));
     drop(client);
 
@@ -101,7 +103,7 @@ fn every_znode_comes_over_and_goes_back() {
     // Each server by itself, and all of them.
     let mut imports: Vec<&[&str]> = directories.chunks(1).collect();
     imports.push(&directories);
-    let mut cluster = Cluster::prepare(1, &[SUPER_DIGEST]);
+    let mut cluster = Cluster::prepare_secure(1, SUPER_DIGEST);
     for directories in imports {
         let data = cluster.data(0).display().to_string();
         let import = ["import-zookeeper", "--id=1", "--data", &data];
@@ -115,7 +117,7 @@ fn every_znode_comes_over_and_goes_back() {
         assert!(done.status.success(), "{done:?}");
         cluster.run(0);
         cluster.wait(0);
-        let here = runtime.block_on(read_all(&cluster.member(0).zk));
+        let here = runtime.block_on(read_member(&cluster, 0));
         assert_equal(&there, &here);
         if 1 < directories.len() {
             break;
@@ -125,19 +127,21 @@ fn every_znode_comes_over_and_goes_back() {
     }
 
     let back = cluster.data(0).with_file_name("back");
-    let server = &cluster.member(0).http;
+    let credentials = cluster.credentials();
     let export = [
         "export",
         "--zookeeper",
         &back.display().to_string(),
-        "--server",
-        server,
+        &format!("--admin-token=@{}", credentials.path("token")),
         "--auth=digest:super:test",
     ];
-    let done = otterkeeper(&export);
-    assert!(done.status.success(), "{done:?}");
+    let (is_done, said) = credentials.run(&cluster.member(0).http, &export);
+    assert!(is_done, "{said}");
     let again = ZooKeeper::open(&back);
-    assert_equal(&there, &runtime.block_on(read_all(&again.addresses()[0])));
+    assert_equal(
+        &there,
+        &runtime.block_on(read_zookeeper(&again.addresses()[0])),
+    );
     println!("* {} znodes came over and went back", there.len());
 }
 
@@ -158,11 +162,11 @@ fn other_versions_come_over() {
         let server = zookeeper.addresses().remove(0);
         let runtime = runtime();
         let client = runtime.block_on(fill(&server, age));
-        let mut there = runtime.block_on(read_all(&server));
+        let mut there = runtime.block_on(read_zookeeper(&server));
         zookeeper.kill(0);
         drop(client);
 
-        let mut cluster = Cluster::prepare(1, &[SUPER_DIGEST]);
+        let mut cluster = Cluster::prepare_secure(1, SUPER_DIGEST);
         let (files, data) = (zookeeper.data(0), cluster.data(0));
         let done = otterkeeper(&[
             "import-zookeeper",
@@ -174,7 +178,7 @@ fn other_versions_come_over() {
         assert!(done.status.success(), "{version}: {done:?}");
         cluster.run(0);
         cluster.wait(0);
-        let mut here = runtime.block_on(read_all(&cluster.member(0).zk));
+        let mut here = runtime.block_on(read_member(&cluster, 0));
         for znodes in [&mut there, &mut here] {
             // Version 3.4 has no /zookeeper/config.
             znodes.remove("/zookeeper");

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use otterkeeper_rig::server;
 use otterkeeper_rig::zookeeper::{self, SERVER, configure};
 use otterkeeper_tests::process::{Process, free_ports, temp_folder, wait_until, word};
 use tempfile::TempDir;
@@ -160,9 +161,7 @@ impl ZooKeeper {
 
     /// Waits until a member leads, and returns its index.
     pub(crate) fn wait_for_leader(&self) -> usize {
-        let leads = |address: &String| word(address, "srvr").contains("Mode: leader");
-        let leader = || self.addresses().iter().position(leads);
-        wait_until("ZooKeeper has a leader", leader, Option::is_some).expect("one leads")
+        server::wait_for_leader(&self.addresses())
     }
 }
 

@@ -9,22 +9,25 @@ use std::sync::Arc;
 use std::thread::{sleep, spawn};
 
 use otterkeeper_rig::relay::Relay;
+use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
-    Cluster, Process, Signal, binary, free_address, otterkeeper, signal, wait_for_success,
-    wait_until, word,
+    Cluster, Process, Signal, binary, free_address, otterkeeper, signal, wait_until, word,
 };
-use zookeeper_client::{Acls, Client, CreateMode, Error};
+use zookeeper_client::{Acls, CreateMode, Error};
 
 use super::running::{SNAPSHOTS, fill};
 use super::servers::{Lives, ZooKeeper};
-use crate::zookeeper::migration::{Age, SUPER_DIGEST, Znodes, assert_equal, read_all, runtime};
+use crate::zookeeper::foreign::secured;
+use crate::zookeeper::migration::{
+    Age, SUPER_DIGEST, Znodes, assert_equal, read_member, read_zookeeper, runtime,
+};
 
 /// The names of the znodes whose creation was acknowledged, until it is told to stop.
-async fn write(servers: String, stop: Arc<AtomicBool>) -> Vec<String> {
+async fn write(servers: String, credentials: &Credentials, stop: Arc<AtomicBool>) -> Vec<String> {
     let open = CreateMode::Persistent.with_acls(Acls::anyone_all());
     let (mut acknowledged, mut number) = (Vec::new(), 0);
     while !stop.load(Ordering::Relaxed) {
-        let Ok(client) = Client::connect(&servers).await else {
+        let Ok(client) = secured(credentials).connect(&servers).await else {
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
@@ -44,13 +47,12 @@ async fn write(servers: String, stop: Arc<AtomicBool>) -> Vec<String> {
     acknowledged
 }
 
-/// Starts a mirror that will serve where the first of these doors is. With `are_declared`, it is told that clients
-/// reach ZooKeeper through the doors alone.
+/// Starts a mirror that will serve where the first of these doors is.
 fn start_mirror(
     folder: &Path,
     zookeeper: &ZooKeeper,
     doors: &[&str],
-    are_declared: bool,
+    flags: &[String],
 ) -> (Process, String) {
     fs::create_dir_all(folder).expect("there is room");
     let lines = zookeeper.members().into_iter().zip(doors).zip(1..);
@@ -63,12 +65,8 @@ fn start_mirror(
         .arg("mirror")
         .args(["--from".as_ref(), from.as_os_str()])
         .args(["--id=1", "--listen", &http, "--zk-listen", doors[0]])
-        .arg(SUPER_DIGEST)
+        .args(flags)
         .args(["--data".as_ref(), folder.join("data").as_os_str()]);
-    if are_declared {
-        let declared = (1..).zip(doors);
-        mirror.args(declared.map(|(id, door)| format!("--client-address={id}={door}")));
-    }
     let mirror = Process::logged("the mirror", &mut mirror);
     wait_until(
         "the mirror follows",
@@ -89,26 +87,32 @@ fn a_mirror_takes_over_without_losing_a_write() {
     drop(runtime.block_on(fill(servers[0], Age::New)));
 
     let folder = zookeeper.data(0).with_file_name("mirror");
-    let (mirror, _) = start_mirror(&folder, &zookeeper, &servers, true);
+    // The mirror stands in for the first member, and is told that clients use only the doors.
+    let mut others = Cluster::prepare_secure(3, SUPER_DIGEST);
+    let credentials = others.credentials();
+    let mut flags = vec![format!("--config={}/1.toml", others.folder().display())];
+    let declared = (1..).zip(&servers);
+    flags.extend(declared.map(|(id, door)| format!("--client-address={id}={door}")));
+    let (mirror, _) = start_mirror(&folder, &zookeeper, &servers, &flags);
     // A mirror that was killed goes on.
     drop(mirror);
-    let (mirror, http) = start_mirror(&folder, &zookeeper, &servers, true);
+    let (mirror, http) = start_mirror(&folder, &zookeeper, &servers, &flags);
 
     // Members join it while ZooKeeper serves, and show readers the same znodes.
-    let mut others = Cluster::prepare(1, &[SUPER_DIGEST]);
-    let joining = [others.join(), others.join()];
+    let joining = [1, 2];
     for at in joining {
+        others.member_mut(at).joins = true;
+        others.run(at);
         let (id, url) = (
             (at + 1).to_string(),
             format!("ws://{}", others.member(at).http),
         );
-        let add = ["cluster", "add", &id, &url, "--server", &http];
-        wait_for_success(&add);
+        credentials.wait_for_success(&http, &["cluster", "add", &id, &url]);
     }
     let last = others.member(joining[1]).zk.clone();
     wait_for_mode(&last, "ro");
-    let mut there = runtime.block_on(read_all(&zookeeper.addresses()[0]));
-    let mut here = runtime.block_on(read_all(&last));
+    let mut there = runtime.block_on(read_zookeeper(&zookeeper.addresses()[0]));
+    let mut here = runtime.block_on(read_member(&others, 2));
     // The mark of a mirror is its child.
     for znodes in [&mut there, &mut here] {
         znodes.remove("/zookeeper");
@@ -117,9 +121,11 @@ fn a_mirror_takes_over_without_losing_a_write() {
     assert_equal(&there, &here);
 
     let stop = Arc::new(AtomicBool::new(false));
-    let later = joining.map(|at| others.member(at).zk.clone()).join(",");
+    let later = joining
+        .map(|at| format!("tcp+tls://{}", others.member(at).zk))
+        .join(",");
     let (told, all) = (Arc::clone(&stop), format!("{},{later}", servers.join(",")));
-    let writer = spawn(move || self::runtime().block_on(write(all, told)));
+    let writer = spawn(move || self::runtime().block_on(write(all, &credentials, told)));
     // The pauses from here on give the writer time in each phase.
     sleep(Duration::from_secs(2));
     let leader = zookeeper.wait_for_leader();
@@ -134,7 +140,7 @@ fn a_mirror_takes_over_without_losing_a_write() {
         mirror.log()
     );
     doors.iter().for_each(Relay::close);
-    let there = runtime.block_on(read_all(&zookeeper.addresses()[(leader + 1) % 3]));
+    let there = runtime.block_on(read_zookeeper(&zookeeper.addresses()[(leader + 1) % 3]));
     wait_for_mode(servers[0], "rw");
     // The first member of the new cluster leads it, and is killed under load.
     drop(mirror);
@@ -143,7 +149,7 @@ fn a_mirror_takes_over_without_losing_a_write() {
     stop.store(true, Ordering::Relaxed);
     let acknowledged = writer.join().expect("the writer ends");
 
-    let here = runtime.block_on(read_all(&last));
+    let here = runtime.block_on(read_member(&others, 2));
     compare(&acknowledged, there, here);
 }
 
@@ -157,7 +163,7 @@ fn doctor_says_whether_a_mirror_is_fed() {
         &folder,
         &zookeeper,
         &doors.each_ref().map(String::as_str),
-        false,
+        &[],
     );
     let doctor = || {
         String::from_utf8_lossy(&otterkeeper(&["doctor", "--server", &http]).stdout).into_owned()
@@ -178,7 +184,7 @@ fn the_ports_of_the_live_configuration_count_also_after_an_election() {
     let doors = [free_address(), free_address(), free_address()];
     let doors = doors.each_ref().map(String::as_str);
     let folder = zookeeper.data(0).with_file_name("mirror");
-    let (mirror, _) = start_mirror(&folder, &zookeeper, &doors, false);
+    let (mirror, _) = start_mirror(&folder, &zookeeper, &doors, &[]);
     let leader = zookeeper.wait_for_leader();
     zookeeper.kill(leader);
     signal(mirror.id(), Signal::USR1);

@@ -4,12 +4,15 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
+use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::process::{
     Process, free_ports, http, serve_zoo_cfg, temp_folder, wait_until, wait_until_async,
 };
 use tempfile::TempDir;
 use tokio::runtime::Builder;
 use zookeeper_client::{Acls, Client, CreateMode, Error};
+
+use crate::zookeeper::foreign::secured;
 
 /// ZooKeeper preallocates its logs.
 const LOG_BYTES: usize = 4_096;
@@ -21,6 +24,7 @@ pub(super) const fn zxid(epoch: u64, count: u64) -> u64 {
 /// Servers are numbered from 1, and the voters come first.
 pub(super) struct Site {
     folder: TempDir,
+    credentials: Credentials,
     /// The quorum port and the client port of each server.
     ports: Vec<u16>,
 }
@@ -30,6 +34,7 @@ impl Site {
         let count = voters + observers;
         let site = Self {
             folder: temp_folder(),
+            credentials: Credentials::make("swap"),
             ports: free_ports(2 * count),
         };
         let line = |id| {
@@ -48,7 +53,7 @@ impl Site {
                 logs.display(),
                 site.ports[2 * id - 1]
             );
-            fs::write(site.cfg(id), cfg).expect("there is room");
+            fs::write(site.cfg(id), cfg + &site.credentials.zoo_cfg()).expect("there is room");
             fs::write(data.join("myid"), id.to_string()).expect("there is room");
         }
         site
@@ -162,8 +167,8 @@ impl Site {
     ) -> T {
         let runtime = Builder::new_current_thread().enable_all().build();
         let attempt = async || {
-            let connector = Client::connector().with_fail_eagerly();
-            request(&connector.connect(&self.clients(id)).await?).await
+            let connector = secured(&self.credentials).with_fail_eagerly();
+            request(&connector.secure_connect(&self.clients(id)).await?).await
         };
         let what = format!("server {id} serves");
         let answer = wait_until_async(&what, attempt, Result::is_ok);

@@ -36,6 +36,7 @@ fn pytest(what: &str, file: &str, tools: &[conda::Tool], server: &Path) -> Resul
         .args(&["-B", "-m", "pytest", "-s", "-p", "no:cacheprovider"])
         .args(&[Path::new("tests/kubernetes").join(file)])
         .env("PATH", conda::path_with(tools)?)
+        .env("PYTHONPATH", crate::root().join("tests/python"))
         .env("OTTERKEEPER_BIN", server))
 }
 

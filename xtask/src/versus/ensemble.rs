@@ -3,26 +3,21 @@
 use core::net::{Ipv4Addr, SocketAddr};
 use core::time::Duration;
 use std::fs::{self, File};
-use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
 #[cfg(target_os = "linux")]
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::thread;
-use std::time::Instant;
+use std::process::{Command, Stdio};
 
-use anyhow::{Context, Result, bail};
-use nix::sys::signal::{Signal, kill};
+use anyhow::{Context, Result, anyhow};
+use otterkeeper_rig::child::{Process, Signal, signal};
+use otterkeeper_rig::ports::free_ports;
 use otterkeeper_rig::relay::Relay;
+use otterkeeper_rig::server::{self, member_flags, peer_flags, serve, word};
 
 use super::zookeeper::{self, Ports};
 use crate::http::fetch;
-use crate::step::pid;
 
 const MEMBERS: usize = 3;
-/// How long a server may take to stop when it is asked to.
-const STOP_LIMIT: Duration = Duration::from_secs(10);
 
 /// The server under test. The discriminants index what is kept for both.
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -83,7 +78,7 @@ pub(super) struct Ensemble {
     ports: Vec<Ports>,
     /// A slow line to each member, if they are far apart.
     lines: Vec<Relay>,
-    members: Vec<Child>,
+    members: Vec<Process>,
 }
 
 impl Ensemble {
@@ -97,9 +92,9 @@ impl Ensemble {
         if folder.exists() {
             fs::remove_dir_all(&folder)?;
         }
-        let ports = free_ports()?;
+        let ports = member_ports();
         let line = |own: &Ports| {
-            let target = format!("127.0.0.1:{}", own.peer);
+            let target = loopback(own.peer);
             Some(Relay::open("127.0.0.1:0", &target, setup.distance? / 2))
         };
         let mut ensemble = Self {
@@ -132,7 +127,7 @@ impl Ensemble {
 
     /// The clients' ports, member by member.
     pub(super) fn addresses(&self) -> Vec<String> {
-        let address = |own: &Ports| format!("127.0.0.1:{}", own.client);
+        let address = |own: &Ports| loopback(own.client);
         self.ports.iter().map(address).collect()
     }
 
@@ -142,7 +137,7 @@ impl Ensemble {
             Kind::ZooKeeper => own.secure,
             Kind::Otterkeeper => own.client,
         };
-        let address = |own| format!("127.0.0.1:{}", port(own));
+        let address = |own| loopback(port(own));
         self.ports.iter().map(address).collect::<Vec<_>>().join(",")
     }
 
@@ -180,7 +175,7 @@ impl Ensemble {
     pub(super) fn elections(&self) -> Result<u64> {
         let ports = &self.ports[self.leader()?];
         let number = match self.kind {
-            Kind::ZooKeeper => srvr(ports.client)?
+            Kind::ZooKeeper => word(&loopback(ports.client), "srvr")
                 .lines()
                 .find_map(|line| u64::from_str_radix(line.strip_prefix("Zxid: 0x")?, 16).ok())
                 .map(|zxid| zxid >> 32),
@@ -195,11 +190,7 @@ impl Ensemble {
 
     /// The member that says that it leads.
     pub(super) fn leader(&self) -> Result<usize> {
-        let leads = |own: &Ports| srvr(own.client).is_ok_and(|text| text.contains("Mode: leader"));
-        self.ports
-            .iter()
-            .position(leads)
-            .context("no member reports being the leader")
+        server::leader(&self.addresses()).map_err(|modes| anyhow!("no single leader: {modes:?}"))
     }
 
     /// Kills a member, unless it is dead already.
@@ -218,24 +209,18 @@ impl Ensemble {
 
     /// Stops all members with SIGTERM, as an operator would.
     pub(super) fn stop(mut self) -> Result<()> {
-        for member in &self.members {
-            let _dead_already = kill(pid(member), Signal::SIGTERM);
-        }
-        let limit = Instant::now() + STOP_LIMIT;
-        while !self
-            .members
-            .iter_mut()
-            .all(|member| matches!(member.try_wait(), Ok(Some(_))))
-        {
-            if limit <= Instant::now() {
-                bail!("{} did not stop on SIGTERM", self.kind.name());
+        for member in &mut self.members {
+            if member.try_wait()?.is_none() {
+                signal(member.id(), Signal::TERM);
             }
-            thread::sleep(Duration::from_millis(20));
+        }
+        for member in &mut self.members {
+            member.ends();
         }
         Ok(())
     }
 
-    fn spawn(&self, at: usize) -> Result<Child> {
+    fn spawn(&self, at: usize) -> Result<Process> {
         let folder = self.folder().join((at + 1).to_string());
         fs::create_dir_all(&folder)?;
         let (own, mut dialled) = (self.ports[at], self.ports.clone());
@@ -266,7 +251,7 @@ impl Ensemble {
 }
 
 /// Starts a member with a log file in `folder`.
-pub(super) fn launch(command: &mut Command, folder: &Path) -> Result<Child> {
+pub(super) fn launch(command: &mut Command, folder: &Path) -> Result<Process> {
     let log = File::options()
         .create(true)
         .append(true)
@@ -279,20 +264,12 @@ pub(super) fn launch(command: &mut Command, folder: &Path) -> Result<Child> {
     #[cfg(target_os = "linux")]
     // SAFETY: between fork and exec only one system call that touches no memory is made.
     unsafe {
-        command.pre_exec(|| Ok(nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)?));
+        command.pre_exec(|| Ok(nix::sys::prctl::set_pdeathsig(nix::sys::signal::SIGKILL)?));
     }
     command
         .spawn()
+        .map(Process::from)
         .with_context(|| format!("cannot start {}", command.get_program().display()))
-}
-
-impl Drop for Ensemble {
-    fn drop(&mut self) {
-        for member in &mut self.members {
-            let _dead_already = member.kill();
-            let _reaped_already = member.wait();
-        }
-    }
 }
 
 fn otterkeeper(
@@ -301,14 +278,19 @@ fn otterkeeper(
     (at, own): (usize, Ports),
     members: &[Ports],
 ) -> Command {
-    let mut command = Command::new(&setup.program);
+    let [http, zk] = [own.peer, own.client].map(loopback);
+    let peers = Vec::from_iter(members.iter().map(|it| loopback(it.peer)));
+    let mut command = serve(&setup.program);
     command
-        .args(["serve", "--id", &(at + 1).to_string(), "--data"])
-        .arg(folder.join("data"))
+        .args(member_flags(
+            at as u64 + 1,
+            &folder.join("data"),
+            &http,
+            &zk,
+        ))
+        .args(peer_flags(&peers))
         // All clients have one address.
         .args(["--connections-per-address", "20000"])
-        .args(["--listen", &format!("127.0.0.1:{}", own.peer)])
-        .args(["--zk-listen", &format!("127.0.0.1:{}", own.client)])
         .args(&setup.flags);
     if let Some(certificates) = &setup.certificates {
         for (flag, file) in [
@@ -320,39 +302,20 @@ fn otterkeeper(
         }
         command.args(["--allow-plain=clients,members", "--tls-client-auth=none"]);
     }
-    for (at, member) in members.iter().enumerate() {
-        command.args([
-            "--peer",
-            &format!("{}=ws://127.0.0.1:{}", at + 1, member.peer),
-        ]);
-    }
     command
 }
 
-/// Sends `srvr`, one of ZooKeeper's four-letter words, and returns the answer.
-fn srvr(port: u16) -> Result<String> {
-    let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port))?;
-    stream.write_all(b"srvr")?;
-    let mut text = String::new();
-    stream.read_to_string(&mut text)?;
-    if text.is_empty() {
-        bail!("the server on port {port} did not respond");
-    }
-    Ok(text)
+fn loopback(port: u16) -> String {
+    format!("127.0.0.1:{port}")
 }
 
-/// Free ports, below the range that the system gives to outgoing connections.
-pub(super) fn free_ports() -> Result<Vec<Ports>> {
-    let is_free = |port: &u16| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok();
-    let ports: Vec<_> = (21_000..32_000).filter(is_free).take(MEMBERS * 4).collect();
-    if ports.len() < MEMBERS * 4 {
-        bail!("too few free ports between 21000 and 32000");
-    }
+/// Free ports for each member.
+pub(super) fn member_ports() -> Vec<Ports> {
     let own = |ports: &[u16]| Ports {
         client: ports[0],
         peer: ports[1],
         election: ports[2],
         secure: ports[3],
     };
-    Ok(ports.chunks_exact(4).map(own).collect())
+    free_ports(MEMBERS * 4).chunks_exact(4).map(own).collect()
 }

@@ -3,13 +3,14 @@
 
 use core::time::Duration;
 use std::fs;
-use std::process::{Child, Command};
+use std::process::Command;
 use std::thread;
 
 use anyhow::{Context, Result};
+use otterkeeper_rig::child::Process;
 use serde_json::Value;
 
-use super::ensemble::{free_ports, launch};
+use super::ensemble::{launch, member_ports};
 use super::zookeeper::Ports;
 use super::{Args, Cell};
 use crate::step::Step;
@@ -20,7 +21,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// Three processes, which end with this value.
 pub(super) struct Etcd {
-    members: Vec<Child>,
+    members: Vec<Process>,
     /// The clients' addresses.
     servers: String,
 }
@@ -39,7 +40,7 @@ impl Etcd {
         if folder.exists() {
             fs::remove_dir_all(&folder)?;
         }
-        let ports = free_ports()?;
+        let ports = member_ports();
         let url = |port: u16| format!("http://127.0.0.1:{port}");
         let named = |(at, own): (usize, &Ports)| format!("{at}={}", url(own.peer));
         let cluster: Vec<String> = ports.iter().enumerate().map(named).collect();
@@ -104,14 +105,5 @@ impl Etcd {
             command.args([name, &*number.to_string()]);
         }
         super::last_line(command)
-    }
-}
-
-impl Drop for Etcd {
-    fn drop(&mut self) {
-        for member in &mut self.members {
-            let _dead_already = member.kill();
-            let _reaped_already = member.wait();
-        }
     }
 }

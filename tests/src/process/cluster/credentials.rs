@@ -1,6 +1,7 @@
 //! What protected servers and their clients show each other, for tests: certificates and secrets, in a directory of their own.
 
 use std::fs;
+use std::path::Path;
 
 use otterkeeper_client::Tls;
 use tempfile::TempDir;
@@ -67,11 +68,50 @@ impl Credentials {
         files.into_iter().map(setting)
     }
 
+    /// The same as lines of a settings file.
+    #[must_use]
+    pub fn toml(&self) -> String {
+        let line = |(name, value)| format!("{name} = '{value}'\n");
+        self.settings().map(line).collect()
+    }
+
     /// The same as flags.
     #[must_use]
     pub fn flags(&self) -> Vec<String> {
         let flag = |(name, value)| format!("--{name}={value}");
         self.settings().map(flag).collect()
+    }
+
+    /// The lines of `zoo.cfg` with which the client port accepts TLS too.
+    #[must_use]
+    pub fn zoo_cfg(&self) -> String {
+        format!(
+            "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n\
+             client.portUnification=true\nssl.clientAuth=none\nssl.keyStore.location={}\n",
+            self.key_store(1)
+        )
+    }
+
+    /// The path of a file with a member's certificate and key, which is how ZooKeeper takes them.
+    #[must_use]
+    pub fn key_store(&self, id: usize) -> String {
+        let parts = [format!("{id}.pem"), format!("{id}-key.pem")];
+        let parts = parts.map(|part| fs::read(self.path(&part)).expect("it was issued"));
+        let store = self.path(&format!("{id}-store.pem"));
+        // A running server may be reading it.
+        if !Path::new(&store).exists() {
+            fs::write(&store, parts.concat()).expect("there is room");
+        }
+        store
+    }
+
+    /// The variables that `secured.py` reads.
+    #[must_use]
+    pub fn for_python(&self) -> [(&'static str, String); 2] {
+        [
+            ("KAZOO_AUTHORITY", self.path("authority.pem")),
+            ("KAZOO_LOGIN", [LOGIN.0, LOGIN.1].join(":")),
+        ]
     }
 
     /// What a client needs to trust the members.

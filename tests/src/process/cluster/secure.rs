@@ -26,10 +26,7 @@ impl Cluster {
         let mut cluster = Self::prepare(members, &[]);
         let credentials = Credentials::make("cluster");
         let file = cluster.folder().join("{id}.toml").display().to_string();
-        let mut text = String::new();
-        for (name, value) in credentials.settings() {
-            text += &format!("{name} = '{value}'\n");
-        }
+        let mut text = credentials.toml();
         let (user, password) = LOGIN;
         text +=
             &format!("allow-plain = ['clients']\nsasl-user = ['{user}:{password}']\n{settings}\n");
@@ -54,14 +51,18 @@ impl Cluster {
         self.credentials.clone().expect("the cluster is secure")
     }
 
+    /// Whether the cluster has [`credentials`](Self::credentials).
+    #[must_use]
+    pub fn is_secure(&self) -> bool {
+        self.credentials.is_some()
+    }
+
     /// A command that runs a Python script, in which the clients of `secured.py` reach this
     /// cluster.
     #[must_use]
     pub fn python(&self, script: &str) -> Command {
         let mut command = python(script);
-        command
-            .env("KAZOO_AUTHORITY", self.credentials().path("authority.pem"))
-            .env("KAZOO_LOGIN", [LOGIN.0, LOGIN.1].join(":"));
+        command.envs(self.credentials().for_python());
         command
     }
 }

@@ -4,6 +4,7 @@
 use std::process::Command;
 
 use otterkeeper_rig::zookeeper::{SERVER, configure};
+use otterkeeper_tests::credentials::Credentials;
 use otterkeeper_tests::kdc::Kdc;
 use otterkeeper_tests::process::{Process, free_ports, otterkeeper, temp_folder, wait_until, word};
 
@@ -21,7 +22,8 @@ fn java(flags: &str) -> Command {
 fn identities(lines: &str, jaas: &str, flags: &str, logins: &[&str]) -> Vec<String> {
     // Without this provider, ZooKeeper's `whoAmI` leaves the names out.
     let provider = "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
-    let lines = &format!("{provider}\n{lines}");
+    let credentials = Credentials::make("logins");
+    let lines = &format!("{provider}\n{}{lines}", credentials.zoo_cfg());
     let ours = with_zoo_cfg(lines, jaas, flags);
     let jaas = ours.folder().join("jaas");
     let flags = format!(
@@ -37,6 +39,11 @@ fn identities(lines: &str, jaas: &str, flags: &str, logins: &[&str]) -> Vec<Stri
     let serves = |answer: &String| answer.contains("Mode: standalone");
     wait_until("ZooKeeper serves", || word(&theirs, "srvr"), serves);
 
+    let flags = format!(
+        "{flags} -Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location={} \
+         -Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
+        credentials.path("authority.pem")
+    );
     let ask = |address: &str| -> Vec<String> {
         let source = concat!(
             env!("CARGO_MANIFEST_DIR"),

@@ -29,11 +29,11 @@ impl Clients {
             .args(flags)
             .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(source))
             .arg(machines.connect_string())
-            .arg(machines.home());
+            .arg(machines.operator.home());
         let java = Process::logged("the Java clients", &mut java);
         let is_ready = |log: &String| log.lines().any(|line| line == "ready");
         wait_until("the clients work", || java.log(), is_ready);
-        let folder = machines.home().to_owned();
+        let folder = machines.operator.home().to_owned();
         Self { java, folder }
     }
 

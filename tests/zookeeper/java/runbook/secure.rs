@@ -77,27 +77,25 @@ fn login(kdc: &Kdc, file: &Path, section: &str, principal: &str) -> Vec<String> 
     ]
 }
 
-#[test]
-#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
-fn a_site_with_tls_and_kerberos_is_swapped() {
-    let (kdc, credentials) = (Kdc::start(), credentials());
+/// Follows a section at a site whose clients use TLS and log in with Kerberos.
+fn move_securely(section: &str, site: Site, credentials: &Credentials) {
+    let kdc = Kdc::start();
     let jaas = |section, principal| {
         let file = credentials.path(&format!("{section}.jaas"));
         login(&kdc, Path::new(&file), section, principal)
     };
     let mut machines = Machines::start(&Site {
-        has_secure_port: true,
         keys: format!(
             "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n\
              authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n\
              sessionRequireClientSASLAuth=true\n{}\n",
-            stores(&credentials, "server").join("\n")
+            site.keys
         ),
         java: jaas("Server", SERVICE),
-        operator: operator(&credentials),
-        ..Site::default()
+        operator: operator(credentials),
+        ..site
     });
-    let mut properties = stores(&credentials, "ann");
+    let mut properties = stores(credentials, "ann");
     properties.extend([
         "client.secure=true".to_owned(),
         "clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty".to_owned(),
@@ -106,7 +104,19 @@ fn a_site_with_tls_and_kerberos_is_swapped() {
     ]);
     let mut java = jaas("Client", "ann");
     java.extend(properties.iter().map(|it| format!("-Dzookeeper.{it}")));
-    move_over(&mut machines, SWAP, &java).assert_sessions_survived();
+    move_over(&mut machines, section, &java).assert_sessions_survived();
+}
+
+#[test]
+#[ignore = "needs ZooKeeper: cargo xtask test --against-zookeeper"]
+fn a_site_with_tls_and_kerberos_is_swapped() {
+    let credentials = credentials();
+    let site = Site {
+        has_secure_port: true,
+        keys: stores(&credentials, "server").join("\n"),
+        ..Site::default()
+    };
+    move_securely(SWAP, site, &credentials);
 }
 
 #[test]
@@ -114,14 +124,11 @@ fn a_site_with_tls_and_kerberos_is_swapped() {
 fn a_mirror_joins_servers_that_demand_tls_of_each_other() {
     let credentials = credentials();
     let stores = stores(&credentials, "server").join("\n");
-    let mut machines = Machines::start(&Site {
+    let quorum = stores.replace("ssl.", "ssl.quorum.");
+    let site = Site {
         has_firewall: true,
-        keys: format!(
-            "sslQuorum=true\n{}\n",
-            stores.replace("ssl.", "ssl.quorum.")
-        ),
-        operator: operator(&credentials),
+        keys: format!("client.portUnification=true\n{stores}\nsslQuorum=true\n{quorum}"),
         ..Site::default()
-    });
-    move_over(&mut machines, MIRROR, &[]).assert_sessions_survived();
+    };
+    move_securely(MIRROR, site, &credentials);
 }

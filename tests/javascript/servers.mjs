@@ -1,17 +1,18 @@
-// A cluster of three real servers for the browser tests.
-import { execFileSync, spawn } from "node:child_process";
+// Real servers for the browser tests and the npm package's tests.
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { until } from "./tab.mjs";
+import { launch } from "./process.mjs";
+import { until } from "./wait.mjs";
 
 const program = process.env.OTTERKEEPER_BIN;
 
 export const HEARTBEAT_MS = 40;
 
-/** Leases a block of 100 ports by listening on its first, as `tests/src/process/ports.rs` does. */
+/** Leases a block of 100 ports by listening on its first, as `tests/rig/ports.rs` does. */
 export async function lease(count) {
   const listen = (port) => new Promise((done) => {
     const server = createServer().once("error", () => done(undefined)).listen(port, "127.0.0.1", () => done(server));
@@ -29,7 +30,12 @@ export async function lease(count) {
   throw new Error("no block of ports is free");
 }
 
-/** Starts the servers, and waits until all of them serve. `settings` are further options for each of them. */
+/** Starts `otterkeeper dev`. Once its nodes serve, it prints their addresses as a line of JSON. */
+export function startDev(flags, env) {
+  return launch(program, ["dev", "--json", ...flags], { env: { OTTERKEEPER_LOG_LEVEL: "error", ...env } });
+}
+
+/** Starts three servers, and waits until all of them serve. `settings` are further options for each of them. */
 export async function cluster(settings = []) {
   const { ports: free, release } = await lease(8);
   const folder = mkdtempSync(join(tmpdir(), "otterkeeper-page-"));
@@ -42,7 +48,7 @@ export async function cluster(settings = []) {
     // Not the usual time, so that a rehearsal shows that it takes this one over.
     const own = ["--heartbeat-ms", String(HEARTBEAT_MS), "--id", String(id), "--data", join(folder, String(id)), "--listen", address(id)];
     const others = ids.includes(id) ? peers : ["--join"];
-    const child = spawn(program, ["serve", ...own, "--zk-listen", `127.0.0.1:${free[id + 3]}`, ...others, ...settings], { stdio: "ignore" });
+    const child = launch(program, ["serve", ...own, "--zk-listen", `127.0.0.1:${free[id + 3]}`, ...others, ...settings], { stderr: "ignore" });
     running.set(id, child);
     const status = () => fetch(`http://${address(id)}/readyz`).then((answer) => answer.status, String);
     await until(status, (status) => (ids.includes(id) ? status === 200 : Number.isInteger(status)));
@@ -51,9 +57,7 @@ export async function cluster(settings = []) {
   const kill = (id) => {
     const child = running.get(id);
     running.delete(id);
-    const gone = new Promise((done) => child.once("exit", done));
-    child.kill("SIGKILL");
-    return gone;
+    return child.stop("SIGKILL");
   };
   const ask = (id, path, options) => fetch(`http://${address(id)}/api/v1/${path}`, options);
   const leads = async (among = ids) => {

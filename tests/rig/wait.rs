@@ -29,25 +29,9 @@ pub fn wait_until<T: Debug>(
     }
 }
 
-/// [`wait_until`] for async code, whose other tasks must keep running.
-pub async fn wait_until_async<T: Debug>(
-    what: &str,
-    mut look: impl AsyncFnMut() -> T,
-    holds: impl Fn(&T) -> bool,
-) -> T {
-    let started = Instant::now();
-    loop {
-        let seen = look().await;
-        if holds(&seen) {
-            return seen;
-        }
-        tokio::time::sleep(pause(started.elapsed(), what, &seen)).await;
-    }
-}
-
 /// The pause before the next poll; panics when the time is up.
 #[track_caller]
-fn pause(waited: Duration, what: &str, seen: &dyn Debug) -> Duration {
+pub fn pause(waited: Duration, what: &str, seen: &dyn Debug) -> Duration {
     assert!(
         waited < PATIENCE,
         "timed out after {PATIENCE:?} waiting until {what}; last saw {seen:?}"

@@ -1,13 +1,14 @@
 //! Loopback ports that no other test takes, not even while their server is down.
 //!
-//! A process leases a block of ports by listening on the block's first port until it exits. The browser tests and xtask
-//! follow the same convention. The blocks are below the range that the system assigns to outgoing connections and to port 0.
+//! A process leases a block of ports by listening on the block's first port until it exits. The
+//! JavaScript tests follow the same convention. The blocks are below the range that the system
+//! assigns to outgoing connections and to port 0.
 
 use core::ops::Range;
 use std::net::TcpListener;
 use std::sync::Mutex;
 
-use super::wait_until;
+use crate::wait::wait_until;
 
 const LEASED: Range<u16> = 10_000..28_000;
 const BLOCK: u16 = 100;

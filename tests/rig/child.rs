@@ -4,22 +4,23 @@ use core::ops::{Deref, DerefMut};
 use std::fs::{self, File};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-use rustix::process::{Pid, Signal, kill_process, test_kill_process};
+pub use rustix::process::Signal;
+use rustix::process::{Pid, kill_process, test_kill_process};
 use tempfile::NamedTempFile;
 
-use super::wait_until;
+use crate::wait::wait_until;
 
 /// How many lines of each log a failing test prints.
 const TAIL: usize = 30;
 
 /// A temporary file for the output of a process. Its last lines are printed if the test fails.
-pub(super) struct Log {
+pub struct Log {
     name: String,
     file: NamedTempFile,
 }
 
 impl Log {
-    pub(super) fn new(name: &str) -> Self {
+    pub fn new(name: &str) -> Self {
         let file = NamedTempFile::with_prefix("otterkeeper-log-");
         Self {
             name: name.to_owned(),
@@ -28,14 +29,14 @@ impl Log {
     }
 
     /// Appends a command's output to this log, and gives it no input.
-    pub(super) fn capture(&self, command: &mut Command) {
+    pub fn capture(&self, command: &mut Command) {
         let open = || File::options().append(true).open(&self.file);
         command.stdin(Stdio::null());
         command.stdout(open().expect("the log exists"));
         command.stderr(open().expect("the log exists"));
     }
 
-    pub(super) fn read(&self) -> String {
+    pub fn read(&self) -> String {
         String::from_utf8_lossy(&fs::read(&self.file).unwrap_or_default()).into_owned()
     }
 }
@@ -62,7 +63,7 @@ impl Process {
     #[track_caller]
     pub fn spawn(command: &mut Command) -> Self {
         match command.spawn() {
-            Ok(child) => Self { child, log: None },
+            Ok(child) => child.into(),
             Err(error) => panic!("cannot start {command:?}: {error}"),
         }
     }
@@ -96,6 +97,12 @@ impl Process {
     pub fn end_with(&mut self, ending: Signal) -> ExitStatus {
         signal(self.id(), ending);
         self.ends()
+    }
+}
+
+impl From<Child> for Process {
+    fn from(child: Child) -> Self {
+        Self { child, log: None }
     }
 }
 
