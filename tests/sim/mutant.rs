@@ -49,29 +49,33 @@ const BY_STORY: &[Flaw] = &[
 /// The first seed that caught each of the rarest bugs and flaws. It is tried before the others, so
 /// an outdated entry only costs time. These tests print the current seeds.
 const CAUGHT_BY: &[(&str, u64)] = &[
+    ("FoundsAtOnce", 469),
     ("StaleBelowSnapshot", 467),
     ("HintBeyondProbe", 451),
     ("OldTermIgnored", 341),
     ("VoteForgottenOnStepDown", 315),
-    ("FoundsAtOnce", 194),
     ("ForgetVote", 153),
     ("ReadBeforeOwnTerm", 107),
+    ("ServesWithoutLease", 93), // In a whole life.
     ("ClientsOutliveInstall", 87),
     ("WrongClockLeads", 82),
+    ("NeverYields", 68),
     ("ClientSuspendsLate", 64),
     ("RaisesLevelUnasked", 61),
+    ("ChangeHasDeadline", 58),
     ("ServesWithoutLease", 51),
     ("CleanUpUnbounded", 48),
     ("NoWriteWindow", 43),
     ("ParentCopiedPerChild", 41),
+    ("RemovalDeferred", 40),
     ("ShortLogStarts", 37),
     ("SnapshotPartPerRoundTrip", 37),
     ("MirrorSkipsCopy", 36),
     ("RepliesNotCounted", 35),
     ("TakesOverAlone", 32),
     ("CopyNotResumed", 30),
-    ("RemovalDeferred", 25),
     ("ReadUnconfirmed", 30),
+    ("PromisesAssumedEqual", 27),
 ];
 
 /// The fewest bugs that must be caught in all, and by the swarm alone.
