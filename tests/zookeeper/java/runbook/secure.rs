@@ -124,10 +124,12 @@ fn a_site_with_tls_and_kerberos_is_swapped() {
 fn a_mirror_joins_servers_that_demand_tls_of_each_other() {
     let credentials = credentials();
     let stores = stores(&credentials, "server").join("\n");
+    // ZooKeeper registers this by itself only for a `secureClientPort`.
+    let x509 = "authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider";
     let quorum = stores.replace("ssl.", "ssl.quorum.");
     let site = Site {
         has_firewall: true,
-        keys: format!("client.portUnification=true\n{stores}\nsslQuorum=true\n{quorum}"),
+        keys: format!("client.portUnification=true\n{x509}\n{stores}\nsslQuorum=true\n{quorum}"),
         ..Site::default()
     };
     move_securely(MIRROR, site, &credentials);
