@@ -99,6 +99,7 @@ fn workload_text(workload: &Workload) -> String {
 pub fn action_line(intervention: &SimAction) -> Option<String> {
     Some(match intervention {
         SimAction::Kill(id) => format!("kill {id}"),
+        SimAction::Unplug(id) => format!("unplug {id}"),
         SimAction::Crash { node, keep } => format!("crash {node} keep {keep}"),
         SimAction::Restart(id) => format!("restart {id}"),
         SimAction::Pause(id) => format!("pause {id}"),

@@ -37,6 +37,10 @@ impl Sim {
                 let keep = self.draw_kept(id);
                 self.kill(id, keep);
             }
+            SimAction::Unplug(id) => {
+                let keep = self.draw_kept(id);
+                self.end_process(id, keep);
+            }
             SimAction::Crash { node, keep } => self.kill(node, keep),
             SimAction::Restart(id) => self.boot(id),
             SimAction::Pause(id) => self.pause(id),

@@ -239,6 +239,8 @@ pub enum SimAction {
     CutClient(ClientId),
     /// Repairs a client's link. The opposite of `CutClient`.
     HealClient(ClientId),
+    /// Like `Kill`, but the other members are not told, so they must wait for their timeouts.
+    Unplug(NodeId),
 }
 
 impl SimAction {
@@ -284,6 +286,7 @@ impl SimAction {
     pub(crate) fn about(&mut self) -> Vec<&mut NodeId> {
         match self {
             Self::Kill(id)
+            | Self::Unplug(id)
             | Self::Restart(id)
             | Self::Pause(id)
             | Self::Resume(id)

@@ -95,7 +95,7 @@ pub fn parse_settings(words: &[&str]) -> Result<(SimSettings, u64), String> {
 
 /// Reads a line that intervenes:
 ///
-/// - Members: `kill 1`, `isolate leader`, `pause follower`, `restart all`.
+/// - Members: `kill 1`, `unplug 1`, `isolate leader`, `pause follower`, `restart all`.
 /// - Links: `cut 1->2`, `split 1,2 3,4,5`, `delay 1->2 5ms..15ms`.
 /// - Messages under way: `drop 1->2 append`, `drop 17`.
 /// - Clients, by a letter or a number: `a at 2`, `client-7 create /x v`. `holder /l kill` names the client
@@ -165,6 +165,7 @@ fn intervention(sim: &Sim, words: &[&str]) -> Result<SimAction, String> {
         },
         ["cancel-transfer", id] => SimAction::CancelTransfer(node(id)?),
         ["kill", id] => SimAction::Kill(node(id)?),
+        ["unplug", id] => SimAction::Unplug(node(id)?),
         ["crash", id, "keep", keep] => SimAction::Crash {
             node: node(id)?,
             keep: number(keep)? as u32,

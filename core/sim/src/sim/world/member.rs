@@ -345,13 +345,18 @@ impl Sim {
 
     /// Ends a member's process; of the records that are not synced, `keep` survive. The opposite of `boot`.
     pub(crate) fn kill(&mut self, id: NodeId, keep: u32) {
-        let now = self.now;
-        let Some(member) = self.member_mut(id) else {
-            return;
-        };
-        if member.node.take().is_none() {
-            return;
+        if self.end_process(id, keep).is_some() {
+            for peer in self.nodes().filter(|peer| *peer != id) {
+                self.send(id, peer, PacketBody::PeerLost);
+            }
         }
+    }
+
+    /// Like `kill`, without telling the peers. Returns `None` if the member is down already.
+    pub(crate) fn end_process(&mut self, id: NodeId, keep: u32) -> Option<()> {
+        let now = self.now;
+        let member = self.member_mut(id)?;
+        member.node.take()?;
         member.paused = false;
         member.waiting.clear();
         member.touched.clear();
@@ -370,9 +375,7 @@ impl Sim {
             let end = PacketBody::End { conn, reason: None };
             self.net.member_sends(now, id, client, end);
         }
-        for peer in self.nodes().filter(|peer| *peer != id) {
-            self.send(id, peer, PacketBody::PeerLost);
-        }
+        Some(())
     }
 
     /// Draws how many records a crash of this member keeps: often none or all.
