@@ -228,8 +228,9 @@ fn describe(status: &Status) -> String {
     if let Some(demo) = &status.demo {
         let (path, confirmed) = (&demo.path, demo.confirmed);
         text += &format!("\nConfirmed demo writes below {path}: {confirmed}");
-        if let Some((gap, lost)) = demo.gap_ms.zip(demo.lost) {
-            text += &format!("\nLast fault: longest gap {gap} ms, {lost} lost");
+        if let Some(lost) = demo.lost {
+            let gap = demo.gap_ms.map(|gap| format!("longest gap {gap} ms, "));
+            text += &format!("\nLast fault: {}{lost} lost", gap.unwrap_or_default());
         }
     }
     text

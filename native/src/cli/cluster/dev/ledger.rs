@@ -49,7 +49,8 @@ pub(super) struct Write {
 struct Fault {
     /// The latest write before the fault. Only a later one proves that the cluster has recovered.
     last_write: u64,
-    gap: Duration,
+    /// Unknown if there was a time before the recovery in which nobody tried to write.
+    gap: Option<Duration>,
     has_recovered: bool,
     /// The epoch of the last read-back, and how many writes it missed.
     read_back: Option<(u64, usize)>,
@@ -93,10 +94,13 @@ impl Ledger {
         self.counting = counting;
     }
 
-    /// Time in which nobody tried to write is not an outage.
+    /// Time in which nobody tried to write is not an outage, but it may hide one.
     fn end_idling(&mut self, now: Instant) {
         if !self.counting && CLIENTS.iter().all(|name| self.waiting(*name).is_none()) {
             self.gap_began = now;
+            if let Some(fault) = self.fault.as_mut().filter(|fault| !fault.has_recovered) {
+                fault.gap = None;
+            }
         }
     }
 
@@ -142,7 +146,7 @@ impl Ledger {
         }
         let is_confirmed = state == WriteState::Confirmed;
         if let Some(fault) = self.fault.as_mut().filter(|fault| !fault.has_recovered) {
-            fault.gap = fault.gap.max(now - self.gap_began);
+            fault.gap = fault.gap.map(|gap| gap.max(now - self.gap_began));
             fault.has_recovered = is_confirmed && fault.last_write < number;
         }
         if is_confirmed {
@@ -165,7 +169,7 @@ impl Ledger {
         self.epoch += 1;
         self.fault = Some(Fault {
             last_write: self.issued,
-            gap: Duration::ZERO,
+            gap: Some(Duration::ZERO),
             has_recovered: false,
             read_back: None,
         });
@@ -214,8 +218,8 @@ impl Ledger {
             writes: client.writes.iter().map(write).collect(),
         };
         let fault = self.fault.as_ref();
-        let verdict = fault.and_then(|fault| Some((fault.read_back?.1, millis(fault.gap))));
-        let (lost, gap_ms) = verdict.unzip();
+        let lost = fault.and_then(|fault| Some(fault.read_back?.1));
+        let gap_ms = lost.and(fault).and_then(|fault| fault.gap).map(millis);
         api::Demo {
             counting: self.counting,
             path: self.path.clone(),
@@ -297,18 +301,18 @@ mod tests {
     }
 
     #[test]
-    fn idle_time_is_no_gap() {
+    fn a_gap_is_unknown_if_nobody_wrote_after_the_fault() {
         let (mut ledger, at) = counting();
         ledger.set_counting(false, at(0));
         ledger.note_fault();
         assert!(ledger.queue(A, "kelp".into(), at(9_000)));
         ledger.finish(1, Confirmed, at(9_005));
         ledger.finish_audit(&ledger.audit().unwrap(), &[1].into());
-        assert_eq!(verdict(&ledger, at(9_100)), (Some(0), Some(5)));
+        assert_eq!(verdict(&ledger, at(9_100)), (Some(0), None));
     }
 
     #[test]
-    fn an_outage_counts_even_if_the_clients_gave_up() {
+    fn a_gap_is_unknown_if_the_clients_gave_up() {
         let (mut ledger, at) = counting();
         ledger.note_fault();
         ledger.count(A, at(0));
@@ -316,7 +320,7 @@ mod tests {
         assert!(ledger.queue(A, "kelp".into(), at(9_000)));
         ledger.finish(2, Confirmed, at(9_005));
         ledger.finish_audit(&ledger.audit().unwrap(), &[2].into());
-        assert_eq!(verdict(&ledger, at(9_100)), (Some(0), Some(2_000)));
+        assert_eq!(verdict(&ledger, at(9_100)), (Some(0), None));
     }
 
     #[test]
